@@ -29,6 +29,8 @@ namespace {
 // rest of 5 s.
 constexpr uint64_t kDrainMs = 3500;
 
+constexpr time_t kSecretsIntervalSeconds = 30;
+
 sigset_t handled_signals() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -117,6 +119,8 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);
   options.idle_timeout_ms = settings.idle_timeout_ms;
   options.metrics_enabled = settings.metrics_enabled;
+  options.cluster_secret_file = settings.cluster_secret_file;
+  options.accept_plaintext = settings.accept_plaintext;
   options.names = {{settings.host, settings.advertise}, settings.allowed_hosts};
   return options;
 }
@@ -151,16 +155,23 @@ void read_again(const std::vector<std::string>& arguments, Settings* running, sp
       waiting.empty() ? "" : fmt::format("; a restart is needed for {}", fmt::join(waiting, ", ")));
 }
 
-// Until SIGTERM, SIGINT, or the end of the terminal that the log went to. The signal.
-int wait_to_stop(const std::vector<std::string>& arguments, Settings running, spdlog::logger& log) {
+// Until SIGTERM, SIGINT, or the end of the terminal that the log went to. The signal. Meanwhile
+// files with secrets are read again at intervals.
+int wait_to_stop(const std::vector<std::string>& arguments, Settings running, io::Runtime& runtime,
+                 spdlog::logger& log) {
   const bool at_terminal = isatty(STDERR_FILENO) != 0;
   const sigset_t signals = handled_signals();
-  int signal = 0;
-  while (sigwait(&signals, &signal) == 0 && signal == SIGHUP) {
-    if (at_terminal && isatty(STDERR_FILENO) == 0) break;
-    read_again(arguments, &running, log);
+  for (;;) {
+    const timespec interval{kSecretsIntervalSeconds, 0};
+    const int signal = sigtimedwait(&signals, nullptr, &interval);
+    if (signal == SIGHUP) {
+      if (at_terminal && isatty(STDERR_FILENO) == 0) return signal;
+      read_again(arguments, &running, log);
+    } else if (signal > 0) {
+      return signal;
+    }
+    runtime.reread_secrets();
   }
-  return signal;
 }
 
 // The node's life. The exit status.
@@ -191,7 +202,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
       kVersion, settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
       format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
       settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
-  const int signal = wait_to_stop(arguments, settings, *log);
+  const int signal = wait_to_stop(arguments, settings, runtime, *log);
   log->info("{}: answering what is in flight, then stopping", signal == SIGTERM ? "SIGTERM"
                                                               : signal == SIGINT
                                                                   ? "SIGINT"

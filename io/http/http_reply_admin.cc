@@ -41,6 +41,7 @@ HttpResponse to_http(const std::vector<MemberInfo>& members) {
                     {"zone", member.zone},
                     {"partitions", member.partitions},
                     {"connected", member.connected},
+                    {"encrypted", member.encrypted},
                     {"node", member.node},
                     {"incarnation", member.incarnation},
                     {"features", member.features}});

@@ -142,6 +142,9 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
   append("vordb_peer_connections_refused_total", "Greetings refused by either side.",
          peers.connections_refused);
   append("vordb_peer_garbage_total", "Connections closed for what they carried.", peers.garbage);
+  families->push_back(single("vordb_plain_links",
+                             "Open connections to and from other nodes that are not encrypted.",
+                             MetricType::Gauge, double(peers.plain_links)));
   MetricFamily dropped = family("vordb_peer_messages_dropped_total",
                                 "Messages dropped; what they carried comes again.", kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));

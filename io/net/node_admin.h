@@ -41,6 +41,7 @@ struct MemberInfo {
   uint64_t incarnation = 0;
   uint32_t partitions = 0;            // that it owns
   bool connected = false;             // from this node, or is this node
+  bool encrypted = false;             // that connection
   std::vector<std::string> features;  // of its program
 };
 

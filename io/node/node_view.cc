@@ -169,7 +169,10 @@ void NodeView::members(Answer<std::vector<MemberInfo>> done) {
       info.node = member.node;
       info.incarnation = member.admitted;
       info.partitions = partitions_of(configuration, member.node);
-      info.connected = member.node_id == options_.node_id || peers_.is_connected(member.address);
+      const bool is_self = member.node_id == options_.node_id;
+      const LinkFigures link = peers_.figures(member.address);
+      info.connected = is_self || link.connected;
+      info.encrypted = is_self ? peers_.shared().security.is_on() : link.encrypted;
       info.features = member.features;
       members.push_back(std::move(info));
     }

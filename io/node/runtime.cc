@@ -7,6 +7,8 @@
 #include <mutex>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "io/access/secret_file.h"
 #include "io/metrics/logging.h"
 #include "io/net/listener.h"
 #include "io/node/node_view.h"
@@ -28,6 +30,7 @@ PeerOptions peer_options(const RuntimeOptions& options) {
   peers.max_connections = share(options.descriptors.peer_connections, options.node.shards);
   peers.queue_bytes = std::max(peers.queue_bytes, peers.max_message_bytes);
   peers.features = options.node.features;
+  peers.accept_plaintext = options.accept_plaintext;
   return peers;
 }
 
@@ -67,6 +70,7 @@ struct Runtime::Impl {
     shards.clear();
   }
 
+  absl::Status read_cluster_secrets();
   absl::Status open_store();
   void make_shards();
   absl::Status listen();
@@ -74,6 +78,8 @@ struct Runtime::Impl {
   RuntimeOptions options;
   std::shared_ptr<spdlog::logger> logger;
   std::shared_ptr<PeerShared> peer_shared;
+  std::vector<std::string> cluster_secrets;
+  std::string secrets_problem;  // logged last
   PeerLinks peers;
   NodeView view;
   std::unique_ptr<RocksStore> store;
@@ -82,6 +88,21 @@ struct Runtime::Impl {
   std::unique_ptr<Listener> frame_listener;
   std::unique_ptr<Listener> peer_listener;
 };
+
+absl::Status Runtime::Impl::read_cluster_secrets() {
+  const std::string& path = options.cluster_secret_file;
+  if (path.empty()) return absl::OkStatus();
+  absl::StatusOr<std::vector<std::string>> secrets = read_secrets(path);
+  if (!secrets.ok() || *secrets == cluster_secrets) return secrets.status();
+  cluster_secrets = *std::move(secrets);
+  peer_shared->security.use(cluster_secrets);
+  logger->info("cluster secrets known here: {}", peer_shared->security.known_keys());
+  peers.end_revoked();
+  for (const auto& shard : shards) {
+    shard->post([loop = shard.get()] { loop->peers().end_revoked(); });
+  }
+  return absl::OkStatus();
+}
 
 absl::Status Runtime::Impl::open_store() {
   RocksStoreOptions store_options;
@@ -153,6 +174,7 @@ Runtime::Runtime(RuntimeOptions options, std::shared_ptr<spdlog::logger> logger)
 Runtime::~Runtime() = default;
 
 absl::Status Runtime::start() {
+  if (absl::Status status = impl_->read_cluster_secrets(); !status.ok()) return status;
   if (absl::Status status = impl_->open_store(); !status.ok()) return status;
   impl_->make_shards();
   for (const auto& shard : impl_->shards) {
@@ -163,6 +185,14 @@ absl::Status Runtime::start() {
   if (absl::Status status = impl_->listen(); !status.ok()) return status;
   for (const auto& shard : impl_->shards) shard->run();
   return absl::OkStatus();
+}
+
+void Runtime::reread_secrets() {
+  const std::string problem(impl_->read_cluster_secrets().message());
+  if (!problem.empty() && problem != impl_->secrets_problem) {
+    impl_->logger->error("the cluster secrets stay as they were: {}", problem);
+  }
+  impl_->secrets_problem = problem;
 }
 
 bool Runtime::drain(uint64_t timeout_ms) {

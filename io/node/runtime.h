@@ -39,6 +39,9 @@ struct RuntimeOptions {
   uint64_t idle_timeout_ms = 60000;
   bool metrics_enabled = true;
   HostNames names;
+
+  std::string cluster_secret_file;  // empty: connections between nodes are plain
+  bool accept_plaintext = false;
 };
 
 class Runtime {
@@ -53,6 +56,10 @@ class Runtime {
   // object can only be destroyed. The error says what is wrong with the disk or which port is
   // taken.
   absl::Status start();
+
+  // Takes over secrets that have changed in their files and closes what withdrawn ones have let in.
+  // A file that is no good is logged, and what it held before stays in use. Not from two threads.
+  void reread_secrets();
 
   // Accepts no more and answers what is in flight. True when every client has its answer and
   // nothing is left to commit, false when `timeout_ms` ran out first.

@@ -5,6 +5,7 @@
 #include <random>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
 #include "io/net/steady_time.h"
 #include "io/peer/peer_frames.h"
@@ -74,6 +75,17 @@ void PeerLink::meet(Greeted done) {
   });
 }
 
+void PeerLink::end_if_revoked() {
+  boost::asio::dispatch(loop_, [self = shared_from_this()] {
+    if (!self->shared_->security.is_revoked(self->socket_)) return;
+    self->shared_->logger->info(
+        "peer at {}: connecting again, since cluster secret {} is withdrawn", self->address_,
+        self->socket_.tls().key_name());
+    self->close_socket();
+    self->connect();
+  });
+}
+
 void PeerLink::tell_greeted(const pb::PeerHello* peer, const std::string& why) {
   for (const Greeted& done : std::exchange(greeted_, {})) done(peer, why);
 }
@@ -110,21 +122,22 @@ void PeerLink::connect() {
   if (!error) {
     const Endpoints endpoint =
         Endpoints::create(tcp::endpoint(ip, address->port), address->host, port);
-    return boost::asio::async_connect(socket_, endpoint, connected);
+    return boost::asio::async_connect(socket_.transport(), endpoint, connected);
   }
   resolver_.async_resolve(
       address->host, port,
       [self = shared_from_this(), attempt, connected](Error failed, Endpoints found) {
         if (attempt != self->attempt_) return;
         if (failed) return self->fail(failed.message());
-        boost::asio::async_connect(self->socket_, found, connected);
+        boost::asio::async_connect(self->socket_.transport(), found, connected);
       });
 }
 
 void PeerLink::greet() {
   state_ = State::kGreeting;
   Error ignored;
-  socket_.set_option(tcp::no_delay(true), ignored);
+  socket_.transport().set_option(tcp::no_delay(true), ignored);
+  if (!std::exchange(plain_next_, false)) shared_->security.encrypt(socket_, TlsRole::kClient);
   pb::PeerHello hello;
   shared_->say_hello(&hello);
   header_ = single_batch(0, hello);
@@ -132,9 +145,21 @@ void PeerLink::greet() {
   boost::asio::async_write(socket_, boost::asio::buffer(header_),
                            [self = shared_from_this(), attempt = attempt_](Error error, size_t) {
                              if (attempt != self->attempt_) return;
-                             if (error) return self->fail(error.message());
+                             if (error) return self->greeting_failed(error);
                              self->read();
                            });
+}
+
+void PeerLink::greeting_failed(Error error) {
+  if (!socket_.is_encrypted()) return fail("the connection broke: " + error.message());
+  if (socket_.tls().has_received()) {
+    return fail(absl::StrCat("it does not accept cluster secret ", socket_.tls().key_name(),
+                             ", which this node showed; its log names those that it knows (",
+                             socket_.reason(error), ")"));
+  }
+  // A peer that speaks TLS answers before it closes, also when it refuses.
+  plain_next_ = shared_->options.accept_plaintext;
+  fail("it does not answer TLS: is cluster_secret_file set there?");
 }
 
 // ---- what the peer says
@@ -145,7 +170,8 @@ void PeerLink::read() {
       boost::asio::buffer(in_.room(), in_.room_bytes()),
       [self = shared_from_this(), attempt = attempt_](Error error, size_t bytes) {
         if (attempt != self->attempt_) return;
-        if (error) return self->fail("the connection broke: " + error.message());
+        if (error && self->state_ == State::kGreeting) return self->greeting_failed(error);
+        if (error) return self->fail("the connection broke: " + self->socket_.reason(error));
         self->on_read(bytes);
       });
 }
@@ -185,8 +211,18 @@ bool PeerLink::take(std::string_view payload) {
     return true;
   }
   if (welcome.version() < kPeerVersionMin || welcome.version() > kPeerVersionMax) return false;
+  const pb::PeerHello& answerer = welcome.answerer();
+  if (shared_->security.is_on() && answerer.encrypts() && !socket_.is_encrypted()) {
+    fail("it has a cluster secret, so no plain link is made");
+    return true;
+  }
+  const PeerIdentity self = shared_->identity();
+  reflected_ =
+      socket_.is_encrypted() && answerer.node_id() == self.node_id && answerer.life() == self.life;
   state_ = State::kOpen;
   connected_ = true;
+  encrypted_ = socket_.is_encrypted();
+  if (!encrypted()) ++shared_->counters.plain_links;
   retry_ms_ = shared_->options.retry_ms;
   last_failure_.clear();
   used_us_ = heard_us_;
@@ -201,7 +237,17 @@ bool PeerLink::take(std::string_view payload) {
 
 // ---- sending
 
+// An attacker without the secret can still lead a connection back to the node that made it (RFC
+// 9257, 4.1). Such a link carries calls alone, by which a node finds itself among its seeds.
+void PeerLink::drop_all_but_calls() {
+  std::erase_if(queue_, [this](const Chunk& chunk) {
+    if (chunk.to != 0) count_dropped(chunk);
+    return chunk.to != 0;
+  });
+}
+
 void PeerLink::write() {
+  if (reflected_) drop_all_but_calls();
   if (write_active_ || (queue_.empty() && !ping_due_)) return;
   std::vector<boost::asio::const_buffer> buffers;
   writing_.clear();
@@ -296,8 +342,9 @@ void PeerLink::close_socket() {
   ++attempt_;
   Error ignored;
   timer_.cancel(ignored);
-  socket_.close(ignored);
-  connected_ = false;
+  socket_.close();
+  if (connected() && !encrypted()) --shared_->counters.plain_links;
+  connected_ = encrypted_ = false;
   ping_due_ = false;
   if (std::exchange(write_active_, false)) {
     queued_bytes_ -= writing_bytes_;
@@ -306,11 +353,13 @@ void PeerLink::close_socket() {
   }
 }
 
+void PeerLink::count_dropped(const Chunk& chunk) {
+  queued_bytes_ -= chunk.payload.size();
+  shared_->counters.dropped_unreachable += chunk.messages;
+}
+
 void PeerLink::drop_queue() {
-  for (const Chunk& chunk : queue_) {
-    queued_bytes_ -= chunk.payload.size();
-    shared_->counters.dropped_unreachable += chunk.messages;
-  }
+  for (const Chunk& chunk : queue_) count_dropped(chunk);
   queue_.clear();
 }
 

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "io/net/asio.h"
 #include "io/net/frame_buffer.h"
+#include "io/net/socket.h"
 #include "io/peer/peer_shared.h"
 #include "proto/peer.pb.h"
 
@@ -33,6 +33,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // whoever is there.
   void send(NodeNumber to, std::string payload, uint32_t messages);
   bool connected() const { return connected_.load(std::memory_order_relaxed); }
+  bool encrypted() const { return encrypted_.load(std::memory_order_relaxed); }
   uint64_t queued_bytes() const { return queued_bytes_.load(std::memory_order_relaxed); }
   // Who found no room for a message says so.
   void count_shed() { shed_.fetch_add(1, std::memory_order_relaxed); }
@@ -41,6 +42,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // itself, or with null and why it cannot be reached or will not listen.
   using Greeted = std::function<void(const pb::PeerHello* peer, const std::string& why)>;
   void meet(Greeted done);
+  // Connects anew if the connection was made with a secret that is withdrawn.
+  void end_if_revoked();
 
   // On the loop's thread, or when it does not run: for good.
   void stop();
@@ -58,14 +61,17 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void enqueue(Chunk chunk);
   void connect();
   void greet();
+  void greeting_failed(Error error);
   void read();
   void on_read(size_t bytes);
   bool take(std::string_view payload);
+  void drop_all_but_calls();
   void write();
   void on_written(Error error);
   void fail(const std::string& why);
   void tell_greeted(const pb::PeerHello* peer, const std::string& why);
   void close_socket();
+  void count_dropped(const Chunk& chunk);
   void drop_queue();
   void watch();
   void check_time();
@@ -77,14 +83,17 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::atomic<uint64_t> queued_bytes_{0};
   std::atomic<uint64_t> shed_{0};
   std::atomic<bool> connected_{false};
+  std::atomic<bool> encrypted_{false};
 
   // Of the loop's thread.
   State state_ = State::kIdle;
   boost::asio::ip::tcp::resolver resolver_;
-  boost::asio::ip::tcp::socket socket_;
+  Socket socket_;
   boost::asio::steady_timer timer_;
   uint64_t attempt_ = 0;  // handlers of earlier attempts find another number
   uint64_t retry_ms_ = 0;
+  bool plain_next_ = false;  // the peer seems not to encrypt
+  bool reflected_ = false;   // the peer is this node
   pb::PeerHello peer_;
   std::vector<Greeted> greeted_;
   std::string last_failure_;

@@ -18,7 +18,12 @@ LinkFigures PeerLinks::figures(const std::string& address) const {
   const auto found = links_.find(address);
   if (found == links_.end()) return {};
   const PeerLink& link = *found->second;
-  return {link.connected(), link.queued_bytes(), link.shed()};
+  return {link.connected(), link.encrypted(), link.queued_bytes(), link.shed()};
+}
+
+void PeerLinks::end_revoked() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  for (const auto& [address, link] : links_) link->end_if_revoked();
 }
 
 void PeerLinks::stop() {

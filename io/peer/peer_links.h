@@ -15,6 +15,7 @@ namespace vordb::io {
 // What a link counts. All 0 where nobody has sent anything yet.
 struct LinkFigures {
   bool connected = false;
+  bool encrypted = false;
   uint64_t queued_bytes = 0;
   uint64_t shed = 0;  // messages that found its queue full, since the start
 };
@@ -34,6 +35,8 @@ class PeerLinks {
   PeerLink* link(const std::string& address);
   bool is_connected(const std::string& address) const { return figures(address).connected; }
   LinkFigures figures(const std::string& address) const;
+  // After a change of the cluster's secrets.
+  void end_revoked();
   void stop();
 
   PeerShared& shared() { return *shared_; }

@@ -8,10 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "core/wire/peer_codec.h"
 #include "core/wire/peer_wire.h"
-#include "io/net/asio.h"
 #include "io/net/frame_buffer.h"
+#include "io/net/socket.h"
 #include "io/net/steady_time.h"
 #include "io/peer/peer_frames.h"
 #include "proto/peer.pb.h"
@@ -52,6 +53,7 @@ struct PeerReceiver::Impl {
       : loop(io), shared(std::move(with)), routes(std::move(to)), sweep(io) {}
 
   void sweep_later(std::shared_ptr<Impl> self);
+  bool make_room();
 
   boost::asio::io_context& loop;
   std::shared_ptr<PeerShared> shared;
@@ -64,18 +66,29 @@ struct PeerReceiver::Impl {
 class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Connection> {
  public:
   Connection(tcp::socket socket, std::shared_ptr<Impl> receiver)
-      : socket_(std::move(socket)), receiver_(std::move(receiver)), heard_us_(steady_us()) {}
+      : socket_(std::move(socket)),
+        address_(socket_.remote_address()),
+        receiver_(std::move(receiver)),
+        heard_us_(steady_us()) {}
+
+  void start() {
+    socket_.async_detect_tls([self = shared_from_this()](error_code error, bool speaks_tls) {
+      if (error || self->closed_) return self->close();
+      self->on_first_byte(speaks_tls);
+    });
+  }
 
   void read() {
     in_.prepare(wanted_);
     socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
                             [self = this->shared_from_this()](error_code error, size_t bytes) {
                               if (self->closed_) return;
-                              if (error) return self->close();
+                              if (error) return self->on_error(error);
                               self->in_.received(bytes);
                               self->receiver_->shared->counters.bytes_received += bytes;
-                              self->heard_us_ = steady_us();
-                              self->take_batches();
+                              if (!self->closing_) self->heard_us_ = steady_us();
+                              if (!self->closing_) self->take_batches();
+                              if (self->closing_) self->in_.release();
                               if (!self->closed_) self->read();
                             });
   }
@@ -83,8 +96,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   void close() {
     if (closed_) return;
     closed_ = true;
-    error_code ignored;
-    socket_.close(ignored);
+    socket_.close();
+    if (counted_plain_) --receiver_->shared->counters.plain_links;
     receiver_->connections.erase(this->shared_from_this());
   }
 
@@ -93,11 +106,60 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     if (now_us > heard_us_ + limit_ms * 1000) close();
   }
 
+  void end_if_revoked() {
+    if (!receiver_->shared->security.is_revoked(socket_)) return;
+    note_refusal("its cluster secret " + socket_.tls().key_name() + " is withdrawn");
+    close();
+  }
+
+  bool is_admitted() const { return greeted_ && !closing_; }
+  uint64_t heard_us() const { return heard_us_; }
+
  private:
+  void on_first_byte(bool speaks_tls) {
+    const PeerShared& shared = *receiver_->shared;
+    if (speaks_tls && !shared.security.is_on()) {
+      note_refusal("it speaks TLS, and cluster_secret_file is not set here");
+      return close();
+    }
+    if (speaks_tls) {
+      shared.security.encrypt(socket_, TlsRole::kServer);
+    } else if (shared.security.is_on() && !shared.options.accept_plaintext) {
+      pb::PeerWelcome welcome;
+      welcome.set_refusal("only encrypted connections are taken here: set cluster_secret_file");
+      refuse(welcome, "it does not encrypt, and accept_plaintext is not set here");
+    }
+    read();
+  }
+
+  void on_error(error_code error) {
+    if (!greeted_ && socket_.is_encrypted()) {
+      const std::string& shown = socket_.tls().key_name();
+      note_refusal(
+          absl::StrCat(shown.empty() ? "it shows no cluster secret" : "it shows cluster secret ",
+                       shown, ", known here: ", receiver_->shared->security.known_keys(), " (",
+                       socket_.reason(error), ")"));
+    }
+    close();
+  }
+
+  void note_refusal(const std::string& why) {
+    PeerShared& shared = *receiver_->shared;
+    ++shared.counters.connections_refused;
+    if (shared.refusals.allows(address_, steady_us()))
+      shared.logger->warn("a peer at {} was refused: {}", address_, why);
+  }
+
+  void refuse(const pb::PeerWelcome& welcome, const std::string& why) {
+    note_refusal(why);
+    answer(single_batch(0, welcome));
+    closing_ = true;
+  }
+
   void take_batches() {
     const PeerOptions& options = receiver_->shared->options;
     bool delivered = false;
-    while (!closed_) {
+    while (!closed_ && !closing_) {
       PeerBatch batch;
       const char* problem = "";
       const size_t limit =
@@ -126,10 +188,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
 
   void refuse_bytes(const std::string& problem) {
     ++receiver_->shared->counters.garbage;
-    error_code ignored;
-    receiver_->shared->logger->warn("a connection from {} was closed: {}",
-                                    socket_.remote_endpoint(ignored).address().to_string(ignored),
-                                    problem);
+    receiver_->shared->logger->warn("a connection from {} was closed: {}", address_, problem);
     close();
   }
 
@@ -146,16 +205,16 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     welcome.set_version(common_version(hello));
     greeted_ = true;
     if (welcome.version() == 0) {
-      welcome.set_refusal("versions " + std::to_string(kPeerVersionMin) + " to " +
-                          std::to_string(kPeerVersionMax) + " are spoken here");
-      ++shared.counters.connections_refused;
-      shared.logger->warn("peer {} was refused: it speaks versions {} to {}, this node {} to {}",
-                          peer_name(hello), hello.version_min(), hello.version_max(),
-                          kPeerVersionMin, kPeerVersionMax);
-      answer(single_batch(0, welcome));
-      closing_ = true;
-      return;
+      welcome.set_refusal(
+          absl::StrCat("versions ", kPeerVersionMin, " to ", kPeerVersionMax, " are spoken here"));
+      return refuse(welcome,
+                    absl::StrCat(peer_name(hello), " speaks versions ", hello.version_min(), " to ",
+                                 hello.version_max(), "; ", welcome.refusal()));
     }
+    // Its handshake may have begun before the secrets changed.
+    if (shared.security.is_revoked(socket_)) return end_if_revoked();
+    counted_plain_ = !socket_.is_encrypted();
+    if (counted_plain_) ++shared.counters.plain_links;
     const uint64_t own = shared.identity().cluster;
     if (hello.cluster() != own && hello.cluster() != 0 && own != 0) {
       // It may want to join: membership decides, and data is refused message by message.
@@ -209,12 +268,10 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   }
 
   // The refusal must arrive: the other side closes once it has read it, or is closed for silence.
-  void end_gently() {
-    error_code ignored;
-    socket_.shutdown(tcp::socket::shutdown_send, ignored);
-  }
+  void end_gently() { socket_.end_sending(); }
 
-  tcp::socket socket_;
+  Socket socket_;
+  const std::string address_;
   std::shared_ptr<Impl> receiver_;
   FrameBuffer in_;
   size_t wanted_ = 0;
@@ -224,7 +281,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   uint64_t heard_us_;
   bool greeted_ = false;
   bool write_active_ = false;
-  bool closing_ = false;
+  bool closing_ = false;  // it was refused; nothing that it sends is looked at
+  bool counted_plain_ = false;
   bool closed_ = false;
 };
 
@@ -237,6 +295,18 @@ void PeerReceiver::Impl::sweep_later(std::shared_ptr<Impl> self) {
     for (const auto& connection : all) connection->check_time(now_us);
     self->sweep_later(self);
   });
+}
+
+// Strangers that connect and say nothing must not keep the members out: the oldest gives way.
+bool PeerReceiver::Impl::make_room() {
+  if (connections.size() < shared->options.max_connections) return true;
+  std::shared_ptr<Connection> oldest;
+  for (const auto& connection : connections) {
+    if (connection->is_admitted()) continue;
+    if (!oldest || connection->heard_us() < oldest->heard_us()) oldest = connection;
+  }
+  if (oldest) oldest->close();
+  return oldest != nullptr;
 }
 
 PeerReceiver::PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<PeerShared> shared,
@@ -254,14 +324,19 @@ PeerReceiver::~PeerReceiver() {
 }
 
 void PeerReceiver::adopt(tcp::socket socket) {
-  if (impl_->stopped || impl_->connections.size() >= impl_->shared->options.max_connections) {
+  if (impl_->stopped || !impl_->make_room()) {
     error_code ignored;
     socket.close(ignored);
     return;
   }
   auto connection = std::make_shared<Impl::Connection>(std::move(socket), impl_);
   impl_->connections.insert(connection);
-  connection->read();
+  connection->start();
+}
+
+void PeerReceiver::end_revoked() {
+  const auto all = impl_->connections;
+  for (const auto& connection : all) connection->end_if_revoked();
 }
 
 size_t PeerReceiver::connections() const { return impl_->connections.size(); }

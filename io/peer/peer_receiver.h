@@ -41,6 +41,9 @@ class PeerReceiver {
   // Serves an accepted socket of this loop (io/net/listener.h).
   void adopt(boost::asio::ip::tcp::socket socket);
 
+  // Closes the connections that were made with a secret that is withdrawn.
+  void end_revoked();
+
   size_t connections() const;
 
  private:

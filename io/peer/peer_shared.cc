@@ -23,6 +23,7 @@ void PeerShared::say_hello(pb::PeerHello* hello) const {
   hello->set_node_id(self.node_id);
   hello->set_incarnation(self.incarnation);
   hello->set_life(self.life);
+  hello->set_encrypts(security.is_on());
   hello->mutable_features()->Assign(options.features.begin(), options.features.end());
 }
 

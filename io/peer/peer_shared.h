@@ -11,6 +11,8 @@
 
 #include "core/api/features.h"
 #include "core/base/ids.h"
+#include "io/access/log_throttle.h"
+#include "io/peer/peer_security.h"
 
 namespace spdlog {
 class logger;
@@ -34,6 +36,8 @@ struct PeerOptions {
   uint64_t retry_ms = 50;       // doubled after each failure up to
   uint64_t retry_ms_max = 2000;
   Features features = {};  // of this program
+  // Beside encrypted connections, with peers that do not encrypt: while a cluster changes over.
+  bool accept_plaintext = false;
 };
 
 // Who this node says it is.
@@ -60,6 +64,7 @@ struct PeerCounters {
   std::atomic<uint64_t> connections_lost{0};
   std::atomic<uint64_t> connections_refused{0};  // by either side
   std::atomic<uint64_t> garbage{0};              // connections closed for what they carried
+  std::atomic<uint64_t> plain_links{0};          // open now, in either direction
 };
 
 class PeerShared {
@@ -72,6 +77,8 @@ class PeerShared {
   const PeerOptions options;
   const std::shared_ptr<spdlog::logger> logger;
   PeerCounters counters;
+  PeerSecurity security;
+  LogThrottle refusals;
 
   PeerIdentity identity() const {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -153,6 +153,7 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   declare_data_commands(app, cli);
   declare_bucket_commands(app, cli);
   declare_cluster_commands(app, cli);
+  declare_security_commands(app, cli);
   read_decimal(app);
   restore_whole(app);
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());

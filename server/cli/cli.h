@@ -1,6 +1,6 @@
 // vordb-cli: every client operation from a shell. The commands are declared by family (cli_data.cc,
-// cli_buckets.cc, cli_cluster.cc); what they share is here: where the node is, how answers are
-// shown, and what exit statuses mean.
+// cli_buckets.cc, cli_cluster.cc, cli_security.cc); what they share is here: where the node is, how
+// answers are shown, and what exit statuses mean.
 #pragma once
 
 #include <cstdint>
@@ -56,6 +56,7 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli);
 void declare_data_commands(CLI::App& app, Cli& cli);
 void declare_bucket_commands(CLI::App& app, Cli& cli);
 void declare_cluster_commands(CLI::App& app, Cli& cli);
+void declare_security_commands(CLI::App& app, Cli& cli);
 
 // `members` without a key: those of the cluster.
 int show_cluster_members(Cli& cli);

@@ -127,11 +127,12 @@ int show(Cli& cli, const std::string& method, const std::string& target, const s
 }
 
 void print_members(Cli& cli, const Json& answer) {
-  TextTable table({"node", "address", "status", "zone", ">partitions", "connected"});
+  TextTable table({"node", "address", "status", "zone", ">partitions", "connected", "encrypted"});
   for (const Json& member : answer.value("members", Json::array())) {
     table.add({member.value("node_id", ""), member.value("address", ""), member.value("status", ""),
                member.value("zone", ""), std::to_string(member.value("partitions", 0)),
-               member.value("connected", false) ? "yes" : "no"});
+               member.value("connected", false) ? "yes" : "no",
+               member.value("encrypted", false) ? "yes" : "no"});
   }
   cli.out << table.to_string();
 }

@@ -228,6 +228,17 @@ const Setting kTable[] = {
      .max = kDayMs,
      .meaning = "A connection without a request for this long is closed, ms."},
 
+    {.name = "cluster_secret_file",
+     .group = "Security",
+     .member = &S::cluster_secret_file,
+     .meaning = "File with the cluster's secret, the same on every node, made by `vordb-cli "
+                "secret`: connections between nodes are encrypted, and only nodes that have it "
+                "are let in."},
+    {.name = "accept_plaintext",
+     .group = "Security",
+     .member = &S::accept_plaintext,
+     .meaning = "Also serves nodes that do not encrypt yet, while a running cluster changes over."},
+
     {.name = "allowed_hosts",
      .group = "Operations",
      .member = &S::allowed_hosts,

@@ -56,6 +56,9 @@ struct Settings {
   uint64_t tcp_max_message_size_mb = 16;
   uint64_t idle_timeout_ms = 60000;
 
+  std::string cluster_secret_file;
+  bool accept_plaintext = false;
+
   std::vector<std::string> allowed_hosts;
   bool metrics_enabled = true;
   std::string log_level = "info";

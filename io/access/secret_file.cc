@@ -1,0 +1,120 @@
+#include "io/access/secret_file.h"
+
+#include <fcntl.h>
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "core/base/assert.h"
+
+namespace vordb::io {
+namespace {
+
+constexpr size_t kSmallFileBytesMax = 1u << 20;
+constexpr size_t kSecretsMax = 4;
+constexpr size_t kSecretCharactersMin = 32;
+constexpr size_t kSecretCharactersMax = 1024;
+
+absl::Status unreadable_file(const std::string& path, int error) {
+  return absl::NotFoundError(
+      absl::StrCat(path, " cannot be read: ", std::generic_category().message(error)));
+}
+
+// `mode` gets the file's permissions.
+absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode) {
+  // Opening does not wait for the writer of a pipe; reading waits for one that is there.
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (fd < 0) return unreadable_file(path, errno);
+  struct stat status {};
+  ssize_t got = ::fstat(fd, &status) == 0 && ::fcntl(fd, F_SETFL, 0) == 0 ? 1 : -1;
+  std::string bytes;
+  while (got > 0 && bytes.size() <= kSmallFileBytesMax) {
+    char part[4096];
+    got = ::read(fd, part, sizeof part);
+    if (got > 0) bytes.append(part, size_t(got));
+  }
+  const int error = got < 0 ? errno : EFBIG;
+  ::close(fd);
+  if (got != 0) return unreadable_file(path, error);
+  *mode = status.st_mode;
+  return bytes;
+}
+
+}  // namespace
+
+std::string new_secret() {
+  std::string bytes(32, '\0');
+  const int done = RAND_bytes(reinterpret_cast<uint8_t*>(bytes.data()), int(bytes.size()));
+  VORDB_ASSERT(done == 1, "the system gives random bytes");
+  return absl::BytesToHexString(bytes);
+}
+
+std::string sha256(std::string_view bytes) {
+  std::string hash(32, '\0');
+  const int done = EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<uint8_t*>(hash.data()),
+                              nullptr, EVP_sha256(), nullptr);
+  VORDB_ASSERT(done == 1, "OpenSSL has SHA-256");
+  return hash;
+}
+
+absl::StatusOr<std::string> read_small_file(const std::string& path) {
+  mode_t ignored = 0;
+  return read_with_mode(path, &ignored);
+}
+
+absl::StatusOr<std::string> read_private_file(const std::string& path) {
+  mode_t mode = 0;
+  absl::StatusOr<std::string> bytes = read_with_mode(path, &mode);
+  if ((mode & (S_IROTH | S_IWOTH)) == 0) return bytes;
+  return absl::PermissionDeniedError(
+      absl::StrCat(path, " is open to every user of this machine: chmod o-rwx ", path));
+}
+
+absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
+  const absl::StatusOr<std::string> text = read_private_file(path);
+  if (!text.ok()) return text.status();
+  std::vector<std::string> secrets;
+  size_t number = 0;
+  for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
+    ++number;
+    const absl::string_view secret = absl::StripAsciiWhitespace(line);
+    if (secret.empty()) continue;
+    if (secret.size() < kSecretCharactersMin || secret.size() > kSecretCharactersMax) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(path, ": line ", number, " has ", secret.size(),
+                       " characters; a secret has ", kSecretCharactersMin, " to ",
+                       kSecretCharactersMax, ", and `vordb-cli secret` makes one"));
+    }
+    secrets.emplace_back(secret);
+  }
+  if (secrets.empty() || secrets.size() > kSecretsMax) {
+    return absl::InvalidArgumentError(absl::StrCat(path, " holds ", secrets.size(),
+                                                   " secrets; it must hold 1 to ", kSecretsMax,
+                                                   ", one a line"));
+  }
+  return secrets;
+}
+
+absl::Status create_file(const std::string& path, std::string_view bytes, mode_t mode) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  if (fd < 0 && errno == EEXIST) return absl::AlreadyExistsError(path + " exists");
+  const bool written = fd >= 0 &&
+                       ::write(fd, bytes.data(), bytes.size()) == ssize_t(bytes.size()) &&
+                       ::fsync(fd) == 0;
+  const int error = errno;
+  if (fd >= 0) ::close(fd);
+  if (written) return absl::OkStatus();
+  if (fd >= 0) ::unlink(path.c_str());
+  return absl::InternalError(
+      absl::StrCat(path, " cannot be written: ", std::generic_category().message(error)));
+}
+
+}  // namespace vordb::io

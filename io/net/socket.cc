@@ -1,0 +1,46 @@
+#include "io/net/socket.h"
+
+namespace vordb::io {
+
+void Socket::encrypt(const TlsContext& context, TlsRole role) {
+  Error ignored;
+  socket_.non_blocking(true, ignored);
+  tls_ = std::make_unique<TlsSession>(context, role, socket_.native_handle());
+}
+
+std::string Socket::reason(const Error& error) const {
+  return tls_ ? tls_->reason(error) : error.message();
+}
+
+std::string Socket::remote_address() const {
+  Error error;
+  const tcp::endpoint remote = socket_.remote_endpoint(error);
+  return error ? "" : remote.address().to_string(error);
+}
+
+void Socket::end_sending() {
+  if (tls_) tls_->end_sending();
+  Error ignored;
+  socket_.shutdown(tcp::socket::shutdown_send, ignored);
+}
+
+void Socket::end_receiving() {
+  Error ignored;
+  socket_.shutdown(tcp::socket::shutdown_receive, ignored);
+}
+
+void Socket::close() {
+  if (tls_) tls_->end_sending();
+  tls_.reset();
+  ++closes_;
+  Error ignored;
+  socket_.close(ignored);
+}
+
+Socket::tcp::socket Socket::release() {
+  end_sending();
+  tls_.reset();
+  return std::move(socket_);
+}
+
+}  // namespace vordb::io

@@ -1,0 +1,146 @@
+#include "io/net/tls_session.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <sys/socket.h>
+
+#include <utility>
+
+#include "core/base/assert.h"
+#include "io/net/asio.h"
+
+namespace vordb::io {
+namespace {
+
+int send_without_signal(BIO* bio, const char* bytes, int size) {
+  const int sent = int(::send(int(BIO_get_fd(bio, nullptr)), bytes, size_t(size), MSG_NOSIGNAL));
+  BIO_clear_retry_flags(bio);
+  if (sent <= 0 && BIO_sock_should_retry(sent) != 0) BIO_set_retry_write(bio);
+  return sent;
+}
+
+// OpenSSL's own sockets raise SIGPIPE when the other side has closed.
+const BIO_METHOD* socket_method() {
+  static const BIO_METHOD* const method = [] {
+    BIO_METHOD* const made = BIO_meth_new(BIO_TYPE_SOCKET, "socket without SIGPIPE");
+    BIO_meth_set_create(made, BIO_meth_get_create(BIO_s_socket()));
+    BIO_meth_set_destroy(made, BIO_meth_get_destroy(BIO_s_socket()));
+    BIO_meth_set_ctrl(made, BIO_meth_get_ctrl(BIO_s_socket()));
+    BIO_meth_set_read(made, BIO_meth_get_read(BIO_s_socket()));
+    BIO_meth_set_write(made, send_without_signal);
+    return made;
+  }();
+  return method;
+}
+
+// SSL_get_error() would take an earlier error of this thread for that of the next call.
+void forget_tls_errors() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
+}  // namespace
+
+TlsContext new_tls_context() {
+  TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
+  SSL_CTX* const made = context.get();
+  // With OpenSSL 3.0's own list of groups a handshake costs four times as much.
+  const bool ready = made != nullptr && SSL_CTX_set_min_proto_version(made, TLS1_2_VERSION) == 1 &&
+                     SSL_CTX_set1_groups_list(made, "X25519:P-256") == 1 &&
+                     SSL_CTX_set_cipher_list(made, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
+  VORDB_ASSERT(ready, "OpenSSL has TLS");
+  SSL_CTX_set_num_tickets(made, 0);
+  SSL_CTX_set_session_cache_mode(made, SSL_SESS_CACHE_OFF);
+  // The messages of all protocols say where they end, so an end without close_notify hides nothing.
+  SSL_CTX_set_options(made,
+                      SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  SSL_CTX_set_mode(made, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                             SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_read_ahead(made, 1);
+  return context;
+}
+
+std::string last_tls_error() {
+  const char* const text = ERR_reason_error_string(ERR_peek_last_error());
+  return text != nullptr ? text : "TLS failed";
+}
+
+TlsSession::TlsSession(const TlsContext& context, TlsRole role, int descriptor)
+    : ssl_(SSL_new(context.get())) {
+  BIO* const bio = BIO_new(socket_method());
+  VORDB_ASSERT(ssl_ != nullptr && bio != nullptr, "there is memory for a connection");
+  BIO_set_fd(bio, descriptor, BIO_NOCLOSE);
+  SSL_set_bio(ssl_, bio, bio);
+  SSL_set_app_data(ssl_, this);
+  if (role == TlsRole::kClient) {
+    SSL_set_connect_state(ssl_);
+  } else {
+    SSL_set_accept_state(ssl_);
+  }
+}
+
+TlsSession::~TlsSession() { SSL_free(ssl_); }
+
+TlsSession::Progress TlsSession::handshake() {
+  forget_tls_errors();
+  const int result = SSL_do_handshake(ssl_);
+  if (result != 1) return no_progress(result);
+  SSL_free_buffers(ssl_);
+  drained_ = SSL_has_pending(ssl_) == 0;
+  return {};
+}
+
+TlsSession::Progress TlsSession::read(char* room, size_t size) {
+  forget_tls_errors();
+  drained_ = false;
+  size_t bytes = 0;
+  while (bytes < size && !drained_) {
+    size_t got = 0;
+    const int result = SSL_read_ex(ssl_, room + bytes, size - bytes, &got);
+    if (result != 1 && bytes == 0) return no_progress(result);
+    if (result != 1) break;  // the next read meets the same
+    bytes += got;
+    drained_ = SSL_has_pending(ssl_) == 0;
+  }
+  return {.bytes = bytes};
+}
+
+TlsSession::Progress TlsSession::write(std::string_view bytes) {
+  forget_tls_errors();
+  size_t sent = 0;
+  const int result = SSL_write_ex(ssl_, bytes.data(), bytes.size(), &sent);
+  if (result != 1) return no_progress(result);
+  return {.bytes = sent};
+}
+
+void TlsSession::end_sending() {
+  if (failure_.empty() && SSL_is_init_finished(ssl_) == 1) SSL_shutdown(ssl_);
+}
+
+TlsSession::Progress TlsSession::no_progress(int result) {
+  switch (SSL_get_error(ssl_, result)) {
+    case SSL_ERROR_WANT_READ:
+      return {.wait = Wait::kToRead};
+    case SSL_ERROR_WANT_WRITE:
+      return {.wait = Wait::kToWrite};
+    case SSL_ERROR_ZERO_RETURN:
+      return {.error = boost::asio::error::eof};
+    case SSL_ERROR_SYSCALL:
+      failure_ = "the other side has closed the connection";
+      return {.error = boost::asio::error::connection_reset};
+    default:
+      failure_ = last_tls_error();
+      return {.error = make_error_code(boost::system::errc::protocol_error)};
+  }
+}
+
+bool TlsSession::has_received() const { return BIO_number_read(SSL_get_rbio(ssl_)) > 0; }
+
+std::string TlsSession::reason(const boost::system::error_code& error) const {
+  return failure_.empty() ? error.message() : failure_;
+}
+
+void TlsSession::note_key(SSL* ssl, std::string name) {
+  static_cast<TlsSession*>(SSL_get_app_data(ssl))->key_name_ = std::move(name);
+}
+
+}  // namespace vordb::io

@@ -1,0 +1,141 @@
+#include "io/peer/peer_security.h"
+
+#include <openssl/hmac.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
+#include "core/base/assert.h"
+#include "io/access/secret_file.h"
+#include "io/net/socket.h"
+
+namespace vordb::io {
+
+namespace {
+
+using KeyList = std::vector<ClusterKey>;
+
+// The only suite whose hash is the one that pre-shared keys of this kind go with: with OpenSSL's
+// own list it chooses another and then ignores the key.
+constexpr const char* kSuite = "TLS_AES_128_GCM_SHA256";
+constexpr uint8_t kSuiteId[] = {0x13, 0x01};
+// OpenSSL takes a session only where it belongs to the context, if certificates are checked there.
+constexpr uint8_t kContextId[] = {'v', 'o', 'r', 'd', 'b'};
+
+void free_keys(void*, void* keys, CRYPTO_EX_DATA*, int, long, void*) {
+  delete static_cast<KeyList*>(keys);
+}
+
+// Where a context holds its keys.
+int keys_index() {
+  static const int index = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, free_keys);
+  return index;
+}
+
+const KeyList& keys_of(const SSL_CTX* context) {
+  return *static_cast<const KeyList*>(SSL_CTX_get_ex_data(context, keys_index()));
+}
+
+SSL_SESSION* session_with(SSL* ssl, const ClusterKey& key) {
+  SSL_SESSION* const session = SSL_SESSION_new();
+  const SSL_CIPHER* const suite = SSL_CIPHER_find(ssl, kSuiteId);
+  const bool made =
+      session != nullptr && suite != nullptr &&
+      SSL_SESSION_set1_master_key(session, reinterpret_cast<const uint8_t*>(key.bytes.data()),
+                                  key.bytes.size()) == 1 &&
+      SSL_SESSION_set_cipher(session, suite) == 1 &&
+      SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1 &&
+      SSL_SESSION_set1_id_context(session, kContextId, sizeof kContextId) == 1;
+  VORDB_ASSERT(made, "OpenSSL takes a pre-shared key");
+  return session;
+}
+
+// The connecting side offers its first key.
+int offer_key(SSL* ssl, const EVP_MD*, const uint8_t** name, size_t* name_bytes,
+              SSL_SESSION** session) {
+  const ClusterKey& key = keys_of(SSL_get_SSL_CTX(ssl)).front();
+  TlsSession::note_key(ssl, key.name);
+  *name = reinterpret_cast<const uint8_t*>(key.name.data());
+  *name_bytes = key.name.size();
+  *session = session_with(ssl, key);
+  return 1;
+}
+
+// The accepting side looks for the key that was offered. Without one the handshake fails, as there
+// is no certificate either.
+int find_key(SSL* ssl, const uint8_t* name, size_t name_bytes, SSL_SESSION** session) {
+  const std::string_view offered(reinterpret_cast<const char*>(name), name_bytes);
+  // The name comes from a stranger and goes into the log.
+  TlsSession::note_key(ssl, absl::CHexEscape(std::string(offered.substr(0, 64))));
+  *session = nullptr;
+  for (const ClusterKey& key : keys_of(SSL_get_SSL_CTX(ssl))) {
+    if (key.name == offered) *session = session_with(ssl, key);
+  }
+  return 1;
+}
+
+// A peer that does not use the key would show a certificate instead: none is good enough.
+int refuse_certificate(int, X509_STORE_CTX*) { return 0; }
+
+TlsContext make_context(const KeyList& keys) {
+  TlsContext context = new_tls_context();
+  SSL_CTX* const made = context.get();
+  const bool ready = SSL_CTX_set_min_proto_version(made, TLS1_3_VERSION) == 1 &&
+                     SSL_CTX_set_ciphersuites(made, kSuite) == 1 &&
+                     SSL_CTX_set_session_id_context(made, kContextId, sizeof kContextId) == 1 &&
+                     SSL_CTX_set_ex_data(made, keys_index(), new KeyList(keys)) == 1;
+  VORDB_ASSERT(ready, "OpenSSL has TLS 1.3");
+  SSL_CTX_set_verify(made, SSL_VERIFY_PEER, refuse_certificate);
+  SSL_CTX_set_psk_use_session_callback(made, offer_key);
+  SSL_CTX_set_psk_find_session_callback(made, find_key);
+  return context;
+}
+
+}  // namespace
+
+ClusterKey cluster_key(std::string_view secret) {
+  constexpr std::string_view kPurpose = "vordb cluster v1";
+  std::string bytes(32, '\0');
+  const uint8_t* const done =
+      HMAC(EVP_sha256(), secret.data(), int(secret.size()),
+           reinterpret_cast<const uint8_t*>(kPurpose.data()), kPurpose.size(),
+           reinterpret_cast<uint8_t*>(bytes.data()), nullptr);
+  VORDB_ASSERT(done != nullptr, "OpenSSL has HMAC");
+  return {bytes, "vordb1:" + absl::BytesToHexString(sha256(bytes).substr(0, 8))};
+}
+
+void PeerSecurity::use(const std::vector<std::string>& secrets) {
+  VORDB_ASSERT(!secrets.empty(), "a file of secrets holds one");
+  KeyList keys;
+  for (const std::string& secret : secrets) keys.push_back(cluster_key(secret));
+  TlsContext next = make_context(keys);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  context_ = std::move(next);
+}
+
+TlsContext PeerSecurity::context() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return context_;
+}
+
+std::string PeerSecurity::known_keys() const {
+  const auto now = context();
+  return absl::StrJoin(keys_of(now.get()), ", ",
+                       [](std::string* out, const ClusterKey& key) { out->append(key.name); });
+}
+
+void PeerSecurity::encrypt(Socket& socket, TlsRole role) const {
+  if (const auto now = context()) socket.encrypt(now, role);
+}
+
+bool PeerSecurity::is_revoked(const Socket& socket) const {
+  const auto now = context();
+  if (!now || !socket.is_encrypted() || socket.tls().key_name().empty()) return false;
+  const KeyList& keys = keys_of(now.get());
+  return std::none_of(keys.begin(), keys.end(),
+                      [&](const ClusterKey& key) { return key.name == socket.tls().key_name(); });
+}
+
+}  // namespace vordb::io

@@ -1,0 +1,168 @@
+// Encrypted connections between nodes: who is let in, who is told why not, and what ends them.
+#include "io/peer/peer_security.h"
+
+#include <doctest/doctest.h>
+
+#include "absl/strings/escaping.h"
+#include "io/access/secret_file.h"
+#include "io/testing/peer_fixture.h"
+
+namespace vordb::io::peer_security_test {
+
+using namespace vordb::io::testing;
+
+namespace {
+
+PeerOptions quick(bool accept_plaintext = false) {
+  PeerOptions options;
+  options.retry_ms = 5;
+  options.retry_ms_max = 20;
+  options.accept_plaintext = accept_plaintext;
+  return options;
+}
+
+std::string meet(SendingSide& sending, const std::string& address) {
+  std::promise<std::string> met;
+  sending.links->link(address)->meet([&](const pb::PeerHello* peer, const std::string& why) {
+    met.set_value(peer ? peer->node_id() : why);
+  });
+  return met.get_future().get();
+}
+
+bool is_encrypted(SendingSide& sending, const ReceivingSide& receiving) {
+  return sending.links->figures(receiving.address()).encrypted;
+}
+
+const std::string kOld = new_secret();
+const std::string kNew = new_secret();
+
+}  // namespace
+
+TEST_CASE("peer security: with one secret messages of any size arrive in order") {
+  ReceivingSide receiving(quick());
+  SendingSide sending(quick());
+  receiving.shared->security.use({kOld});
+  sending.shared->security.use({kOld});
+  constexpr uint32_t kMessages = 3000;
+  for (uint32_t i = 0; i < kMessages; ++i)
+    sending.send(receiving.address(), 2, announcement(i, i % 100 == 0 ? 100000 + i : i % 300));
+  REQUIRE(receiving.wait_for(kMessages));
+  receiving.thread.run([&] {
+    for (uint32_t i = 0; i < kMessages; ++i) REQUIRE(receiving.arrived[i].message.partition() == i);
+  });
+  CHECK(is_encrypted(sending, receiving));
+}
+
+TEST_CASE("peer security: another secret, or none, is refused, and both sides say why") {
+  ReceivingSide receiving(quick());
+  receiving.shared->security.use({kOld});
+  SendingSide other(quick(true));
+  other.shared->security.use({kNew});
+  for (int times = 0; times < 3; ++times) {
+    const std::string why = meet(other, receiving.address());
+    CHECK_MESSAGE(why.find(cluster_key(kNew).name) != std::string::npos, why);
+  }
+  SendingSide plain(quick());
+  CHECK(meet(plain, receiving.address()) ==
+        "it refused us: only encrypted connections are taken here: set cluster_secret_file");
+  CHECK(receiving.shared->counters.messages_received == 0);
+
+  ReceivingSide open(quick());
+  SendingSide strict(quick());
+  strict.shared->security.use({kOld});
+  CHECK(meet(strict, open.address()) ==
+        "it does not answer TLS: is cluster_secret_file set there?");
+}
+
+TEST_CASE("peer security: a cluster changes over, and a peer that encrypts gets no plain link") {
+  SendingSide sending(quick(true));
+  sending.shared->security.use({kOld});
+  uint16_t port = 0;
+  {
+    ReceivingSide before(quick());
+    port = before.port;
+    sending.send(before.address(), 2, announcement(1));
+    CHECK(ReceivingSide::wait_until([&] {
+      sending.send(before.address(), 2, announcement(1));
+      return before.count() > 0;
+    }));
+    CHECK(!is_encrypted(sending, before));
+  }
+  ReceivingSide after(quick(true), port);
+  after.shared->security.use({kOld});
+  CHECK(ReceivingSide::wait_until([&] {
+    sending.send(after.address(), 2, announcement(1));
+    return is_encrypted(sending, after);
+  }));
+  SendingSide plain(quick());
+  plain.send(after.address(), 2, announcement(7));
+  CHECK(ReceivingSide::wait_until([&] { return after.shared->counters.plain_links == 1; }));
+}
+
+TEST_CASE("peer security: a withdrawn secret ends the connections that it let in, on either side") {
+  ReceivingSide receiving(quick());
+  SendingSide sending(quick());
+  receiving.shared->security.use({kOld});
+  sending.shared->security.use({kOld});
+  sending.send(receiving.address(), 2, announcement(1));
+  REQUIRE(receiving.wait_for(1));
+
+  // Both are known: nothing changes for what is open.
+  receiving.shared->security.use({kOld, kNew});
+  receiving.thread.run([&] { receiving.receiver->end_revoked(); });
+  CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 1);
+
+  receiving.shared->security.use({kNew});
+  receiving.thread.run([&] { receiving.receiver->end_revoked(); });
+  CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 0);
+  REQUIRE(ReceivingSide::wait_until([&] { return !is_encrypted(sending, receiving); }));
+  CHECK(meet(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
+
+  receiving.shared->security.use({kNew, kOld});
+  CHECK(meet(sending, receiving.address()) == "node2");
+  sending.shared->security.use({kNew});
+  sending.links->end_revoked();
+  CHECK(ReceivingSide::wait_until([&] {
+    return sending.shared->counters.connections_made == 3 && is_encrypted(sending, receiving);
+  }));
+}
+
+TEST_CASE("peer security: a link that is led back to its own node carries nothing for a member") {
+  SendingSide sending(quick());
+  sending.shared->security.use({kOld});
+  ReceivingSide mirror(quick());
+  mirror.shared->security.use({kOld});
+  mirror.shared->set_identity(sending.shared->identity());
+  sending.send(mirror.address(), 2, announcement(1));
+  sending.send(mirror.address(), 0, announcement(7));
+  REQUIRE(mirror.wait_for(1));
+  mirror.thread.run([&] { CHECK(mirror.arrived[0].message.partition() == 7); });
+}
+
+TEST_CASE("peer security: a wrong secret gets no plain link, though both sides accept plaintext") {
+  ReceivingSide receiving(quick(true));
+  SendingSide sending(quick(true));
+  receiving.shared->security.use({kOld});
+  sending.shared->security.use({kNew});
+  for (int times = 0; times < 3; ++times)
+    CHECK(meet(sending, receiving.address()).starts_with("it does not accept cluster secret"));
+}
+
+TEST_CASE("peer security: silent strangers do not keep a member out") {
+  PeerOptions options = quick();
+  options.max_connections = 2;
+  ReceivingSide receiving(options);
+  RawClient first(receiving.port), second(receiving.port);
+  SendingSide sending(quick());
+  CHECK(meet(sending, receiving.address()) == "node2");
+}
+
+// By `printf %s "vordb cluster v1" | openssl dgst -sha256 -hmac ssssssssssssssssssssssssssssssss`.
+TEST_CASE("peer security: every version derives the same key and name from a secret") {
+  const ClusterKey key = cluster_key(std::string(32, 's'));
+  CHECK(absl::BytesToHexString(key.bytes) ==
+        "ec89e02ff7df20490f09a25eb71923f87ac7a71aae3253cd2c13e99966f4a89e");
+  CHECK(key.name == "vordb1:cc2495794dc50ec6");
+}
+
+}  // namespace vordb::io::peer_security_test
