@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "io/net/client_stream.h"
 
 namespace vordb::io {
 
@@ -15,10 +16,11 @@ struct HttpAnswer {
 };
 
 // `method` is GET, POST, PUT or DELETE; `target` begins with / and is already percent-encoded. Any
-// status is an answer. Unavailable: nothing listens there or the connection broke;
-// DeadlineExceeded: no whole answer within timeout_ms; InvalidArgument: the host is unknown.
+// status is an answer. Aborted: the connection broke; DeadlineExceeded: the server was silent for
+// timeout_ms. Other errors are those of ClientStream::connect(): nothing was sent.
 absl::StatusOr<HttpAnswer> http_call(const std::string& host, uint16_t port,
                                      const std::string& method, const std::string& target,
-                                     const std::string& body, int timeout_ms);
+                                     const std::string& body, int timeout_ms,
+                                     const ClientOptions& options = {});
 
 }  // namespace vordb::io

@@ -47,18 +47,20 @@ struct HttpConnection::Parser {
   bool head_accepted = false;
 };
 
-HttpConnection::HttpConnection(boost::asio::ip::tcp::socket socket,
-                               std::shared_ptr<HttpShared> shared,
+HttpConnection::HttpConnection(Socket socket, std::shared_ptr<HttpShared> shared,
                                ConnectionTable<HttpConnection>::Place place)
     : socket_(std::move(socket)),
       shared_(std::move(shared)),
       place_(place),
-      local_(is_loopback(socket_)),
+      local_(is_loopback(socket_.transport())),
       last_active_us_(steady_us()) {}
 
 HttpConnection::~HttpConnection() = default;
 
-void HttpConnection::start() { read(); }
+void HttpConnection::start() {
+  shared_->metrics.connection_opened(Protocol::kHttp, plain_);
+  read();
+}
 
 // ---- input ----
 
@@ -102,7 +104,7 @@ void HttpConnection::go_on() {
   // A client that has shut its side in the middle of a request gets no answer to it.
   const bool ended = close_after_ || no_more_input_;
   if (!ended || closed_ || !ring_.empty() || write_active_ || !out_.empty() || reading_) return;
-  if (close_after_ && !no_more_input_) shared_->closer.close(std::move(socket_));
+  if (close_after_ && !no_more_input_) shared_->closer.close(socket_.release());
   close();
 }
 
@@ -301,7 +303,7 @@ void HttpConnection::ask_node() {
         return response;
       }));
     case AdminCall::kMembers:
-      return admin.members(answer_as<std::vector<MemberInfo>>(plain));
+      return admin.members(answer_as<MembersInfo>(plain));
     case AdminCall::kRing:
       return admin.ring(answer_as<RingInfo>(plain));
     case AdminCall::kHandoff:
@@ -383,18 +385,15 @@ void HttpConnection::on_written(error_code error) {
 void HttpConnection::finish() {
   close_after_ = true;
   if (!ring_.empty()) ring_.at(ring_.newest()).keep_alive = false;
-  error_code ignored;
-  // Ends a read under way as if the client had shut its side.
-  if (reading_) socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_receive, ignored);
+  if (reading_) socket_.end_receiving();
   go_on();
 }
 
 void HttpConnection::close() {
   if (!closed_) {
     closed_ = true;
-    error_code ignored;
-    socket_.close(ignored);
-    shared_->metrics.connection_closed(Protocol::kHttp);
+    socket_.close();
+    shared_->metrics.connection_closed(Protocol::kHttp, plain_);
     if (to_node_) {
       // The node's answer may never come.
       to_node_.reset();
@@ -415,8 +414,7 @@ void HttpConnection::check_time(uint64_t now_us) {
     flush();
     // Its read under way ends with the connection, after the answer was written.
     no_more_input_ = true;
-    error_code ignored;
-    socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_receive, ignored);
+    socket_.end_receiving();
     return;
   }
   if ((parser_ == nullptr || write_active_) && over(last_active_us_, options.idle_timeout_ms))

@@ -9,8 +9,6 @@
 #include <optional>
 #include <string>
 
-#include <boost/asio/ip/tcp.hpp>
-
 #include "core/wire/client_codec.h"
 #include "io/http/http_routes.h"
 #include "io/http/http_server.h"
@@ -27,12 +25,13 @@ class HttpConnection;
 // What the connections of one server share.
 struct HttpShared {
   HttpShared(boost::asio::io_context& io, Backend& to, NodeAdmin& node, HttpServerOptions with,
-             ShardMetrics& counts)
+             ShardMetrics& counts, ClientAccess& checks)
       : loop(io),
         backend(to),
         admin(node),
         options(with),
         metrics(counts),
+        access(checks),
         closer(closing_max(with.max_connections)),
         ready(io) {
     codec.observe([this](std::string_view constraint) { backend.violated(constraint); });
@@ -43,6 +42,7 @@ struct HttpShared {
   NodeAdmin& admin;
   HttpServerOptions options;
   ShardMetrics& metrics;
+  ClientAccess& access;
   ClientCodec codec;
   GentleCloser closer;
   ConnectionTable<HttpConnection> table;
@@ -73,7 +73,7 @@ struct HttpWaiting : WaitingRequest {
 
 class HttpConnection : public Resumable, public std::enable_shared_from_this<HttpConnection> {
  public:
-  HttpConnection(boost::asio::ip::tcp::socket socket, std::shared_ptr<HttpShared> shared,
+  HttpConnection(Socket socket, std::shared_ptr<HttpShared> shared,
                  ConnectionTable<HttpConnection>::Place place);
   ~HttpConnection();
 
@@ -115,7 +115,8 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   template <typename T>
   std::function<void(T)> answer_as(std::function<HttpResponse(const T&)> make);
 
-  boost::asio::ip::tcp::socket socket_;
+  Socket socket_;
+  const bool plain_ = !socket_.is_encrypted();
   std::shared_ptr<HttpShared> shared_;
   ConnectionTable<HttpConnection>::Place place_;
   const bool local_;  // it came to a loopback address

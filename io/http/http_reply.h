@@ -21,7 +21,7 @@ struct HttpEcho {
 
 HttpResponse to_http(const HttpEcho& asked, ClientReply reply);
 HttpResponse to_http(const NodeStatus& status);
-HttpResponse to_http(const std::vector<MemberInfo>& members);
+HttpResponse to_http(const MembersInfo& info);
 HttpResponse to_http(const RingInfo& ring);
 HttpResponse to_http(const HandoffInfo& handoff);
 HttpResponse to_http(const RepairInfo& repair);

@@ -32,9 +32,9 @@ HttpResponse readiness(const NodeStatus& status) {
   return answer(status.serving ? 200 : 503, std::move(body));
 }
 
-HttpResponse to_http(const std::vector<MemberInfo>& members) {
+HttpResponse to_http(const MembersInfo& info) {
   OrderedJson list = OrderedJson::array();
-  for (const MemberInfo& member : members) {
+  for (const MemberInfo& member : info.members) {
     list.push_back({{"node_id", member.node_id},
                     {"address", member.address},
                     {"status", member.status},
@@ -46,7 +46,9 @@ HttpResponse to_http(const std::vector<MemberInfo>& members) {
                     {"incarnation", member.incarnation},
                     {"features", member.features}});
   }
-  return answer(200, {{"members", std::move(list)}});
+  return answer(200, {{"members", std::move(list)},
+                      {"plain_links", info.plain_links},
+                      {"plain_clients", info.plain_clients}});
 }
 
 HttpResponse to_http(const RingInfo& ring) {

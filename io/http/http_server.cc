@@ -38,26 +38,44 @@ struct HttpServer::Impl {
     });
   }
 
-  // A best effort: the answer fits any socket's buffer, so this does not wait.
-  void turn_away(tcp::socket socket) {
-    shared->metrics.connection_refused(Protocol::kHttp);
+  void turn_away(Socket socket, const HttpResponse& response) {
     std::string bytes;
-    append_response(http_error(503, "unavailable", "too many connections"), false, false, &bytes);
-    error_code ignored;
-    socket.non_blocking(true, ignored);
-    socket.write_some(boost::asio::buffer(bytes), ignored);
-    shared->closer.close(std::move(socket));
+    append_response(response, false, false, &bytes);
+    shared->closer.close_after(bytes, std::move(socket.transport()));
+  }
+
+  void refuse_for_limit(Socket socket) {
+    shared->metrics.connection_refused(Protocol::kHttp);
+    // Telling a client of TLS would take a handshake.
+    if (shared->access.tls.is_on()) return;
+    turn_away(std::move(socket), http_error(503, "unavailable", "too many connections"));
+  }
+
+  void serve(Socket socket) {
+    if (shared->access.tls.refuses(socket)) {
+      return turn_away(
+          std::move(socket),
+          http_error(
+              400, "bad_request",
+              "this port speaks TLS only: use https://, or vordb-cli with --ca-file or --tls"));
+    }
+    ConnectionTable<HttpConnection>::Place place;
+    if (finishing || !shared->table.reserve(&place)) return refuse_for_limit(std::move(socket));
+    auto connection = std::make_shared<HttpConnection>(std::move(socket), shared, place);
+    shared->table.put(place, connection);
+    connection->start();
   }
 
   std::shared_ptr<HttpShared> shared;
   boost::asio::steady_timer sweep;
+  size_t accepting = 0;  // clients that the TlsAcceptor has
   bool finishing = false;
 };
 
 HttpServer::HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
-                       HttpServerOptions options, ShardMetrics& metrics)
+                       HttpServerOptions options, ShardMetrics& metrics, ClientAccess& access)
     : impl_(std::make_unique<Impl>(
-          std::make_shared<HttpShared>(loop, backend, admin, options, metrics))) {}
+          std::make_shared<HttpShared>(loop, backend, admin, options, metrics, access))) {}
 
 HttpServer::~HttpServer() {
   impl_->shared->stopped = true;
@@ -68,15 +86,15 @@ HttpServer::~HttpServer() {
 
 void HttpServer::adopt(tcp::socket socket) {
   HttpShared& shared = *impl_->shared;
-  ConnectionTable<HttpConnection>::Place place;
-  if (impl_->finishing || shared.table.count() >= shared.options.max_connections ||
-      !shared.table.reserve(&place)) {
-    return impl_->turn_away(std::move(socket));
-  }
-  auto connection = std::make_shared<HttpConnection>(std::move(socket), impl_->shared, place);
-  shared.table.put(place, connection);
-  shared.metrics.connection_opened(Protocol::kHttp);
-  connection->start();
+  if (shared.table.count() + impl_->accepting >= shared.options.max_connections)
+    return impl_->refuse_for_limit(Socket(std::move(socket)));
+  ++impl_->accepting;
+  shared.access.tls.accept(Socket(std::move(socket)),
+                           [this, alive = impl_->shared](std::optional<Socket> ready) {
+                             if (alive->stopped) return;
+                             --impl_->accepting;
+                             if (ready) impl_->serve(*std::move(ready));
+                           });
 }
 
 bool HttpServer::deliver(ClientId client, ClientReply&& reply) {

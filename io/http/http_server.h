@@ -12,6 +12,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
+#include "io/access/client_access.h"
 #include "io/http/web_page_guard.h"
 #include "io/metrics/metrics.h"
 #include "io/net/backend.h"
@@ -33,7 +34,7 @@ class HttpServer {
  public:
   // All references outlive the server. Destroyed after the loop has stopped, or on its thread.
   HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
-             HttpServerOptions options, ShardMetrics& metrics);
+             HttpServerOptions options, ShardMetrics& metrics, ClientAccess& access);
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

@@ -17,6 +17,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "io/access/audit_log.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {
@@ -66,11 +67,16 @@ class StandardErrorSink final : public spdlog::sinks::base_sink<spdlog::details:
   void flush_() override {}
 };
 
-// A message as a JSON string: spdlog's patterns do not escape.
+// A message as a JSON string: spdlog's patterns do not escape. The fields of an audit line follow
+// it as fields of their own.
 class JsonMessage final : public spdlog::custom_flag_formatter {
  public:
   void format(const spdlog::details::log_msg& message, const std::tm&,
               spdlog::memory_buf_t& out) override {
+    if (message.logger_name == kAuditLogger) {
+      out.append(std::string_view(R"("audit",)"));
+      return out.append(message.payload.begin() + 1, message.payload.end() - 1);
+    }
     const nlohmann::json text = std::string(message.payload.data(), message.payload.size());
     const std::string escaped = text.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     out.append(escaped.data(), escaped.data() + escaped.size());

@@ -31,6 +31,19 @@ void ShardMetrics::count(Operation operation, Protocol protocol, RequestStatus s
   durations.sum_us += duration_us;
 }
 
+void ShardMetrics::connection_opened(Protocol protocol, bool plain) {
+  Connections& connections = connections_[int(protocol)];
+  ++connections.open;
+  connections.plain_open += plain;
+  connections.plain_ever += plain;
+}
+
+void ShardMetrics::connection_closed(Protocol protocol, bool plain) {
+  Connections& connections = connections_[int(protocol)];
+  --connections.open;
+  connections.plain_open -= plain;
+}
+
 void ShardMetrics::add(const ShardMetrics& other) {
   for (int operation = 0; operation < kOperations; ++operation) {
     for (int protocol = 0; protocol < kProtocols; ++protocol) {
@@ -44,8 +57,12 @@ void ShardMetrics::add(const ShardMetrics& other) {
     }
   }
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
-    connections_[protocol] += other.connections_[protocol];
-    refused_[protocol] += other.refused_[protocol];
+    Connections& into = connections_[protocol];
+    const Connections& from = other.connections_[protocol];
+    into.open += from.open;
+    into.refused += from.refused;
+    into.plain_open += from.plain_open;
+    into.plain_ever += from.plain_ever;
   }
 }
 

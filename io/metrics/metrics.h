@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,13 +43,21 @@ class ShardMetrics {
     uint64_t sum_us = 0;
   };
 
+  struct Connections {
+    uint64_t open = 0;
+    uint64_t refused = 0;
+    uint64_t plain_open = 0;
+    uint64_t plain_ever = 0;
+  };
+
   // One answered request that took `duration_us`. `operation` is the reply's for reads by the
   // bucket's type.
   void count(Operation operation, Protocol protocol, RequestStatus status, uint64_t duration_us);
 
-  void connection_opened(Protocol protocol) { ++connections_[int(protocol)]; }
-  void connection_closed(Protocol protocol) { --connections_[int(protocol)]; }
-  void connection_refused(Protocol protocol) { ++refused_[int(protocol)]; }
+  // `plain`: it is not encrypted.
+  void connection_opened(Protocol protocol, bool plain);
+  void connection_closed(Protocol protocol, bool plain);
+  void connection_refused(Protocol protocol) { ++connections_[int(protocol)].refused; }
 
   uint64_t requests(Operation operation, Protocol protocol, RequestStatus status) const {
     return requests_[int(operation)][int(protocol)][int(status)];
@@ -56,8 +65,7 @@ class ShardMetrics {
   const Durations& durations(Operation operation, Protocol protocol) const {
     return durations_[int(operation)][int(protocol)];
   }
-  uint64_t connections(Protocol protocol) const { return connections_[int(protocol)]; }
-  uint64_t refused(Protocol protocol) const { return refused_[int(protocol)]; }
+  const Connections& connections(Protocol protocol) const { return connections_[int(protocol)]; }
 
   // Adds another shard's counts.
   void add(const ShardMetrics& other);
@@ -65,8 +73,7 @@ class ShardMetrics {
  private:
   uint64_t requests_[kOperations][kProtocols][kRequestStatuses] = {};
   Durations durations_[kOperations][kProtocols] = {};
-  uint64_t connections_[kProtocols] = {};
-  uint64_t refused_[kProtocols] = {};
+  Connections connections_[kProtocols] = {};
 };
 
 // Another member, and the connection to it.
@@ -85,6 +92,7 @@ struct NodeFigures {
   std::vector<PeerSample> others;  // members
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;
+  std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null: there is no transport
 };
 

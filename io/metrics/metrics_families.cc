@@ -270,6 +270,11 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   append("vordb_moving_partitions", "Partitions that get new owners.", node.moving_partitions);
   append("vordb_draining_partitions", "Partitions that earlier owners still hand over.",
          node.draining_partitions);
+  if (node.certificate_seconds_left) {
+    families->push_back(single("vordb_certificate_expires_seconds",
+                               "Seconds until the certificate for clients expires; negative after.",
+                               kGauge, double(*node.certificate_seconds_left)));
+  }
   append_other_members(figures, node.others, families);
   MetricFamily turned_away =
       family("vordb_peer_messages_turned_away_total",

@@ -63,11 +63,11 @@ MetricFamily request_durations(const ShardMetrics& sum) {
   return made;
 }
 
-MetricFamily per_protocol(const char* name, const char* help, MetricType type, uint64_t http,
-                          uint64_t tcp) {
+MetricFamily per_protocol(const char* name, const char* help, MetricType type,
+                          const ShardMetrics& sum, uint64_t ShardMetrics::Connections::*count) {
   MetricFamily made = family(name, help, type);
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
-    const double value = double(Protocol(protocol) == Protocol::kHttp ? http : tcp);
+    const double value = double(sum.connections(Protocol(protocol)).*count);
     ClientMetric metric;
     metric.label = {{"protocol", kProtocolNames[protocol]}};
     metric.counter.value = value;
@@ -84,15 +84,21 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFi
   for (const ShardSample& sample : samples) sum.add(sample.metrics);
   constexpr MetricType kCounter = MetricType::Counter;
   constexpr MetricType kGauge = MetricType::Gauge;
+  using Connections = ShardMetrics::Connections;
   std::vector<MetricFamily> families = {
       request_counts("vordb_request_count_total", "Answered data requests.", true, sum),
       request_counts("vordb_other_request_count_total",
                      "Answered requests that read or change no single value.", false, sum),
       request_durations(sum),
-      per_protocol("vordb_connections", "Open client connections.", kGauge,
-                   sum.connections(Protocol::kHttp), sum.connections(Protocol::kTcp)),
+      per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
+                   &Connections::open),
+      per_protocol("vordb_plain_clients", "Open client connections that are not encrypted.", kGauge,
+                   sum, &Connections::plain_open),
+      per_protocol("vordb_plain_clients_accepted_total",
+                   "Client connections that were served without encryption.", kCounter, sum,
+                   &Connections::plain_ever),
       per_protocol("vordb_connections_refused_total", "Client connections refused for a limit.",
-                   kCounter, sum.refused(Protocol::kHttp), sum.refused(Protocol::kTcp))};
+                   kCounter, sum, &Connections::refused)};
   append_node_families(samples, node, &families);
   append_process_families(&families);
   std::ostringstream text;

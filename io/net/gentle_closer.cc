@@ -52,4 +52,11 @@ void GentleCloser::close(tcp::socket socket) {
   std::make_shared<Closing>(std::move(socket), open_)->start(timeout_ms_);
 }
 
+void GentleCloser::close_after(std::string_view answer, tcp::socket socket) {
+  boost::system::error_code ignored;
+  socket.non_blocking(true, ignored);
+  socket.write_some(boost::asio::buffer(answer), ignored);
+  close(std::move(socket));
+}
+
 }  // namespace vordb::io

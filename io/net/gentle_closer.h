@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string_view>
 
 #include <boost/asio/ip/tcp.hpp>
 
@@ -25,6 +26,8 @@ class GentleCloser {
 
   // Everything to be sent was written, and no operation is under way.
   void close(boost::asio::ip::tcp::socket socket);
+  // Writes an answer first, as far as the socket takes it without waiting.
+  void close_after(std::string_view answer, boost::asio::ip::tcp::socket socket);
 
  private:
   size_t max_at_once_;

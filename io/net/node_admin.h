@@ -45,6 +45,13 @@ struct MemberInfo {
   std::vector<std::string> features;  // of its program
 };
 
+struct MembersInfo {
+  std::vector<MemberInfo> members;
+  // Open connections of this node that are not encrypted.
+  uint64_t plain_links = 0;
+  uint64_t plain_clients = 0;
+};
+
 struct RingInfo {
   struct Partition {
     uint64_t version = 0;
@@ -112,7 +119,7 @@ class NodeAdmin {
   virtual ~NodeAdmin() = default;
 
   virtual void status(Answer<NodeStatus> done) = 0;
-  virtual void members(Answer<std::vector<MemberInfo>> done) = 0;
+  virtual void members(Answer<MembersInfo> done) = 0;
   virtual void ring(Answer<RingInfo> done) = 0;
   virtual void handoff(Answer<HandoffInfo> done) = 0;
   virtual void repair(Answer<RepairInfo> done) = 0;

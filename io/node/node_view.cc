@@ -89,6 +89,8 @@ NodeFigures NodeView::figures() {
   const HandoffInfo handoff = handoff_of(*configuration);
   figures.moving_partitions = handoff.moves.size();
   figures.draining_partitions = handoff.draining;
+  if (const auto& certificate = shards_.front()->certificate())
+    figures.certificate_seconds_left = certificate->seconds_left();
   figures.peers = &peers_.shared().counters;
   return figures;
 }
@@ -156,9 +158,15 @@ void NodeView::status(Answer<NodeStatus> done) {
   });
 }
 
-void NodeView::members(Answer<std::vector<MemberInfo>> done) {
-  with_configuration([this, done = std::move(done)](const Configuration& configuration) {
-    std::vector<MemberInfo> members;
+void NodeView::members(Answer<MembersInfo> done) {
+  collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
+    const Configuration& configuration = *shards_.front()->configuration();
+    MembersInfo all;
+    all.plain_links = peers_.shared().counters.plain_links;
+    for (const ShardSample& sample : samples) {
+      for (const Protocol protocol : {Protocol::kHttp, Protocol::kTcp})
+        all.plain_clients += sample.metrics.connections(protocol).plain_open;
+    }
     for (const Member& member : configuration.members) {
       if (member.status == MemberStatus::kRemoved) continue;
       MemberInfo info;
@@ -174,9 +182,9 @@ void NodeView::members(Answer<std::vector<MemberInfo>> done) {
       info.connected = is_self || link.connected;
       info.encrypted = is_self ? peers_.shared().security.is_on() : link.encrypted;
       info.features = member.features;
-      members.push_back(std::move(info));
+      all.members.push_back(std::move(info));
     }
-    done(std::move(members));
+    done(std::move(all));
   });
 }
 

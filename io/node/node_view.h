@@ -34,7 +34,7 @@ class NodeView final : public NodeAdmin {
   void answer_operator(ClusterChangeReply reply);
 
   void status(Answer<NodeStatus> done) override;
-  void members(Answer<std::vector<MemberInfo>> done) override;
+  void members(Answer<MembersInfo> done) override;
   void ring(Answer<RingInfo> done) override;
   void handoff(Answer<HandoffInfo> done) override;
   void repair(Answer<RepairInfo> done) override;

@@ -7,8 +7,6 @@
 #include <mutex>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "io/access/secret_file.h"
 #include "io/metrics/logging.h"
 #include "io/net/listener.h"
 #include "io/node/node_view.h"
@@ -36,7 +34,7 @@ PeerOptions peer_options(const RuntimeOptions& options) {
 
 ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
   const uint16_t shards = options.node.shards;
-  ShardLoop::Options loop{index, options.node, {}, {}};
+  ShardLoop::Options loop{index, options.node, {}, {}, {}};
   loop.frames.max_connections = share(options.descriptors.tcp_connections, shards);
   loop.frames.max_frame_bytes = options.max_frame_bytes;
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
@@ -45,6 +43,10 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
   loop.http.idle_timeout_ms = options.idle_timeout_ms;
   loop.http.metrics_enabled = options.metrics_enabled;
   loop.http.names = options.names;
+  loop.tls.accept_plaintext = options.accept_plaintext;
+  // A plain client may open its connection long before it needs it.
+  if (options.accept_plaintext)
+    loop.tls.silence = std::chrono::milliseconds(options.idle_timeout_ms);
   return loop;
 }
 
@@ -56,6 +58,8 @@ struct Runtime::Impl {
         logger(std::move(log)),
         peer_shared(
             std::make_shared<PeerShared>(peer_options(options), options.node.node_id, logger)),
+        audit(*logger),
+        files(options.security, *logger, audit),
         peers(peer_shared),
         view(options.node, peers) {}
 
@@ -70,7 +74,7 @@ struct Runtime::Impl {
     shards.clear();
   }
 
-  absl::Status read_cluster_secrets();
+  void use_cluster_secrets();
   absl::Status open_store();
   void make_shards();
   absl::Status listen();
@@ -78,8 +82,8 @@ struct Runtime::Impl {
   RuntimeOptions options;
   std::shared_ptr<spdlog::logger> logger;
   std::shared_ptr<PeerShared> peer_shared;
-  std::vector<std::string> cluster_secrets;
-  std::string secrets_problem;  // logged last
+  AuditLog audit;
+  SecurityFiles files;
   PeerLinks peers;
   NodeView view;
   std::unique_ptr<RocksStore> store;
@@ -89,19 +93,11 @@ struct Runtime::Impl {
   std::unique_ptr<Listener> peer_listener;
 };
 
-absl::Status Runtime::Impl::read_cluster_secrets() {
-  const std::string& path = options.cluster_secret_file;
-  if (path.empty()) return absl::OkStatus();
-  absl::StatusOr<std::vector<std::string>> secrets = read_secrets(path);
-  if (!secrets.ok() || *secrets == cluster_secrets) return secrets.status();
-  cluster_secrets = *std::move(secrets);
-  peer_shared->security.use(cluster_secrets);
+void Runtime::Impl::use_cluster_secrets() {
+  if (files.secrets().cluster.empty()) return;
+  peer_shared->security.use(files.secrets().cluster);
   logger->info("cluster secrets known here: {}", peer_shared->security.known_keys());
   peers.end_revoked();
-  for (const auto& shard : shards) {
-    shard->post([loop = shard.get()] { loop->peers().end_revoked(); });
-  }
-  return absl::OkStatus();
 }
 
 absl::Status Runtime::Impl::open_store() {
@@ -138,7 +134,8 @@ void Runtime::Impl::make_shards() {
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
     shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store, view, peers,
-                                                 peer_shared, routes, logger));
+                                                 peer_shared, routes, logger, audit));
+    shards.back()->use(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
   }
@@ -174,7 +171,8 @@ Runtime::Runtime(RuntimeOptions options, std::shared_ptr<spdlog::logger> logger)
 Runtime::~Runtime() = default;
 
 absl::Status Runtime::start() {
-  if (absl::Status status = impl_->read_cluster_secrets(); !status.ok()) return status;
+  if (absl::Status status = impl_->files.read(); !status.ok()) return status;
+  impl_->use_cluster_secrets();
   if (absl::Status status = impl_->open_store(); !status.ok()) return status;
   impl_->make_shards();
   for (const auto& shard : impl_->shards) {
@@ -188,11 +186,10 @@ absl::Status Runtime::start() {
 }
 
 void Runtime::reread_secrets() {
-  const std::string problem(impl_->read_cluster_secrets().message());
-  if (!problem.empty() && problem != impl_->secrets_problem) {
-    impl_->logger->error("the cluster secrets stay as they were: {}", problem);
-  }
-  impl_->secrets_problem = problem;
+  if (!impl_->files.reread()) return;
+  impl_->use_cluster_secrets();
+  for (const auto& shard : impl_->shards)
+    shard->post([loop = shard.get(), secrets = impl_->files.secrets()] { loop->use(secrets); });
 }
 
 bool Runtime::drain(uint64_t timeout_ms) {

@@ -14,6 +14,7 @@
 #include "core/api/node_options.h"
 #include "io/http/web_page_guard.h"
 #include "io/net/descriptor_shares.h"
+#include "io/node/security_files.h"
 
 namespace spdlog {
 class logger;
@@ -40,7 +41,7 @@ struct RuntimeOptions {
   bool metrics_enabled = true;
   HostNames names;
 
-  std::string cluster_secret_file;  // empty: connections between nodes are plain
+  SecurityPaths security;
   bool accept_plaintext = false;
 };
 

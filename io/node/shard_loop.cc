@@ -14,7 +14,7 @@ constexpr uint64_t kPeerMessagesWaitingMax = 100000;
 
 ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinks& peers,
                      std::shared_ptr<PeerShared> peer_shared, Routes routes,
-                     std::shared_ptr<spdlog::logger> logger)
+                     std::shared_ptr<spdlog::logger> logger, AuditLog& audit)
     : options_(std::move(options)),
       routes_(std::move(routes)),
       work_(boost::asio::make_work_guard(loop_)),
@@ -29,10 +29,11 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
           store, [this](std::vector<DiskEvent> events) { post_disk_events(std::move(events)); })),
       env_{clock_, network_, *disk_, random_, telemetry_},
       shard_(options_.index, options_.node),
+      access_(loop_, options_.tls, audit),
       peer_outboxes_(options_.node.shards),
       peer_shared_(std::move(peer_shared)) {
-  frames_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_);
-  http_ = std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_);
+  frames_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_);
+  http_ = std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
   receiver_ = std::make_unique<PeerReceiver>(
       loop_, peer_shared_,
       PeerReceiver::Routes{
@@ -103,6 +104,12 @@ void ShardLoop::end_peer_batch() {
       routes_.peers_to_shard(uint16_t(shard), std::exchange(peer_outboxes_[shard], {}));
   }
   open_turn();
+}
+
+void ShardLoop::use(const NodeSecrets& secrets) {
+  access_.tls.use(secrets.tls);
+  certificate_ = secrets.certificate;
+  receiver_->end_revoked();
 }
 
 void ShardLoop::change_cluster(const ClusterChange& change) {

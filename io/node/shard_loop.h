@@ -19,6 +19,7 @@
 #include "io/metrics/metrics.h"
 #include "io/net/asio.h"
 #include "io/net/backend.h"
+#include "io/node/security_files.h"
 #include "io/node/shard_network.h"
 #include "io/node/system_clock.h"
 #include "io/node/system_random.h"
@@ -36,6 +37,7 @@ class ShardLoop final : public Backend {
     NodeOptions node;
     FrameServerOptions frames;
     HttpServerOptions http;
+    TlsAcceptorOptions tls;
   };
   // The ways out of a shard into the rest of the node.
   struct Routes {
@@ -45,10 +47,10 @@ class ShardLoop final : public Backend {
     std::function<void(ClusterChangeReply reply)> to_operator;
   };
 
-  // `store`, `admin` and `peers` outlive the loop.
+  // `store`, `admin`, `peers` and `audit` outlive the loop.
   ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinks& peers,
             std::shared_ptr<PeerShared> peer_shared, Routes routes,
-            std::shared_ptr<spdlog::logger> logger);
+            std::shared_ptr<spdlog::logger> logger, AuditLog& audit);
   ~ShardLoop() override;
   ShardLoop(const ShardLoop&) = delete;
   ShardLoop& operator=(const ShardLoop&) = delete;
@@ -78,6 +80,9 @@ class ShardLoop final : public Backend {
   FrameServer& frames() { return *frames_; }
   HttpServer& http() { return *http_; }
   PeerReceiver& peers() { return *receiver_; }
+  // Also ends the connections that were let in by a secret that is withdrawn now.
+  void use(const NodeSecrets& secrets);
+  const std::optional<CertificateInfo>& certificate() const { return certificate_; }
   // Of shard 0; answered by Routes::to_operator.
   void change_cluster(const ClusterChange& change);
   void full_sync();
@@ -115,6 +120,8 @@ class ShardLoop final : public Backend {
   std::unique_ptr<RocksDisk> disk_;
   Env env_;
   Shard shard_;
+  ClientAccess access_;
+  std::optional<CertificateInfo> certificate_;
   std::unique_ptr<FrameServer> frames_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<PeerReceiver> receiver_;

@@ -8,10 +8,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "io/net/client_stream.h"
 
 namespace vordb::pb {
 class Request;
@@ -22,15 +24,9 @@ namespace vordb::io {
 
 class FrameClient {
  public:
-  // `host` is a name or an address. Unavailable: nothing listens there or it cannot be reached in
-  // time; InvalidArgument: the name is unknown. `timeout_ms` bounds this call and later each wait
-  // for the server.
-  static absl::StatusOr<FrameClient> connect(const std::string& host, uint16_t port,
-                                             int timeout_ms);
-
-  FrameClient(FrameClient&& other) noexcept;
-  FrameClient& operator=(FrameClient&& other) noexcept;
-  ~FrameClient();
+  // Arguments and errors are those of ClientStream::connect().
+  static absl::StatusOr<FrameClient> connect(const std::string& host, uint16_t port, int timeout_ms,
+                                             const ClientOptions& options = {});
 
   void queue(const pb::Request& request);
   absl::Status flush();
@@ -43,17 +39,10 @@ class FrameClient {
   absl::Status call(const pb::Request& request, pb::Response* response);
 
  private:
-  FrameClient(int fd, int timeout_ms) : fd_(fd), timeout_ms_(timeout_ms) {}
+  explicit FrameClient(std::unique_ptr<ClientStream> stream) : stream_(std::move(stream)) {}
 
-  // Waits until the socket is ready and moves bytes: out_ to the socket when `writing`, the socket
-  // to in_ always.
-  absl::Status exchange(bool writing);
-  absl::Status read_some();
-
-  int fd_ = -1;
-  int timeout_ms_ = 0;
+  std::unique_ptr<ClientStream> stream_;
   std::string out_;
-  size_t sent_ = 0;
   std::string in_;
   size_t taken_ = 0;
 };

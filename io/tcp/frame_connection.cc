@@ -39,8 +39,7 @@ ClientError short_of_memory(std::string message, std::string hint) {
 
 }  // namespace
 
-FrameConnection::FrameConnection(boost::asio::ip::tcp::socket socket,
-                                 std::shared_ptr<FrameShared> shared,
+FrameConnection::FrameConnection(Socket socket, std::shared_ptr<FrameShared> shared,
                                  ConnectionTable<FrameConnection>::Place place)
     : socket_(std::move(socket)),
       shared_(std::move(shared)),
@@ -49,7 +48,10 @@ FrameConnection::FrameConnection(boost::asio::ip::tcp::socket socket,
 
 FrameConnection::~FrameConnection() = default;
 
-void FrameConnection::start() { read(); }
+void FrameConnection::start() {
+  shared_->metrics.connection_opened(Protocol::kTcp, plain_);
+  read();
+}
 
 // ---- input ----
 
@@ -229,7 +231,7 @@ void FrameConnection::go_on() {
   flush();
   const bool all_sent = ring_.empty() && out_.empty() && !write_active_;
   if (!no_more_input_ || !all_sent || (!gently_ && has_frame()) || reading_) return;
-  if (gently_) shared_->closer.close(std::move(socket_));
+  if (gently_) shared_->closer.close(socket_.release());
   close();
 }
 
@@ -259,18 +261,15 @@ void FrameConnection::on_written(error_code error) {
 void FrameConnection::finish() {
   finishing_ = true;
   no_more_input_ = true;
-  error_code ignored;
-  // Ends a read under way as if the client had shut its side.
-  if (reading_) socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_receive, ignored);
+  if (reading_) socket_.end_receiving();
   shared_->ready.add(*this);
 }
 
 void FrameConnection::close() {
   if (!closed_) {
     closed_ = true;
-    error_code ignored;
-    socket_.close(ignored);
-    shared_->metrics.connection_closed(Protocol::kTcp);
+    socket_.close();
+    shared_->metrics.connection_closed(Protocol::kTcp, plain_);
     // The answers of what is still under way are counted when they come, and go nowhere.
     hold(int64_t(requests_bytes_) - int64_t(held_bytes_));
   }

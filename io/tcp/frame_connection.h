@@ -7,8 +7,6 @@
 #include <memory>
 #include <string>
 
-#include <boost/asio/ip/tcp.hpp>
-
 #include "core/wire/client_codec.h"
 #include "io/net/connection_table.h"
 #include "io/net/frame_buffer.h"
@@ -24,11 +22,12 @@ class FrameConnection;
 // What the connections of one server share.
 struct FrameShared {
   FrameShared(boost::asio::io_context& io, Backend& to, FrameServerOptions with,
-              ShardMetrics& counts)
+              ShardMetrics& counts, ClientAccess& checks)
       : loop(io),
         backend(to),
         options(with),
         metrics(counts),
+        access(checks),
         codec(with.max_frame_bytes),
         closer(closing_max(with.max_connections)),
         ready(io) {
@@ -39,6 +38,7 @@ struct FrameShared {
   Backend& backend;
   FrameServerOptions options;
   ShardMetrics& metrics;
+  ClientAccess& access;
   ClientCodec codec;
   GentleCloser closer;
   ConnectionTable<FrameConnection> table;
@@ -66,7 +66,7 @@ struct FrameRequest : WaitingRequest {
 
 class FrameConnection : public Resumable, public std::enable_shared_from_this<FrameConnection> {
  public:
-  FrameConnection(boost::asio::ip::tcp::socket socket, std::shared_ptr<FrameShared> shared,
+  FrameConnection(Socket socket, std::shared_ptr<FrameShared> shared,
                   ConnectionTable<FrameConnection>::Place place);
   ~FrameConnection();
 
@@ -103,7 +103,8 @@ class FrameConnection : public Resumable, public std::enable_shared_from_this<Fr
   void hold(int64_t bytes);
   void release_if_unused();
 
-  boost::asio::ip::tcp::socket socket_;
+  Socket socket_;
+  const bool plain_ = !socket_.is_encrypted();
   std::shared_ptr<FrameShared> shared_;
   ConnectionTable<FrameConnection>::Place place_;
   FrameBuffer in_;

@@ -152,7 +152,8 @@ TEST_CASE("frame limits: connections over the limit are told so") {
   RawClient fourth(fixture.port);
   fourth.send(put_frame(1, "k", "v"));
   CHECK(read_response(fourth).has_ok());
-  CHECK(fixture.thread.get<uint64_t>([&] { return fixture.metrics.refused(Protocol::kTcp); }) == 1);
+  CHECK(fixture.thread.get<uint64_t>(
+            [&] { return fixture.metrics.connections(Protocol::kTcp).refused; }) == 1);
 }
 
 TEST_CASE("frame limits: the idle are closed, those who wait for an answer are not") {
@@ -175,8 +176,8 @@ TEST_CASE("frame limits: connections leave nothing behind") {
     CHECK(read_response(client).has_ok());
   }
   fixture.wait_for([&] { return fixture.server->connections() == 0; });
-  CHECK(fixture.thread.get<uint64_t>([&] { return fixture.metrics.connections(Protocol::kTcp); }) ==
-        0);
+  CHECK(fixture.thread.get<uint64_t>(
+            [&] { return fixture.metrics.connections(Protocol::kTcp).open; }) == 0);
 }
 
 }  // namespace vordb::io::frame_limits_test

@@ -20,8 +20,9 @@ constexpr uint64_t kIdleSweepMs = 1000;
 
 struct FrameServer::Impl {
   Impl(boost::asio::io_context& loop, Backend& backend, FrameServerOptions options,
-       ShardMetrics& metrics)
-      : shared(std::make_shared<FrameShared>(loop, backend, options, metrics)), sweep(loop) {
+       ShardMetrics& metrics, ClientAccess& access)
+      : shared(std::make_shared<FrameShared>(loop, backend, options, metrics, access)),
+        sweep(loop) {
     sweep_later();
   }
 
@@ -37,31 +38,42 @@ struct FrameServer::Impl {
     });
   }
 
-  // A best effort: the frame fits any socket's buffer, so this does not wait.
-  void turn_away(tcp::socket socket) {
-    shared->metrics.connection_refused(Protocol::kTcp);
+  void turn_away(Socket socket, ErrorCode code, const char* message, const char* hint) {
     std::string frame;
-    shared->codec.encode(0, {},
-                         ClientReply::failed({.code = ErrorCode::kUnavailable,
-                                              .outcome = Outcome::kRejected,
-                                              .message = "too many connections",
-                                              .hint = "close some, or raise tcp_max_connections, "
-                                                      "and the limit of open files with it"}),
+    shared->codec.encode(0, {}, ClientReply::failed({code, Outcome::kRejected, message, hint}),
                          &frame);
-    error_code ignored;
-    socket.non_blocking(true, ignored);
-    socket.write_some(boost::asio::buffer(frame), ignored);
-    shared->closer.close(std::move(socket));
+    shared->closer.close_after(frame, std::move(socket.transport()));
+  }
+
+  void refuse_for_limit(Socket socket) {
+    shared->metrics.connection_refused(Protocol::kTcp);
+    // Telling a client of TLS would take a handshake.
+    if (shared->access.tls.is_on()) return;
+    turn_away(std::move(socket), ErrorCode::kUnavailable, "too many connections",
+              "close some, or raise tcp_max_connections, and the limit of open files with it");
+  }
+
+  void serve(Socket socket) {
+    if (shared->access.tls.refuses(socket)) {
+      return turn_away(std::move(socket), ErrorCode::kBadRequest, "this port speaks TLS only",
+                       "connect with TLS; vordb-cli takes --ca-file or --tls");
+    }
+    ConnectionTable<FrameConnection>::Place place;
+    if (finishing || !shared->table.reserve(&place)) return refuse_for_limit(std::move(socket));
+    auto connection = std::make_shared<FrameConnection>(std::move(socket), shared, place);
+    shared->table.put(place, connection);
+    connection->start();
   }
 
   std::shared_ptr<FrameShared> shared;
   boost::asio::steady_timer sweep;
+  size_t accepting = 0;  // clients that the TlsAcceptor has
   bool finishing = false;
 };
 
 FrameServer::FrameServer(boost::asio::io_context& loop, Backend& backend,
-                         FrameServerOptions options, ShardMetrics& metrics)
-    : impl_(std::make_unique<Impl>(loop, backend, options, metrics)) {}
+                         FrameServerOptions options, ShardMetrics& metrics, ClientAccess& access)
+    : impl_(std::make_unique<Impl>(loop, backend, options, metrics, access)) {}
 
 FrameServer::~FrameServer() {
   impl_->shared->stopped = true;
@@ -72,15 +84,15 @@ FrameServer::~FrameServer() {
 
 void FrameServer::adopt(tcp::socket socket) {
   FrameShared& shared = *impl_->shared;
-  ConnectionTable<FrameConnection>::Place place;
-  if (impl_->finishing || shared.table.count() >= shared.options.max_connections ||
-      !shared.table.reserve(&place)) {
-    return impl_->turn_away(std::move(socket));
-  }
-  auto connection = std::make_shared<FrameConnection>(std::move(socket), impl_->shared, place);
-  shared.table.put(place, connection);
-  shared.metrics.connection_opened(Protocol::kTcp);
-  connection->start();
+  if (shared.table.count() + impl_->accepting >= shared.options.max_connections)
+    return impl_->refuse_for_limit(Socket(std::move(socket)));
+  ++impl_->accepting;
+  shared.access.tls.accept(Socket(std::move(socket)),
+                           [this, alive = impl_->shared](std::optional<Socket> ready) {
+                             if (alive->stopped) return;
+                             --impl_->accepting;
+                             if (ready) impl_->serve(*std::move(ready));
+                           });
 }
 
 bool FrameServer::deliver(ClientId client, ClientReply&& reply) {

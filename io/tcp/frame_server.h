@@ -12,6 +12,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
+#include "io/access/client_access.h"
 #include "io/metrics/metrics.h"
 #include "io/net/backend.h"
 
@@ -30,10 +31,10 @@ struct FrameServerOptions {
 
 class FrameServer {
  public:
-  // `loop`, `backend` and `metrics` outlive the server. Destroyed after the loop has stopped, or on
+  // All references outlive the server. Destroyed after the loop has stopped, or on
   // its thread.
   FrameServer(boost::asio::io_context& loop, Backend& backend, FrameServerOptions options,
-              ShardMetrics& metrics);
+              ShardMetrics& metrics, ClientAccess& access);
   ~FrameServer();
   FrameServer(const FrameServer&) = delete;
   FrameServer& operator=(const FrameServer&) = delete;

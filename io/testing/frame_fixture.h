@@ -14,14 +14,16 @@
 #include "io/tcp/frame_server.h"
 #include "io/testing/fake_backend.h"
 #include "io/testing/loopback.h"
+#include "io/testing/memory_log.h"
 #include "proto/client.pb.h"
 
 namespace vordb::io::testing {
 
 class FrameFixture {
  public:
-  explicit FrameFixture(FrameServerOptions options = {}) {
-    server = std::make_unique<FrameServer>(thread.loop, backend, options, metrics);
+  explicit FrameFixture(FrameServerOptions options = {}, TlsAcceptorOptions tls = {})
+      : access(thread.loop, tls, audit) {
+    server = std::make_unique<FrameServer>(thread.loop, backend, options, metrics, access);
     backend.deliver = [this](ClientId client, ClientReply reply) {
       return server->deliver(client, std::move(reply));
     };
@@ -40,6 +42,7 @@ class FrameFixture {
       listener.reset();
       server.reset();
     });
+    thread.stop();
   }
 
   // Runs the loop until `condition` holds there.
@@ -52,7 +55,10 @@ class FrameFixture {
 
   FakeBackend backend;
   ShardMetrics metrics;
+  MemoryLog log;
+  AuditLog audit{log.logger};
   LoopThread thread;
+  ClientAccess access;
   std::unique_ptr<FrameServer> server;
   std::unique_ptr<Listener> listener;
   uint16_t port = 0;

@@ -15,6 +15,7 @@
 #include "io/net/listener.h"
 #include "io/testing/fake_backend.h"
 #include "io/testing/loopback.h"
+#include "io/testing/memory_log.h"
 
 namespace vordb::io::testing {
 
@@ -26,7 +27,7 @@ class FakeNode : public NodeAdmin {
   ClusterChange last_change;
 
   void status(Answer<NodeStatus> done) override { done(state); }
-  void members(Answer<std::vector<MemberInfo>> done) override {
+  void members(Answer<MembersInfo> done) override {
     MemberInfo member;
     member.node_id = "node1";
     member.address = "127.0.0.1:7001";
@@ -34,7 +35,7 @@ class FakeNode : public NodeAdmin {
     member.node = 1;
     member.incarnation = 16;
     member.features = {"short-replicas"};
-    done({member});
+    done({{member}});
   }
   void ring(Answer<RingInfo> done) override {
     done({4, 2, {"short-replicas"}, {{4, {"node1"}, {}}, {4, {"node1"}, {"node2"}}}});
@@ -59,8 +60,9 @@ class FakeNode : public NodeAdmin {
 
 class HttpFixture {
  public:
-  explicit HttpFixture(HttpServerOptions options = {}) {
-    server = std::make_unique<HttpServer>(thread.loop, backend, node, options, metrics);
+  explicit HttpFixture(HttpServerOptions options = {}, TlsAcceptorOptions tls = {})
+      : access(thread.loop, tls, audit) {
+    server = std::make_unique<HttpServer>(thread.loop, backend, node, options, metrics, access);
     backend.deliver = [this](ClientId client, ClientReply reply) {
       return server->deliver(client, std::move(reply));
     };
@@ -79,6 +81,7 @@ class HttpFixture {
       listener.reset();
       server.reset();
     });
+    thread.stop();
   }
 
   // Runs the loop until `condition` holds there.
@@ -95,7 +98,10 @@ class HttpFixture {
   FakeBackend backend;
   FakeNode node;
   ShardMetrics metrics;
+  MemoryLog log;
+  AuditLog audit{log.logger};
   LoopThread thread;
+  ClientAccess access;
   std::unique_ptr<HttpServer> server;
   std::unique_ptr<Listener> listener;
   uint16_t port = 0;

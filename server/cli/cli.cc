@@ -93,9 +93,30 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
   if (!hint.empty()) cli.err << "  hint: " << printable(hint) << '\n';
 }
 
+int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint) {
+  print_error(cli, "BAD_USAGE", std::string(why.message()), hint, "rejected");
+  return kCliUsage;
+}
+
+int tls_failed(Cli& cli, const absl::Status& why) {
+  print_error(
+      cli, "TLS_FAILED", std::string(why.message()),
+      "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` tells what a node shows.",
+      "rejected");
+  return kCliUnreachable;
+}
+
+int prepare_connection(Cli& cli) {
+  cli.client.emplace();
+  if (cli.tls || !cli.ca_file.empty()) cli.client->tls = io::Trust{.ca_file = cli.ca_file};
+  return kCliOk;
+}
+
 int cli_call(Cli& cli, const pb::Request& request, pb::Response* response) {
+  if (const int status = prepare_connection(cli); status != kCliOk) return status;
   absl::StatusOr<io::FrameClient> client =
-      io::FrameClient::connect(cli.host, cli.tcp_port, cli.timeout_ms);
+      io::FrameClient::connect(cli.host, cli.tcp_port, cli.timeout_ms, *cli.client);
+  if (absl::IsFailedPrecondition(client.status())) return tls_failed(cli, client.status());
   if (!client.ok()) return unreachable(cli, client.status());
   if (const absl::Status status = client->call(request, response); !status.ok()) {
     print_error(cli, "NO_ANSWER", std::string(status.message()), "", "unknown");
@@ -148,6 +169,10 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.add_option("--timeout-ms", cli.timeout_ms, "How long to wait for the node")
       ->check(CLI::Range(1, 3600000))
       ->capture_default_str();
+  app.add_option("--ca-file", cli.ca_file, "Speak TLS, and trust the authorities in this file")
+      ->envname("VORDB_CA_FILE");
+  app.add_flag("--tls", cli.tls, "Speak TLS, and trust the system's authorities")
+      ->envname("VORDB_TLS");
   app.add_flag("--json", cli.json, "Answers as JSON, for scripts");
   app.add_flag("--raw", cli.raw, "get: exactly the bytes of the value, without a line break");
   declare_data_commands(app, cli);

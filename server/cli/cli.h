@@ -1,6 +1,5 @@
-// vordb-cli: every client operation from a shell. The commands are declared by family (cli_data.cc,
-// cli_buckets.cc, cli_cluster.cc, cli_security.cc); what they share is here: where the node is, how
-// answers are shown, and what exit statuses mean.
+// vordb-cli: every client operation from a shell. The commands are declared by family (cli_*.cc);
+// what they share is here: where the node is, how answers are shown, and what exit statuses mean.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +9,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "io/net/client_stream.h"
 
 namespace CLI {
 class App;
@@ -45,6 +46,9 @@ struct Cli {
   int timeout_ms = 15000;
   bool json = false;
   bool raw = false;
+  bool tls = false;
+  std::string ca_file = {};
+  std::optional<io::ClientOptions> client = {};  // once prepare_connection() has succeeded
 
   // What the chosen command does; its result is the exit status.
   std::function<int()> action = {};
@@ -65,6 +69,13 @@ int show_cluster_members(Cli& cli);
 // `outcome` is rejected or unknown.
 void print_error(Cli& cli, const std::string& code, const std::string& message,
                  const std::string& hint, const char* outcome);
+
+// These print a failure and return its exit status.
+int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
+int tls_failed(Cli& cli, const absl::Status& why);
+
+// Sets `cli.client` as the flags say. Anything but kCliOk: why it cannot was printed.
+int prepare_connection(Cli& cli);
 
 // One request over the binary protocol. On anything but an answer without an error it prints why
 // and returns the exit status; kCliOk leaves the answer in `response`.

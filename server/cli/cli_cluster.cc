@@ -91,8 +91,10 @@ int failure(Cli& cli, const io::HttpAnswer& answer, const Json& body) {
 // The node's answer; not 0: why there is none was printed, and this is the exit status.
 int ask_node(Cli& cli, const std::string& method, const std::string& target,
              const std::string& body, int timeout_ms, Json* json) {
+  if (const int status = prepare_connection(cli); status != kCliOk) return status;
   const absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms);
+      io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
+  if (absl::IsFailedPrecondition(answer.status())) return tls_failed(cli, answer.status());
   if (!answer.ok()) {
     const bool sent = absl::IsDeadlineExceeded(answer.status()) || absl::IsAborted(answer.status());
     const bool unknown = sent && method != "GET";
@@ -135,6 +137,12 @@ void print_members(Cli& cli, const Json& answer) {
                member.value("encrypted", false) ? "yes" : "no"});
   }
   cli.out << table.to_string();
+  if (!answer.contains("plain_links")) return;
+  const int links = answer.value("plain_links", 0), clients = answer.value("plain_clients", 0);
+  cli.out << "plain connections of this node: "
+          << (links + clients == 0 ? "none left"
+                                   : fmt::format("{} with nodes, {} with clients", links, clients))
+          << '\n';
 }
 
 std::string joined(const Json& names) {

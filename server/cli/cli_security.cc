@@ -1,39 +1,151 @@
-// The commands that make secrets. They ask no node.
+// The commands that make secrets and certificates. They need no running node.
+#include <fmt/format.h>
+
 #include <CLI/CLI.hpp>
+#include <filesystem>
 #include <memory>
 #include <ostream>
 
+#include "core/base/host_port.h"
 #include "io/access/secret_file.h"
+#include "io/net/client_stream.h"
 #include "server/cli/cli.h"
+#include "server/cli/cli_json.h"
+#include "server/cli/text_table.h"
 
 namespace vordb::server {
 namespace {
 
-// A new file that only its owner may read.
-int write_private(Cli& cli, const std::string& path, const std::string& text) {
-  const absl::Status created = io::create_file(path, text, 0600);
-  if (created.ok()) return kCliOk;
-  print_error(
-      cli, "BAD_USAGE", std::string(created.message()),
-      absl::IsAlreadyExists(created) ? "to add a secret to it: vordb-cli secret >> " + path : "",
-      "rejected");
-  return kCliUsage;
+struct CertArguments {
+  std::string place;  // a folder, a file or host:port
+  std::vector<std::string> names;
+  int days = 5 * 365;
+};
+
+bool is_there(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::exists(path, ignored);
+}
+
+int make_secret(Cli& cli, const std::string& path) {
+  const std::string secret = io::new_secret();
+  if (path.empty()) {
+    if (cli.json) return print_json(cli, {{"secret", secret}});
+    print_line(cli, secret);
+    return kCliOk;
+  }
+  const absl::Status created = io::create_file(path, secret + "\n", 0600);
+  if (absl::IsAlreadyExists(created))
+    return bad_usage(cli, created, "to add a secret to it: vordb-cli secret >> " + path);
+  if (!created.ok()) return bad_usage(cli, created);
+  return cli.json ? print_json(cli, {{"ok", true}}) : kCliOk;
+}
+
+int print_certificate(Cli& cli, const io::CertificateInfo& info) {
+  const int64_t days_left = info.seconds_left() / 86400;
+  if (cli.json) {
+    return print_json(cli, {{"names", info.names},
+                            {"issuer", info.issuer},
+                            {"expires", info.expiry_text()},
+                            {"days_left", days_left},
+                            {"fingerprint", info.fingerprint}});
+  }
+  cli.out << fmt::format(
+      "names: {}\nissuer: {}\nexpires: {}, {}\nfingerprint: {}\n", printable(info.names_text()),
+      printable(info.issuer), info.expiry_text(),
+      info.seconds_left() > 0 ? fmt::format("{} days left", days_left) : "EXPIRED",
+      info.fingerprint);
+  return kCliOk;
+}
+
+// A running node never reads half of the file.
+absl::Status replace_file(const std::string& path, const std::string& text, mode_t mode) {
+  const std::string next = path + ".new";
+  std::error_code error;
+  std::filesystem::remove(next, error);
+  if (absl::Status created = io::create_file(next, text, mode); !created.ok()) return created;
+  std::filesystem::rename(next, path, error);
+  return error ? absl::InternalError(path + ": " + error.message()) : absl::OkStatus();
+}
+
+// The folder's authority, which is made if there is none.
+absl::StatusOr<io::CertifiedKey> authority_in(const std::string& folder) {
+  const std::string certificate_path = folder + "/ca.crt", key_path = folder + "/ca.key";
+  if (!is_there(certificate_path) && !is_there(key_path)) {
+    std::error_code ignored;
+    std::filesystem::create_directories(folder, ignored);
+    const io::CertifiedKey made = io::new_authority();
+    absl::Status written = io::create_file(key_path, made.key, 0400);
+    if (written.ok()) written = io::create_file(certificate_path, made.certificate, 0644);
+    if (!written.ok()) return written;
+  }
+  const absl::StatusOr<std::string> certificate = io::read_small_file(certificate_path);
+  if (!certificate.ok()) return certificate.status();
+  const absl::StatusOr<std::string> key = io::read_private_file(key_path);
+  if (!key.ok()) return key.status();
+  return io::CertifiedKey{*certificate, *key};
+}
+
+int create_certificate(Cli& cli, const CertArguments& arguments) {
+  const std::string& folder = arguments.place;
+  if (folder.empty()) return bad_usage(cli, absl::InvalidArgumentError("the folder has no name"));
+  const absl::StatusOr<io::CertifiedKey> authority = authority_in(folder);
+  if (!authority.ok()) return bad_usage(cli, authority.status());
+  const absl::StatusOr<io::CertifiedKey> pair =
+      io::issue_certificate(*authority, arguments.names, arguments.days);
+  if (!pair.ok()) return bad_usage(cli, pair.status());
+  absl::Status written = replace_file(folder + "/node.key", pair->key, 0600);
+  if (written.ok()) written = replace_file(folder + "/node.crt", pair->certificate, 0644);
+  if (!written.ok()) return bad_usage(cli, written);
+  if (!cli.json) {
+    cli.out << fmt::format(
+        "For nodes: {0}/node.crt and {0}/node.key. For clients: {0}/ca.crt. "
+        "Keep {0}/ca.key off the nodes.\n",
+        folder);
+  }
+  return print_certificate(cli, *io::parse_certificate(pair->certificate));
+}
+
+int show_certificate(Cli& cli, const std::string& place) {
+  if (const std::optional<HostPort> server = parse_address(place); server && !is_there(place)) {
+    const auto shown = io::ClientStream::certificate_of(server->host, server->port, cli.timeout_ms);
+    if (shown.ok()) return print_certificate(cli, *shown);
+    print_error(cli, "UNREACHABLE", std::string(shown.status().message()), "", "rejected");
+    return kCliUnreachable;
+  }
+  const absl::StatusOr<std::string> text = io::read_small_file(place);
+  const auto info = text.ok() ? io::parse_certificate(*text) : text.status();
+  if (!info.ok())
+    return bad_usage(cli, info.status(), "name a file such as node.crt, or HOST:PORT");
+  return print_certificate(cli, *info);
 }
 
 }  // namespace
 
 void declare_security_commands(CLI::App& app, Cli& cli) {
   const auto path = std::make_shared<std::string>();
-  CLI::App* const secret =
-      app.add_subcommand("secret", "Makes a new secret, for cluster_secret_file");
+  CLI::App* const secret = app.add_subcommand("secret", "Makes a new secret");
   secret->add_option("file", *path, "A new file for it; without one it is printed");
-  secret->callback([&cli, path] {
-    cli.action = [&cli, path] {
-      const std::string line = io::new_secret() + "\n";
-      if (!path->empty()) return write_private(cli, *path, line);
-      cli.out << line;
-      return int(kCliOk);
-    };
+  secret->callback([&cli, path] { cli.action = [&cli, path] { return make_secret(cli, *path); }; });
+
+  const auto arguments = std::make_shared<CertArguments>();
+  CLI::App* const cert = app.add_subcommand("cert", "Makes and shows certificates");
+  cert->require_subcommand(1);
+  CLI::App* const create = cert->add_subcommand(
+      "create", "Makes node.crt and node.key, and ca.crt and ca.key if they are absent");
+  create->add_option("folder", arguments->place, "Where the files lie")->required();
+  create->add_option("name", arguments->names, "Host names and IP addresses that clients use")
+      ->required();
+  create->add_option("--days", arguments->days, "How long it is valid")
+      ->check(CLI::Range(1, 3650))
+      ->capture_default_str();
+  create->callback([&cli, arguments] {
+    cli.action = [&cli, arguments] { return create_certificate(cli, *arguments); };
+  });
+  CLI::App* const show = cert->add_subcommand("show", "Shows names, issuer and days left");
+  show->add_option("certificate", arguments->place, "A file, or HOST:PORT of a server")->required();
+  show->callback([&cli, arguments] {
+    cli.action = [&cli, arguments] { return show_certificate(cli, arguments->place); };
   });
 }
 

@@ -234,10 +234,20 @@ const Setting kTable[] = {
      .meaning = "File with the cluster's secret, the same on every node, made by `vordb-cli "
                 "secret`: connections between nodes are encrypted, and only nodes that have it "
                 "are let in."},
+    {.name = "tls_cert_file",
+     .group = "Security",
+     .member = &S::tls_cert_file,
+     .meaning = "PEM file with the node's certificate and its chain, of any authority or made by "
+                "`vordb-cli cert create`: both ports for clients speak TLS only."},
+    {.name = "tls_key_file",
+     .group = "Security",
+     .member = &S::tls_key_file,
+     .meaning = "PEM file with the key of that certificate."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,
-     .meaning = "Also serves nodes that do not encrypt yet, while a running cluster changes over."},
+     .meaning = "Also serves nodes and clients that do not encrypt, while a running cluster "
+                "changes over."},
 
     {.name = "allowed_hosts",
      .group = "Operations",

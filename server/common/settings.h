@@ -57,6 +57,8 @@ struct Settings {
   uint64_t idle_timeout_ms = 60000;
 
   std::string cluster_secret_file;
+  std::string tls_cert_file;
+  std::string tls_key_file;
   bool accept_plaintext = false;
 
   std::vector<std::string> allowed_hosts;

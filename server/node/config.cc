@@ -112,6 +112,9 @@ bool is_service_link(std::string_view name) {
          boost::algorithm::contains(name, "_PORT_");
 }
 
+// One shell may start a node and vordb-cli.
+bool is_for_clients(std::string_view name) { return name == "CA_FILE" || name == "TLS"; }
+
 void read_environment(Config& config, const Environment& environment) {
   for (const auto& [variable, value] : environment) {
     if (!boost::algorithm::starts_with(variable, kPrefix) || variable == kConfigVariable) continue;
@@ -120,7 +123,7 @@ void read_environment(Config& config, const Environment& environment) {
     const std::string place = fmt::format("environment variable {}", variable);
     if (setting && boost::algorithm::to_upper_copy(std::string(name)) == name) {
       set(config, *setting, value, place);
-    } else if (!is_service_link(name)) {
+    } else if (!is_service_link(name) && !is_for_clients(name)) {
       config.errors.push_back(unknown(place, boost::algorithm::to_lower_copy(std::string(name))));
     }
   }
@@ -225,6 +228,10 @@ void check_together(Config& config) {
   } else if (advertises && (!is_host(s.advertise) || is_every_address(s.advertise))) {
     wrong("advertise", "must be a name or an address that other nodes can reach, without a port");
   }
+  if (!s.tls_cert_file.empty() && s.tls_key_file.empty())
+    wrong("tls_cert_file", "needs tls_key_file too");
+  if (!s.tls_key_file.empty() && s.tls_cert_file.empty())
+    wrong("tls_key_file", "needs tls_cert_file too");
   if (s.data_dir.empty()) wrong("data_dir", "must not be empty");
   if (s.zone.size() > 64) wrong("zone", "must be at most 64 bytes long");
   if (s.cluster_port > 65535) {

@@ -113,7 +113,10 @@ TEST_CASE("every setting can be set in each of the three ways") {
     const Config by_file =
         load_text(fmt::format("{} = {}\n", setting.name, toml_value(expected, setting)));
     for (const Config& config : {by_flag, by_variable, by_file}) {
-      CHECK_MESSAGE(config.errors.empty(), fmt::format("{}", fmt::join(config.errors, "\n")));
+      // A certificate and its key are refused without each other.
+      const size_t errors = std::string_view(setting.name).starts_with("tls_") ? 1 : 0;
+      CHECK_MESSAGE(config.errors.size() == errors,
+                    fmt::format("{}", fmt::join(config.errors, "\n")));
       CHECK(toml_value(config.settings, setting) == toml_value(expected, setting));
       CHECK(config.origins.size() == 1);
     }

@@ -59,7 +59,8 @@ struct Ledger {
 class Load {
  public:
   // `name` keeps its keys apart from other loads'.
-  Load(Cluster& cluster, std::vector<size_t> through, std::string name);
+  Load(Cluster& cluster, std::vector<size_t> through, std::string name,
+       io::ClientOptions options = {});
   ~Load() { stop(); }
 
   void stop();
@@ -75,6 +76,7 @@ class Load {
   Cluster& cluster_;
   std::vector<size_t> through_;
   std::string name_;
+  const io::ClientOptions options_;
   std::map<size_t, std::optional<io::FrameClient>> clients_;
   Ledger ledger_;
   std::atomic<bool> stopping_{false};

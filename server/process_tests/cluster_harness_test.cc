@@ -20,7 +20,7 @@ constexpr int kAnswerMs = 15000;
 
 std::optional<pb::Response> ask(NodeProcess& node, const pb::Request& request) {
   absl::StatusOr<io::FrameClient> client =
-      io::FrameClient::connect(node.host(), node.tcp_port(), kAnswerMs);
+      io::FrameClient::connect(node.host(), node.tcp_port(), kAnswerMs, node.client_options());
   pb::Response response;
   if (!client.ok() || !client->call(request, &response).ok()) return std::nullopt;
   return response;
@@ -28,7 +28,7 @@ std::optional<pb::Response> ask(NodeProcess& node, const pb::Request& request) {
 
 Json json_of(NodeProcess& node, const std::string& target) {
   const absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(node.host(), node.http_port(), "GET", target, "", 5000);
+      io::http_call(node.host(), node.http_port(), "GET", target, "", 5000, node.client_options());
   if (!answer.ok()) return Json();
   return Json::parse(answer->body, nullptr, false);
 }
@@ -139,10 +139,12 @@ std::string Ledger::contradiction(NodeProcess& node) const {
   return "";
 }
 
-Load::Load(Cluster& cluster, std::vector<size_t> through, std::string name)
+Load::Load(Cluster& cluster, std::vector<size_t> through, std::string name,
+           io::ClientOptions options)
     : cluster_(cluster),
       through_(std::move(through)),
       name_(std::move(name)),
+      options_(std::move(options)),
       thread_([this] { run(); }) {}
 
 void Load::stop() {
@@ -159,7 +161,7 @@ void Load::one(size_t number, uint64_t op) {
   if (!client) {
     NodeProcess& node = cluster_.node(number);
     absl::StatusOr<io::FrameClient> made =
-        io::FrameClient::connect(node.host(), node.tcp_port(), kAnswerMs);
+        io::FrameClient::connect(node.host(), node.tcp_port(), kAnswerMs, options_);
     if (!made.ok()) {
       std::this_thread::sleep_for(std::chrono::milliseconds(2));
       return;

@@ -91,6 +91,12 @@ class NodeProcess {
   // With this file as its standard error; before it starts. log() has only what a plain file holds.
   void log_to(std::string path);
 
+  // How the tests' clients connect from now on.
+  void connect_with(io::ClientOptions options) { client_options_ = std::move(options); }
+  const io::ClientOptions& client_options() const { return client_options_; }
+
+  // Runs vordb-cli with this node's ports, and nothing of client_options().
+  ProgramResult cli(const std::vector<std::string>& arguments) const;
   io::FrameClient client();
   io::HttpAnswer http(const std::string& method, const std::string& target,
                       const std::string& body = "", int timeout_ms = 15000);
@@ -104,6 +110,8 @@ class NodeProcess {
   const std::string& data_dir() const { return data_dir_; }
   // Everything that it and its predecessors in this folder logged.
   std::string log() const;
+  // Sends SIGHUP, and fails the test case unless the log gets this text after it.
+  void reload(const std::string& logged);
 
  private:
   std::string data_dir_;
@@ -114,6 +122,7 @@ class NodeProcess {
   uint16_t cluster_port_ = free_port();
   std::string host_ = "127.0.0.1";
   std::vector<std::string> before_;  // the command that runs it
+  io::ClientOptions client_options_;
   pid_t pid_ = -1;
 };
 

@@ -193,7 +193,7 @@ void NodeProcess::start(const std::vector<std::string>& more_flags) {
 bool NodeProcess::is_ready() {
   if (!io::FrameClient::connect(host_, tcp_port_, 1000).ok()) return false;
   const absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(host_, http_port_, "GET", "/status", "", 5000);
+      io::http_call(host_, http_port_, "GET", "/status", "", 5000, client_options_);
   return answer.ok() && answer->status == 200;
 }
 
@@ -220,8 +220,23 @@ void NodeProcess::kill_hard() {
   pid_ = -1;
 }
 
+void NodeProcess::reload(const std::string& logged) {
+  const size_t before = log().size();
+  signal(SIGHUP);
+  const bool found =
+      poll_until(15000, [&] { return log().find(logged, before) != std::string::npos; });
+  REQUIRE_MESSAGE(found, logged << " is not in the log:\n" << log());
+}
+
+ProgramResult NodeProcess::cli(const std::vector<std::string>& arguments) const {
+  return run_program("vordb-cli", arguments,
+                     {{"VORDB_HTTP_PORT", std::to_string(http_port_)},
+                      {"VORDB_TCP_PORT", std::to_string(tcp_port_)}});
+}
+
 io::FrameClient NodeProcess::client() {
-  absl::StatusOr<io::FrameClient> client = io::FrameClient::connect(host_, tcp_port_, 15000);
+  absl::StatusOr<io::FrameClient> client =
+      io::FrameClient::connect(host_, tcp_port_, 15000, client_options_);
   REQUIRE_MESSAGE(client.ok(), client.status().ToString());
   return *std::move(client);
 }
@@ -229,7 +244,7 @@ io::FrameClient NodeProcess::client() {
 io::HttpAnswer NodeProcess::http(const std::string& method, const std::string& target,
                                  const std::string& body, int timeout_ms) {
   const absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(host_, http_port_, method, target, body, timeout_ms);
+      io::http_call(host_, http_port_, method, target, body, timeout_ms, client_options_);
   REQUIRE_MESSAGE(answer.ok(), answer.status().ToString());
   return *answer;
 }

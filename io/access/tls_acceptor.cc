@@ -1,0 +1,93 @@
+#include "io/access/tls_acceptor.h"
+
+#include <utility>
+
+namespace vordb::io {
+
+struct TlsAcceptor::Client {
+  Client(Socket accepted, Done then)
+      : socket(std::move(accepted)), deadline(socket.get_executor()), done(std::move(then)) {}
+
+  Socket socket;
+  boost::asio::steady_timer deadline;
+  Done done;            // empty once it was called
+  std::string address;  // empty until the first byte: a probe of the port is not worth a line
+  std::chrono::steady_clock::time_point begun;  // its handshake
+};
+
+void TlsAcceptor::accept(Socket socket, Done done) {
+  if (!is_on()) return done(std::move(socket));
+  const auto client = std::make_shared<Client>(std::move(socket), std::move(done));
+  set_deadline(client, options_.silence);
+  client->socket.async_detect_tls([this, client](Socket::Error error, bool speaks_tls) {
+    if (!client->done) return;
+    if (error) return drop(client, error.message());
+    client->address = client->socket.remote_address();
+    if (!speaks_tls) return hand_on(client);
+    set_deadline(client, options_.timeout);
+    waiting_.push_back(client);
+    begin_handshakes();
+  });
+}
+
+void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::milliseconds after) {
+  client->deadline.expires_after(after);
+  client->deadline.async_wait([this, client](Socket::Error cancelled) {
+    if (cancelled || !client->done) return;
+    drop(client, "it took too long");
+    begin_handshakes();
+  });
+}
+
+void TlsAcceptor::begin_handshakes() {
+  while (!waiting_.empty() && make_room()) {
+    const ClientPointer client = running_.emplace_back(std::move(waiting_.back()));
+    waiting_.pop_back();
+    client->begun = std::chrono::steady_clock::now();
+    client->socket.encrypt(context_, TlsRole::kServer);
+    client->socket.async_handshake([this, client](Socket::Error error, size_t) {
+      if (!client->done) return;
+      if (error) {
+        drop(client, client->socket.reason(error));
+      } else {
+        hand_on(client);
+      }
+      begin_handshakes();
+    });
+  }
+}
+
+// False: there is none now, and begin_handshakes() is called again when there may be.
+bool TlsAcceptor::make_room() {
+  if (running_.size() < options_.handshakes_max) return true;
+  const auto slow_at = running_.front()->begun + options_.slow;
+  if (slow_at <= std::chrono::steady_clock::now()) {
+    drop(running_.front(), "it was slow while other clients waited");
+    return true;
+  }
+  retry_.expires_at(slow_at);
+  retry_.async_wait([this](Socket::Error cancelled) {
+    if (!cancelled) begin_handshakes();
+  });
+  return false;
+}
+
+void TlsAcceptor::hand_on(const ClientPointer& client) {
+  if (refuses(client->socket))
+    audit_.record_refusal({"", client->address, "handshake", "", "the client does not speak TLS"});
+  forget(client)(std::move(client->socket));
+}
+
+void TlsAcceptor::drop(ClientPointer client, const std::string& why) {
+  if (!client->address.empty()) audit_.record_refusal({"", client->address, "handshake", "", why});
+  client->socket.close();
+  forget(client)(std::nullopt);
+}
+
+TlsAcceptor::Done TlsAcceptor::forget(const ClientPointer& client) {
+  client->deadline.cancel();
+  if (std::erase(running_, client) == 0) std::erase(waiting_, client);
+  return std::exchange(client->done, nullptr);
+}
+
+}  // namespace vordb::io

@@ -1,0 +1,231 @@
+#include "io/net/certificate.h"
+
+#include <arpa/inet.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <ctime>
+#include <memory>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "core/base/assert.h"
+#include "core/base/host_port.h"
+
+namespace vordb::io {
+namespace {
+
+using BioPointer = std::unique_ptr<BIO, decltype(&BIO_free)>;
+using X509Pointer = std::unique_ptr<X509, decltype(&X509_free)>;
+using KeyPointer = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
+
+constexpr int kAuthorityDays = 3650;
+
+BioPointer reading_from(const std::string& text) {
+  return {BIO_new_mem_buf(text.data(), int(text.size())), BIO_free};
+}
+
+template <typename Write>
+std::string written_by(Write write) {
+  const BioPointer bio(BIO_new(BIO_s_mem()), BIO_free);
+  write(bio.get());
+  char* bytes = nullptr;
+  const long size = BIO_get_mem_data(bio.get(), &bytes);
+  return std::string(bytes, bytes + size);
+}
+
+// OpenSSL would ask for one at the terminal.
+int no_password(char*, int, int, void*) { return -1; }
+
+absl::StatusOr<std::vector<X509Pointer>> parse_chain(const std::string& text) {
+  const BioPointer bio = reading_from(text);
+  std::vector<X509Pointer> chain;
+  while (X509* const next = PEM_read_bio_X509(bio.get(), nullptr, no_password, nullptr))
+    chain.emplace_back(next, X509_free);
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+    return absl::InvalidArgumentError("a certificate is damaged or cut off: " + last_tls_error());
+  if (chain.empty()) return absl::InvalidArgumentError("there is no certificate in PEM form");
+  return chain;
+}
+
+struct ParsedPair {
+  std::vector<X509Pointer> chain;
+  KeyPointer key;
+};
+
+absl::StatusOr<ParsedPair> parse_pair(const CertifiedKey& pair) {
+  absl::StatusOr<std::vector<X509Pointer>> chain = parse_chain(pair.certificate);
+  if (!chain.ok()) return chain.status();
+  KeyPointer key(
+      PEM_read_bio_PrivateKey(reading_from(pair.key).get(), nullptr, no_password, nullptr),
+      EVP_PKEY_free);
+  if (!key) return absl::InvalidArgumentError("there is no key in PEM form and without a password");
+  if (X509_check_private_key(chain->front().get(), key.get()) != 1)
+    return absl::InvalidArgumentError("the certificate is for another key");
+  return ParsedPair{*std::move(chain), std::move(key)};
+}
+
+std::vector<std::string> alternative_names(const X509* certificate) {
+  auto* const all = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::vector<std::string> names;
+  for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(all, i);
+    if (name->type == GEN_DNS)
+      names.push_back(written_by([&](BIO* out) { ASN1_STRING_print(out, name->d.dNSName); }));
+    if (name->type != GEN_IPADD) continue;
+    const ASN1_OCTET_STRING& ip = *name->d.iPAddress;
+    char text[INET6_ADDRSTRLEN];
+    if (ip.length == 4 || ip.length == 16)
+      names.emplace_back(
+          inet_ntop(ip.length == 4 ? AF_INET : AF_INET6, ip.data, text, sizeof text));
+  }
+  GENERAL_NAMES_free(all);
+  return names;
+}
+
+CertificateInfo certificate_info(const X509* certificate) {
+  CertificateInfo info;
+  info.names = alternative_names(certificate);
+  info.issuer = written_by([&](BIO* out) {
+    X509_NAME_print_ex(out, X509_get_issuer_name(certificate), 0, XN_FLAG_RFC2253);
+  });
+  std::tm expiry{};
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &expiry) == 1)
+    info.expires_at = timegm(&expiry);
+  std::string hash(32, '\0');
+  X509_digest(certificate, EVP_sha256(), reinterpret_cast<uint8_t*>(hash.data()), nullptr);
+  info.fingerprint = absl::BytesToHexString(hash);
+  return info;
+}
+
+struct Extension {
+  int id;
+  std::string value;  // as in x509v3_config(5)
+};
+
+// A new key and its certificate, which signs itself unless there is an authority.
+absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Extension> extensions,
+                                     const ParsedPair* authority) {
+  const KeyPointer key(EVP_EC_gen("P-256"), EVP_PKEY_free);
+  const X509Pointer certificate(X509_new(), X509_free);
+  X509* const made = certificate.get();
+  X509* const issuer = authority ? authority->chain.front().get() : made;
+  uint64_t serial = 0;
+  bool done = key && made && RAND_bytes(reinterpret_cast<uint8_t*>(&serial), sizeof serial) == 1;
+  // The number tells the authorities of two clusters apart in error messages.
+  const std::string name = absl::StrCat(title, " ", absl::Hex(uint32_t(serial), absl::kZeroPad8));
+  done =
+      done && X509_set_version(made, X509_VERSION_3) == 1 &&
+      ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial) == 1 &&
+      X509_NAME_add_entry_by_NID(X509_get_subject_name(made), NID_commonName, MBSTRING_ASC,
+                                 reinterpret_cast<const uint8_t*>(name.c_str()), -1, -1, 0) == 1 &&
+      X509_set_issuer_name(made, X509_get_subject_name(issuer)) == 1 &&
+      X509_set_pubkey(made, key.get()) == 1 &&
+      // Since yesterday, for clients whose clocks are behind.
+      X509_time_adj_ex(X509_getm_notBefore(made), -1, 0, nullptr) &&
+      X509_time_adj_ex(X509_getm_notAfter(made), days, 0, nullptr);
+  if (done && ASN1_TIME_compare(X509_get0_notAfter(made), X509_get0_notAfter(issuer)) > 0)
+    done = X509_set1_notAfter(made, X509_get0_notAfter(issuer)) == 1;
+  extensions.push_back({NID_subject_key_identifier, "hash"});
+  X509V3_CTX context{};
+  X509V3_set_ctx(&context, issuer, made, nullptr, nullptr, 0);
+  for (const Extension& each : extensions) {
+    X509_EXTENSION* const extension =
+        X509V3_EXT_conf_nid(nullptr, &context, each.id, each.value.c_str());
+    done = done && extension && X509_add_ext(made, extension, -1) == 1;
+    X509_EXTENSION_free(extension);
+  }
+  if (!done || X509_sign(made, authority ? authority->key.get() : key.get(), EVP_sha256()) <= 0)
+    return absl::InternalError("the certificate cannot be made: " + last_tls_error());
+  const auto write_key = [&](BIO* out) {
+    PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  };
+  return CertifiedKey{written_by([&](BIO* out) { PEM_write_bio_X509(out, made); }),
+                      written_by(write_key)};
+}
+
+}  // namespace
+
+int64_t CertificateInfo::seconds_left() const { return expires_at - std::time(nullptr); }
+
+std::string CertificateInfo::expiry_text() const {
+  const std::time_t at = expires_at;
+  std::tm parts{};
+  char text[32];
+  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&at, &parts))};
+}
+
+std::string CertificateInfo::names_text() const {
+  return names.empty() ? "no name" : absl::StrJoin(names, ", ");
+}
+
+CertifiedKey new_authority() {
+  absl::StatusOr<CertifiedKey> made =
+      certify("VorDB authority", kAuthorityDays,
+              {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+               {NID_key_usage, "critical,keyCertSign"}},
+              nullptr);
+  VORDB_ASSERT(made.ok(), "OpenSSL has ECDSA");
+  return *std::move(made);
+}
+
+absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
+                                               const std::vector<std::string>& names, int days) {
+  std::vector<std::string> entries;
+  for (const std::string& name : names) {
+    if (!is_host(name.starts_with("*.") ? name.substr(2) : name) || is_every_address(name)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "\"", name,
+          "\" must be a host name or an IP address that clients connect to, without a port"));
+    }
+    entries.push_back((is_ip_address(name) ? "IP:" : "DNS:") + name);
+  }
+  const absl::StatusOr<ParsedPair> signer = parse_pair(authority);
+  if (!signer.ok())
+    return absl::InvalidArgumentError(absl::StrCat("the authority: ", signer.status().message()));
+  return certify("VorDB node", days,
+                 {{NID_basic_constraints, "critical,CA:FALSE"},
+                  {NID_key_usage, "critical,digitalSignature"},
+                  {NID_ext_key_usage, "serverAuth"},
+                  {NID_authority_key_identifier, "keyid"},
+                  {NID_subject_alt_name, absl::StrJoin(entries, ",")}},
+                 &*signer);
+}
+
+absl::StatusOr<CertificateInfo> parse_certificate(const std::string& text) {
+  const absl::StatusOr<std::vector<X509Pointer>> chain = parse_chain(text);
+  if (!chain.ok()) return chain.status();
+  return certificate_info(chain->front().get());
+}
+
+absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session) {
+  const X509* const shown = SSL_get0_peer_certificate(session.native_handle());
+  if (shown == nullptr) return absl::FailedPreconditionError("the server shows no certificate");
+  return certificate_info(shown);
+}
+
+absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair) {
+  const absl::StatusOr<ParsedPair> parsed = parse_pair(pair);
+  if (!parsed.ok()) return parsed.status();
+  TlsContext context = new_tls_context();
+  bool taken = SSL_CTX_use_certificate(context.get(), parsed->chain.front().get()) == 1 &&
+               SSL_CTX_use_PrivateKey(context.get(), parsed->key.get()) == 1;
+  for (size_t i = 1; i < parsed->chain.size(); ++i)
+    taken = taken && SSL_CTX_add1_chain_cert(context.get(), parsed->chain[i].get()) == 1;
+  if (!taken)
+    return absl::InvalidArgumentError("OpenSSL refuses the certificate: " + last_tls_error());
+  return context;
+}
+
+bool is_ip_address(const std::string& host) {
+  in6_addr bytes{};
+  return inet_pton(AF_INET, host.c_str(), &bytes) == 1 ||
+         inet_pton(AF_INET6, host.c_str(), &bytes) == 1;
+}
+
+}  // namespace vordb::io

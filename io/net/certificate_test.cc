@@ -1,0 +1,36 @@
+#include "io/net/certificate.h"
+
+#include <doctest/doctest.h>
+
+namespace vordb::io::certificate_test {
+
+TEST_CASE("certificate: it has the names that were asked for, and ends with its authority") {
+  const CertifiedKey authority = new_authority();
+  const std::vector<std::string> names = {"node3", "*.db.example", "10.0.0.2", "::1"};
+  const CertificateInfo info =
+      parse_certificate(issue_certificate(authority, names, 30).value().certificate).value();
+  CHECK(info.names == names);
+  CHECK(info.issuer.starts_with("CN=VorDB authority "));
+  CHECK((info.seconds_left() + 3600) / 86400 == 30);
+  CHECK(parse_certificate(issue_certificate(authority, names, 9999)->certificate)->expires_at ==
+        parse_certificate(authority.certificate)->expires_at);
+  for (const char* name : {"", "node3:4001", "a,DNS:b", "0.0.0.0", "https://a"})
+    CHECK_MESSAGE(!issue_certificate(authority, {name}, 30).ok(), std::string(name));
+}
+
+TEST_CASE("certificate: a pair is taken whole, also when it has expired, or not at all") {
+  const CertifiedKey authority = new_authority();
+  const CertifiedKey pair = issue_certificate(authority, {"a"}, -1).value();
+  const auto problem = [](const std::string& certificate, const std::string& key) {
+    return std::string(server_context({certificate, key}).status().message());
+  };
+  CHECK(problem(pair.certificate + authority.certificate, pair.key) == "");
+  CHECK(problem(pair.key + pair.certificate, pair.certificate + pair.key) == "");
+  CHECK(problem(pair.certificate, authority.key) == "the certificate is for another key");
+  CHECK(problem("", pair.key) == "there is no certificate in PEM form");
+  CHECK(problem(pair.certificate, "").starts_with("there is no key"));
+  CHECK(problem(pair.certificate + authority.certificate.substr(0, 200), pair.key)
+            .starts_with("a certificate is damaged or cut off"));
+}
+
+}  // namespace vordb::io::certificate_test

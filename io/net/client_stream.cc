@@ -1,0 +1,206 @@
+#include "io/net/client_stream.h"
+
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "core/base/host_port.h"
+#include "io/net/asio.h"
+
+namespace vordb::io {
+namespace {
+
+constexpr size_t kReadBytes = 64 * 1024;
+
+std::string errno_text(int error) { return std::strerror(error); }
+
+absl::Status wait_for(int fd, short events, int timeout_ms) {
+  pollfd poll_fd{fd, events, 0};
+  for (;;) {
+    const int ready = poll(&poll_fd, 1, timeout_ms);
+    if (ready > 0) return absl::OkStatus();
+    if (ready == 0)
+      return absl::DeadlineExceededError("no answer within " + std::to_string(timeout_ms) + " ms");
+    if (errno != EINTR) return absl::UnavailableError("poll: " + errno_text(errno));
+  }
+}
+
+// A connected socket, or the errno of the failure in `error`.
+int connect_one(const addrinfo& address, int timeout_ms, int* error) {
+  const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) {
+    *error = errno;
+    return -1;
+  }
+  *error = connect(fd, address.ai_addr, address.ai_addrlen) == 0 ? 0 : errno;
+  if (*error == EINPROGRESS) {
+    socklen_t size = sizeof *error;
+    if (!wait_for(fd, POLLOUT, timeout_ms).ok()) {
+      *error = ETIMEDOUT;
+    } else if (getsockopt(fd, SOL_SOCKET, SO_ERROR, error, &size) != 0) {
+      *error = errno;
+    }
+  }
+  if (*error != 0) {
+    close(fd);
+    return -1;
+  }
+  const int on = 1;
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  return fd;
+}
+
+// Of the result of send() or recv().
+TlsSession::Progress plain_progress(ssize_t result, TlsSession::Wait if_blocked) {
+  if (result > 0) return {.bytes = size_t(result)};
+  if (result == 0) return {.error = boost::asio::error::eof};
+  if (errno == EAGAIN || errno == EINTR) return {.wait = if_blocked};
+  return {.error = {errno, boost::system::system_category()}};
+}
+
+short poll_events(TlsSession::Wait wait) {
+  return wait == TlsSession::Wait::kToWrite ? POLLOUT : POLLIN;
+}
+
+absl::StatusOr<TlsContext> client_context(const Trust& trust) {
+  TlsContext context = new_tls_context();
+  if (!trust.fingerprint.empty()) return context;
+  if (trust.ca_file.empty()) {
+    SSL_CTX_set_default_verify_paths(context.get());
+  } else if (SSL_CTX_load_verify_file(context.get(), trust.ca_file.c_str()) != 1) {
+    return absl::FailedPreconditionError(trust.ca_file +
+                                         " cannot be read, or holds no certificate in PEM form");
+  }
+  return context;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(
+    const std::string& host, uint16_t port, int timeout_ms, const std::optional<Trust>& tls) {
+  const std::string name(without_brackets(host));
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const int failure = getaddrinfo(name.c_str(), std::to_string(port).c_str(), &hints, &found);
+  if (failure != 0) return absl::InvalidArgumentError(host + ": " + gai_strerror(failure));
+  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
+  int fd = -1, error = 0;
+  for (const addrinfo* address = found; address && fd < 0; address = address->ai_next)
+    fd = connect_one(*address, timeout_ms, &error);
+  const std::string where = format_address(name, port);
+  if (fd < 0) return absl::UnavailableError(where + ": " + errno_text(error));
+  std::unique_ptr<ClientStream> stream(new ClientStream(fd, where, timeout_ms));
+  if (!tls) return stream;
+  const absl::StatusOr<TlsContext> context = client_context(*tls);
+  if (!context.ok()) return context.status();
+  if (absl::Status status = stream->handshake(name, *context); !status.ok()) return status;
+  if (absl::Status status = stream->verify(name, *tls); !status.ok()) return status;
+  return stream;
+}
+
+absl::StatusOr<CertificateInfo> ClientStream::certificate_of(const std::string& host, uint16_t port,
+                                                             int timeout_ms) {
+  const auto stream = connect(host, port, timeout_ms, std::nullopt);
+  if (!stream.ok()) return stream.status();
+  if (absl::Status status = (*stream)->handshake(host, new_tls_context()); !status.ok())
+    return status;
+  return peer_certificate(*(*stream)->tls_);
+}
+
+ClientStream::~ClientStream() { close(fd_); }
+
+// OpenSSL judges the certificate here but goes on, so that verify() can say what was shown.
+absl::Status ClientStream::handshake(const std::string& host, const TlsContext& context) {
+  SSL* const ssl = tls_.emplace(context, TlsRole::kClient, fd_).native_handle();
+  if (SSL_set1_host(ssl, host.c_str()) != 1)
+    return absl::InvalidArgumentError(host + " is no name of a host");
+  if (!is_ip_address(host)) SSL_set_tlsext_host_name(ssl, host.c_str());
+  for (;;) {
+    const TlsSession::Progress progress = tls_->handshake();
+    if (progress.error && !tls_->has_received())
+      return absl::UnavailableError(where_ +
+                                    " closed the connection: it may have too many, or be stopping");
+    if (progress.error) {
+      return absl::FailedPreconditionError(absl::StrCat(where_, " does not speak TLS to clients (",
+                                                        tls_->reason(progress.error),
+                                                        "): is tls_cert_file set there?"));
+    }
+    if (progress.wait == TlsSession::Wait::kNone) return absl::OkStatus();
+    if (!wait_for(fd_, poll_events(progress.wait), timeout_ms_).ok())
+      return absl::UnavailableError(where_ + " does not answer the TLS handshake in time");
+  }
+}
+
+absl::Status ClientStream::verify(const std::string& host, const Trust& trust) const {
+  const absl::StatusOr<CertificateInfo> shown = peer_certificate(*tls_);
+  if (!shown.ok()) return shown.status();
+  const auto refuse = [&](const auto&... why) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(where_, " shows a certificate for ", shown->names_text(), why...));
+  };
+  if (!trust.fingerprint.empty()) {
+    if (shown->fingerprint == trust.fingerprint) return absl::OkStatus();
+    return refuse(" with the fingerprint ", shown->fingerprint, "; expected is ",
+                  trust.fingerprint);
+  }
+  const long verdict = SSL_get_verify_result(tls_->native_handle());
+  if (verdict == X509_V_OK) return absl::OkStatus();
+  if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
+    return refuse("; you asked for ", host);
+  if (shown->seconds_left() <= 0) return refuse(" that expired at ", shown->expiry_text());
+  return refuse(" by ", shown->issuer, "; you trust ",
+                trust.ca_file.empty() ? "the system's authorities" : trust.ca_file, " (",
+                X509_verify_cert_error_string(verdict), ")");
+}
+
+absl::Status ClientStream::send(std::string_view bytes, std::string* in) {
+  while (!bytes.empty()) {
+    const TlsSession::Progress sent =
+        tls_ ? tls_->write(bytes)
+             : plain_progress(::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL),
+                              TlsSession::Wait::kToWrite);
+    if (sent.error) return broken(sent.error);
+    bytes.remove_prefix(sent.bytes);
+    if (sent.wait == TlsSession::Wait::kNone) continue;
+    if (absl::Status status = wait_for(fd_, POLLIN | POLLOUT, timeout_ms_); !status.ok())
+      return status;
+    if (const auto error = read_some(in).error) return broken(error);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ClientStream::receive(std::string* in) {
+  for (;;) {
+    const TlsSession::Progress got = read_some(in);
+    if (got.error) return broken(got.error);
+    if (got.bytes > 0) return absl::OkStatus();
+    if (absl::Status status = wait_for(fd_, poll_events(got.wait), timeout_ms_); !status.ok())
+      return status;
+  }
+}
+
+TlsSession::Progress ClientStream::read_some(std::string* in) {
+  char room[kReadBytes];
+  const TlsSession::Progress got =
+      tls_ ? tls_->read(room, sizeof room)
+           : plain_progress(recv(fd_, room, sizeof room, 0), TlsSession::Wait::kToRead);
+  in->append(room, got.bytes);
+  return got;
+}
+
+absl::Status ClientStream::broken(const boost::system::error_code& error) const {
+  if (error == boost::asio::error::eof)
+    return absl::UnavailableError("the server closed the connection");
+  return absl::UnavailableError("the connection broke: " +
+                                (tls_ ? tls_->reason(error) : error.message()));
+}
+
+}  // namespace vordb::io

@@ -1,0 +1,84 @@
+#include "io/node/security_files.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "io/access/secret_file.h"
+
+namespace vordb::io {
+
+absl::Status SecurityFiles::read() {
+  const std::vector<std::string> problems = read_all();
+  return problems.empty() ? absl::OkStatus()
+                          : absl::InvalidArgumentError(absl::StrJoin(problems, "; "));
+}
+
+bool SecurityFiles::reread() {
+  changed_ = false;
+  const std::vector<std::string> before = std::exchange(problems_, read_all());
+  for (const std::string& problem : problems_) {
+    if (std::find(before.begin(), before.end(), problem) == before.end())
+      log_.error("{}; what was read before stays in use", problem);
+  }
+  return changed_;
+}
+
+// Returns the problems.
+std::vector<std::string> SecurityFiles::read_all() {
+  std::vector<std::string> problems;
+  const auto check = [&](const char* setting, const absl::Status& status) {
+    if (!status.ok()) problems.push_back(absl::StrCat(setting, ": ", status.message()));
+  };
+  check("cluster_secret_file", read_secret_list(paths_.cluster_secret, &secrets_.cluster));
+  check("tls_cert_file, tls_key_file", read_certificate());
+  const std::optional<CertificateInfo>& certificate = secrets_.certificate;
+  if (certificate && certificate->seconds_left() <= 0 && !std::exchange(expiry_logged_, true)) {
+    log_.error("the certificate in {} expired at {}: clients refuse this node until it is replaced",
+               paths_.tls_cert, certificate->expiry_text());
+  }
+  return problems;
+}
+
+absl::Status SecurityFiles::read_secret_list(const std::string& path,
+                                             std::vector<std::string>* in_use) {
+  if (path.empty()) return absl::OkStatus();
+  absl::StatusOr<std::vector<std::string>> secrets = read_secrets(path);
+  if (!secrets.ok() || *secrets == *in_use) return secrets.status();
+  *in_use = *std::move(secrets);
+  note_change(path);
+  return absl::OkStatus();
+}
+
+absl::Status SecurityFiles::read_certificate() {
+  if (paths_.tls_cert.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> certificate = read_small_file(paths_.tls_cert);
+  if (!certificate.ok()) return certificate.status();
+  const absl::StatusOr<std::string> key = read_private_file(paths_.tls_key);
+  if (!key.ok()) return key.status();
+  CertifiedKey pair{*certificate, *key};
+  if (secrets_.tls && pair == pair_) return absl::OkStatus();
+  const absl::StatusOr<TlsContext> context = server_context(pair);
+  if (!context.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(paths_.tls_cert, " with ", paths_.tls_key, ": ", context.status().message()));
+  }
+  pair_ = std::move(pair);
+  secrets_.tls = *context;
+  secrets_.certificate = *parse_certificate(pair_.certificate);
+  expiry_logged_ = false;
+  log_.info("clients are shown a certificate for {}, valid until {}",
+            secrets_.certificate->names_text(), secrets_.certificate->expiry_text());
+  note_change(paths_.tls_cert);
+  return absl::OkStatus();
+}
+
+void SecurityFiles::note_change(const std::string& path) {
+  changed_ = true;
+  audit_.record({"", "", "load", path, "ok"});
+}
+
+}  // namespace vordb::io

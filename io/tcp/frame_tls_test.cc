@@ -1,0 +1,114 @@
+// The binary protocol over TLS, and the limits of handshakes (io/access/tls_acceptor.h).
+#include <doctest/doctest.h>
+
+#include "io/tcp/frame_client.h"
+#include "io/testing/frame_fixture.h"
+
+namespace vordb::io::frame_tls_test {
+namespace {
+
+using namespace vordb::io::testing;
+using namespace std::chrono_literals;
+
+const std::string kStartOfHello("\x16\x03\x01\x02\x00\x01", 6);
+
+struct TlsFixture : FrameFixture {
+  explicit TlsFixture(TlsAcceptorOptions tls = {}, FrameServerOptions options = {})
+      : FrameFixture(options, tls) {
+    const CertifiedKey pair = issue_certificate(new_authority(), {"node1"}, 1).value();
+    trust.fingerprint = parse_certificate(pair.certificate)->fingerprint;
+    thread.run([&] { access.tls.use(server_context(pair).value()); });
+  }
+  absl::StatusOr<FrameClient> connect(int timeout_ms = 20000) {
+    return FrameClient::connect("127.0.0.1", port, timeout_ms, {.tls = trust});
+  }
+  Trust trust;
+};
+
+}  // namespace
+
+TEST_CASE("tls: a pipeline of small and large frames arrives whole, in both directions") {
+  TlsFixture f;
+  FrameClient client = f.connect().value();
+  const auto value = [](uint32_t i) {
+    return std::string(i % 100 == 0 ? 2'000'000 + i : i * 31, char('a' + i % 26));
+  };
+  pb::Request put, get;
+  put.mutable_put()->set_key("k");
+  get.mutable_get()->set_key("k");
+  for (uint32_t i = 0; i < 600; ++i) {
+    put.mutable_put()->set_value(value(i));
+    client.queue(put);
+    client.queue(get);
+  }
+  REQUIRE(client.flush().ok());
+  for (uint32_t i = 0; i < 600; ++i) {
+    pb::Response response;
+    REQUIRE((client.receive(&response).ok() && response.has_ok()));
+    REQUIRE((client.receive(&response).ok() && response.value().value() == value(i)));
+  }
+}
+
+TEST_CASE("tls: a server that stops answers what is in flight") {
+  TlsFixture f;
+  f.thread.run([&] { f.backend.hold = true; });
+  FrameClient client = f.connect().value();
+  pb::Request get;
+  get.mutable_get()->set_key("k");
+  client.queue(get);
+  REQUIRE(client.flush().ok());
+  f.wait_for_requests(1);
+  f.thread.run([&] { f.server->stop(); });
+  pb::Response response;
+  CHECK(!f.connect().value().call(get, &response).ok());
+  f.thread.run([&] { f.backend.answer_held(0); });
+  CHECK((client.receive(&response).ok() && response.has_not_found()));
+  CHECK(absl::IsUnavailable(client.receive(&response)));
+}
+
+TEST_CASE("tls: a plain client is told to use it, or is served and counted during a change-over") {
+  for (const bool accept_plaintext : {false, true}) {
+    TlsFixture f({.accept_plaintext = accept_plaintext});
+    const FrameClient encrypted = f.connect().value();
+    RawClient plain(f.port);
+    plain.send(get_frame(1, "k"));
+    CHECK(read_response(plain).error().message() ==
+          (accept_plaintext ? "" : "this port speaks TLS only"));
+    f.thread.run(
+        [&] { CHECK(f.metrics.connections(Protocol::kTcp).plain_open == accept_plaintext); });
+  }
+}
+
+TEST_CASE("tls: a client that is silent, or stalls in its handshake, is closed") {
+  TlsFixture f({.silence = 500ms, .timeout = 50ms});
+  RawClient silent(f.port), stalled(f.port);
+  stalled.send(kStartOfHello);
+  CHECK(stalled.read_to_end() == "");
+  CHECK(silent.read_to_end() == "");
+  CHECK(f.log.count("it took too long") == 1);
+}
+
+TEST_CASE("tls: a client waits for a free handshake, and a stalled one gives way to it") {
+  for (const bool gives_way : {false, true}) {
+    TlsFixture f({.handshakes_max = 1, .timeout = 1h, .slow = gives_way ? 50ms : 1h});
+    RawClient stalled(f.port);
+    stalled.send(kStartOfHello);
+    CHECK(f.connect(gives_way ? 20000 : 200).ok() == gives_way);
+    stalled.close();
+    CHECK(f.connect().ok());
+  }
+}
+
+TEST_CASE("tls: clients before their handshake count towards the limit of connections") {
+  TlsFixture f({}, {.max_connections = 1});
+  RawClient silent(f.port);
+  CHECK(absl::IsUnavailable(f.connect().status()));
+}
+
+TEST_CASE("tls: a client that expects one certificate takes no other") {
+  TlsFixture f;
+  f.trust.fingerprint = "00";
+  CHECK(absl::IsFailedPrecondition(f.connect().status()));
+}
+
+}  // namespace vordb::io::frame_tls_test

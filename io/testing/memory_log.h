@@ -1,0 +1,28 @@
+// For tests: a log that keeps its last lines. Thread-safe.
+#pragma once
+
+#include <spdlog/logger.h>
+#include <spdlog/sinks/ringbuffer_sink.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace vordb::io::testing {
+
+struct MemoryLog {
+  // How many lines hold this text.
+  size_t count(const std::string& part) const {
+    const std::vector<std::string> lines = sink->last_formatted();
+    return size_t(std::count_if(lines.begin(), lines.end(), [&](const std::string& line) {
+      return line.find(part) != std::string::npos;
+    }));
+  }
+
+  std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> sink =
+      std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(100);
+  spdlog::logger logger{"test", sink};
+};
+
+}  // namespace vordb::io::testing
