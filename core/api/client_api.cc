@@ -27,7 +27,8 @@ constexpr ErrorNames kErrorNames[] = {{"BAD_REQUEST", "bad_request"},
                                       {"UNAVAILABLE", "left"},
                                       {"FORBIDDEN", "not_empty"},
                                       {"FORBIDDEN", "conflict"},
-                                      {"INVALID_REQUEST", "invalid_request"}};
+                                      {"INVALID_REQUEST", "invalid_request"},
+                                      {"UNAUTHENTICATED", "unauthenticated"}};
 
 }  // namespace
 

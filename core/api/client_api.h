@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/api/operations.h"
+#include "core/api/rights.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 
@@ -16,6 +17,8 @@ namespace vordb {
 
 // As a time to live: the node's default.
 inline constexpr uint64_t kDefaultTtl = UINT64_MAX;
+
+inline constexpr size_t kBucketNameBytesMax = 64;
 
 // A bucket as its creator described it, with every default filled in.
 struct BucketConfig {
@@ -34,6 +37,7 @@ struct ClientRequest {
   // Requests of one connection reach one coordinator, and are in order for each key (coordinator/
   // lock_table.h). 0: in order with no other request.
   uint64_t connection = 0;
+  UserId user = kAdminUser;  // as its connection has authenticated it
   Operation operation = Operation::kPing;
   // GET over HTTP and `get` over TCP: the bucket's type decides what is read.
   bool by_bucket_type = false;
@@ -49,8 +53,8 @@ struct ClientRequest {
   uint32_t limit = 0;                // a page of a set or of keys; 0: all (keys: 1,000)
   std::optional<std::string> after;  // where the page before ended; none: from the beginning
   BucketConfig config;  // create_bucket; replication_n and quorums of 0 ask for the node's defaults
-  VORDB_FIELDS(ClientRequest, client, connection, operation, by_bucket_type, bucket, key, value,
-               elements, amount, context, request_token, w, r, limit, after, config)
+  VORDB_FIELDS(ClientRequest, client, connection, user, operation, by_bucket_type, bucket, key,
+               value, elements, amount, context, request_token, w, r, limit, after, config)
 };
 
 // What is known of a request's effect. `kRejected`: this request applied nothing, and will not. An
@@ -68,14 +72,15 @@ enum class ErrorCode : uint8_t {
   kTokenReused,  // a request token that stands for another request
   kUnavailable,  // too few replicas, or none in time
   kDiskFull,
-  kCorrupt,      // the data is damaged here and is not served
-  kPurging,      // an expired key is still being cleared
-  kNotReady,     // this node is starting, joining, has left or is stopping
-  kForbidden,    // a default bucket cannot be deleted
-  kLeft,         // this node has left its cluster
-  kNotEmpty,     // a node that holds data cannot join another cluster
-  kConflict,     // a change of the cluster that its present state does not allow
-  kUndecodable,  // the bytes are no request at all
+  kCorrupt,          // the data is damaged here and is not served
+  kPurging,          // an expired key is still being cleared
+  kNotReady,         // this node is starting, joining, has left or is stopping
+  kForbidden,        // the user lacks a right, or a default bucket is to be deleted
+  kLeft,             // this node has left its cluster
+  kNotEmpty,         // a node that holds data cannot join another cluster
+  kConflict,         // a change of the cluster that its present state does not allow
+  kUndecodable,      // the bytes are no request at all
+  kUnauthenticated,  // credentials are missing or wrong; never sent between nodes
 };
 
 // The code of an error over TCP ("BAD_REQUEST") and the word over HTTP ("bad_request").

@@ -8,7 +8,9 @@
 
 namespace vordb {
 
-Features program_features() { return {std::string(kCalls), std::string(kShortReplicas)}; }
+Features program_features() {
+  return {std::string(kCalls), std::string(kShortReplicas), std::string(kUsers)};
+}
 
 Features former_features() { return {}; }
 

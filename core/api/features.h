@@ -16,6 +16,8 @@ using Features = std::vector<std::string>;  // ascending
 inline constexpr std::string_view kShortReplicas = "short-replicas";
 // Missing members are called at every address where they may be (core/cluster/contacts.h).
 inline constexpr std::string_view kCalls = "calls";
+// The configuration holds users (core/cluster/user_changes.h).
+inline constexpr std::string_view kUsers = "users";
 
 // The features of this program, and of the version before it, with which tests of an upgrade begin.
 Features program_features();

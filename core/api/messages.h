@@ -14,6 +14,7 @@
 #include "core/api/client_api.h"
 #include "core/api/delivery.h"
 #include "core/api/service.h"
+#include "core/api/users.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/crdt/dot.h"
@@ -162,12 +163,13 @@ struct BucketChangeReply {
 
 // An operator's change of the cluster, and its result (Network::reply_to_operator).
 struct ClusterChange {
-  enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce };
+  enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce, kUser };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;  // repeated in the reply
   std::string node;      // a node id; of a join: the seed's host:port or name@host[:port]
   bool accept_loss = false;
-  VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss)
+  UserChange user = {};  // of kUser, which names no node
+  VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user)
 };
 struct ClusterChangeReply {
   uint64_t request = 0;

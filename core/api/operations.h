@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "core/api/rights.h"
+
 namespace vordb {
 
 enum class BucketType : uint8_t { kLww, kOrswot, kPnCounter };
@@ -51,7 +53,10 @@ inline constexpr BucketTypeRow kBucketTypes[] = {
 struct OperationRow {
   Operation operation;
   const char* name;  // of its field in proto/client.proto; in metrics, errors and traces
-  bool of_key;       // not of a bucket or the node
+  // What its user needs. list_buckets and get_bucket also show a bucket to a user with any right on
+  // it (core/coordinator/authorize.cc).
+  Right right;
+  bool of_key;  // not of a bucket or the node
   bool mutates;
   BucketType type = BucketType::kLww;  // of the keys that it is for; a delete is for all
 
@@ -61,31 +66,33 @@ struct OperationRow {
 };
 
 inline constexpr OperationRow kOperationTable[kOperations] = {
-    {Operation::kPut, "put", true, true, BucketType::kLww, nullptr, "put", "Writes a register"},
-    {Operation::kGet, "get", true, false, BucketType::kLww, nullptr, "get",
+    {Operation::kPut, "put", Right::kWrite, true, true, BucketType::kLww, nullptr, "put",
+     "Writes a register"},
+    {Operation::kGet, "get", Right::kRead, true, false, BucketType::kLww, nullptr, "get",
      "Reads a key, whatever the type of its bucket"},
-    {Operation::kDelete, "delete", true, true, BucketType::kLww, nullptr, "delete",
+    {Operation::kDelete, "delete", Right::kWrite, true, true, BucketType::kLww, nullptr, "delete",
      "Deletes a key: a register, set or counter"},
-    {Operation::kSetAdd, "set_add", true, true, BucketType::kOrswot, "add", "add",
+    {Operation::kSetAdd, "set_add", Right::kWrite, true, true, BucketType::kOrswot, "add", "add",
      "Adds elements to a set"},
-    {Operation::kSetRemove, "set_remove", true, true, BucketType::kOrswot, "remove", "remove",
-     "Removes elements from a set"},
-    {Operation::kSetMembers, "set_members", true, false, BucketType::kOrswot, nullptr, "members",
+    {Operation::kSetRemove, "set_remove", Right::kWrite, true, true, BucketType::kOrswot, "remove",
+     "remove", "Removes elements from a set"},
+    {Operation::kSetMembers, "set_members", Right::kRead, true, false, BucketType::kOrswot, nullptr,
+     "members",
      "Lists the elements of a set in byte order; without a key the members of the cluster"},
-    {Operation::kSetContains, "set_contains", true, false, BucketType::kOrswot, "contains",
-     "contains", "Whether a set holds an element"},
-    {Operation::kCounterIncrement, "counter_increment", true, true, BucketType::kPnCounter,
-     "increment", "incr", "Adds to a counter"},
-    {Operation::kCounterDecrement, "counter_decrement", true, true, BucketType::kPnCounter,
-     "decrement", "decr", "Subtracts from a counter"},
-    {Operation::kCounterValue, "counter_value", true, false, BucketType::kPnCounter, nullptr,
-     "value", "Reads a counter"},
-    {Operation::kListKeys, "list_keys", false, false},
-    {Operation::kCreateBucket, "create_bucket", false, true},
-    {Operation::kListBuckets, "list_buckets", false, false},
-    {Operation::kGetBucket, "get_bucket", false, false},
-    {Operation::kDeleteBucket, "delete_bucket", false, true},
-    {Operation::kPing, "ping", false, false},
+    {Operation::kSetContains, "set_contains", Right::kRead, true, false, BucketType::kOrswot,
+     "contains", "contains", "Whether a set holds an element"},
+    {Operation::kCounterIncrement, "counter_increment", Right::kWrite, true, true,
+     BucketType::kPnCounter, "increment", "incr", "Adds to a counter"},
+    {Operation::kCounterDecrement, "counter_decrement", Right::kWrite, true, true,
+     BucketType::kPnCounter, "decrement", "decr", "Subtracts from a counter"},
+    {Operation::kCounterValue, "counter_value", Right::kRead, true, false, BucketType::kPnCounter,
+     nullptr, "value", "Reads a counter"},
+    {Operation::kListKeys, "list_keys", Right::kRead, false, false},
+    {Operation::kCreateBucket, "create_bucket", Right::kBuckets, false, true},
+    {Operation::kListBuckets, "list_buckets", Right::kMonitor, false, false},
+    {Operation::kGetBucket, "get_bucket", Right::kRead, false, false},
+    {Operation::kDeleteBucket, "delete_bucket", Right::kBuckets, false, true},
+    {Operation::kPing, "ping", Right::kNone, false, false},
 };
 
 // A named pair of quorums.

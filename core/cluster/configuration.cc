@@ -17,7 +17,6 @@ namespace {
 
 // The longest time to live: no deadline can overflow.
 constexpr uint64_t kTtlSecondsMax = 100ull * 365 * 24 * 3600;
-constexpr size_t kBucketNameBytesMax = 64;
 
 }  // namespace
 
@@ -71,6 +70,19 @@ const Bucket* Configuration::bucket(BucketId id) const {
 const Bucket* Configuration::bucket(std::string_view name) const {
   const auto at = bucket_names.find(name);
   return at == bucket_names.end() ? nullptr : bucket(at->second);
+}
+
+const User* Configuration::user(UserId id) const {
+  const auto at = std::partition_point(users.begin(), users.end(),
+                                       [id](const User& each) { return each.id < id; });
+  return at != users.end() && at->id == id ? &*at : nullptr;
+}
+
+const User* Configuration::user(std::string_view name) const {
+  for (const User& each : users) {
+    if (each.name == name) return &each;
+  }
+  return nullptr;
 }
 
 const Member* Configuration::member(NodeNumber node) const {

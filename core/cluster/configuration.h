@@ -1,4 +1,4 @@
-// The configuration of a cluster: members, owners of partitions, and buckets. Immutable;
+// The configuration of a cluster: members, owners of partitions, buckets and users. Immutable;
 // configuration e+1 is an operation applied to e. Durable before use (C1 and C6).
 #pragma once
 
@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "core/api/client_api.h"
 #include "core/api/features.h"
+#include "core/api/users.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 
@@ -21,7 +22,8 @@ namespace vordb {
 
 namespace pb {
 class Configuration;
-}
+class UserRecord;
+}  // namespace pb
 
 struct Bucket {
   BucketId id = 0;
@@ -70,6 +72,7 @@ struct Partition {
 };
 
 inline constexpr uint8_t kReplicationMax = 9;
+inline constexpr size_t kGrantsMax = 32;  // of one user
 inline constexpr size_t kRecentOperations = 32;
 // The highest number of a member; each disk that joins takes one.
 inline constexpr NodeNumber kNodesMax = 1 << 20;
@@ -90,9 +93,12 @@ struct Configuration {
   std::vector<uint64_t> recent_operations;
   // Switched on, for ever: every member that is neither leaving nor removed has these features.
   Features features_on;
+  std::vector<User> users;  // ascending by id
 
   const Bucket* bucket(BucketId id) const;
   const Bucket* bucket(std::string_view name) const;
+  const User* user(UserId id) const;
+  const User* user(std::string_view name) const;
   const Member* member(NodeNumber node) const;
   // Whether the node is known and not removed.
   bool is_member(NodeNumber node) const;
@@ -117,7 +123,7 @@ struct Configuration {
   bool operator==(const Configuration&) const = default;
   VORDB_FIELDS(Configuration, epoch, cluster_id, previous_checksum, ring_size, members, last_node,
                removed_epoch, partitions, replication_since, buckets, bucket_names,
-               recent_operations, features_on)
+               recent_operations, features_on, users)
 };
 
 // Ids below are reserved; the founding configuration has this epoch.
@@ -148,6 +154,11 @@ absl::Status check_bucket_config(const BucketConfig& config);
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config);
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
 
+// Check a user that a configuration is to hold. InvalidArgument says what would be right.
+absl::Status check_user_name(std::string_view name);
+absl::Status check_user(const User& user);
+
+void to_pb(const User& from, pb::UserRecord* to);
 void to_pb(const Configuration& from, pb::Configuration* to);
 absl::StatusOr<Configuration> from_pb(const pb::Configuration& from);
 

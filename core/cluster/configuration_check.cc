@@ -1,7 +1,10 @@
 // The invariants of configurations.
 #include <algorithm>
 #include <functional>
+#include <set>
 
+#include "absl/strings/str_cat.h"
+#include "core/base/host_port.h"
 #include "core/cluster/configuration.h"
 
 namespace vordb {
@@ -46,6 +49,23 @@ absl::Status check_features(const Configuration& configuration) {
   return absl::OkStatus();
 }
 
+absl::Status check_users(const Configuration& configuration) {
+  if (!configuration.users.empty() && !has(configuration.features_on, kUsers))
+    return absl::DataLossError("the configuration has users though their feature is off");
+  UserId before = kFirstEpoch;
+  std::set<std::string_view> names;
+  for (const User& user : configuration.users) {
+    if (user.id <= before || user.id > configuration.epoch)
+      return absl::DataLossError("the configuration's users are not in order");
+    before = user.id;
+    if (!names.insert(user.name).second)
+      return absl::DataLossError("two users of the configuration have one name");
+    if (absl::Status valid = check_user(user); !valid.ok())
+      return absl::DataLossError(absl::StrCat("a user of the configuration: ", valid.message()));
+  }
+  return absl::OkStatus();
+}
+
 // Distinct nodes that the configuration knows, no more than any placement can use.
 bool are_owners(const Configuration& configuration, const std::vector<NodeNumber>& nodes) {
   if (nodes.size() > kReplicationMax) return false;
@@ -75,6 +95,34 @@ bool well_formed(const Configuration& configuration, const Partition& partition)
 
 }  // namespace
 
+absl::Status check_user_name(std::string_view name) {
+  if (!is_node_id(name))
+    return absl::InvalidArgumentError("a user's name is 1 to 64 letters, digits, '.', '_' or '-'");
+  if (name == kAdminName)
+    return absl::InvalidArgumentError("admin is built in: its secret is a file on each node");
+  return absl::OkStatus();
+}
+
+absl::Status check_user(const User& user) {
+  if (absl::Status name = check_user_name(user.name); !name.ok()) return name;
+  const std::vector<std::string>& hashes = user.secret_hashes;
+  if (user.name == kAnonymousName) {
+    if (!hashes.empty()) return absl::InvalidArgumentError("anonymous has no secret");
+  } else if (hashes.empty() || hashes.size() > 2 || hashes.front().size() != kSecretHashBytes ||
+             hashes.back().size() != kSecretHashBytes) {
+    return absl::InvalidArgumentError(
+        "a user needs a secret, given as the 32 bytes of its SHA-256");
+  }
+  if (user.grants.size() > kGrantsMax)
+    return absl::InvalidArgumentError("a user has at most 32 grants: replace some by a prefix");
+  for (size_t i = 0; i < user.grants.size(); ++i) {
+    if (absl::Status valid = check_grant(user.grants[i]); !valid.ok()) return valid;
+    if (i > 0 && user.grants[i - 1].pattern >= user.grants[i].pattern)
+      return absl::InvalidArgumentError("a user's grants ascend by their patterns");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status check_configuration(const Configuration& configuration) {
   const uint32_t ring_size = configuration.ring_size;
   if (configuration.epoch < kFirstEpoch || ring_size == 0 || ring_size > 65536) {
@@ -85,6 +133,7 @@ absl::Status check_configuration(const Configuration& configuration) {
   }
   if (absl::Status members = check_members(configuration); !members.ok()) return members;
   if (absl::Status features = check_features(configuration); !features.ok()) return features;
+  if (absl::Status users = check_users(configuration); !users.ok()) return users;
   if (configuration.partitions.size() != ring_size) {
     return absl::DataLossError("the configuration has more or fewer partitions than its ring");
   }

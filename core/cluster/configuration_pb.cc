@@ -9,6 +9,17 @@
 
 namespace vordb {
 
+void to_pb(const User& from, pb::UserRecord* to) {
+  to->set_id(from.id);
+  to->set_name(from.name);
+  to->mutable_secret_hashes()->Assign(from.secret_hashes.begin(), from.secret_hashes.end());
+  for (const Grant& grant : from.grants) {
+    pb::GrantRecord* out = to->add_grants();
+    out->set_pattern(grant.pattern);
+    out->set_rights(grant.rights);
+  }
+}
+
 void to_pb(const Configuration& from, pb::Configuration* to) {
   to->set_epoch(from.epoch);
   to->set_cluster_id(from.cluster_id);
@@ -53,6 +64,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   to->mutable_recent_operations()->Assign(from.recent_operations.begin(),
                                           from.recent_operations.end());
   to->mutable_features_on()->Assign(from.features_on.begin(), from.features_on.end());
+  for (const User& user : from.users) to_pb(user, to->add_users());
 }
 
 namespace {
@@ -73,6 +85,13 @@ absl::StatusOr<Bucket> bucket_from_pb(const pb::BucketRecord& from) {
     return absl::DataLossError(absl::StrCat("a bucket of the configuration: ", valid.message()));
   }
   return bucket;
+}
+
+User user_from_pb(const pb::UserRecord& from) {
+  User user{from.id(), from.name(), {}, {}};
+  user.secret_hashes.assign(from.secret_hashes().begin(), from.secret_hashes().end());
+  for (const pb::GrantRecord& g : from.grants()) user.grants.push_back({g.rights(), g.pattern()});
+  return user;
 }
 
 void members_from_pb(const pb::Configuration& from, Configuration* to) {
@@ -120,6 +139,7 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
     if (!bucket.ok()) return bucket.status();
     to.add_bucket(*std::move(bucket));
   }
+  for (const pb::UserRecord& user : from.users()) to.users.push_back(user_from_pb(user));
   to.recent_operations.assign(from.recent_operations().begin(), from.recent_operations().end());
   if (from.replication_since_size() != kReplicationMax) {
     return absl::DataLossError("the configuration does not say which replication is in use");

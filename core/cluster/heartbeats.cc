@@ -57,11 +57,15 @@ bool Heartbeats::was_there_lately(NodeNumber node, uint64_t now_us,
   return last_us != 0 && now_us < last_us + patience.patience_us;
 }
 
+uint64_t Heartbeats::epoch_of(NodeNumber node) const {
+  const auto peer = peers_.find(node);
+  return peer == peers_.end() ? 0 : peer->second.epoch;
+}
+
 bool Heartbeats::majority_holds(const Configuration& current, NodeNumber self) const {
   const std::vector<NodeNumber> deciders = acceptors(current);
   const auto holds = std::count_if(deciders.begin(), deciders.end(), [&](NodeNumber node) {
-    const auto peer = peers_.find(node);
-    return node == self || (peer != peers_.end() && peer->second.epoch >= current.epoch);
+    return node == self || epoch_of(node) >= current.epoch;
   });
   return is_majority(size_t(holds), deciders.size());
 }

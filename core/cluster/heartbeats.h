@@ -43,6 +43,8 @@ class Heartbeats {
   // Whether any life of the member was heard lately: a node that asks for the member's place must
   // wait for longer than a restart of the member takes.
   bool was_there_lately(NodeNumber node, uint64_t now_us, const Patience& patience) const;
+  // The highest epoch that the member was heard to use; 0: it was not heard.
+  uint64_t epoch_of(NodeNumber node) const;
   // C9: whether a majority of the present acceptors hold the present configuration.
   bool majority_holds(const Configuration& current, NodeNumber self) const;
 

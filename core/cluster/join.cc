@@ -69,6 +69,9 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   if (takes_part() && current_->buckets.size() > 3) {
     return refuse(not_empty("the node has buckets of its own"));
   }
+  if (takes_part() && !current_->users.empty()) {
+    return refuse(not_empty("the node has users of its own"));
+  }
   if (installing_ || !changes_.is_empty()) {
     return refuse(conflict("a change of the cluster is under way"));
   }

@@ -67,6 +67,12 @@ void Membership::step(ClusterChange change, Turn& turn) {
   if (change.kind == Kind::kJoin) return begin_join(change, turn);
   if (current_->epoch == 0) return reply_operator(change.request, kNotAMember, turn);
   if (change.kind == Kind::kForce) return force(change, turn);
+  ChainOperation operation;
+  if (change.kind == Kind::kUser) {
+    operation.kind = ChainOperation::Kind::kUser;
+    operation.user = std::move(change.user);
+    return enqueue(std::move(operation), {Requester::Kind::kOperator, change.request}, turn);
+  }
   const Member* member = change.node.empty() && change.kind == Kind::kLeave
                              ? self()
                              : member_by_id(*current_, change.node);
@@ -76,7 +82,6 @@ void Membership::step(ClusterChange change, Turn& turn) {
     return reply_operator(change.request, unknown, turn);
   }
   if (change.kind == Kind::kLeave && member->node == self_) healing_.decided(false);
-  ChainOperation operation;
   operation.kind = change.kind == Kind::kLeave    ? ChainOperation::Kind::kLeave
                    : change.kind == Kind::kDown   ? ChainOperation::Kind::kDown
                    : change.kind == Kind::kRemove ? ChainOperation::Kind::kRemove

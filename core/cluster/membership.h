@@ -83,6 +83,8 @@ class Membership {
   std::vector<std::pair<NodeNumber, int64_t>> clock_leads() const {
     return heartbeats_.clock_leads(*current_);
   }
+  // The highest epoch that another member was heard to use; 0: it was not heard.
+  uint64_t epoch_of(NodeNumber node) const { return heartbeats_.epoch_of(node); }
 
   // The members that this start of the node waits for before it serves.
   const std::vector<NodeNumber>& awaited() const { return recognition_.awaited(); }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/moves.h"
+#include "core/cluster/user_changes.h"
 
 namespace vordb::cluster {
 
@@ -280,6 +281,8 @@ Result applied_to(const ChainOperation& operation, const Configuration& current)
       return set_features(operation.node, operation.features, current);
     case Kind::kSwitchOn:
       return switch_on(operation.features, current);
+    case Kind::kUser:
+      return change_user(current, operation.user);
   }
   return absl::InvalidArgumentError("no such operation");
 }

@@ -74,6 +74,7 @@ struct ChainOperation {
     kSetPlace,      // node, address, zone: where it runs now
     kSetFeatures,   // node, features: of the program that it runs now
     kSwitchOn,      // features: all members that stay have them
+    kUser,          // user
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // drawn at random by the requester: the same for all attempts
@@ -88,8 +89,9 @@ struct ChainOperation {
   Features features;
   std::vector<EndedMove> ended;
   std::vector<Drained> drained;
+  UserChange user;
   VORDB_FIELDS(ChainOperation, kind, id, bucket, joiner, node, nonce, accept_loss, alone, address,
-               zone, features, ended, drained)
+               zone, features, ended, drained, user)
 };
 
 // The next configuration. AlreadyExists: the operation is done already, or there is nothing to do

@@ -17,6 +17,7 @@ namespace vordb {
 struct PeerFigures {
   uint64_t unacknowledged_dots = 0;       // held here, and not known to be held there
   std::optional<int64_t> clock_ahead_ms;  // this node's wall clock minus that one's; on shard 0
+  uint64_t epoch = 0;                     // that it was last heard to use; 0: unknown; on shard 0
 };
 
 // Read by metrics and /status; a copy made on the shard's thread.

@@ -87,6 +87,10 @@ ShardFigures Shard::figures(uint64_t now_ms) const {
     if (is_held(s.service)) figures.awaited = (*s.membership)->awaited();
     for (const auto& [node, ahead_ms] : (*s.membership)->clock_leads())
       figures.peers[node].clock_ahead_ms = ahead_ms;
+    for (const Member& m : s.configuration->members) {
+      const uint64_t epoch = (*s.membership)->epoch_of(m.node);
+      if (epoch != 0 && m.status != MemberStatus::kRemoved) figures.peers[m.node].epoch = epoch;
+    }
   }
   s.vnodes.add_to(figures, *s.configuration, now_ms);
   return figures;

@@ -22,6 +22,8 @@ int status_of(ErrorCode code, Operation operation) {
       return !mutates(operation) || operation == Operation::kDeleteBucket ? 404 : 400;
     case ErrorCode::kBucketExists:
       return 409;
+    case ErrorCode::kUnauthenticated:
+      return 401;
     case ErrorCode::kForbidden:
       return 403;
     case ErrorCode::kNotEmpty:

@@ -1,0 +1,87 @@
+#include "core/api/users.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "core/api/client_api.h"
+#include "core/base/utf8.h"
+
+namespace vordb {
+
+namespace {
+
+constexpr Right kGrantable[] = {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor,
+                                Right::kAdmin};
+
+absl::Status unknown_right(const std::string& which) {
+  std::vector<std::string> names;
+  for (const Right right : kGrantable) names.emplace_back(to_string(right));
+  return absl::InvalidArgumentError(
+      absl::StrCat(which, " ", must_be_one_of(names), ", as in read,write:cart*"));
+}
+
+absl::Status check_pattern(std::string_view pattern) {
+  if (pattern.ends_with('*')) pattern.remove_suffix(1);
+  if (pattern.find('*') != std::string_view::npos)
+    return absl::InvalidArgumentError("* stands only at the end of a grant, as in read:cart*");
+  if (pattern.size() > kBucketNameBytesMax || !is_utf8(pattern))
+    return absl::InvalidArgumentError("a grant's bucket or prefix is at most 64 bytes of UTF-8");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+bool Grant::covers(std::string_view bucket) const {
+  if (!pattern.ends_with('*')) return bucket == pattern;
+  return bucket.starts_with(std::string_view(pattern).substr(0, pattern.size() - 1));
+}
+
+absl::Status check_grant(const Grant& grant) {
+  uint32_t known = 0;
+  for (const Right right : kGrantable) {
+    if (!grant.gives(right)) continue;
+    known |= bit_of(right);
+    const char* name = to_string(right);
+    if (is_of_bucket(right) && grant.pattern.empty()) {
+      return absl::InvalidArgumentError(absl::StrCat(name, " needs a bucket or a prefix: ", name,
+                                                     ":cart, ", name, ":cart* or ", name, ":*"));
+    }
+    if (!is_of_bucket(right) && !grant.pattern.empty()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name, " takes no bucket: make it a grant of its own, ", name));
+    }
+  }
+  if (known == 0 || known != grant.rights) return unknown_right("a grant's right");
+  return check_pattern(grant.pattern);
+}
+
+absl::StatusOr<Grant> parse_grant(std::string_view text) {
+  const size_t colon = text.find(':');
+  Grant grant;
+  if (colon != std::string_view::npos) grant.pattern = text.substr(colon + 1);
+  const std::vector<std::string> names = absl::StrSplit(std::string(text.substr(0, colon)), ',');
+  for (const std::string& name : names) {
+    const Right* right = std::find_if(std::begin(kGrantable), std::end(kGrantable),
+                                      [&](Right each) { return name == to_string(each); });
+    if (right == std::end(kGrantable))
+      return unknown_right(absl::StrCat("'", name, "' is no right: it"));
+    grant.rights |= bit_of(*right);
+  }
+  if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;
+  // "admin:$BUCKET" with an empty variable must not make an administrator.
+  if (colon != std::string_view::npos && grant.pattern.empty())
+    return absl::InvalidArgumentError(absl::StrCat(to_string(grant), " takes no colon"));
+  return grant;
+}
+
+std::string to_string(const Grant& grant) {
+  std::vector<std::string> names;
+  for (const Right right : kGrantable) {
+    if (grant.gives(right)) names.emplace_back(to_string(right));
+  }
+  return absl::StrCat(absl::StrJoin(names, ","), grant.pattern.empty() ? "" : ":", grant.pattern);
+}
+
+}  // namespace vordb

@@ -1,0 +1,37 @@
+#include "core/cluster/access.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+
+namespace vordb {
+
+bool may(const Configuration& configuration, UserId user, Right right, std::string_view bucket) {
+  if (user == kAdminUser || right == Right::kNone) return true;
+  const User* known = configuration.user(user);
+  if (!known) return false;
+  return std::any_of(known->grants.begin(), known->grants.end(), [&](const Grant& grant) {
+    return grant.gives(Right::kAdmin) ||
+           (grant.gives(right) && (!is_of_bucket(right) || grant.covers(bucket)));
+  });
+}
+
+bool may_see(const Configuration& configuration, UserId user, std::string_view bucket) {
+  for (const Right right : {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor}) {
+    if (may(configuration, user, right, bucket)) return true;
+  }
+  return false;
+}
+
+ClientError forbidden(Right right, std::string_view bucket) {
+  Grant lacking{bit_of(right), ""};
+  if (is_of_bucket(right)) lacking.pattern = bucket.empty() ? "BUCKET" : bucket;
+  return {ErrorCode::kForbidden, Outcome::kRejected,
+          absl::StrCat("the user lacks the right ", to_string(right),
+                       is_of_bucket(right) ? " on this bucket" : ""),
+          absl::StrCat("an administrator gives it with: vordb-cli user grant NAME ",
+                       to_string(lacking))};
+}
+
+}  // namespace vordb
