@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/fingerprint.h"
+#include "core/cluster/access.h"
 #include "core/env/coordinator_knobs.h"
 #include "core/env/coordinator_sites.h"
 #include "proto/peer.pb.h"
@@ -69,6 +70,7 @@ void Coordinator::run(Admitted&& request, Turn& turn) {
     reply.timestamp_ms = turn.env.clock.wall_ms();
     return answer(request.client, request.use, std::move(reply), turn);
   }
+  if (!is_allowed(request, turn)) return refuse_forbidden(request, turn);
   if (refuse_unready(request, turn)) return;
   switch (request.operation) {
     case Operation::kListBuckets:
@@ -153,6 +155,7 @@ void Coordinator::answer_buckets(const Admitted& request, Turn& turn) {
   reply.operation = request.operation;
   if (request.operation == Operation::kListBuckets) {
     for (const auto& [name, id] : turn.configuration.bucket_names) {
+      if (!may_see(turn.configuration, request.user, name)) continue;
       reply.buckets.push_back(turn.configuration.bucket(id)->config);
     }
   } else {

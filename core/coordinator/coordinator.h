@@ -4,6 +4,7 @@
 //
 //   lock_table.h         locks that order the requests of a connection
 //   coordinator.cc  admission, refusals and timeouts; operations on buckets
+//   authorize.cc    whether a request's user may make it
 //   data.cc         requests on one key: checks, and the quorum that they need
 //   read.cc         quorum reads
 //   write.cc        mutations: one owner executes, W owners hold the result
@@ -113,6 +114,9 @@ class Coordinator {
   void bucket_dropped(OpId op, Turn& turn);
   OpId renew(OpId op);
 
+  // ---- authorize.cc
+  void refuse_forbidden(const Admitted& request, Turn& turn);
+
   // ---- data.cc
   bool answer_cached(const ClientRequest& request, Turn& turn);
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
@@ -191,6 +195,13 @@ class Coordinator {
 
 // The bucket that an operation on buckets names.
 std::string_view bucket_named(const ClientRequest& request);
+
+// Whether the grants of the request's user allow it.
+bool is_granted(const ClientRequest& request, const Configuration& configuration);
+// The same, at the cost of one comparison on a node without authentication.
+inline bool is_allowed(const ClientRequest& request, const Turn& turn) {
+  return request.user == kAdminUser || is_granted(request, turn.configuration);
+}
 
 // The node to ask first, among the members in `among` and not in `without`: this one unless
 // `self_last`, then nodes that are not suspected, then the others. 0: there is none.

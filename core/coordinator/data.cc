@@ -133,7 +133,7 @@ bool Coordinator::answer_cached(const ClientRequest& request, Turn& turn) {
   const bool of_whole_key = row_of(request.operation).of_key && !mutates(request.operation) &&
                             request.elements.empty() && request.limit == 0 && !request.after;
   if (!of_whole_key || !request.context.empty() || request.key.empty()) return false;
-  if (!serves_reads(turn)) return false;
+  if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
   if (locks_.locks() != 0 && !locks_.free(locks_for(request, turn))) return false;
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) return false;

@@ -1,0 +1,35 @@
+// Whether a request's user may make it (C31).
+#include <utility>
+
+#include "core/cluster/access.h"
+#include "core/coordinator/coordinator.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+// The name of the bucket that the request will act on, from the field that its handler reads.
+std::string_view bucket_acted_on(const ClientRequest& request) {
+  const OperationRow& row = row_of(request.operation);
+  if (row.of_key && request.bucket.empty()) return row_of(row.type).default_bucket;
+  if (row.of_key || request.operation == Operation::kListKeys) return request.bucket;
+  return bucket_named(request);
+}
+
+}  // namespace
+
+bool is_granted(const ClientRequest& request, const Configuration& configuration) {
+  const std::string_view bucket = bucket_acted_on(request);
+  if (may(configuration, request.user, row_of(request.operation).right, bucket)) return true;
+  if (request.operation == Operation::kGetBucket)
+    return may_see(configuration, request.user, bucket);
+  // The list holds only what the user may see.
+  return request.operation == Operation::kListBuckets && configuration.user(request.user);
+}
+
+void Coordinator::refuse_forbidden(const Admitted& request, Turn& turn) {
+  ClientError error = forbidden(row_of(request.operation).right, bucket_acted_on(request));
+  refuse(request, error.code, std::move(error.message), std::move(error.hint), turn);
+}
+
+}  // namespace vordb::coordinator
