@@ -71,9 +71,11 @@ ClientCodec::~ClientCodec() = default;
 void ClientCodec::observe(Observer observer) { impl_->observer = std::move(observer); }
 
 std::optional<ClientError> ClientCodec::decode(std::string_view bytes, uint32_t* request_id,
-                                               ClientRequest* request) {
+                                               ClientRequest* request,
+                                               std::optional<Credentials>* credentials) {
   pb::Request* message = impl_->arena.make<pb::Request>(bytes.size());
   *request_id = 0;
+  if (credentials) credentials->reset();
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
     return ClientError{.code = ErrorCode::kUndecodable,
                        .outcome = Outcome::kRejected,
@@ -81,7 +83,10 @@ std::optional<ClientError> ClientCodec::decode(std::string_view bytes, uint32_t*
                        .hint = "see proto/client.proto"};
   }
   *request_id = message->request_id();
-  return convert(message, request);
+  if (!credentials || !message->has_auth()) return convert(message, request);
+  if (std::optional<ClientError> error = convert(message, request)) return error;
+  *credentials = Credentials{message->auth().user(), message->auth().secret()};
+  return std::nullopt;
 }
 
 pb::Request* ClientCodec::begin() { return impl_->arena.make<pb::Request>(); }

@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "core/api/client_api.h"
+#include "core/api/users.h"
 
 namespace vordb {
 
@@ -39,8 +40,10 @@ class ClientCodec {
   // Decodes one Request, without its length. nullopt: `request` is filled (except `client`). An
   // error: the client must get it as the answer, and `request->operation` is the operation as far
   // as it is known. `*request_id` is 0 if the bytes do not tell it.
+  // An AuthRequest becomes a ping and fills `*credentials`, which all else leaves empty.
   std::optional<ClientError> decode(std::string_view bytes, uint32_t* request_id,
-                                    ClientRequest* request);
+                                    ClientRequest* request,
+                                    std::optional<Credentials>* credentials = nullptr);
 
   // The same for requests that do not come as bytes: fill the empty message, then convert() it. The
   // message belongs to the codec and lives until its next call of any kind.

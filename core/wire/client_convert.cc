@@ -88,6 +88,7 @@ Operation operation_of(const pb::Request& message) {
     return Operation::name;
     VORDB_REQUEST_BODIES(VORDB_OPERATION)
 #undef VORDB_OPERATION
+    case pb::Request::kAuth:
     case pb::Request::BODY_NOT_SET:
       break;
   }
@@ -140,6 +141,7 @@ absl::Status take(pb::CreateBucketRequest* body, ClientRequest* request) {
 absl::Status from_pb(pb::Request* message, ClientRequest* request) {
   request->operation = operation_of(*message);
   request->by_bucket_type = request->operation == Operation::kGet;
+  if (message->has_auth()) return absl::OkStatus();
   return with_body(request->operation, message,
                    [request](auto* body) { return take(body, request); });
 }
