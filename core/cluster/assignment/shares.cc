@@ -1,4 +1,4 @@
-#include "core/cluster/shares.h"
+#include "core/cluster/assignment/shares.h"
 
 #include <algorithm>
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/cluster/assignment/shares.h"
 #include "core/cluster/ring.h"
-#include "core/cluster/shares.h"
 
 namespace vordb::cluster {
 
