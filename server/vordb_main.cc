@@ -119,7 +119,8 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);
   options.idle_timeout_ms = settings.idle_timeout_ms;
   options.metrics_enabled = settings.metrics_enabled;
-  options.security = {settings.cluster_secret_file, settings.tls_cert_file, settings.tls_key_file};
+  options.security = {settings.cluster_secret_file, settings.tls_cert_file, settings.tls_key_file,
+                      settings.admin_secret_file};
   options.accept_plaintext = settings.accept_plaintext;
   options.names = {{settings.host, settings.advertise}, settings.allowed_hosts};
   return options;

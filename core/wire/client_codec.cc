@@ -84,6 +84,8 @@ std::optional<ClientError> ClientCodec::decode(std::string_view bytes, uint32_t*
   }
   *request_id = message->request_id();
   if (!credentials || !message->has_auth()) return convert(message, request);
+  // An ill-formed login is one that fails: the connection must not keep its earlier user.
+  credentials->emplace();
   if (std::optional<ClientError> error = convert(message, request)) return error;
   *credentials = Credentials{message->auth().user(), message->auth().secret()};
   return std::nullopt;

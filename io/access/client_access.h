@@ -2,15 +2,18 @@
 #pragma once
 
 #include "io/access/audit_log.h"
+#include "io/access/authenticator.h"
 #include "io/access/tls_acceptor.h"
 
 namespace vordb::io {
 
 struct ClientAccess {
-  ClientAccess(boost::asio::io_context& loop, TlsAcceptorOptions options, AuditLog& audit)
-      : tls(loop, options, audit) {}
+  ClientAccess(boost::asio::io_context& loop, TlsAcceptorOptions options, AuditLog& log)
+      : audit(log), tls(loop, options, log) {}
 
+  AuditLog& audit;
   TlsAcceptor tls;
+  Authenticator users;
 };
 
 }  // namespace vordb::io

@@ -1,6 +1,7 @@
 #include "io/access/secret_file.h"
 
 #include <fcntl.h>
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <sys/stat.h>
@@ -63,6 +64,10 @@ std::string sha256(std::string_view bytes) {
                               nullptr, EVP_sha256(), nullptr);
   VORDB_ASSERT(done == 1, "OpenSSL has SHA-256");
   return hash;
+}
+
+bool equal_in_constant_time(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
 absl::StatusOr<std::string> read_small_file(const std::string& path) {

@@ -18,6 +18,9 @@ std::string new_secret();
 // 32 bytes.
 std::string sha256(std::string_view bytes);
 
+// Takes as long wherever two texts of one length differ.
+bool equal_in_constant_time(std::string_view a, std::string_view b);
+
 // The bytes of a file of at most 1 MiB. Errors name the file.
 absl::StatusOr<std::string> read_small_file(const std::string& path);
 // The same, but refused if every user of the machine may read or write the file. Its group may:

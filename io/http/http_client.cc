@@ -5,6 +5,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
 
@@ -41,6 +42,9 @@ absl::StatusOr<HttpAnswer> http_call(const std::string& host, uint16_t port,
   const std::string where = format_address(without_brackets(host), port);
   std::string request =
       absl::StrCat(method, " ", target, " HTTP/1.1\r\nHost: ", where, "\r\nConnection: close\r\n");
+  if (const std::optional<Credentials>& shown = options.credentials)
+    absl::StrAppend(&request, "Authorization: Basic ",
+                    absl::Base64Escape(shown->user + ":" + shown->secret), "\r\n");
   if (!body.empty()) request += "Content-Type: application/json\r\n";
   absl::StrAppend(&request, "Content-Length: ", body.size(), "\r\n\r\n", body);
   absl::StatusOr<HttpAnswer> answer = exchange_http(**stream, request);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "io/access/secret_file.h"
 #include "io/http/http_head.h"
 #include "io/http/web_page_guard.h"
 #include "io/net/asio.h"
@@ -140,7 +141,8 @@ bool HttpConnection::parse_some() {
     return false;
   if (error == http::error::need_more) {
     if (in_.unused().size() >= shared_->options.max_head_bytes) {
-      refuse(431, "too_large", "the request's head, a chunk's head or the trailers are too long");
+      refuse(http_error(431, "too_large",
+                        "the request's head, a chunk's head or the trailers are too long"));
     }
     return false;
   }
@@ -170,9 +172,10 @@ bool HttpConnection::accept_head() {
     problem = HeadProblem{400, "Idempotency-Key must have 1..64 bytes"};
   }
   if (problem) {
-    refuse(problem->status, problem->word, problem->message);
+    refuse(http_error(problem->status, problem->word, problem->message));
     return false;
   }
+  if (shared_->access.users.is_on() && !authenticate()) return false;
   const uint64_t max_body_bytes = shared_->options.max_body_bytes;
   if (parser.request.content_length().value_or(0) > max_body_bytes) {
     on_parse_error(http::error::body_limit);
@@ -181,24 +184,46 @@ bool HttpConnection::accept_head() {
   parser.request.body_limit(max_body_bytes);
   idempotency_key_ = key ? std::move(*key) : std::string();
   // Now, and not when the body has come: trailers must not change it.
-  keep_alive_ = head.version() >= 11 && parser.request.keep_alive();
+  keep_alive_ =
+      head.version() >= 11 && parser.request.keep_alive() && !login_.has_failed_too_often();
   parser.head_accepted = true;
   parser.request.eager(true);
   owes_continue_ = !parser.request.is_done() && expects_continue(head) && in_.unused().empty();
   return true;
 }
 
+// Finds the user of the request whose head has come. False: the request was refused.
+bool HttpConnection::authenticate() {
+  const HttpHead& head = parser_->request.get();
+  const auto field = head[http::field::authorization];
+  const std::string_view shown(field.data(), field.size());
+  login_error_.reset();
+  if (shown.empty()) {
+    authorization_.clear();
+    login_.log_out();
+  } else if (!equal_in_constant_time(shown, authorization_)) {
+    login_error_ = login_.log_in(basic_credentials(shown));
+    authorization_ = login_error_ ? "" : shown;
+    if (login_error_) shared_->metrics.login_failed(Protocol::kHttp);
+  }
+  const bool is_long = parser_->request.chunked() ||
+                       parser_->request.content_length().value_or(0) > kUnauthenticatedBytesMax;
+  if (login_.user() != kNoUser || !is_long) return true;
+  refuse(to_http(login_error_ ? *login_error_ : login_.refuse_stranger("request")));
+  return false;
+}
+
 void HttpConnection::on_parse_error(error_code error) {
   if (error == http::error::header_limit)
-    return refuse(431, "too_large", "the request's head is too long");
+    return refuse(http_error(431, "too_large", "the request's head is too long"));
   if (error == http::error::body_limit) {
-    return refuse(
+    return refuse(http_error(
         413, "too_large",
-        "the body is longer than " + std::to_string(shared_->options.max_body_bytes) + " bytes");
+        "the body is longer than " + std::to_string(shared_->options.max_body_bytes) + " bytes"));
   }
   if (error == http::error::bad_version)
-    return refuse(505, "bad_request", "only versions 1.0 and 1.1 are known");
-  refuse(400, "bad_request", "the request is no valid HTTP");
+    return refuse(http_error(505, "bad_request", "only versions 1.0 and 1.1 are known"));
+  refuse(http_error(400, "bad_request", "the request is no valid HTTP"));
 }
 
 // ---- requests ----
@@ -215,6 +240,8 @@ void HttpConnection::handle_request() {
   waiting.bytes = uint32_t(message.body().size());
   waiting.start_us = start_us_;
   requests_bytes_ += waiting.bytes;
+  if (login_error_) return respond(number, to_http(*login_error_));
+  waiting.user = login_.user();
   HttpRequest request;
   request.method = head_only_ ? "GET" : std::string(message.method_string());
   request.body = std::move(message.body());
@@ -232,6 +259,8 @@ void HttpConnection::handle_request() {
   HttpRoute routed = route(std::move(request), shared_->codec);
   waiting.echo = std::move(routed.echo);
   waiting.counted = routed.counted;
+  if (waiting.user == kNoUser && (routed.data || routed.counted))
+    routed.answer = to_http(login_.refuse_stranger(to_string(waiting.echo.operation)));
   if (routed.answer) {
     if (waiting.counted) {
       shared_->metrics.count(waiting.echo.operation, Protocol::kHttp, RequestStatus::kError,
@@ -245,6 +274,7 @@ void HttpConnection::handle_request() {
   }
   ClientRequest& data = *routed.data;
   data.client = to_client_id({Protocol::kHttp, place_.slot, place_.generation, number});
+  data.user = waiting.user;
   data.connection = connection_of(data.client);
   shared_->backend.submit(std::move(data));
 }
@@ -252,6 +282,7 @@ void HttpConnection::handle_request() {
 bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
   if (!ring_.waits(number)) return false;
   const HttpWaiting& waiting = ring_.at(number);
+  login_.review(waiting.user, waiting.echo.operation, waiting.echo.bucket, &reply);
   if (waiting.counted) {
     const HttpEcho& echo = waiting.echo;
     shared_->metrics.count(counted_operation(echo.operation, echo.by_bucket_type, reply),
@@ -271,74 +302,6 @@ void HttpConnection::resume() {
   if (!closed_ && !shared_->stopped) go_on();
 }
 
-// The node may answer from any thread; the answer is brought to ours.
-template <typename T>
-std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(const T&)> make) {
-  return [weak = weak_from_this(), shared = shared_, make = std::move(make)](T result) {
-    boost::asio::dispatch(shared->loop, [weak, response = make(result)] {
-      if (const std::shared_ptr<HttpConnection> self = weak.lock()) self->on_node_answer(response);
-    });
-  };
-}
-
-// Asks to_node_, which nothing is before any more.
-void HttpConnection::ask_node() {
-  node_asked_ = true;
-  HttpRoute& asked = *to_node_;
-  NodeAdmin& admin = shared_->admin;
-  const auto plain = [](const auto& result) { return to_http(result); };
-  const auto outcome = [](const char* action) {
-    return [action](const AdminOutcome& result) { return to_http(result, action); };
-  };
-  switch (*asked.admin) {
-    case AdminCall::kStatus:
-      return admin.status(answer_as<NodeStatus>(plain));
-    case AdminCall::kReadiness:
-      return admin.status(answer_as<NodeStatus>(readiness));
-    case AdminCall::kProbe:
-      return admin.status(answer_as<NodeStatus>([](const NodeStatus& status) {
-        HttpResponse response = readiness(status);
-        response.body.clear();
-        response.allow = "GET";
-        return response;
-      }));
-    case AdminCall::kMembers:
-      return admin.members(answer_as<MembersInfo>(plain));
-    case AdminCall::kRing:
-      return admin.ring(answer_as<RingInfo>(plain));
-    case AdminCall::kHandoff:
-      return admin.handoff(answer_as<HandoffInfo>(plain));
-    case AdminCall::kRepair:
-      return admin.repair(answer_as<RepairInfo>(plain));
-    case AdminCall::kPlan:
-      return admin.plan(std::move(asked.plan), answer_as<PlanInfo>(plain));
-    case AdminCall::kChange:
-      return admin.change(std::move(asked.change), answer_as<AdminOutcome>(outcome("")));
-    case AdminCall::kFullSync:
-      return admin.full_sync(answer_as<AdminOutcome>(outcome("full_sync_triggered")));
-    case AdminCall::kMetrics:
-      break;
-  }
-  if (!shared_->options.metrics_enabled) {
-    return on_node_answer(http_error(404, "not_found", "metrics are switched off"));
-  }
-  admin.metrics(answer_as<std::string>([](const std::string& text) {
-    HttpResponse response;
-    response.content_type = "text/plain; version=0.0.4; charset=utf-8";
-    response.body = text;
-    return response;
-  }));
-}
-
-void HttpConnection::on_node_answer(const HttpResponse& response) {
-  if (!to_node_) return;  // the connection was closed meanwhile
-  to_node_.reset();
-  node_asked_ = false;
-  last_active_us_ = steady_us();
-  respond(ring_.newest(), response);
-  if (!shared_->stopped) go_on();
-}
-
 // ---- output ----
 
 void HttpConnection::respond(uint32_t number, const HttpResponse& response) {
@@ -349,7 +312,7 @@ void HttpConnection::respond(uint32_t number, const HttpResponse& response) {
 }
 
 // The end of a connection whose next bytes cannot be told apart from the request refused.
-void HttpConnection::refuse(int status, const std::string& word, const std::string& message) {
+void HttpConnection::refuse(const HttpResponse& response) {
   close_after_ = true;
   owes_continue_ = false;
   const uint32_t number = ring_.push();
@@ -357,7 +320,7 @@ void HttpConnection::refuse(int status, const std::string& word, const std::stri
   waiting.head_only = head_only_ && parser_->request.is_header_done();
   waiting.keep_alive = false;
   parser_.reset();
-  respond(number, http_error(status, word, message));
+  respond(number, response);
 }
 
 void HttpConnection::flush() {
@@ -410,7 +373,7 @@ void HttpConnection::check_time(uint64_t now_us) {
   };
   const HttpServerOptions& options = shared_->options;
   if (parser_ != nullptr && !write_active_ && over(start_us_, options.request_timeout_ms)) {
-    refuse(408, "timeout", "the request took too long to arrive");
+    refuse(http_error(408, "timeout", "the request took too long to arrive"));
     flush();
     // Its read under way ends with the connection, after the answer was written.
     no_more_input_ = true;

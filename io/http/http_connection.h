@@ -56,6 +56,7 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
 
 struct HttpWaiting : WaitingRequest {
   HttpEcho echo;
+  UserId user = kNoUser;
   bool counted = false;  // in the metrics: what was asked is known
   bool head_only = false;
   bool keep_alive = true;
@@ -87,6 +88,9 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
 
   // Answers what was asked, then closes.
   void finish();
+  void end_if_revoked() {
+    if (!closed_ && login_.revoke_if_withdrawn()) finish();
+  }
   void close();
 
   // Ends what is idle, stuck or too slow.
@@ -101,25 +105,29 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   void handle_input();
   bool parse_some();
   bool accept_head();
+  bool authenticate();
   void on_parse_error(boost::system::error_code error);
   void handle_request();
   void ask_node();
   void on_node_answer(const HttpResponse& response);
   bool paused() const;
   void respond(uint32_t number, const HttpResponse& response);
-  void refuse(int status, const std::string& word, const std::string& message);
+  void refuse(const HttpResponse& response);
   void flush();
   void on_written(boost::system::error_code error);
   void release_if_unused();
 
   template <typename T>
   std::function<void(T)> answer_as(std::function<HttpResponse(const T&)> make);
+  Answer<AdminOutcome> audited_answer(const char* shown_action);
 
   Socket socket_;
   const bool plain_ = !socket_.is_encrypted();
   std::shared_ptr<HttpShared> shared_;
   ConnectionTable<HttpConnection>::Place place_;
-  const bool local_;  // it came to a loopback address
+  Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
+  std::string authorization_;  // the header that login_ has accepted
+  const bool local_;           // it came to a loopback address
   FrameBuffer in_;
   std::unique_ptr<Parser> parser_;  // null between requests
   std::string out_;
@@ -132,6 +140,7 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   uint64_t start_us_ = 0;
   std::string context_;
   std::string idempotency_key_;
+  std::optional<ClientError> login_error_;
 
   ReplyRing<HttpWaiting> ring_;
   uint64_t requests_bytes_ = 0;       // of unanswered requests

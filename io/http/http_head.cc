@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <limits>
 
+#include "absl/strings/escaping.h"
+
 namespace vordb::io {
 namespace {
 
@@ -48,6 +50,18 @@ std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,
   if (count > 1) return HeadProblem{400, std::string(name) + " is given more than once"};
   if (count == 1) *value = std::string(head[name]);
   return std::nullopt;
+}
+
+Credentials basic_credentials(std::string_view authorization) {
+  const string_view kScheme = "Basic ";
+  const string_view text(authorization.data(), authorization.size());
+  std::string pair;
+  if (!iequals(text.substr(0, kScheme.size()), kScheme) ||
+      !absl::Base64Unescape(std::string(text.substr(kScheme.size())), &pair))
+    return {};
+  const size_t colon = pair.find(':');
+  if (colon == std::string::npos) return {};
+  return {pair.substr(0, colon), pair.substr(colon + 1)};
 }
 
 bool expects_continue(const HttpHead& head) {

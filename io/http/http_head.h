@@ -8,6 +8,9 @@
 #include <boost/beast/http/message.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
+
+#include "core/api/users.h"
 
 namespace vordb::io {
 
@@ -27,6 +30,9 @@ std::optional<HeadProblem> check_framing(const HttpHead& head);
 // it is given twice.
 std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,
                                        std::optional<std::string>* value);
+
+// Of an Authorization header (RFC 7617). Empty, and so of no user, if it is not of that form.
+Credentials basic_credentials(std::string_view authorization);
 
 // The client waits for "100 Continue" before it sends the body.
 bool expects_continue(const HttpHead& head);

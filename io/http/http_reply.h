@@ -20,6 +20,8 @@ struct HttpEcho {
 };
 
 HttpResponse to_http(const HttpEcho& asked, ClientReply reply);
+HttpResponse to_http(const ClientError& error);
+HttpResponse to_http(const std::vector<User>& users);
 HttpResponse to_http(const NodeStatus& status);
 HttpResponse to_http(const MembersInfo& info);
 HttpResponse to_http(const RingInfo& ring);

@@ -1,15 +1,11 @@
 // The answers about the node and its cluster (io/http/http_reply.h).
 
+#include "absl/strings/escaping.h"
 #include "io/http/http_json.h"
 #include "io/http/http_reply.h"
 
 namespace vordb::io {
 namespace {
-
-HttpResponse refusal(const ClientError& error) {
-  HttpEcho echo;
-  return to_http(echo, ClientReply::failed(error));
-}
 
 void append_figures(OrderedJson& json,
                     const std::vector<std::pair<std::string, uint64_t>>& figures) {
@@ -17,6 +13,23 @@ void append_figures(OrderedJson& json,
 }
 
 }  // namespace
+
+HttpResponse to_http(const ClientError& error) {
+  return to_http(HttpEcho{}, ClientReply::failed(error));
+}
+
+HttpResponse to_http(const std::vector<User>& users) {
+  OrderedJson list = OrderedJson::array();
+  for (const User& user : users) {
+    std::vector<std::string> grants, hashes;
+    for (const Grant& grant : user.grants) grants.push_back(to_string(grant));
+    for (const std::string& hash : user.secret_hashes)
+      hashes.push_back(absl::BytesToHexString(hash));
+    list.push_back(
+        {{"name", user.name}, {"id", user.id}, {"grants", grants}, {"secrets_sha256", hashes}});
+  }
+  return answer(200, {{"users", std::move(list)}});
+}
 
 HttpResponse to_http(const NodeStatus& status) {
   return answer(200, {{"status", status.state},
@@ -94,7 +107,7 @@ HttpResponse to_http(const RepairInfo& repair) {
 }
 
 HttpResponse to_http(const PlanInfo& plan) {
-  if (plan.error) return refusal(*plan.error);
+  if (plan.error) return to_http(*plan.error);
   OrderedJson loads = OrderedJson::array();
   for (const PlanInfo::Load& load : plan.loads) {
     loads.push_back({{"node_id", load.node_id}, {"before", load.before}, {"after", load.after}});
@@ -107,9 +120,10 @@ HttpResponse to_http(const PlanInfo& plan) {
 }
 
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {
-  if (outcome.error) return refusal(*outcome.error);
+  if (outcome.error) return to_http(*outcome.error);
   OrderedJson json = {{"ok", true}};
   if (!action.empty()) json["action"] = action;
+  if (outcome.unconfirmed) json["unconfirmed"] = *outcome.unconfirmed;
   return answer(200, json);
 }
 

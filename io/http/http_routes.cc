@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "io/http/http_routes_admin.h"
 #include "io/http/http_routes_data.h"
 
@@ -109,7 +110,9 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   if (default_bucket != nullptr) return route_default(default_bucket->type, request, codec);
   if (first == "bucket" && path.size() >= 2) return route_bucket(request, codec);
   if (first == "buckets") return route_buckets(request, codec);
-  return route_admin(request);
+  HttpRoute made = route_admin(request);
+  if (made.admin) made.action = absl::StrJoin(path, "/");
+  return made;
 }
 
 // Every route refuses the method, and says which it takes.

@@ -21,10 +21,14 @@ enum class AdminCall : uint8_t {
   kRing,
   kHandoff,
   kRepair,
+  kUsers,
   kFullSync,
   kPlan,
   kChange
 };
+
+// The right that a user needs for it.
+Right right_of(AdminCall call);
 
 struct HttpRoute {
   // Exactly one of the three is set.
@@ -32,6 +36,7 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // but for its client
   std::optional<AdminCall> admin;
 
+  std::string action;    // of admin, for the audit log: its path
   ClusterChange change;  // of a kChange
   PlanQuestion plan;     // of a kPlan
   HttpEcho echo;         // of data

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "core/base/host_port.h"
 #include "io/http/http_routes_data.h"
 #include "io/http/json.h"
@@ -94,6 +95,50 @@ HttpRoute route_plan(HttpRequest& request) {
   return bad_request("change must be join, leave, remove or replace");
 }
 
+// {"name": name, "grants": [grant, ...], "secret_sha256": hex}; the chain knows which kind of
+// change needs which.
+HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
+  JsonFields fields({"name", "grants", "secret_sha256"});
+  if (const auto problem = fields.parse(request.body)) return bad_request(*problem);
+  const std::string* name = text_of(fields, "name");
+  if (!name) return bad_request("name must be a string");
+  HttpRoute made = change_of(Kind::kUser, "");
+  UserChange& change = made.change.user = {.kind = kind, .name = *name};
+  if (fields.find("secret_sha256")) {
+    const std::string* hex = text_of(fields, "secret_sha256");
+    if (!hex || hex->size() != 2 * kSecretHashBytes ||
+        hex->find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
+      return bad_request("secret_sha256 must be 64 hex digits");
+    change.secret_hash = absl::HexStringToBytes(*hex);
+  }
+  const JsonFields::Field* grants = fields.find("grants");
+  if (!grants) return made;
+  if (grants->kind != JsonFields::Kind::kStrings)
+    return bad_request("grants must be a list of strings");
+  for (const std::string& text : grants->strings) {
+    const absl::StatusOr<Grant> grant = parse_grant(text);
+    if (!grant.ok()) return bad_request(std::string(grant.status().message()));
+    change.grants.push_back(*grant);
+  }
+  return made;
+}
+
+// /admin/users/:verb.
+HttpRoute route_users(HttpRequest& request) {
+  using Change = UserChange::Kind;
+  constexpr std::pair<const char*, Change> kVerbs[] = {{"create", Change::kCreate},
+                                                       {"grant", Change::kGrant},
+                                                       {"revoke", Change::kRevoke},
+                                                       {"rotate", Change::kRotate},
+                                                       {"finish-rotation", Change::kFinishRotation},
+                                                       {"delete", Change::kDelete}};
+  for (const auto& [verb, kind] : kVerbs) {
+    if (request.target.segments.back() != verb) continue;
+    return request.method == "POST" ? route_user_change(kind, request) : wrong_method("POST");
+  }
+  return no_such_route();
+}
+
 struct AdminPath {
   const char* first;
   const char* second;  // null: a path of one segment
@@ -107,9 +152,32 @@ constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStat
                                      {"admin", "ring", "GET", AdminCall::kRing},
                                      {"admin", "handoff", "GET", AdminCall::kHandoff},
                                      {"admin", "repair", "GET", AdminCall::kRepair},
+                                     {"admin", "users", "GET", AdminCall::kUsers},
                                      {"admin", "full-sync", "POST", AdminCall::kFullSync}};
 
 }  // namespace
+
+// Without a default: a new call does not compile before it is named here.
+Right right_of(AdminCall call) {
+  switch (call) {
+    case AdminCall::kReadiness:
+    case AdminCall::kProbe:
+      return Right::kNone;
+    case AdminCall::kStatus:
+    case AdminCall::kMetrics:
+    case AdminCall::kMembers:
+    case AdminCall::kRing:
+    case AdminCall::kHandoff:
+    case AdminCall::kRepair:
+    case AdminCall::kPlan:
+      return Right::kMonitor;
+    case AdminCall::kUsers:
+    case AdminCall::kFullSync:
+    case AdminCall::kChange:
+      break;
+  }
+  return Right::kAdmin;
+}
 
 HttpRoute no_such_route() {
   return refused(http_error(404, "not_found", "there is no such route"));
@@ -134,6 +202,7 @@ HttpRoute route_admin(HttpRequest& request) {
     if (each.second != nullptr && path[1] != each.second) continue;
     return request.method == each.method ? ask(each.call) : wrong_method(each.method);
   }
+  if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
   if (path.size() != 2 || path[0] != "admin") return no_such_route();
   if (path[1] == "plan")
     return request.method == "POST" ? route_plan(request) : wrong_method("POST");

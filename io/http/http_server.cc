@@ -109,6 +109,10 @@ void HttpServer::stop() {
   impl_->shared->table.for_each([](HttpConnection& connection) { connection.finish(); });
 }
 
+void HttpServer::end_revoked() {
+  impl_->shared->table.for_each([](HttpConnection& connection) { connection.end_if_revoked(); });
+}
+
 size_t HttpServer::connections() const { return impl_->shared->table.count(); }
 
 }  // namespace vordb::io

@@ -49,6 +49,9 @@ class HttpServer {
   // Reads no more; each connection closes when its current request is answered.
   void stop();
 
+  // The same for the connections that were let in by a secret that is withdrawn now.
+  void end_revoked();
+
   size_t connections() const;
 
  private:

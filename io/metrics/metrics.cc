@@ -63,6 +63,7 @@ void ShardMetrics::add(const ShardMetrics& other) {
     into.refused += from.refused;
     into.plain_open += from.plain_open;
     into.plain_ever += from.plain_ever;
+    into.failed_logins += from.failed_logins;
   }
 }
 

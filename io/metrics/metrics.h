@@ -48,6 +48,7 @@ class ShardMetrics {
     uint64_t refused = 0;
     uint64_t plain_open = 0;
     uint64_t plain_ever = 0;
+    uint64_t failed_logins = 0;
   };
 
   // One answered request that took `duration_us`. `operation` is the reply's for reads by the
@@ -57,6 +58,7 @@ class ShardMetrics {
   // `plain`: it is not encrypted.
   void connection_opened(Protocol protocol, bool plain);
   void connection_closed(Protocol protocol, bool plain);
+  void login_failed(Protocol protocol) { ++connections_[int(protocol)].failed_logins; }
   void connection_refused(Protocol protocol) { ++connections_[int(protocol)].refused; }
 
   uint64_t requests(Operation operation, Protocol protocol, RequestStatus status) const {

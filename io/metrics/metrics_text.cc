@@ -97,6 +97,8 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFi
       per_protocol("vordb_plain_clients_accepted_total",
                    "Client connections that were served without encryption.", kCounter, sum,
                    &Connections::plain_ever),
+      per_protocol("vordb_auth_failures_total", "Credentials that were refused.", kCounter, sum,
+                   &Connections::failed_logins),
       per_protocol("vordb_connections_refused_total", "Client connections refused for a limit.",
                    kCounter, sum, &Connections::refused)};
   append_node_families(samples, node, &families);

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "core/api/users.h"
 #include "io/net/certificate.h"
 
 namespace vordb::io {
@@ -21,7 +22,8 @@ struct Trust {
 };
 
 struct ClientOptions {
-  std::optional<Trust> tls;  // none: plain
+  std::optional<Trust> tls;                // none: plain
+  std::optional<Credentials> credentials;  // none: anonymous
 };
 
 class ClientStream {

@@ -112,6 +112,8 @@ struct RepairInfo {
 // How a command ended.
 struct AdminOutcome {
   std::optional<ClientError> error;
+  // Of a change of users: the members that are not known to use it yet.
+  std::optional<std::vector<std::string>> unconfirmed = {};
 };
 
 class NodeAdmin {

@@ -7,6 +7,7 @@
 #include "core/base/host_port.h"
 #include "core/cluster/moves.h"
 #include "core/cluster/operations.h"
+#include "io/net/steady_time.h"
 #include "io/node/cluster_plan.h"
 #include "io/node/shard_loop.h"
 #include "io/peer/peer_links.h"
@@ -17,6 +18,9 @@ namespace {
 // A change that was not answered by then is answered `unknown`; it may still come about. Reaching
 // the seed of a join comes on top.
 constexpr std::chrono::seconds kPatience{35};
+// How long a change of users waits for the members to confirm it: three usual heartbeats.
+constexpr uint64_t kConfirmationUs = 3'000'000;
+constexpr std::chrono::milliseconds kConfirmationPoll{50};
 
 std::string name_of(const Configuration& configuration, NodeNumber node) {
   const Member* member = configuration.member(node);
@@ -247,9 +251,32 @@ void NodeView::plan(PlanQuestion question, Answer<PlanInfo> done) {
 void NodeView::change(ClusterChange change, Answer<AdminOutcome> done) {
   if (change.kind == ClusterChange::Kind::kJoin)
     return join_through(std::move(change), std::move(done));
+  if (change.kind == ClusterChange::Kind::kUser) {
+    done = [this, tell = std::move(done)](AdminOutcome outcome) {
+      if (outcome.error) return tell(std::move(outcome));
+      with_configuration([this, tell](const Configuration& configuration) {
+        await_members(configuration.epoch, steady_us() + kConfirmationUs, tell);
+      });
+    };
+  }
   if (change.node.empty()) change.node = options_.node_id;
   shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
     change_now(std::move(change), std::move(done));
+  });
+}
+
+void NodeView::await_members(uint64_t epoch, uint64_t until_us, Answer<AdminOutcome> done) {
+  ShardLoop& first = *shards_.front();
+  std::map<NodeNumber, PeerFigures> peers = first.figures().peers;
+  std::vector<std::string> unconfirmed;
+  for (const Member& member : first.configuration()->members) {
+    if (member.node == first.node() || member.status == MemberStatus::kRemoved) continue;
+    if (peers[member.node].epoch < epoch) unconfirmed.push_back(member.node_id);
+  }
+  if (unconfirmed.empty() || steady_us() >= until_us) return done({.unconfirmed = unconfirmed});
+  const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kConfirmationPoll);
+  pause->async_wait([this, pause, epoch, until_us, done](boost::system::error_code) {
+    await_members(epoch, until_us, done);
   });
 }
 

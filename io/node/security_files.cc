@@ -34,6 +34,7 @@ std::vector<std::string> SecurityFiles::read_all() {
     if (!status.ok()) problems.push_back(absl::StrCat(setting, ": ", status.message()));
   };
   check("cluster_secret_file", read_secret_list(paths_.cluster_secret, &secrets_.cluster));
+  check("admin_secret_file", read_secret_list(paths_.admin_secret, &secrets_.admin));
   check("tls_cert_file, tls_key_file", read_certificate());
   const std::optional<CertificateInfo>& certificate = secrets_.certificate;
   if (certificate && certificate->seconds_left() <= 0 && !std::exchange(expiry_logged_, true)) {

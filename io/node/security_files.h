@@ -16,11 +16,13 @@ struct SecurityPaths {
   std::string cluster_secret;
   std::string tls_cert;
   std::string tls_key;
+  std::string admin_secret;
 };
 
 // What the files hold; empty where no file is set.
 struct NodeSecrets {
   std::vector<std::string> cluster;
+  std::vector<std::string> admin;
   TlsContext tls;
   std::optional<CertificateInfo> certificate;
 };

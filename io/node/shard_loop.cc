@@ -109,7 +109,14 @@ void ShardLoop::end_peer_batch() {
 void ShardLoop::use(const NodeSecrets& secrets) {
   access_.tls.use(secrets.tls);
   certificate_ = secrets.certificate;
+  access_.users.use_admin_secrets(secrets.admin);
   receiver_->end_revoked();
+  end_revoked_clients();
+}
+
+void ShardLoop::end_revoked_clients() {
+  frames_->end_revoked();
+  http_->end_revoked();
 }
 
 void ShardLoop::change_cluster(const ClusterChange& change) {
@@ -163,6 +170,8 @@ void ShardLoop::open_turn() {
 void ShardLoop::end_turn() {
   turn_open_ = false;
   shard_.end_turn(at_this_moment());
+  // Before the other shards hear that this one uses a new configuration.
+  if (access_.users.use(shard_.configuration())) end_revoked_clients();
   network_.flush();
   if (drained_ && is_drained()) std::exchange(drained_, nullptr)();
 }

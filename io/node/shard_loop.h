@@ -102,6 +102,7 @@ class ShardLoop final : public Backend {
     clock_.look();
     return env_;
   }
+  void end_revoked_clients();
   void open_turn();
   void end_turn();
   void schedule_tick();

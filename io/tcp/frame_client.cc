@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "core/api/client_api.h"
 #include "proto/client.pb.h"
 
 namespace vordb::io {
@@ -18,7 +19,18 @@ absl::StatusOr<FrameClient> FrameClient::connect(const std::string& host, uint16
                                                  int timeout_ms, const ClientOptions& options) {
   auto stream = ClientStream::connect(host, port, timeout_ms, options.tls);
   if (!stream.ok()) return stream.status();
-  return FrameClient(*std::move(stream));
+  FrameClient client(*std::move(stream));
+  if (!options.credentials) return client;
+  pb::Request request;
+  request.mutable_auth()->set_user(options.credentials->user);
+  request.mutable_auth()->set_secret(options.credentials->secret);
+  pb::Response response;
+  if (absl::Status status = client.call(request, &response); !status.ok()) return status;
+  if (!response.has_error()) return client;
+  const pb::ErrorResponse& error = response.error();
+  if (error.code() == tcp_code(ErrorCode::kUnauthenticated))
+    return absl::UnauthenticatedError(error.message());
+  return absl::AbortedError(error.message() + (error.hint().empty() ? "" : ": " + error.hint()));
 }
 
 void FrameClient::queue(const pb::Request& request) {

@@ -24,7 +24,8 @@ namespace vordb::io {
 
 class FrameClient {
  public:
-  // Arguments and errors are those of ClientStream::connect().
+  // Arguments and errors are those of ClientStream::connect(). Unauthenticated: the node has
+  // refused the credentials; Aborted: it has refused the connection, and why.
   static absl::StatusOr<FrameClient> connect(const std::string& host, uint16_t port, int timeout_ms,
                                              const ClientOptions& options = {});
 

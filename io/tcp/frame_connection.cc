@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/big_endian.h"
+#include "core/coordinator/coordinator.h"
 #include "io/net/asio.h"
 #include "io/net/steady_time.h"
 
@@ -89,11 +90,15 @@ void FrameConnection::on_read(error_code error, size_t bytes) {
   go_on();
 }
 
+uint32_t FrameConnection::frame_bytes_max() const {
+  return login_.user() == kNoUser ? kUnauthenticatedBytesMax : shared_->options.max_frame_bytes;
+}
+
 bool FrameConnection::has_frame() const {
   const std::string_view bytes = in_.unused();
   if (finishing_ || bytes.size() < kFrameHeaderBytes) return false;
   const uint32_t length = read_big_endian<uint32_t>(bytes);
-  return length > shared_->options.max_frame_bytes || bytes.size() - kFrameHeaderBytes >= length;
+  return length > frame_bytes_max() || bytes.size() - kFrameHeaderBytes >= length;
 }
 
 void FrameConnection::handle_frames() {
@@ -101,9 +106,8 @@ void FrameConnection::handle_frames() {
   while (!closed_ && !gently_ && !paused() && has_frame()) {
     const std::string_view bytes = in_.unused();
     const uint32_t length = read_big_endian<uint32_t>(bytes);
-    if (length > shared_->options.max_frame_bytes) {
-      refuse_and_close(ErrorCode::kTooLarge, "a frame is longer than allowed",
-                       "at most " + std::to_string(shared_->options.max_frame_bytes) + " bytes");
+    if (length > frame_bytes_max()) {
+      refuse_long_frame();
       break;
     }
     in_.use(kFrameHeaderBytes + length);
@@ -112,13 +116,40 @@ void FrameConnection::handle_frames() {
   handling_ = false;
 }
 
+void FrameConnection::refuse_long_frame() {
+  if (login_.user() == kNoUser) {
+    const ClientError error = login_.refuse_stranger("request");
+    return refuse_and_close(error.code, error.message, error.hint);
+  }
+  refuse_and_close(ErrorCode::kTooLarge, "a frame is longer than allowed",
+                   "at most " + std::to_string(shared_->options.max_frame_bytes) + " bytes");
+}
+
+// False: the request was refused.
+bool FrameConnection::log_in(uint32_t request_id, const Credentials& credentials) {
+  std::optional<ClientError> error = login_.log_in(credentials);
+  if (!error) return true;
+  shared_->metrics.login_failed(Protocol::kTcp);
+  if (login_.has_failed_too_often()) gently_ = no_more_input_ = true;
+  refuse(request_id, *std::move(error), 0, Operation::kPing, false);
+  return false;
+}
+
 void FrameConnection::handle_frame(std::string_view frame) {
   ClientRequest request;
   uint32_t request_id = 0;
-  if (auto error = shared_->codec.decode(frame, &request_id, &request)) {
+  std::optional<Credentials> credentials;
+  auto error = shared_->codec.decode(frame, &request_id, &request, &credentials);
+  if (credentials && !log_in(request_id, *credentials)) return;
+  if (error) {
     const bool known =
         error->code != ErrorCode::kUndecodable && request.operation != Operation::kPing;
     return refuse(request_id, std::move(*error), uint32_t(frame.size()), request.operation, known);
+  }
+  request.user = login_.user();
+  if (request.user == kNoUser && row_of(request.operation).right != Right::kNone) {
+    return refuse(request_id, login_.refuse_stranger(to_string(request.operation)),
+                  uint32_t(frame.size()), request.operation, true);
   }
   if (frame.size() > kLargeBytes && shared_->held_bytes > shared_->options.max_held_bytes) {
     return refuse(request_id,
@@ -134,6 +165,8 @@ void FrameConnection::handle_frame(std::string_view frame) {
   waiting.start_us = last_active_us_;
   waiting.key.assign(mutates(request.operation) ? std::string_view()
                                                 : std::string_view(request.key));
+  waiting.user = request.user;
+  if (shared_->access.users.is_on()) waiting.bucket.assign(coordinator::bucket_named(request));
   requests_bytes_ += waiting.bytes;
   hold(waiting.bytes);
   request.client = to_client_id({Protocol::kTcp, place_.slot, place_.generation, number});
@@ -151,6 +184,7 @@ void FrameConnection::refuse(uint32_t request_id, ClientError error, uint32_t by
   waiting.counted = counted;
   waiting.bytes = bytes;
   waiting.start_us = last_active_us_;
+  waiting.user = kNoUser;
   waiting.key.clear();
   requests_bytes_ += bytes;
   hold(bytes);
@@ -179,6 +213,7 @@ bool FrameConnection::too_much_for_now(const ClientReply& reply) const {
 
 void FrameConnection::write_answer(const FrameRequest& waiting, ClientReply&& reply,
                                    std::string* out) {
+  login_.review(waiting.user, waiting.operation, waiting.bucket, &reply);
   if (waiting.counted) {
     shared_->metrics.count(counted_operation(waiting.operation, waiting.by_bucket_type, reply),
                            Protocol::kTcp, status_of(reply), steady_us() - waiting.start_us);

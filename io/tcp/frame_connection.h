@@ -51,10 +51,12 @@ struct FrameRequest : WaitingRequest {
   uint32_t request_id = 0;
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;
+  UserId user = kNoUser;
   bool counted = true;  // in the metrics: what was asked is known
   uint32_t bytes = 0;   // of the request
   uint64_t start_us = 0;
-  std::string key;  // echoed in the answer
+  std::string key;     // echoed in the answer
+  std::string bucket;  // for the audit log
 
   void forget() {
     answered = false;
@@ -80,6 +82,9 @@ class FrameConnection : public Resumable, public std::enable_shared_from_this<Fr
 
   // Answers what was asked, then closes.
   void finish();
+  void end_if_revoked() {
+    if (!closed_ && login_.revoke_if_withdrawn()) finish();
+  }
   void close();
 
   // Closes if nothing has moved for the idle timeout.
@@ -90,6 +95,9 @@ class FrameConnection : public Resumable, public std::enable_shared_from_this<Fr
   void on_read(boost::system::error_code error, size_t bytes);
   void handle_frames();
   bool has_frame() const;
+  uint32_t frame_bytes_max() const;
+  void refuse_long_frame();
+  bool log_in(uint32_t request_id, const Credentials& credentials);
   void handle_frame(std::string_view frame);
   void refuse(uint32_t request_id, ClientError error, uint32_t bytes, Operation operation,
               bool counted);
@@ -107,6 +115,7 @@ class FrameConnection : public Resumable, public std::enable_shared_from_this<Fr
   const bool plain_ = !socket_.is_encrypted();
   std::shared_ptr<FrameShared> shared_;
   ConnectionTable<FrameConnection>::Place place_;
+  Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
   FrameBuffer in_;
   ReplyRing<FrameRequest> ring_;
   std::string out_;      // answers to write

@@ -107,6 +107,10 @@ void FrameServer::stop() {
   impl_->shared->table.for_each([](FrameConnection& connection) { connection.finish(); });
 }
 
+void FrameServer::end_revoked() {
+  impl_->shared->table.for_each([](FrameConnection& connection) { connection.end_if_revoked(); });
+}
+
 size_t FrameServer::connections() const { return impl_->shared->table.count(); }
 
 }  // namespace vordb::io

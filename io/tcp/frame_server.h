@@ -49,6 +49,9 @@ class FrameServer {
   // Reads no more; each connection closes when what it has asked is answered and sent.
   void stop();
 
+  // The same for the connections that were let in by a secret that is withdrawn now.
+  void end_revoked();
+
   size_t connections() const;
 
  private:

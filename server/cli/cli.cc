@@ -25,7 +25,19 @@ constexpr const char* kFooter =
     "applied),\n"
     "4 outcome unknown (may have been applied), 5 no connection. Details: docs/cli.md";
 
-int unreachable(Cli& cli, const absl::Status& status) {
+int not_connected(Cli& cli, const absl::Status& status) {
+  if (absl::IsFailedPrecondition(status)) return tls_failed(cli, status);
+  if (absl::IsUnauthenticated(status)) {
+    print_error(cli, "UNAUTHENTICATED", std::string(status.message()),
+                fmt::format("Check --user {} and --secret-file (VORDB_USER, VORDB_SECRET_FILE).",
+                            cli.client->credentials->user),
+                "rejected");
+    return kCliRefused;
+  }
+  if (absl::IsAborted(status)) {
+    print_error(cli, "UNAVAILABLE", std::string(status.message()), "", "rejected");
+    return kCliRefused;
+  }
   const std::string hint = fmt::format(
       "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), "
       "and the line "
@@ -106,18 +118,11 @@ int tls_failed(Cli& cli, const absl::Status& why) {
   return kCliUnreachable;
 }
 
-int prepare_connection(Cli& cli) {
-  cli.client.emplace();
-  if (cli.tls || !cli.ca_file.empty()) cli.client->tls = io::Trust{.ca_file = cli.ca_file};
-  return kCliOk;
-}
-
 int cli_call(Cli& cli, const pb::Request& request, pb::Response* response) {
   if (const int status = prepare_connection(cli); status != kCliOk) return status;
   absl::StatusOr<io::FrameClient> client =
       io::FrameClient::connect(cli.host, cli.tcp_port, cli.timeout_ms, *cli.client);
-  if (absl::IsFailedPrecondition(client.status())) return tls_failed(cli, client.status());
-  if (!client.ok()) return unreachable(cli, client.status());
+  if (!client.ok()) return not_connected(cli, client.status());
   if (const absl::Status status = client->call(request, response); !status.ok()) {
     print_error(cli, "NO_ANSWER", std::string(status.message()), "", "unknown");
     return kCliUnknown;
@@ -149,6 +154,14 @@ bool from_base64(const std::string& text, std::string* bytes) {
   return absl::WebSafeBase64Unescape(text, bytes);
 }
 
+void declare_commands(CLI::App& app, Cli& cli) {
+  declare_data_commands(app, cli);
+  declare_bucket_commands(app, cli);
+  declare_cluster_commands(app, cli);
+  declare_user_commands(app, cli);
+  declare_security_commands(app, cli);
+}
+
 int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   CLI::App app("Talks to a VorDB node.", "vordb-cli");
   app.footer(kFooter);
@@ -173,12 +186,13 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
       ->envname("VORDB_CA_FILE");
   app.add_flag("--tls", cli.tls, "Speak TLS, and trust the system's authorities")
       ->envname("VORDB_TLS");
+  app.add_option("--user", cli.user, "Name of the user; admin if only a secret is given")
+      ->envname("VORDB_USER");
+  app.add_option("--secret-file", cli.secret_file, "File with that user's secret")
+      ->envname("VORDB_SECRET_FILE");
   app.add_flag("--json", cli.json, "Answers as JSON, for scripts");
   app.add_flag("--raw", cli.raw, "get: exactly the bytes of the value, without a line break");
-  declare_data_commands(app, cli);
-  declare_bucket_commands(app, cli);
-  declare_cluster_commands(app, cli);
-  declare_security_commands(app, cli);
+  declare_commands(app, cli);
   read_decimal(app);
   restore_whole(app);
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());
@@ -191,6 +205,7 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
     cli.json = asks_for_json(arguments);
     return wrong_usage(cli, app, error);
   }
+  cli.given = {app.count("--host") > 0, app.count("--tcp-port") > 0, app.count("--http-port") > 0};
   try {
     return cli.action();
   } catch (const std::exception& error) {

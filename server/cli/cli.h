@@ -33,6 +33,9 @@ enum CliExit : int {
   kCliUnreachable = 5,  // no connection: nothing was sent
 };
 
+// A node answers a change of its cluster within 40 s.
+inline constexpr int kChangeTimeoutMs = 45000;
+
 struct Cli {
   std::istream& in;
   std::ostream& out;
@@ -48,6 +51,12 @@ struct Cli {
   bool raw = false;
   bool tls = false;
   std::string ca_file = {};
+  std::string user = {};
+  std::string secret_file = {};
+  // What a flag or a variable has set; the rest may come from the settings of a local node.
+  struct {
+    bool host = false, tcp_port = false, http_port = false;
+  } given = {};
   std::optional<io::ClientOptions> client = {};  // once prepare_connection() has succeeded
 
   // What the chosen command does; its result is the exit status.
@@ -57,9 +66,12 @@ struct Cli {
 // Parses and runs one command line (without the program's name).
 int run_cli(const std::vector<std::string>& arguments, Cli& cli);
 
+// All commands, and those of each family.
+void declare_commands(CLI::App& app, Cli& cli);
 void declare_data_commands(CLI::App& app, Cli& cli);
 void declare_bucket_commands(CLI::App& app, Cli& cli);
 void declare_cluster_commands(CLI::App& app, Cli& cli);
+void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);
 
 // `members` without a key: those of the cluster.
@@ -74,7 +86,8 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
 int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
 int tls_failed(Cli& cli, const absl::Status& why);
 
-// Sets `cli.client` as the flags say. Anything but kCliOk: why it cannot was printed.
+// Sets `cli.client` as the flags say, or else the settings of a node on this machine. Anything but
+// kCliOk: why it cannot was printed.
 int prepare_connection(Cli& cli);
 
 // One request over the binary protocol. On anything but an answer without an error it prints why

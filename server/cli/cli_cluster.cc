@@ -20,8 +20,7 @@
 namespace vordb::server {
 namespace {
 
-// A join is answered within 40 s; leaving takes as long as the data takes.
-constexpr int kJoinTimeoutMs = 45000;
+// Leaving takes as long as the data takes.
 constexpr int kLeaveTimeoutMs = 24 * 3600 * 1000;
 constexpr auto kWatchPause = std::chrono::milliseconds(300);
 
@@ -86,34 +85,6 @@ int failure(Cli& cli, const io::HttpAnswer& answer, const Json& body) {
               text_or(body, "message", answer.body), text_or(body, "hint", ""),
               rejected ? "rejected" : "unknown");
   return rejected ? kCliRefused : kCliUnknown;
-}
-
-// The node's answer; not 0: why there is none was printed, and this is the exit status.
-int ask_node(Cli& cli, const std::string& method, const std::string& target,
-             const std::string& body, int timeout_ms, Json* json) {
-  if (const int status = prepare_connection(cli); status != kCliOk) return status;
-  const absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
-  if (absl::IsFailedPrecondition(answer.status())) return tls_failed(cli, answer.status());
-  if (!answer.ok()) {
-    const bool sent = absl::IsDeadlineExceeded(answer.status()) || absl::IsAborted(answer.status());
-    const bool unknown = sent && method != "GET";
-    const std::string hint = fmt::format(
-        "Is a node running there? Check --host {} and --http-port {} (VORDB_HOST, "
-        "VORDB_HTTP_PORT).",
-        cli.host, cli.http_port);
-    print_error(cli, unknown ? "NO_ANSWER" : "UNREACHABLE", std::string(answer.status().message()),
-                hint, unknown ? "unknown" : "rejected");
-    return unknown ? kCliUnknown : kCliUnreachable;
-  }
-  *json = Json::parse(answer->body, nullptr, false);
-  if (answer->status != 200) return failure(cli, *answer, *json);
-  if (json->is_discarded()) {
-    print_error(cli, "NO_ANSWER", "the answer is no JSON", "is --http-port that of a node?",
-                "unknown");
-    return kCliUnknown;
-  }
-  return kCliOk;
 }
 
 using Printer = void (*)(Cli& cli, const Json& answer);
@@ -310,7 +281,7 @@ void add_join(CLI::App& app, Cli& cli) {
   join->callback([&cli, seed] {
     cli.action = [&cli, seed] {
       return show(cli, "POST", "/admin/join", Json({{"seed_node", *seed}}).dump(),
-                  std::max(cli.timeout_ms, kJoinTimeoutMs));
+                  std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
@@ -331,7 +302,7 @@ void add_down(CLI::App& app, Cli& cli) {
   down->callback([&cli, node] {
     cli.action = [&cli, node] {
       return show(cli, "POST", "/admin/down", Json({{"node_id", *node}}).dump(),
-                  std::max(cli.timeout_ms, kJoinTimeoutMs));
+                  std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
@@ -354,7 +325,7 @@ void add_removal(CLI::App& app, Cli& cli, const char* name, const char* meaning)
                                  " and of other members taken out so held are lost for good.";
         if (!may_lose(cli, arguments->yes, loss)) return int(kCliUsage);
       }
-      return show(cli, "POST", target, body.dump(), std::max(cli.timeout_ms, kJoinTimeoutMs));
+      return show(cli, "POST", target, body.dump(), std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
@@ -371,7 +342,7 @@ void add_force(CLI::App& app, Cli& cli) {
           "and they are strangers from then on.";
       if (!may_lose(cli, *yes, loss)) return int(kCliUsage);
       return show(cli, "POST", "/admin/force", Json({{"accept_loss", true}}).dump(),
-                  std::max(cli.timeout_ms, kJoinTimeoutMs));
+                  std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
@@ -391,6 +362,33 @@ void declare_on(CLI::App& app, Cli& cli) {
 }
 
 }  // namespace
+
+int ask_node(Cli& cli, const std::string& method, const std::string& target,
+             const std::string& body, int timeout_ms, Json* json) {
+  if (const int status = prepare_connection(cli); status != kCliOk) return status;
+  const absl::StatusOr<io::HttpAnswer> answer =
+      io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
+  if (absl::IsFailedPrecondition(answer.status())) return tls_failed(cli, answer.status());
+  if (!answer.ok()) {
+    const bool sent = absl::IsDeadlineExceeded(answer.status()) || absl::IsAborted(answer.status());
+    const bool unknown = sent && method != "GET";
+    const std::string hint = fmt::format(
+        "Is a node running there? Check --host {} and --http-port {} (VORDB_HOST, "
+        "VORDB_HTTP_PORT).",
+        cli.host, cli.http_port);
+    print_error(cli, unknown ? "NO_ANSWER" : "UNREACHABLE", std::string(answer.status().message()),
+                hint, unknown ? "unknown" : "rejected");
+    return unknown ? kCliUnknown : kCliUnreachable;
+  }
+  *json = Json::parse(answer->body, nullptr, false);
+  if (answer->status != 200) return failure(cli, *answer, *json);
+  if (json->is_discarded()) {
+    print_error(cli, "NO_ANSWER", "the answer is no JSON", "is --http-port that of a node?",
+                "unknown");
+    return kCliUnknown;
+  }
+  return kCliOk;
+}
 
 int show_cluster_members(Cli& cli) {
   return show(cli, "GET", "/admin/members", "", cli.timeout_ms, print_members);

@@ -29,4 +29,8 @@ inline int print_json(Cli& cli, const Json& json) {
   return kCliOk;
 }
 
+// One request over HTTP. Anything but kCliOk: why `json` has no answer was printed.
+int ask_node(Cli& cli, const std::string& method, const std::string& target,
+             const std::string& body, int timeout_ms, Json* json);
+
 }  // namespace vordb::server

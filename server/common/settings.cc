@@ -243,6 +243,11 @@ const Setting kTable[] = {
      .group = "Security",
      .member = &S::tls_key_file,
      .meaning = "PEM file with the key of that certificate."},
+    {.name = "admin_secret_file",
+     .group = "Security",
+     .member = &S::admin_secret_file,
+     .meaning = "File with the secret of the built-in user `admin`, made by `vordb-cli secret`: "
+                "clients must show the name and secret of a user."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,

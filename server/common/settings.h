@@ -59,6 +59,7 @@ struct Settings {
   std::string cluster_secret_file;
   std::string tls_cert_file;
   std::string tls_key_file;
+  std::string admin_secret_file;
   bool accept_plaintext = false;
 
   std::vector<std::string> allowed_hosts;

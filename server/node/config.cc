@@ -113,7 +113,9 @@ bool is_service_link(std::string_view name) {
 }
 
 // One shell may start a node and vordb-cli.
-bool is_for_clients(std::string_view name) { return name == "CA_FILE" || name == "TLS"; }
+bool is_for_clients(std::string_view name) {
+  return name == "CA_FILE" || name == "TLS" || name == "USER" || name == "SECRET_FILE";
+}
 
 void read_environment(Config& config, const Environment& environment) {
   for (const auto& [variable, value] : environment) {

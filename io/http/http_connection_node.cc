@@ -1,0 +1,103 @@
+// The questions and commands of an HTTP connection to the node itself.
+#include <utility>
+
+#include "io/http/http_connection.h"
+#include "io/net/asio.h"
+#include "io/net/steady_time.h"
+
+namespace vordb::io {
+namespace {
+
+std::string changed_object(const ClusterChange& change) {
+  if (change.kind != ClusterChange::Kind::kUser) return change.node;
+  std::string text = change.user.name;
+  for (const Grant& grant : change.user.grants) text += " " + to_string(grant);
+  return text;
+}
+
+}  // namespace
+
+// The node may answer from any thread; the answer is brought to ours.
+template <typename T>
+std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(const T&)> make) {
+  return [weak = weak_from_this(), shared = shared_, make = std::move(make)](T result) {
+    boost::asio::dispatch(shared->loop, [weak, response = make(result)] {
+      if (const std::shared_ptr<HttpConnection> self = weak.lock()) self->on_node_answer(response);
+    });
+  };
+}
+
+// For the outcome of the command to_node_. It is recorded also if the client has gone by then.
+Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
+  const Answer<AdminOutcome> answer = answer_as<AdminOutcome>(
+      [shown_action](const AdminOutcome& result) { return to_http(result, shown_action); });
+  if (!shared_->access.users.is_on()) return answer;
+  AuditEntry entry =
+      login_.entry(login_.user(), to_node_->action, changed_object(to_node_->change));
+  return [answer, entry, &audit = shared_->access.audit](AdminOutcome result) mutable {
+    entry.outcome = result.error ? audit_outcome(*result.error) : "ok";
+    audit.record(entry);
+    answer(std::move(result));
+  };
+}
+
+// Asks to_node_, which nothing is before any more.
+void HttpConnection::ask_node() {
+  node_asked_ = true;
+  HttpRoute& asked = *to_node_;
+  if (const auto refusal = login_.check(right_of(*asked.admin), asked.action))
+    return on_node_answer(to_http(*refusal));
+  NodeAdmin& admin = shared_->admin;
+  const auto plain = [](const auto& result) { return to_http(result); };
+  switch (*asked.admin) {
+    case AdminCall::kStatus:
+      return admin.status(answer_as<NodeStatus>(plain));
+    case AdminCall::kReadiness:
+      return admin.status(answer_as<NodeStatus>(readiness));
+    case AdminCall::kProbe:
+      return admin.status(answer_as<NodeStatus>([](const NodeStatus& status) {
+        HttpResponse response = readiness(status);
+        response.body.clear();
+        response.allow = "GET";
+        return response;
+      }));
+    case AdminCall::kMembers:
+      return admin.members(answer_as<MembersInfo>(plain));
+    case AdminCall::kRing:
+      return admin.ring(answer_as<RingInfo>(plain));
+    case AdminCall::kHandoff:
+      return admin.handoff(answer_as<HandoffInfo>(plain));
+    case AdminCall::kRepair:
+      return admin.repair(answer_as<RepairInfo>(plain));
+    case AdminCall::kUsers:
+      return on_node_answer(to_http(shared_->access.users.configuration().users));
+    case AdminCall::kPlan:
+      return admin.plan(std::move(asked.plan), answer_as<PlanInfo>(plain));
+    case AdminCall::kChange:
+      return admin.change(asked.change, audited_answer(""));
+    case AdminCall::kFullSync:
+      return admin.full_sync(audited_answer("full_sync_triggered"));
+    case AdminCall::kMetrics:
+      break;
+  }
+  if (!shared_->options.metrics_enabled) {
+    return on_node_answer(http_error(404, "not_found", "metrics are switched off"));
+  }
+  admin.metrics(answer_as<std::string>([](const std::string& text) {
+    HttpResponse response;
+    response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+    response.body = text;
+    return response;
+  }));
+}
+
+void HttpConnection::on_node_answer(const HttpResponse& response) {
+  if (!to_node_) return;  // the connection was closed meanwhile
+  to_node_.reset();
+  node_asked_ = false;
+  last_active_us_ = steady_us();
+  respond(ring_.newest(), response);
+  if (!shared_->stopped) go_on();
+}
+
+}  // namespace vordb::io

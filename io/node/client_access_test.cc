@@ -1,0 +1,217 @@
+// Users at the doors of both protocols: credentials, the right of each route, limits, audit lines.
+#include <doctest/doctest.h>
+
+#include "absl/strings/escaping.h"
+#include "core/cluster/access.h"
+#include "io/access/secret_file.h"
+#include "io/testing/frame_fixture.h"
+#include "io/testing/http_fixture.h"
+
+namespace vordb::io::client_access_test {
+namespace {
+
+using namespace vordb::io::testing;
+
+User user(UserId id, const std::string& name, const std::string& grant) {
+  return {id, name, {sha256("secret of " + name)}, {parse_grant(grant).value()}};
+}
+const User kShop = user(20, "shop", "read,write,buckets:*");
+const User kWatcher = user(21, "watcher", "monitor");
+
+template <typename Fixture>
+void set_users(Fixture& f, std::vector<User> users, uint64_t epoch = 30) {
+  const auto configuration = std::make_shared<Configuration>();
+  configuration->epoch = epoch;
+  configuration->users = std::move(users);
+  f.thread.run([&] {
+    f.access.users.use_admin_secrets({"secret of admin"});
+    if (f.access.users.use(configuration)) f.server->end_revoked();
+  });
+}
+
+std::string basic(const std::string& pair) {
+  return "Authorization: Basic " + absl::Base64Escape(pair) + "\r\n";
+}
+std::string as(const std::string& name) { return basic(name + ":secret of " + name); }
+
+int get(RawClient& client, const std::string& target, const std::string& headers) {
+  client.send(request("GET", target, "", headers));
+  return read_answer(client).status;
+}
+
+std::string auth_frame(const std::string& name, const std::string& secret) {
+  pb::Request request;
+  request.mutable_auth()->set_user(name);
+  request.mutable_auth()->set_secret(secret);
+  return frame(request.SerializeAsString());
+}
+
+std::string error_code(RawClient& client, const std::string& frame) {
+  client.send(frame);
+  return read_response(client).error().code();
+}
+
+}  // namespace
+
+TEST_CASE("access: every route to the node takes its right, and no other") {
+  HttpFixture f;
+  set_users(f, {kShop, kWatcher});
+  RawClient client(f.port);
+  const std::string body = R"({"name":"u","node_id":"n","seed_node":"h:1","change":"join"})";
+  // The statuses for a stranger, shop, watcher and admin.
+  const auto expect = [&](const char* method, const std::string& target,
+                          std::vector<int> statuses) {
+    std::vector<int> got;
+    for (const std::string& headers : {std::string(), as("shop"), as("watcher"), as("admin")}) {
+      client.send(request(method, target, body, headers));
+      got.push_back(read_answer(client).status);
+    }
+    CHECK_MESSAGE(got == statuses, target);
+  };
+  for (const char* target : {"/healthz", "/readyz"}) expect("GET", target, {200, 200, 200, 200});
+  expect("OPTIONS", "/", {200, 200, 200, 200});
+  for (const char* target :
+       {"/status", "/metrics", "/admin/members", "/admin/ring", "/admin/handoff", "/admin/repair"})
+    expect("GET", target, {401, 403, 200, 200});
+  expect("POST", "/admin/plan", {401, 403, 200, 200});
+  expect("GET", "/admin/users", {401, 403, 403, 200});
+  for (const std::string verb :
+       {"join", "leave", "down", "remove", "replace", "force", "full-sync", "users/create",
+        "users/grant", "users/revoke", "users/rotate", "users/finish-rotation", "users/delete"}) {
+    expect("POST", "/admin/" + verb, {401, 403, 403, 200});
+    CHECK(f.log.count(R"("user":"admin","address":"127.0.0.1","action":"admin/)" + verb + '"') ==
+          1);
+  }
+}
+
+TEST_CASE("access: each HTTP request has its own user, as behind a proxy") {
+  HttpFixture f;
+  set_users(f, {kShop});
+  RawClient client(f.port);
+  CHECK(get(client, "/kv/k", as("admin")) == 404);
+  client.send(request("GET", "/kv/k"));
+  CHECK(read_answer(client).has("WWW-Authenticate: Basic"));
+  CHECK(get(client, "/kv/k", as("admin")) == 404);
+  CHECK(get(client, "/kv/k", as("shop")) == 404);
+  CHECK(get(client, "/kv/k", basic("admin:secret of shop")) == 401);
+  CHECK(get(client, "/kv/k", as("shop")) == 404);
+  CHECK(get(client, "/kv/k", as("shop") + "Origin: https://evil.example\r\n") == 403);
+  std::vector<UserId> users;
+  f.thread.run([&] {
+    for (const ClientRequest& seen : f.backend.seen) users.push_back(seen.user);
+  });
+  CHECK(users == std::vector<UserId>{kAdminUser, kAdminUser, kShop.id, kShop.id});
+}
+
+TEST_CASE("access: anonymous is asked for credentials where it lacks a right") {
+  HttpFixture f;
+  set_users(f, {{22, "anonymous", {}, kWatcher.grants}});
+  RawClient client(f.port);
+  CHECK(get(client, "/metrics", "") == 200);
+  CHECK(get(client, "/metrics", basic("anonymous:")) == 401);
+  CHECK(get(client, "/admin/users", "") == 401);
+  f.thread.run([&] { f.backend.hold = true; });
+  client.send(request("GET", "/kv/k"));
+  f.wait_for_requests(1);
+  f.thread.run([&] {
+    f.backend.deliver(f.backend.seen[0].client, ClientReply::failed(forbidden(Right::kRead)));
+  });
+  CHECK(read_answer(client).status == 401);
+  set_users(f, {});
+  CHECK(get(client, "/metrics", "") == 401);
+}
+
+TEST_CASE("access: a node in no cluster serves admin, and tells others to retry") {
+  HttpFixture f;
+  set_users(f, {}, 0);
+  RawClient client(f.port);
+  CHECK(get(client, "/status", as("admin")) == 200);
+  CHECK(get(client, "/status", basic("admin:wrong")) == 401);
+  CHECK(get(client, "/kv/k", as("shop")) == 503);
+}
+
+TEST_CASE("access: three failures close a connection, and no guess is logged") {
+  HttpFixture http;
+  set_users(http, {kShop});
+  RawClient browser(http.port);
+  for (const std::string& wrong :
+       {basic("guess:guess"), basic("shop"), std::string("Authorization: B\r\n")}) {
+    CHECK(get(browser, "/kv/k", as("shop")) == 404);
+    CHECK(get(browser, "/kv/k", wrong) == 401);
+  }
+  CHECK(browser.read_to_end() == "");
+  CHECK(http.log.count("unknown user") > 0);
+  CHECK(http.log.count("guess") == 0);
+
+  FrameFixture f;
+  set_users(f, {kShop});
+  RawClient client(f.port);
+  const std::string wrong = auth_frame("shop", "guess");
+  client.send(wrong + wrong + wrong + auth_frame("shop", "secret of shop"));
+  for (int i = 0; i < 3; ++i) CHECK(read_response(client).error().code() == "UNAUTHENTICATED");
+  CHECK(client.read_to_end() == "");
+  f.thread.run([&] { CHECK(f.metrics.connections(Protocol::kTcp).failed_logins == 3); });
+}
+
+TEST_CASE("access: frames belong to the last login, and to no user after one that failed") {
+  FrameFixture f;
+  set_users(f, {kShop});
+  RawClient client(f.port);
+  CHECK(error_code(client, get_frame(1, "k")) == "UNAUTHENTICATED");
+  for (const std::string& wrong : {std::string("guess"), std::string(2000, 'x')}) {
+    CHECK(error_code(client, auth_frame("shop", "secret of shop") +
+                                 put_frame(2, "k", std::string(100000, 'v'))) == "");
+    CHECK(read_response(client).has_ok());
+    f.thread.run([&] { CHECK(f.backend.seen.back().user == kShop.id); });
+    CHECK(error_code(client, auth_frame("admin", wrong)) != "");
+    CHECK(error_code(client, get_frame(3, "k")) == "UNAUTHENTICATED");
+  }
+}
+
+TEST_CASE("access: a stranger's long request is refused before it has come") {
+  FrameFixture f;
+  set_users(f, {});
+  RawClient client(f.port);
+  CHECK(error_code(client, put_frame(1, "k", std::string(100000, 'v')).substr(0, 10)) ==
+        "UNAUTHENTICATED");
+  HttpFixture http;
+  set_users(http, {});
+  for (const char* header : {"Content-Length: 100000\r\n", "Transfer-Encoding: chunked\r\n"}) {
+    RawClient browser(http.port);
+    CHECK(get(browser, "/kv/k", header) == 401);
+  }
+}
+
+TEST_CASE("access: a withdrawn secret closes the connections that it let in, and no others") {
+  HttpFixture http;
+  FrameFixture f;
+  User rotating = kShop;
+  rotating.secret_hashes.push_back(sha256("new"));
+  set_users(http, {rotating});
+  set_users(f, {rotating});
+  RawClient old_http(http.port), new_http(http.port), old_frames(f.port), new_frames(f.port);
+  CHECK(get(old_http, "/kv/k", as("shop")) == 404);
+  CHECK(get(new_http, "/kv/k", basic("shop:new")) == 404);
+  CHECK(error_code(old_frames, auth_frame("shop", "secret of shop")) == "");
+  CHECK(error_code(new_frames, auth_frame("shop", "new")) == "");
+  rotating.secret_hashes = {sha256("new")};
+  set_users(http, {rotating});
+  set_users(f, {rotating});
+  CHECK(old_http.read_to_end() == "");
+  CHECK(old_frames.read_to_end() == "");
+  CHECK(get(new_http, "/kv/k", basic("shop:new")) == 404);
+  CHECK(error_code(new_frames, get_frame(1, "k")) == "");
+}
+
+TEST_CASE("access: of each address one refusal a second is logged") {
+  LogThrottle throttle;
+  CHECK(throttle.allows("a", 5));
+  CHECK(!throttle.allows("a", 1'000'004));
+  CHECK(throttle.allows("b", 1'000'004));
+  CHECK(throttle.allows("a", 1'000'005));
+  int allowed = 1;
+  for (int i = 0; i < 1000; ++i) allowed += throttle.allows(std::to_string(i), 1'000'006);
+  CHECK(allowed == 64);
+}
+
+}  // namespace vordb::io::client_access_test

@@ -1,0 +1,66 @@
+// How vordb-cli connects: whether with TLS, and as which user (prepare_connection of cli.h).
+#include "core/base/host_port.h"
+#include "io/access/secret_file.h"
+#include "server/cli/cli.h"
+#include "server/node/config.h"
+
+namespace vordb::server {
+namespace {
+
+// The settings of the node on this machine, if it has security files and is the one to be asked:
+// its admin secret is never sent to another host.
+std::optional<Settings> local_node(const Cli& cli) {
+  Environment environment = process_environment();
+  environment.erase("VORDB_HOST");  // it names the node to be asked, wherever that is
+  const Settings settings = load_config({}, environment).settings;
+  if (settings.admin_secret_file.empty() && settings.tls_cert_file.empty()) return std::nullopt;
+  const std::string_view host = without_brackets(cli.host);
+  const bool is_here = host == settings.host || host == "127.0.0.1" || host == "::1" ||
+                       host == "localhost" || is_every_address(host);
+  return is_here ? std::optional(settings) : std::nullopt;
+}
+
+absl::Status choose_trust(const Cli& cli, const Settings& local, io::ClientOptions* options) {
+  if (cli.tls || !cli.ca_file.empty()) {
+    options->tls = io::Trust{.ca_file = cli.ca_file};
+  } else if (!local.tls_cert_file.empty()) {
+    const absl::StatusOr<std::string> text = io::read_small_file(local.tls_cert_file);
+    const auto own = text.ok() ? io::parse_certificate(*text) : text.status();
+    if (!own.ok()) return own.status();
+    options->tls = io::Trust{.fingerprint = own->fingerprint};
+  }
+  return absl::OkStatus();
+}
+
+absl::Status choose_user(const Cli& cli, const Settings& local, io::ClientOptions* options) {
+  const std::string user = cli.user.empty() ? std::string(kAdminName) : cli.user;
+  if (user == kAnonymousName) return absl::OkStatus();
+  const bool by_local = cli.secret_file.empty() && user == kAdminName;
+  const std::string& path = by_local ? local.admin_secret_file : cli.secret_file;
+  if (path.empty() && cli.user.empty()) return absl::OkStatus();
+  if (path.empty())
+    return absl::InvalidArgumentError("--user needs --secret-file (VORDB_SECRET_FILE)");
+  const absl::StatusOr<std::vector<std::string>> secrets = io::read_secrets(path);
+  if (secrets.ok()) options->credentials = Credentials{user, secrets->front()};
+  return secrets.status();
+}
+
+}  // namespace
+
+int prepare_connection(Cli& cli) {
+  if (cli.client) return kCliOk;
+  const std::optional<Settings> local = local_node(cli);
+  if (local && !cli.given.host && !is_every_address(local->host)) cli.host = local->host;
+  if (local && !cli.given.tcp_port) cli.tcp_port = uint16_t(local->tcp_port);
+  if (local && !cli.given.http_port) cli.http_port = uint16_t(local->http_port);
+  const Settings files = local.value_or(Settings{});
+  io::ClientOptions options;
+  absl::Status chosen = choose_trust(cli, files, &options);
+  if (chosen.ok()) chosen = choose_user(cli, files, &options);
+  if (!chosen.ok())
+    return bad_usage(cli, chosen, "--ca-file, --user and --secret-file say how to connect");
+  cli.client = std::move(options);
+  return kCliOk;
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,116 @@
+// The commands on users. A secret is made here, and the node gets only its hash.
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+#include <ostream>
+
+#include "absl/strings/escaping.h"
+#include "io/access/secret_file.h"
+#include "server/cli/cli.h"
+#include "server/cli/cli_json.h"
+#include "server/cli/text_table.h"
+
+namespace vordb::server {
+namespace {
+
+constexpr const char* kGrantMeaning =
+    "Such as read,write:cart* or read:catalogue, buckets:tmp*, monitor, admin";
+
+struct UserArguments {
+  std::string name;
+  std::vector<std::string> grants;
+  std::string secret_file;
+  bool finish = false;
+};
+
+int list_users(Cli& cli) {
+  Json answer;
+  const int status = ask_node(cli, "GET", "/admin/users", "", cli.timeout_ms, &answer);
+  if (status != kCliOk) return status;
+  if (cli.json) return print_json(cli, answer);
+  TextTable table({"user", ">secrets", "grants"});
+  for (const Json& user : answer.at("users")) {
+    table.add(
+        {user.value("name", ""), std::to_string(user.at("secrets_sha256").size()),
+         fmt::format("{}", fmt::join(user.at("grants").get<std::vector<std::string>>(), " "))});
+  }
+  cli.out << table.to_string();
+  return kCliOk;
+}
+
+// Standard output holds the new secret alone, so that it can be written to a file.
+int print_change(Cli& cli, Json answer, const std::string& secret) {
+  if (!secret.empty()) answer["secret"] = secret;
+  if (cli.json) return print_json(cli, answer);
+  print_line(cli, secret.empty() ? "ok" : secret);
+  if (!secret.empty() && cli.out_is_terminal) cli.err << "This secret is not shown again.\n";
+  for (const std::string& member : answer.value("unconfirmed", std::vector<std::string>{}))
+    cli.err << printable(member)
+            << " has not confirmed this change: until it hears of it, it serves the users as they "
+               "were.\n";
+  return kCliOk;
+}
+
+int change_user(Cli& cli, const std::string& verb, const UserArguments& arguments) {
+  Json body = {{"name", arguments.name}};
+  if (!arguments.grants.empty()) body["grants"] = arguments.grants;
+  std::string made;
+  if (!arguments.secret_file.empty()) {
+    const auto given = io::read_secrets(arguments.secret_file);
+    if (!given.ok()) return bad_usage(cli, given.status());
+    body["secret_sha256"] = absl::BytesToHexString(io::sha256(given->front()));
+  } else if (verb == "rotate" || (verb == "create" && arguments.name != kAnonymousName)) {
+    made = io::new_secret();
+    body["secret_sha256"] = absl::BytesToHexString(io::sha256(made));
+  }
+  Json answer;
+  const int status = ask_node(cli, "POST", "/admin/users/" + verb,
+                              body.dump(-1, ' ', false, Json::error_handler_t::replace),
+                              std::max(cli.timeout_ms, kChangeTimeoutMs), &answer);
+  if (status == kCliOk) return print_change(cli, std::move(answer), made);
+  // The change may still come about, and the secret is nowhere else.
+  if (status == kCliUnknown && !made.empty()) print_change(cli, Json::object(), made);
+  return status;
+}
+
+}  // namespace
+
+void declare_user_commands(CLI::App& app, Cli& cli) {
+  CLI::App* const user = app.add_subcommand("user", "Creates, lists and changes users");
+  user->require_subcommand(1);
+  user->add_subcommand("list", "Lists the users and their grants")->callback([&cli] {
+    cli.action = [&cli] { return list_users(cli); };
+  });
+  const auto arguments = std::make_shared<UserArguments>();
+  const auto add = [&](const char* verb, const char* meaning) {
+    CLI::App* const command = user->add_subcommand(verb, meaning);
+    command->add_option("name", arguments->name, "Name of the user")->required();
+    return command->callback([&cli, arguments, verb] {
+      cli.action = [&cli, arguments, verb] {
+        return change_user(cli, arguments->finish ? "finish-rotation" : verb, *arguments);
+      };
+    });
+  };
+  // Not --secret-file: that holds the secret of the caller, which must not become the user's.
+  const auto add_secret_file = [&](CLI::App* command) {
+    return command->add_option("--new-secret-file", arguments->secret_file,
+                               "Takes the user's secret from this file instead of making one");
+  };
+  CLI::App* const create = add("create", "Creates a user and prints its secret, once");
+  create->add_option("--grant", arguments->grants, kGrantMeaning)->allow_extra_args(false);
+  add_secret_file(create);
+  add("grant", "Gives a user rights")
+      ->add_option("grant", arguments->grants, kGrantMeaning)
+      ->required();
+  add("revoke", "Takes rights from a user")
+      ->add_option("grant", arguments->grants, kGrantMeaning)
+      ->required();
+  CLI::App* const rotate = add("rotate", "Prints a second secret; both are valid until --finish");
+  rotate->add_flag("--finish", arguments->finish, "Withdraws the older secret")
+      ->excludes(add_secret_file(rotate));
+  add("delete", "Deletes a user and closes its connections");
+}
+
+}  // namespace vordb::server
