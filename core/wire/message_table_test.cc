@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "core/cluster/configuration.h"
+#include "core/shard/testing/shard_lab.h"
 #include "core/wire/peer_codec.h"
 #include "proto/peer.pb.h"
 
@@ -120,6 +122,33 @@ TEST_CASE("message table: only who asks is refused") {
                       message.has_snapshot_pull() || inner.has_join();
     CHECK_MESSAGE(asks == refused, row.name());
   }
+}
+
+// Whoever holds the cluster secret reaches a node. A message that is not named here is for members.
+TEST_CASE(
+    "message table: a node that is no member is heard only to join, to found or to be found") {
+  using Names = std::set<std::string>;
+  vordb::sim::ShardLab lab;
+  const auto heard_of_stranger = [&](uint64_t cluster) {
+    Names names;
+    for (const MessageRow& row : vordb::message_table()) {
+      pb::PeerMessage message = with_body(row);
+      message.set_cluster(cluster);
+      message.set_from_node(lab.shard().node() + 1);
+      const ReceiverState state = lab.shard().receiver_state({lab.shard().node(), 0}, message);
+      const bool stopped = state < ReceiverState::kAbsent && row.effect(state) == Effect::kIgnored;
+      if (!stopped) names.insert(row.name());
+    }
+    return names;
+  };
+  const uint64_t own = lab.shard().configuration()->cluster_hash();
+  Names expected = {"join",           "join_reply",      "founding_hello",
+                    "founding_entry", "founding_stored", "founding_refusal",
+                    "seed_call"};
+  CHECK(heard_of_stranger(own + 1) == expected);
+  // An entry that this node lacks may have admitted the sender.
+  expected.insert({"call", "news"});
+  CHECK(heard_of_stranger(own) == expected);
 }
 
 TEST_CASE("message table: states have names of their own") {
