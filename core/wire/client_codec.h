@@ -40,7 +40,7 @@ class ClientCodec {
   // Decodes one Request, without its length. nullopt: `request` is filled (except `client`). An
   // error: the client must get it as the answer, and `request->operation` is the operation as far
   // as it is known. `*request_id` is 0 if the bytes do not tell it.
-  // An AuthRequest becomes a ping and fills `*credentials`, which all else leaves empty.
+  // An AuthRequest becomes a ping and sets `*credentials`, to empty ones if it is ill-formed.
   std::optional<ClientError> decode(std::string_view bytes, uint32_t* request_id,
                                     ClientRequest* request,
                                     std::optional<Credentials>* credentials = nullptr);

@@ -183,6 +183,30 @@ TEST_CASE("client codec: unknown fields are skipped, the last scalar and the las
   CHECK(decoded.request.key == "b");
 }
 
+TEST_CASE("client codec: auth is a ping with credentials, and no log shows its secret") {
+  ClientCodec codec;
+  pb::Request message;
+  ClientRequest request;
+  std::optional<Credentials> credentials;
+  const auto decodes = [&] {
+    uint32_t id = 0;
+    return !codec.decode(message.SerializeAsString(), &id, &request, &credentials);
+  };
+  message.mutable_auth()->set_user("shop");
+  message.mutable_auth()->set_secret("sesame");
+  REQUIRE(decodes());
+  CHECK(request.operation == Operation::kPing);
+  CHECK(credentials.value().user == "shop");
+  CHECK(credentials.value().secret == "sesame");
+  CHECK(codec.redact(message).find("sesame") == std::string::npos);
+  message.mutable_auth()->set_secret(std::string(1025, 's'));
+  CHECK_FALSE(decodes());
+  CHECK(credentials.value().secret == "");
+  message.mutable_ping();
+  CHECK(decodes());
+  CHECK_FALSE(credentials);
+}
+
 TEST_CASE("client codec: every truncation of a request is refused or is another whole request") {
   pb::Request message;
   message.set_request_id(300);
@@ -294,7 +318,7 @@ TEST_CASE("client codec: errors carry code, outcome and what would help") {
   CHECK(response.error().message() == "wrong type (the bucket's type is orswot)");
   CHECK(response.error().outcome() == pb::REJECTED);
   CHECK(response.error().hint() == "use add");
-  for (int code = 0; code <= int(ErrorCode::kUndecodable); ++code) {
+  for (int code = 0; code <= int(ErrorCode::kUnauthenticated); ++code) {
     const pb::Response each = encode(ClientReply::failed(
         {.code = ErrorCode(code), .outcome = Outcome::kUnknown, .message = {}, .hint = {}}));
     CHECK(!each.error().code().empty());

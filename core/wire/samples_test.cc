@@ -244,6 +244,20 @@ Configuration with_features() {
   return made;
 }
 
+// A user during a rotation, and anonymous.
+Configuration with_users() {
+  Configuration made = some_configuration();
+  for (Member& member : made.members) member.features = made.features_on = {"users"};
+  made.users.push_back(
+      {++made.epoch,
+       "shop",
+       {std::string(32, 'a'), std::string(32, 'b')},
+       {*parse_grant("admin"), *parse_grant("read,write:cart*"), *parse_grant("buckets:tmp")}});
+  made.users.push_back(
+      {++made.epoch, "anonymous", {}, {*parse_grant("monitor"), *parse_grant("read:*")}});
+  return made;
+}
+
 pb::Configuration record_of(const Configuration& configuration) {
   pb::Configuration record;
   to_pb(configuration, &record);
@@ -372,7 +386,8 @@ TEST_CASE("samples: every record on a disk, and where it lies") {
 TEST_CASE("samples: configurations of before and after features are read and written as they are") {
   const std::string key = vnode::configuration_record_key();
   for (const auto& [name, some] : {std::pair{"disk/configuration", some_configuration()},
-                                   std::pair{"disk/configuration.features", with_features()}}) {
+                                   std::pair{"disk/configuration.features", with_features()},
+                                   std::pair{"disk/configuration.users", with_users()}}) {
     check_record(name, key, record_of(some));
     pb::Configuration record;
     REQUIRE(open_record(key, read_sample(kFolder + name + ".txt").bytes, &record).ok());

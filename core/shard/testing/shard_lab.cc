@@ -16,8 +16,8 @@ class ShardLab::Interfaces : public Network, public Random, public Telemetry {
     VORDB_ASSERT(false, "a node alone has nobody to send to");
   }
   void set_peers(const Peers&) override {}
-  void reply_to_operator(ClusterChangeReply&&) override {
-    VORDB_ASSERT(false, "no operator asks here");
+  void reply_to_operator(ClusterChangeReply&& reply) override {
+    VORDB_ASSERT(!reply.error, "an operator's change succeeds");
   }
   void send_local(Envelope&& envelope) override {
     lab_.messages_.emplace_back(envelope.to, std::move(envelope.message));
@@ -105,6 +105,10 @@ ClientReply ShardLab::ask(ClientRequest request, uint16_t shard) {
   settle();
   VORDB_ASSERT(answered(client), "a settled request is answered");
   return replies_.at(client);
+}
+
+void ShardLab::change_user(UserChange change) {
+  shards_[0].change_cluster({ClusterChange::Kind::kUser, 0, "", false, std::move(change)}, env_);
 }
 
 void ShardLab::flush() {

@@ -49,6 +49,8 @@ class ShardLab {
   ClientReply create(const std::string& bucket, BucketType type, uint64_t ttl_seconds = 0,
                      uint8_t write_quorum = 1);
   ClientReply drop(const std::string& bucket);
+  // Hands the change to shard 0 and does no more. It must succeed.
+  void change_user(UserChange change);
 
   // ---- the disk and the messages between shards
   // Ends the turn of every shard; what it wrote stays pending.

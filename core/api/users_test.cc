@@ -1,0 +1,46 @@
+#include "core/api/users.h"
+
+#include <doctest/doctest.h>
+
+#include <utility>
+
+namespace vordb::users_test {
+namespace {
+
+TEST_CASE("grants: each is written as it is read") {
+  for (const char* text : {"read,write:cart*", "read:catalogue", "buckets:tmp*", "read:*",
+                           "monitor", "admin", "monitor,admin", "write:a:b,c"})
+    CHECK(to_string(parse_grant(text).value()) == text);
+  CHECK(to_string(parse_grant("write,read,read:a").value()) == "read,write:a");
+}
+
+TEST_CASE("grants: an error says what would be right") {
+  const std::pair<std::string, const char*> cases[] = {
+      {"", "must be read, write, buckets, monitor or admin"},
+      {"reed:a", "'reed' is no right"},
+      {"none", "'none' is no right"},
+      {"read,:a", "'' is no right"},
+      {"read", "read:cart*"},
+      {"buckets:", "needs a bucket"},
+      {"read,admin:a", "admin takes no bucket"},
+      {"admin:", "takes no colon"},
+      {"read:a*b", "only at the end"},
+      {"read:\xff", "UTF-8"},
+      {"read:" + std::string(65, 'a'), "64 bytes"}};
+  for (const auto& each : cases) {
+    const std::string message(parse_grant(each.first).status().message());
+    CHECK_MESSAGE(message.find(each.second) != std::string::npos, each.first << ": " << message);
+  }
+  for (const uint32_t rights : {0u, 1u, 3u, 66u}) CHECK_FALSE(check_grant({rights, "a"}).ok());
+}
+
+TEST_CASE("grants: only a star makes a prefix") {
+  CHECK(parse_grant("read:cart")->covers("cart"));
+  CHECK_FALSE(parse_grant("read:cart")->covers("carts"));
+  CHECK(parse_grant("read:cart*")->covers("cart"));
+  CHECK(parse_grant("read:cart*")->covers("carts"));
+  CHECK_FALSE(parse_grant("read:cart*")->covers("car"));
+}
+
+}  // namespace
+}  // namespace vordb::users_test

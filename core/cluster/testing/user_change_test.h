@@ -1,0 +1,21 @@
+// Changes of users for tests, with grants as an operator writes them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/api/users.h"
+
+namespace vordb {
+
+// The hash of a created user's secret is all 'a', that of a rotation all 'b'.
+inline UserChange user_change(UserChange::Kind kind, const std::string& name,
+                              const std::vector<std::string>& grants = {}) {
+  UserChange change{kind, name, "", {}};
+  if (kind == UserChange::Kind::kCreate) change.secret_hash.assign(kSecretHashBytes, 'a');
+  if (kind == UserChange::Kind::kRotate) change.secret_hash.assign(kSecretHashBytes, 'b');
+  for (const std::string& grant : grants) change.grants.push_back(parse_grant(grant).value());
+  return change;
+}
+
+}  // namespace vordb
