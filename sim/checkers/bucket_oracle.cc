@@ -59,6 +59,8 @@ void BucketOracle::answered(const Call& call, const ClientReply& reply) {
             std::find_if(reply.buckets.begin(), reply.buckets.end(),
                          [&](const BucketConfig& c) { return c.name == config.name; });
         if (context_->catalogue.bucket(bucket).is_default) continue;
+        // What a user's list leaves out is judged by access_oracle.h.
+        if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
         if (found != reply.buckets.end() && !(*found == config))
           context_->findings->violated(Property::kBucketPresence,

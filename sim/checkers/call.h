@@ -38,6 +38,7 @@ struct Promise;  // sim/checkers/promise.h
 struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run
   uint32_t client = 0;
+  UserId user = kAdminUser;
   uint32_t node = 0;    // whom the newest attempt was sent to
   bool pinned = false;  // asked of `node` and of no other
   bool audits = false;  // a read at the end of a run, when every effect has arrived everywhere

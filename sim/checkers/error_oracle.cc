@@ -37,6 +37,8 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
       return plan.config.ttl_seconds > 0;
     case ErrorCode::kNotReady:
       return causes.starting || cluster_troubled || ahead;
+    case ErrorCode::kForbidden:  // judged by access_oracle.h
+      return call.user != kAdminUser;
     default:
       return false;
   }

@@ -57,6 +57,10 @@ const char* to_string(Property property) {
                                                       "assertions_hold",
                                                       "in_touch",
                                                       "true_disk_stays",
+                                                      "only_allowed_served",
+                                                      "deleted_user_refused",
+                                                      "allowed_not_refused",
+                                                      "user_changes_kept",
                                                       "canary"};
   return kNames[int(property)];
 }

@@ -58,10 +58,14 @@ enum class Property : uint8_t {
   kAuditKeepsAcked,       // I1 I3: at the end weak buckets show what was acknowledged
   kAuditRemovedStays,     // I6: and nothing that was removed or deleted
   kTimestampsBounded,     // I7: a timestamp lies between what the nodes' clocks may have shown
-  kMessagesExpected,  // a message reaches its receiver in a state that its row in the table allows
-  kAssertionsHold,    // what the code states of itself is so
-  kInTouch,           // faults over, every member hears every other, wherever they are
-  kTrueDiskStays,     // no member yields to a copy of its disk
+  kMessagesExpected,   // a message reaches its receiver in a state that its row in the table allows
+  kAssertionsHold,     // what the code states of itself is so
+  kInTouch,            // faults over, every member hears every other, wherever they are
+  kTrueDiskStays,      // no member yields to a copy of its disk
+  kOnlyAllowedServed,  // C31: a user is served only what a configuration of its node allows
+  kDeletedUserRefused,  // C31: by each node once it uses the epoch of the deletion
+  kAllowedNotRefused,   // C31: a user that has the right is not refused as forbidden
+  kUserChangesKept,     // C30: users are what the changes of operators have made of them
   kCanary,  // of a scenario with a canary: fails in one run of a hundred, whatever the node does
 };
 inline constexpr int kProperties = int(Property::kCanary) + 1;

@@ -103,6 +103,16 @@ const char* promise_of(Property property) {
     case Property::kTrueDiskStays:
       return "No member gives way to a copy of its disk that is started beside it, and the copy "
              "serves nothing.";
+    case Property::kOnlyAllowedServed:
+      return "A user is shown data, or has a write applied, only if a configuration that its node "
+             "used during the request allows it.";
+    case Property::kDeletedUserRefused:
+      return "A deleted user is refused by each node once it uses the epoch of the deletion.";
+    case Property::kAllowedNotRefused:
+      return "A user that has the right throughout its request is not refused as forbidden.";
+    case Property::kUserChangesKept:
+      return "Users change only as operators asked, and a change is in use at its node when it is "
+             "answered.";
     case Property::kCanary:
       return "Nothing: of a scenario with a canary one run in a hundred fails, whatever happens.";
   }

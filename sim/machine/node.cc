@@ -174,7 +174,7 @@ void SimNode::crash(SimDiskImage::Crash kind) {
   disk_.crash(kind);
 }
 
-bool SimNode::request(uint32_t client, std::string bytes) {
+bool SimNode::request(uint32_t client, UserId user, std::string bytes) {
   if (!up_) return false;
   // A connection stays on the shard that accepted it.
   const uint16_t shard = uint16_t(client % options_.shards);
@@ -182,8 +182,8 @@ bool SimNode::request(uint32_t client, std::string bytes) {
       5 +
       host_->chooser().stream(StreamKind::kConnection, client).below(Decision::kRequestDelay, 100);
   Event planned = event(EventKind::kRequest, shard, in_order(last_request_us_[client], delay_us));
-  planned.digest = digest_of(bytes);
-  planned.payload = requests_.put({client, std::move(bytes)});
+  planned.digest = digest_of(bytes) + user;
+  planned.payload = requests_.put({client, user, std::move(bytes)});
   host_->plan(planned);
   return true;
 }
@@ -191,7 +191,11 @@ bool SimNode::request(uint32_t client, std::string bytes) {
 void SimNode::note_configuration(uint16_t shard) {
   const std::shared_ptr<const Configuration> configuration = shards_[shard].configuration();
   const uint64_t before = std::exchange(epochs_[shard], configuration->epoch);
-  if (before != configuration->epoch) host_->configuration_used(number_, before, *configuration);
+  if (before == configuration->epoch) return;
+  host_->configuration_used(number_, before, *configuration);
+  for (auto& [id, open] : open_) {
+    if (open.access && open.shard == shard) open.access->used(configuration);
+  }
 }
 
 bool SimNode::change_cluster(const ClusterChange& change) {
@@ -248,8 +252,13 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
         "client id " + std::to_string(client) + " was answered without an open request");
     return;
   }
-  const OpenRequest open = std::move(found->second);
+  OpenRequest open = std::move(found->second);
   open_.erase(found);
+  if (open.access) {
+    // The shard may have taken it up within the call that answers.
+    open.access->used(shards_[open.shard].configuration());
+    open.access->answered(reply, host_->findings());
+  }
   const bool acknowledges = reply.kind == ClientReply::Kind::kOk;
   std::string frame;
   codec_->encode(open.request_id, open.key, std::move(reply), &frame);
@@ -332,12 +341,12 @@ void SimNode::brought(const std::string& what) const {
 }
 
 void SimNode::take_request(uint16_t shard, uint64_t slot) {
-  auto [client, bytes] = requests_.take(slot);
+  auto [client, user, bytes] = requests_.take(slot);
   uint32_t request_id = 0;
   ClientRequest request;
   std::optional<ClientError> error = codec_->decode(bytes, &request_id, &request);
   const ClientId id = next_client_++;
-  open_[id] = {client, request_id, request.key};
+  open_[id] = {client, request_id, request.key, shard};
   if (error.has_value()) {
     ClientReply refusal = ClientReply::failed(*std::move(error));
     refusal.operation = request.operation;
@@ -347,6 +356,8 @@ void SimNode::take_request(uint16_t shard, uint64_t slot) {
     brought(std::string(to_string(request.operation)) + " of client " + std::to_string(client));
   request.client = id;
   request.connection = client + 1;
+  request.user = user;
+  if (user != kAdminUser) open_[id].access.emplace(request, shards_[shard].configuration());
   call(shard, [&](Shard& of, Env& env) { of.submit(std::move(request), env); });
 }
 
@@ -373,7 +384,7 @@ std::string SimNode::carries(const Event& planned) const {
     case EventKind::kCompletion:
       return text_of(completions_.look_at(planned.payload));
     case EventKind::kRequest:
-      return "request of client " + std::to_string(requests_.look_at(planned.payload).first);
+      return "request of client " + std::to_string(requests_.look_at(planned.payload).client);
     default:
       return "";
   }

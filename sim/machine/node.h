@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "core/env/tuning.h"
 #include "core/shard/shard.h"
 #include "core/wire/client_codec.h"
+#include "sim/checkers/access_oracle.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/message_coverage.h"
@@ -83,7 +85,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::string carries(const Event& planned) const;
 
   // A client's bytes are on their way; false: nobody listens.
-  bool request(uint32_t client, std::string bytes);
+  bool request(uint32_t client, UserId user, std::string bytes);
   // An operator asks the node for a change; shard 0 takes it. False: nobody listens.
   bool change_cluster(const ClusterChange& change);
   // An operator has all partitions compared. Only while it is up.
@@ -123,10 +125,17 @@ class SimNode : public SimNetworkHost, private Buggify {
   uint64_t paused_until_us() const { return paused_until_us_; }
 
  private:
+  struct SentRequest {
+    uint32_t client = 0;
+    UserId user = kAdminUser;
+    std::string bytes;
+  };
   struct OpenRequest {
     uint32_t client = 0;
     uint32_t request_id = 0;
     std::string key;
+    uint16_t shard = 0;
+    std::optional<AccessOracle> access = {};  // unless it is admin's
   };
   struct ShardInterfaces {
     SimClock clock;
@@ -212,7 +221,7 @@ class SimNode : public SimNetworkHost, private Buggify {
 
   Pool<Envelope> local_;
   Pool<DiskEvent> completions_;
-  Pool<std::pair<uint32_t, std::string>> requests_;
+  Pool<SentRequest> requests_;
   std::map<ClientId, OpenRequest> open_;
   ClientId next_client_ = 1;
   std::vector<uint64_t> last_completion_us_;      // by shard

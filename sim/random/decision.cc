@@ -14,7 +14,7 @@ namespace {
 constexpr const char* kStreamNames[] = {"unnamed",  "world",  "machine", "shard",      "random",
                                         "disk",     "link",   "arrival", "connection", "client",
                                         "calls",    "behind", "fault",   "strike",     "moment",
-                                        "operator", "knobs",  "sites",   "site"};
+                                        "operator", "knobs",  "sites",   "site",       "users"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "buffered",
                                           "first_start",
@@ -127,6 +127,14 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "site_strikes",
                                           "two_move",
                                           "address",
+                                          "asks_as_user",
+                                          "user_may_be_gone",
+                                          "user",
+                                          "user_changes",
+                                          "rights",
+                                          "is_prefix",
+                                          "prefix",
+                                          "grant",
                                           "next"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);

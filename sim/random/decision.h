@@ -33,8 +33,9 @@ enum class StreamKind : uint8_t {
   kKnobs,       // 0: whether any are odd; from 1, by machine: which are
   kSites,       // by Site, from 1: whether it is on, and how much
   kSite,        // by Site: whether it strikes
+  kUsers,       // how operators change users
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kSite) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kUsers) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {
@@ -158,6 +159,14 @@ enum class Decision : uint8_t {
   kSiteStrikes,
   kTwoMove,
   kAddress,
+  kAsksAsUser,
+  kUserMayBeGone,
+  kUser,
+  kUserChanges,
+  kRights,
+  kIsPrefix,
+  kPrefix,
+  kGrant,
   kNext,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kNext) + 1;

@@ -141,7 +141,8 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "partitions",
                                                  "rolling-upgrade",
                                                  "three-node-crashes",
-                                                 "ttl-and-deletes"};
+                                                 "ttl-and-deletes",
+                                                 "users"};
   return names;
 }
 

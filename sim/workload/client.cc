@@ -96,7 +96,7 @@ void SimClient::send() {
   disconnected_ = false;
   if (host_->is_heard()) trace_call(*current_, repeating_.has_value() ? "sent again" : "sent");
   if (!current_->pinned) current_->node = node_;
-  if (!host_->send_request(index_, current_->node,
+  if (!host_->send_request(index_, current_->node, current_->user,
                            encode_call(catalogue_, *current_, request_id_))) {
     // Connection refused: this attempt reached nobody.
     --current_->attempts;
@@ -389,8 +389,9 @@ void SimClient::trace_call(const Call& call, const std::string& how) {
   if (call.after) named += " after '" + *call.after + "'";
   host_->note(index_, "call " + std::to_string(call.id) + " " + to_string(call.operation) + " " +
                           std::to_string(call.bucket) + "/" + std::to_string(call.key) + named +
-                          " of node " + std::to_string(call.node) + " " + how + ", attempt " +
-                          std::to_string(call.attempts) +
+                          " of node " + std::to_string(call.node) +
+                          (call.user == kAdminUser ? "" : " as user " + std::to_string(call.user)) +
+                          " " + how + ", attempt " + std::to_string(call.attempts) +
                           (call.request_token.empty() ? "" : ", token " + call.request_token) +
                           (call.context.empty() ? "" : ", with context"));
 }

@@ -33,7 +33,9 @@ class ClientHost {
   // joined yet. Never lowered in a run.
   virtual uint32_t nodes() const = 0;
   // Sends a request to a node; false: nobody listens there and nothing was sent.
-  virtual bool send_request(uint32_t client, uint32_t node, std::string bytes) = 0;
+  virtual bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) = 0;
+  // As whom a call of the load is made.
+  virtual UserId pick_user(const Choices& choices) const = 0;
   virtual void think_later(uint32_t client, uint64_t delay_us) = 0;
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;

@@ -54,7 +54,8 @@ void SimClient::send_behind() {
     ++figures_->ordered;
   }
   if (host_->is_heard()) trace_call(call, "sent behind");
-  host_->send_request(index_, call.node, encode_call(catalogue_, call, behind.request_id));
+  host_->send_request(index_, call.node, call.user,
+                      encode_call(catalogue_, call, behind.request_id));
   behind_ = std::move(behind);
 }
 

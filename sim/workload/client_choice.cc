@@ -49,8 +49,10 @@ void SimClient::look_elsewhere() {
   node_ = next;
 }
 
-// What a client adds to a bare call: a token to retry with, a causal token of what it has seen.
+// What a client adds to a bare call: its user, a token to retry with, a causal token of what it has
+// seen.
 void SimClient::dress(Call& call, const Choices& choices) {
+  call.user = host_->pick_user(choices);
   const bool on_key = row_of(call.operation).of_key;
   const bool churns = catalogue_.bucket(call.bucket).churns;
   // A token is forgotten with its bucket: a retry would be a request of its own on the next one of

@@ -72,6 +72,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       trace_(std::move(sink)),
       catalogue_(std::make_shared<const Catalogue>(scenario.workload.buckets)),
       workload_(scenario_.workload, *catalogue_),
+      users_(scenario_.workload),
       disk_oracle_(findings_),
       configuration_oracle_(findings_),
       // Of a chooser of its own: the run is the same with and without it.
@@ -300,6 +301,7 @@ std::optional<PeerBytes> World::take_peer_message(const Event& event) {
 }
 
 void World::operator_answered(uint32_t node, ClusterChangeReply&& reply) {
+  if (reply.request >= kFirstUserRequest) return user_change_answered(node, reply);
   Event event;
   event.kind = EventKind::kOperator;
   event.actor = node;
@@ -313,9 +315,9 @@ void World::operator_answered(uint32_t node, ClusterChangeReply&& reply) {
 
 // ---- clients and nodes
 
-bool World::send_request(uint32_t client, uint32_t node, std::string bytes) {
+bool World::send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) {
   if (!operators_->open_to_clients(node)) return false;
-  return machines_[node].node->request(client, std::move(bytes));
+  return machines_[node].node->request(client, user, std::move(bytes));
 }
 
 void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {

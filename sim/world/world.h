@@ -96,7 +96,8 @@ class World : public ClientHost,
 
  private:
   // ---- ClientHost
-  bool send_request(uint32_t client, uint32_t node, std::string bytes) override;
+  bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) override;
+  UserId pick_user(const Choices& choices) const override { return users_.pick_user(choices); }
   void think_later(uint32_t client, uint64_t delay_us) override;
   uint64_t next_call_id() override { return ++last_call_; }
   Step step() const override { return trace_.events(); }
@@ -121,6 +122,8 @@ class World : public ClientHost,
   void configuration_used(uint32_t node, uint64_t before,
                           const Configuration& configuration) override {
     configuration_oracle_.used(node, before, configuration);
+    user_oracle_.used(configuration, findings_);
+    users_.used(configuration);
   }
   std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) override;
   bool strikes(Site site) override;
@@ -150,6 +153,9 @@ class World : public ClientHost,
   void note_lead(int64_t lead_ms);
   void check();
   bool alone() const { return machines_.size() == 1; }
+  // ---- world_users.cc
+  void change_users();
+  void user_change_answered(uint32_t node, const ClusterChangeReply& reply);
   // ---- world_phases.cc
   void advance_phase();
   void enter(Phase phase);

@@ -241,6 +241,7 @@ void World::check() {
       disk_oracle_.look(index, disk);
   }
   operators_->look();
+  change_users();
   look_at_calm();
   look_for_two_clusters();
   look_at_scrubs();

@@ -12,6 +12,7 @@
 #include "sim/checkers/configuration_oracle.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/oracle.h"
+#include "sim/checkers/user_oracle.h"
 #include "sim/machine/disk_oracle.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/links.h"
@@ -21,6 +22,7 @@
 #include "sim/random/site_faults.h"
 #include "sim/scenario/scenario.h"
 #include "sim/workload/client.h"
+#include "sim/workload/user_workload.h"
 #include "sim/workload/workload.h"
 #include "sim/world/faults.h"
 #include "sim/world/operators.h"
@@ -54,6 +56,8 @@ struct WorldState {
   Findings findings_;
   std::shared_ptr<const Catalogue> catalogue_;  // never changed: copies share it
   Workload workload_;
+  UserWorkload users_;
+  UserOracle user_oracle_;
   DiskOracle disk_oracle_;
   ConfigurationOracle configuration_oracle_;
   const bool canary_dies_;

@@ -1,0 +1,97 @@
+#include "sim/checkers/access_oracle.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "sim/checkers/call.h"
+
+namespace vordb::sim {
+
+namespace {
+
+const User* user_in(const Configuration& configuration, UserId id) {
+  for (const User& user : configuration.users) {
+    if (user.id == id) return &user;
+  }
+  return nullptr;
+}
+
+// The rights that the user has on this bucket or on the whole cluster, a bit each.
+uint32_t rights_on(const User& user, const std::string& bucket) {
+  std::set<std::string> patterns = {"", bucket};
+  for (size_t size = 0; size <= bucket.size(); ++size)
+    patterns.insert(bucket.substr(0, size) + "*");
+  uint32_t rights = 0;
+  for (const Grant& grant : user.grants) {
+    if (patterns.contains(grant.pattern)) rights |= grant.rights;
+  }
+  return rights;
+}
+
+}  // namespace
+
+AccessOracle::AccessOracle(const ClientRequest& request,
+                           std::shared_ptr<const Configuration> at_arrival)
+    : user_(request.user),
+      operation_(request.operation),
+      bucket_(request.bucket),
+      used_{std::move(at_arrival)} {
+  if (operation_ == Operation::kCreateBucket) bucket_ = request.config.name;
+  if (bucket_.empty()) bucket_ = row_of(row_of(operation_).type).default_bucket;
+}
+
+void AccessOracle::used(std::shared_ptr<const Configuration> configuration) {
+  if (configuration != used_.back()) used_.push_back(std::move(configuration));
+}
+
+bool AccessOracle::allows(const Configuration& configuration) const {
+  if (operation_ == Operation::kPing) return true;
+  const User* user = user_in(configuration, user_);
+  if (!user) return false;
+  if (operation_ == Operation::kListBuckets) return true;
+  const uint32_t rights = rights_on(*user, bucket_);
+  if (operation_ == Operation::kGetBucket) return rights != 0;
+  const Right needed = changes_table(operation_) ? Right::kBuckets
+                       : mutates(operation_)     ? Right::kWrite
+                                                 : Right::kRead;
+  return (rights & (bit_of(needed) | bit_of(Right::kAdmin))) != 0;
+}
+
+// Whether the reply lists exactly the buckets on which the user has a right.
+bool AccessOracle::lists(const Configuration& configuration, const ClientReply& reply) const {
+  const User* user = user_in(configuration, user_);
+  std::vector<BucketConfig> visible;
+  for (const auto& [name, id] : configuration.bucket_names) {
+    if (user && rights_on(*user, name) != 0) visible.push_back(configuration.bucket(id)->config);
+  }
+  return visible == reply.buckets;
+}
+
+void AccessOracle::answered(const ClientReply& reply, Findings& findings) const {
+  const auto allowed = [&](const auto& configuration) { return allows(*configuration); };
+  const bool ever = std::any_of(used_.begin(), used_.end(), allowed);
+  const bool always = std::all_of(used_.begin(), used_.end(), allowed);
+  const Configuration& first = *used_.front();
+  const bool deleted = user_ != kNoUser && user_ <= first.epoch && !user_in(first, user_);
+  const bool refused = reply.kind == ClientReply::Kind::kError &&
+                       reply.error.code == ErrorCode::kForbidden &&
+                       reply.error.outcome == Outcome::kRejected;
+  const auto violated = [&](Property property, const char* what) {
+    findings.violated(property,
+                      absl::StrCat(to_string(operation_), " of user ", user_, " on ", bucket_, " ",
+                                   what, ", at epochs ", first.epoch, " to ", used_.back()->epoch));
+  };
+  const Property refusal = deleted ? Property::kDeletedUserRefused : Property::kOnlyAllowedServed;
+  findings.evaluated(refusal, !ever);
+  // Any other error could tell whether the bucket exists.
+  if (!ever && !refused) return violated(refusal, "was not refused as forbidden");
+  findings.evaluated(Property::kAllowedNotRefused, always);
+  if (always && refused) return violated(Property::kAllowedNotRefused, "was refused as forbidden");
+  if (operation_ != Operation::kListBuckets || reply.kind != ClientReply::Kind::kBuckets) return;
+  if (std::none_of(used_.begin(), used_.end(), [&](const auto& one) { return lists(*one, reply); }))
+    violated(Property::kOnlyAllowedServed, "lists other buckets than the user's");
+}
+
+}  // namespace vordb::sim

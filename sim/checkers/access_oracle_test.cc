@@ -1,0 +1,57 @@
+#include "sim/checkers/access_oracle.h"
+
+#include <doctest/doctest.h>
+
+namespace vordb::sim::access_oracle_test {
+namespace {
+
+constexpr UserId kShop = 20;
+const ClientReply kServed;
+const ClientReply kForbidden =
+    ClientReply::failed({ErrorCode::kForbidden, Outcome::kRejected, "", ""});
+
+// The property that this answer about `cart` violates. `grants`: the user's one grant in each
+// configuration that the shard used meanwhile; empty: the user is deleted.
+std::string verdict(Operation operation, const std::vector<std::string>& grants,
+                    const ClientReply& reply) {
+  ClientRequest request;
+  request.user = kShop;
+  request.operation = operation;
+  request.bucket = "cart";
+  std::optional<AccessOracle> oracle;
+  for (const std::string& grant : grants) {
+    const auto used = std::make_shared<Configuration>();
+    used->epoch = kShop + 1;
+    used->add_bucket({17, {.name = "cart"}});
+    if (!grant.empty()) used->users.push_back({kShop, "shop", {}, {*parse_grant(grant)}});
+    if (!oracle) oracle.emplace(request, used);
+    oracle->used(used);
+  }
+  Findings findings;
+  oracle->answered(reply, findings);
+  return findings.clean() ? "" : to_string(findings.violations()[0].property);
+}
+
+TEST_CASE("access oracle: an answer needs a configuration that explains it") {
+  CHECK(verdict(Operation::kGet, {"read:ca*"}, kServed) == "");
+  CHECK(verdict(Operation::kGet, {"read:ca"}, kServed) == "only_allowed_served");
+  CHECK(verdict(Operation::kPut, {"read:*"}, kServed) == "only_allowed_served");
+  CHECK(verdict(Operation::kGet, {""}, kServed) == "deleted_user_refused");
+  CHECK(verdict(Operation::kGet, {"admin"}, kForbidden) == "allowed_not_refused");
+  CHECK(verdict(Operation::kGet, {"read:cart", ""}, kServed) == "");
+  CHECK(verdict(Operation::kGet, {"read:cart", ""}, kForbidden) == "");
+}
+
+TEST_CASE("access oracle: neither an error nor a list tells of another user's bucket") {
+  const ClientReply absent =
+      ClientReply::failed({ErrorCode::kBucketNotFound, Outcome::kRejected, "", ""});
+  CHECK(verdict(Operation::kGet, {"read:other"}, absent) == "only_allowed_served");
+  ClientReply list;
+  list.kind = ClientReply::Kind::kBuckets;
+  list.buckets.push_back({.name = "cart"});
+  CHECK(verdict(Operation::kListBuckets, {"monitor"}, list) == "");
+  CHECK(verdict(Operation::kListBuckets, {"read:other"}, list) == "only_allowed_served");
+}
+
+}  // namespace
+}  // namespace vordb::sim::access_oracle_test

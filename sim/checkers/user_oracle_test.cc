@@ -1,0 +1,41 @@
+#include "sim/checkers/user_oracle.h"
+
+#include <doctest/doctest.h>
+
+namespace vordb::sim::user_oracle_test {
+namespace {
+
+Configuration entry(uint64_t epoch, const char* grant) {
+  Configuration made;
+  made.epoch = epoch;
+  made.users.push_back({20, "shop", {"hash"}, {*parse_grant(grant)}});
+  return made;
+}
+
+TEST_CASE("user oracle: an entry applies a change that is under way, before its answer") {
+  Findings findings;
+  UserOracle oracle;
+  oracle.used(entry(20, "read:a"), findings);
+  ClusterChange change;
+  change.user = {UserChange::Kind::kGrant, "shop", "", {*parse_grant("write:a")}};
+  oracle.asked(change, entry(20, "read:a"));
+  bool holds = false;
+  SUBCASE("as asked") {
+    oracle.used(entry(21, "read,write:a"), findings);
+    oracle.answered({}, 21, findings);
+    holds = true;
+  }
+  SUBCASE("an earlier grant is lost") { oracle.used(entry(21, "write:a"), findings); }
+  SUBCASE("answered while a shard is behind") {
+    oracle.used(entry(21, "read,write:a"), findings);
+    oracle.answered({}, 20, findings);
+  }
+  SUBCASE("applied after its refusal") {
+    oracle.answered({0, ClientError{}}, 20, findings);
+    oracle.used(entry(21, "read,write:a"), findings);
+  }
+  CHECK((findings.count(Property::kUserChangesKept).violated == 0) == holds);
+}
+
+}  // namespace
+}  // namespace vordb::sim::user_oracle_test

@@ -1,0 +1,69 @@
+#include "sim/workload/user_workload.h"
+
+#include <string>
+
+namespace vordb::sim {
+
+void UserWorkload::used(const Configuration& configuration) {
+  if (configuration.epoch <= newest_epoch_) return;
+  newest_epoch_ = configuration.epoch;
+  present_.clear();
+  for (const User& user : configuration.users) {
+    present_.push_back(user.id);
+    if (user.id > ever_.back()) ever_.push_back(user.id);
+  }
+}
+
+UserId UserWorkload::pick_user(const Choices& choices) const {
+  if (plan_.users == 0 || !choices.chance(Decision::kAsksAsUser, 700'000)) return kAdminUser;
+  const bool any = present_.empty() || choices.chance(Decision::kUserMayBeGone, 200'000);
+  const std::vector<UserId>& among = any ? ever_ : present_;
+  return among[size_t(choices.below(Decision::kUser, among.size()))];
+}
+
+Grant UserWorkload::pick_grant(const Choices& choices) const {
+  constexpr uint32_t kRead = bit_of(Right::kRead), kWrite = bit_of(Right::kWrite),
+                     kBuckets = bit_of(Right::kBuckets);
+  constexpr uint32_t kRights[] = {kRead, kWrite, kBuckets, kRead | kWrite,
+                                  kRead | kWrite | kBuckets};
+  const uint64_t drawn = choices.below(Decision::kRights, 22);
+  if (drawn >= 20) return {bit_of(drawn == 20 ? Right::kMonitor : Right::kAdmin), ""};
+  std::string pattern =
+      plan_.buckets[size_t(choices.below(Decision::kBucket, plan_.buckets.size()))].config.name;
+  if (choices.chance(Decision::kIsPrefix, 600'000))
+    pattern = pattern.substr(0, size_t(choices.below(Decision::kPrefix, pattern.size() + 1))) + "*";
+  return {kRights[drawn % std::size(kRights)], pattern};
+}
+
+ClusterChange UserWorkload::next_change(const Configuration& known, const Choices& choices) {
+  using Kind = UserChange::Kind;
+  constexpr Kind kKinds[] = {Kind::kGrant,  Kind::kGrant,  Kind::kGrant,  Kind::kRevoke,
+                             Kind::kRevoke, Kind::kRotate, Kind::kRotate, Kind::kDelete};
+  ClusterChange asked;
+  asked.kind = ClusterChange::Kind::kUser;
+  asked.request = kFirstUserRequest + ++changes_;
+  UserChange& change = asked.user;
+  change.name = "u" + std::to_string(choices.below(Decision::kUser, plan_.users));
+  const User* user = known.user(std::string_view(change.name));
+  change.kind =
+      user ? kKinds[choices.below(Decision::kOperation, std::size(kKinds))] : Kind::kCreate;
+  if (change.kind == Kind::kRotate && user->secret_hashes.size() == 2)
+    change.kind = Kind::kFinishRotation;
+  if (change.kind == Kind::kRevoke && user->grants.empty()) change.kind = Kind::kGrant;
+  if (change.kind == Kind::kCreate || change.kind == Kind::kRotate) {
+    change.secret_hash = std::to_string(changes_);
+    change.secret_hash.resize(kSecretHashBytes, '.');
+  }
+  if (change.kind == Kind::kCreate || change.kind == Kind::kGrant) {
+    for (int i = 0; i < 2; ++i) change.grants.push_back(pick_grant(choices));
+  }
+  if (change.kind == Kind::kRevoke) {
+    Grant held = user->grants[size_t(choices.below(Decision::kGrant, user->grants.size()))];
+    // A part of its rights, or all.
+    if (const uint32_t part = held.rights & pick_grant(choices).rights) held.rights = part;
+    change.grants.push_back(held);
+  }
+  return asked;
+}
+
+}  // namespace vordb::sim
