@@ -21,6 +21,7 @@
 #include "io/rocks/data_dir.h"
 #include "server/common/standard_files.h"
 #include "server/node/config.h"
+#include "server/node/exposure.h"
 
 namespace vordb::server {
 namespace {
@@ -139,6 +140,12 @@ bool make_fresh(const Settings& settings, io::DataDir& dir, spdlog::logger& log)
   return true;
 }
 
+// A full disk must not keep a node from starting.
+void guard(const Settings& settings, spdlog::logger& log) {
+  const absl::Status ended = end_exemption(settings.data_dir);
+  if (!ended.ok()) log.warn("{}", std::string(ended.message()));
+}
+
 // Takes over what can change while a node runs, and names what needs a restart.
 void read_again(const std::vector<std::string>& arguments, Settings* running, spdlog::logger& log) {
   const Config config = load_config(arguments, process_environment());
@@ -179,6 +186,18 @@ int wait_to_stop(const std::vector<std::string>& arguments, Settings running, io
 int serve(const Config& config, const std::vector<std::string>& arguments,
           const std::shared_ptr<spdlog::logger>& log) {
   const Settings& settings = config.settings;
+  const absl::StatusOr<AddressScope> scope = scope_of(settings.host);
+  if (!scope.ok()) {
+    log->error("cannot start: {}", std::string(scope.status().message()));
+    return 1;
+  }
+  const bool exempt = !settings.fresh_start && is_exempt(settings.data_dir);
+  const Exposure exposure = judge_exposure(settings, *scope, exempt);
+  if (exposure.refused) {
+    log->error("{}", exposure.message);
+    return 2;
+  }
+  if (!exposure.insecure.empty()) log->warn("{}", exposure.message);
   const absl::StatusOr<io::DescriptorShares> descriptors = share_descriptors(settings, *log);
   if (!descriptors.ok()) {
     log->error("cannot start: {}", std::string(descriptors.status().message()));
@@ -190,13 +209,19 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 1;
   }
   if (!make_fresh(settings, *dir, *log)) return 1;
+  // Before a new store is made, which would pass for an old one after a crash.
+  if (!exempt) guard(settings, *log);
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
   options.accept_log_loss = config.accept_log_loss;
+  options.insecure = exposure.insecure;
   io::Runtime runtime(std::move(options), log);
   if (const absl::Status status = runtime.start(); !status.ok()) {
     log->error("cannot start: {}", std::string(status.message()));
     return 1;
   }
+  // Only now: after a start that has failed, an operator goes back to the settings before.
+  if (exempt && (*scope != AddressScope::kPublic || exposure.insecure.empty()))
+    guard(settings, *log);
   log->info(
       "vordb listens: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, "
       "shards {}, durability {}, cluster port {}",

@@ -32,11 +32,13 @@ HttpResponse to_http(const std::vector<User>& users) {
 }
 
 HttpResponse to_http(const NodeStatus& status) {
-  return answer(200, {{"status", status.state},
+  OrderedJson body = {{"status", status.state},
                       {"num_vnodes", status.num_vnodes},
                       {"node_id", status.node_id},
                       {"ring_version", status.ring_version},
-                      {"alone", status.alone}});
+                      {"alone", status.alone}};
+  if (!status.insecure.empty()) body["insecure"] = status.insecure;
+  return answer(200, body);
 }
 
 HttpResponse readiness(const NodeStatus& status) {

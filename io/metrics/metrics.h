@@ -94,6 +94,7 @@ struct NodeFigures {
   std::vector<PeerSample> others;  // members
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;
+  bool insecure = false;
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null: there is no transport
 };

@@ -270,6 +270,8 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   append("vordb_moving_partitions", "Partitions that get new owners.", node.moving_partitions);
   append("vordb_draining_partitions", "Partitions that earlier owners still hand over.",
          node.draining_partitions);
+  append("vordb_insecure", "1: this node is open to other machines; /status says how.",
+         node.insecure);
   if (node.certificate_seconds_left) {
     families->push_back(single("vordb_certificate_expires_seconds",
                                "Seconds until the certificate for clients expires; negative after.",

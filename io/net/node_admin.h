@@ -30,6 +30,7 @@ struct NodeStatus {
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
+  std::vector<std::string> insecure;  // what other machines find unprotected here
 };
 
 struct MemberInfo {

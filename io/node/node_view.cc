@@ -95,6 +95,7 @@ NodeFigures NodeView::figures() {
   figures.draining_partitions = handoff.draining;
   if (const auto& certificate = shards_.front()->certificate())
     figures.certificate_seconds_left = certificate->seconds_left();
+  figures.insecure = !insecure_.empty();
   figures.peers = &peers_.shared().counters;
   return figures;
 }
@@ -102,6 +103,7 @@ NodeFigures NodeView::figures() {
 NodeStatus NodeView::status_of(const Configuration& configuration) const {
   NodeStatus status;
   status.node_id = options_.node_id;
+  status.insecure = insecure_;
   status.ring_version = configuration.epoch;
   const Member* own = self(configuration);
   status.serving = false;

@@ -22,7 +22,8 @@ class ShardLoop;
 
 class NodeView final : public NodeAdmin {
  public:
-  NodeView(NodeOptions options, PeerLinks& peers) : options_(std::move(options)), peers_(peers) {}
+  NodeView(NodeOptions options, std::vector<std::string> insecure, PeerLinks& peers)
+      : options_(std::move(options)), insecure_(std::move(insecure)), peers_(peers) {}
 
   // Before the first call. The shards outlive what was asked.
   void attach(std::vector<ShardLoop*> shards);
@@ -68,6 +69,7 @@ class NodeView final : public NodeAdmin {
   HandoffInfo handoff_of(const Configuration& configuration) const;
 
   NodeOptions options_;
+  const std::vector<std::string> insecure_;
   PeerLinks& peers_;
   std::vector<ShardLoop*> shards_;
   std::unique_ptr<MetricsCollector> collector_;

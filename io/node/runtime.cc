@@ -61,7 +61,7 @@ struct Runtime::Impl {
         audit(*logger),
         files(options.security, *logger, audit),
         peers(peer_shared),
-        view(options.node, peers) {}
+        view(options.node, options.insecure, peers) {}
 
   // The loops stop before the shards go, and all before the store.
   ~Impl() {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "core/api/node_options.h"
@@ -43,6 +44,7 @@ struct RuntimeOptions {
 
   SecurityPaths security;
   bool accept_plaintext = false;
+  std::vector<std::string> insecure;  // see NodeStatus
 };
 
 class Runtime {

@@ -20,7 +20,8 @@ class DataDir {
   ~DataDir();
 
   // Where the store lies. Nothing else of value is in the folder.
-  std::string store_path() const { return path_ + "/store"; }
+  std::string store_path() const { return store_in(path_); }
+  static std::string store_in(const std::string& path) { return path + "/store"; }
 
   // Deletes the store. False when there was none.
   absl::StatusOr<bool> clear();

@@ -248,6 +248,11 @@ const Setting kTable[] = {
      .member = &S::admin_secret_file,
      .meaning = "File with the secret of the built-in user `admin`, made by `vordb-cli secret`: "
                 "clients must show the name and secret of a user."},
+    {.name = "insecure",
+     .group = "Security",
+     .member = &S::insecure,
+     .meaning = "Lets the node listen at a wildcard or public address although some of these files "
+                "are not set. Switches nothing off."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,

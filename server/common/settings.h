@@ -60,6 +60,7 @@ struct Settings {
   std::string tls_cert_file;
   std::string tls_key_file;
   std::string admin_secret_file;
+  bool insecure = false;
   bool accept_plaintext = false;
 
   std::vector<std::string> allowed_hosts;

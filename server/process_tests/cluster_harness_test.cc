@@ -150,6 +150,7 @@ Load::Load(Cluster& cluster, std::vector<size_t> through, std::string name,
 void Load::stop() {
   stopping_ = true;
   if (thread_.joinable()) thread_.join();
+  clients_.clear();
 }
 
 void Load::run() {

@@ -20,7 +20,7 @@ TEST_CASE("nodes at IPv6 addresses print, tell and find each other") {
   first.settle_in("::1", "");
   second.settle_in("::", "");
   first.start();
-  second.start({"--advertise", "::1"});
+  second.start({"--advertise", "::1", "--insecure"});
   CHECK(first.log().find("http [::1]:" + std::to_string(first.http_port())) != std::string::npos);
   const io::HttpAnswer members = first.http("GET", "/admin/members");
   CHECK(json::parse(members.body)["members"][0]["address"] == first.cluster_address());

@@ -1,8 +1,10 @@
-// Secrets between real nodes: a cluster that serves all the while gets one, changes it, and goes
-// back.
+// Real nodes that are secured: a change-over under load, secrets that differ, and starts that would
+// leave a node open.
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -38,57 +40,134 @@ bool links_are(Cluster& cluster, bool encrypted) {
 
 }  // namespace
 
-TEST_CASE("a cluster gets a secret, changes it and drops it while it serves") {
+TEST_CASE("security: a cluster changes over, rotates its secret and goes back, while it serves") {
+  const std::vector<size_t> all = {1, 2, 3};
   Cluster cluster(3, {"--ring_size", "32"});
-  Load load(cluster, {1, 2, 3}, "l");
-  const std::string path = cluster.folder() + "/cluster.secret";
-  const std::string old_secret = io::new_secret() + "\n";
-  const std::string new_secret = io::new_secret() + "\n";
-  write_secrets(path, old_secret);
+  const std::string dir = cluster.folder() + "/";
+  const std::string old_secret = io::new_secret(), new_secret = io::new_secret(),
+                    admin = io::new_secret();
+  write_secrets(dir + "cluster", old_secret);
+  write_secrets(dir + "admin", admin);
+  REQUIRE(cluster.node(1).cli({"cert", "create", dir, "127.0.0.1"}).exit_status == 0);
+  REQUIRE(
+      cluster.node(1).cli({"user", "create", "anonymous", "--grant", "read,write:*"}).exit_status ==
+      0);
+  const io::ClientOptions with_tls{io::Trust{.ca_file = dir + "ca.crt"},
+                                   Credentials{"admin", admin}};
+  const std::vector<std::string> secured = {
+      "--cluster_secret_file", dir + "cluster",  "--admin_secret_file", dir + "admin",
+      "--tls_cert_file",       dir + "node.crt", "--tls_key_file",      dir + "node.key"};
+  std::vector<std::string> changing = secured;
+  changing.emplace_back("--accept_plaintext");
 
-  const auto restart_all = [&](const std::vector<std::string>& flags) {
-    for (size_t number = 1; number <= 3; ++number) {
-      const uint64_t before = load.acknowledged();
-      cluster.node(number).signal(SIGTERM);
-      CHECK(cluster.node(number).wait() == 0);
-      cluster.node(number).start(flags);
-      cluster.settle({1, 2, 3});
-      CHECK(poll_until(30000, [&] { return load.acknowledged() >= before + 100; }));
-    }
-  };
-  const auto use_secrets = [&](const std::string& text) {
-    write_secrets(path, text);
-    for (size_t number = 1; number <= 3; ++number) cluster.node(number).signal(SIGHUP);
-  };
-
-  restart_all({"--cluster_secret_file", path, "--accept_plaintext"});
-  CHECK(poll_until(30000, [&] { return links_are(cluster, true); }));
-  restart_all({"--cluster_secret_file", path});
-  CHECK(poll_until(30000, [&] { return links_are(cluster, true); }));
-
-  const auto all_say = [&](const std::string& text) {
-    return poll_until(10000, [&] {
-      for (size_t number = 1; number <= 3; ++number) {
-        if (!has(cluster.node(number).log(), text)) return false;
-      }
-      return true;
+  // Each node takes a write that needs all three, from a client like those of the load.
+  const auto all_serve = [&](const io::ClientOptions& client) {
+    return std::all_of(all.begin(), all.end(), [&](size_t number) {
+      return poll_until(30000, [&] {
+        const auto answer = io::http_call("127.0.0.1", cluster.node(number).http_port(), "PUT",
+                                          "/kv/k?w=3", R"({"value":"v"})", 15000, client);
+        return answer.ok() && answer->status == 200;
+      });
     });
   };
-  use_secrets(old_secret + new_secret);
-  use_secrets(new_secret + old_secret);
-  use_secrets(new_secret);
-  const auto key = io::cluster_key(new_secret.substr(0, 64));
-  CHECK(all_say("cluster secrets known here: " + key.name + "\n"));
+  const auto restart_all = [&](const std::vector<std::string>& flags,
+                               const io::ClientOptions& client) {
+    for (const size_t number : all) {
+      cluster.node(number).signal(SIGTERM);
+      CHECK(cluster.node(number).wait() == 0);
+      cluster.node(number).connect_with(flags.empty() ? io::ClientOptions{} : with_tls);
+      cluster.node(number).start(flags);
+      REQUIRE(all_serve(client));
+    }
+  };
+  const auto members_say = [&](const std::string& text) {
+    return poll_until(30000, [&] {
+      return has(cluster.node(1)
+                     .cli({"--ca-file", dir + "ca.crt", "--secret-file", dir + "admin", "cluster",
+                           "members"})
+                     .out,
+                 text);
+    });
+  };
+
+  Load before(cluster, all, "before");
+  restart_all(changing, {});
+  CHECK(members_say("0 with nodes, 1 with clients"));
+  Load encrypted(cluster, all, "encrypted", with_tls);
+  before.stop();
+  CHECK(members_say("none left"));
+  restart_all(secured, with_tls);
+
+  for (const std::string& text :
+       {old_secret + "\n" + new_secret, new_secret + "\n" + old_secret, new_secret}) {
+    write_secrets(dir + "cluster", text);
+    for (const size_t number : all) cluster.node(number).reload("cluster secrets known here");
+    CHECK(all_serve(with_tls));
+  }
+  CHECK(has(cluster.node(1).log(), io::cluster_key(old_secret).name + " is withdrawn"));
   CHECK(poll_until(30000, [&] { return links_are(cluster, true); }));
 
-  restart_all({"--cluster_secret_file", path, "--accept_plaintext"});
-  restart_all({});
+  restart_all(changing, with_tls);
+  Load after(cluster, all, "after");
+  encrypted.stop();
+  restart_all({}, {});
   CHECK(poll_until(30000, [&] { return links_are(cluster, false); }));
-  load.stop();
-  check_ledger(cluster, {1, 2, 3}, load.ledger());
+  after.stop();
+  for (const Load* load : {&before, &encrypted, &after}) {
+    CHECK(load->acknowledged() > 0);
+    check_ledger(cluster, all, load->ledger());
+  }
 }
 
-TEST_CASE("a node with another secret, or a file that is no good, does not get in") {
+TEST_CASE("security: nodes with a secret found a cluster by seeds that give them other names") {
+  Cluster cluster(0);
+  const std::string path = cluster.folder() + "/secret";
+  write_secrets(path, io::new_secret());
+  NodeProcess &first = cluster.add_node(), &second = cluster.add_node();
+  const std::string seeds =
+      fmt::format("localhost:{},localhost:{}", first.cluster_port(), second.cluster_port());
+  for (NodeProcess* node : {&first, &second})
+    node->start({"--cluster_secret_file", path, "--seed_nodes", seeds});
+  cluster.settle({1, 2});
+}
+
+TEST_CASE("security: a new node refuses to be open, and one of an earlier version warns") {
+  TempDir dir;
+  NodeProcess node(dir.path() + "/data");
+  const std::vector<std::string> open = {"--host", "0.0.0.0", "--advertise", "127.0.0.1"};
+  const auto is_refused = [&](const std::vector<std::string>& flags) {
+    node.kill_hard();
+    node.launch(flags);
+    return node.wait() == 2;
+  };
+  REQUIRE(is_refused(open));
+  const std::string line = node.log();
+  CHECK(line.find('\n') == line.size() - 1);
+  CHECK(has(line, "tls_key_file (vordb-cli cert create tls 127.0.0.1)"));
+  CHECK(!std::filesystem::exists(node.data_dir()));
+  node.start();
+  CHECK(!has(node.http("GET", "/status").body, "insecure"));
+  CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
+  CHECK(is_refused(open));
+
+  REQUIRE(std::filesystem::remove(node.data_dir() + "/GUARDED"));
+  std::vector<std::string> fresh = open;
+  fresh.emplace_back("--fresh_start");
+  CHECK(is_refused(fresh));
+  for (int starts = 0; starts < 2; ++starts) {
+    node.start(open);
+    CHECK(has(node.http("GET", "/status").body, R"("insecure":["cluster_secret","tls","users"])"));
+    CHECK(has(node.http("GET", "/metrics").body, "\nvordb_insecure 1"));
+    CHECK(node.http("GET", "/kv/k").status == 200);
+    node.kill_hard();
+  }
+  CHECK(has(node.log(), "leaves this node open to other machines: set cluster_secret_file"));
+  node.start();
+  node.reload("SIGHUP");
+  CHECK(is_refused(open));
+}
+
+TEST_CASE("security: a node with another secret, or a file that is no good, does not get in") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
   write_secrets(path, io::new_secret());

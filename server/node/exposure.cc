@@ -1,0 +1,84 @@
+#include "server/node/exposure.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "io/access/secret_file.h"
+#include "io/net/asio.h"
+#include "io/rocks/data_dir.h"
+
+namespace vordb::server {
+namespace {
+
+namespace ip = boost::asio::ip;
+
+constexpr const char* kGuardFile = "/GUARDED";
+
+AddressScope address_scope(const ip::address& address) {
+  if (address.is_loopback()) return AddressScope::kLoopback;
+  if (address.is_v6()) {
+    const ip::address_v6 v6 = address.to_v6();
+    if (v6.is_v4_mapped()) return address_scope(ip::make_address_v4(ip::v4_mapped, v6));
+    return (v6.to_bytes()[0] & 0xfe) == 0xfc ? AddressScope::kPrivate : AddressScope::kPublic;
+  }
+  const auto bytes = address.to_v4().to_bytes();
+  const bool is_private = bytes[0] == 10 || (bytes[0] == 172 && (bytes[1] & 0xf0) == 16) ||
+                          (bytes[0] == 192 && bytes[1] == 168);
+  return is_private ? AddressScope::kPrivate : AddressScope::kPublic;
+}
+
+}  // namespace
+
+absl::StatusOr<AddressScope> scope_of(const std::string& host) {
+  boost::asio::io_context loop;
+  boost::system::error_code error;
+  const auto found = ip::tcp::resolver(loop).resolve(host, "0", ip::tcp::resolver::passive, error);
+  if (error)
+    return absl::UnavailableError(fmt::format("cannot listen on {}: {}", host, error.message()));
+  AddressScope widest = AddressScope::kLoopback;
+  for (const auto& each : found)
+    widest = std::max(widest, address_scope(each.endpoint().address()));
+  return widest;
+}
+
+Exposure judge_exposure(const Settings& settings, AddressScope scope, bool exempt) {
+  Exposure exposure;
+  if (scope == AddressScope::kLoopback) return exposure;
+  std::vector<std::string> mends;
+  const auto note = [&](bool is_open, const char* word, std::string mend) {
+    if (!is_open) return;
+    exposure.insecure.emplace_back(word);
+    mends.push_back(std::move(mend));
+  };
+  note(settings.cluster_secret_file.empty(), "cluster_secret",
+       "set cluster_secret_file (vordb-cli secret cluster.secret)");
+  note(settings.tls_cert_file.empty(), "tls",
+       fmt::format("set tls_cert_file and tls_key_file (vordb-cli cert create tls {})",
+                   settings.advertise));
+  note(settings.admin_secret_file.empty(), "users",
+       "set admin_secret_file (vordb-cli secret admin.secret)");
+  exposure.refused =
+      !mends.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
+  note(settings.accept_plaintext, "plaintext", "take accept_plaintext away after the change-over");
+  if (mends.empty()) return exposure;
+  exposure.message = fmt::format(
+      "host = \"{}\" {} this node open to other machines: {}{}; see docs/security.md",
+      settings.host, exposure.refused ? "would leave" : "leaves", fmt::join(mends, ", "),
+      exposure.refused ? "; or set insecure = true if that is meant" : "");
+  return exposure;
+}
+
+bool is_exempt(const std::string& data_dir) {
+  std::error_code ignored;
+  return std::filesystem::exists(io::DataDir::store_in(data_dir), ignored) &&
+         !std::filesystem::exists(data_dir + kGuardFile, ignored);
+}
+
+absl::Status end_exemption(const std::string& data_dir) {
+  const absl::Status created = io::create_file(data_dir + kGuardFile, "", 0644);
+  return absl::IsAlreadyExists(created) ? absl::OkStatus() : created;
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,39 @@
+#include "server/node/exposure.h"
+
+#include <doctest/doctest.h>
+
+namespace vordb::server::exposure_test {
+
+TEST_CASE("exposure: an address is loopback, private or public however it is written") {
+  for (const std::string host : {"127.0.0.1", "127.9.9.9", "::1", "localhost", "::ffff:127.0.0.1"})
+    CHECK_MESSAGE(scope_of(host).value() == AddressScope::kLoopback, host);
+  for (const std::string host : {"10.0.0.1", "172.16.0.1", "172.31.9.9", "192.168.1.1", "fd00::1"})
+    CHECK_MESSAGE(scope_of(host).value() == AddressScope::kPrivate, host);
+  for (const std::string host :
+       {"0.0.0.0", "0", "0x0", "::", "::ffff:0.0.0.0", "172.32.0.1", "192.169.0.1", "2001:db8::1"})
+    CHECK_MESSAGE(scope_of(host).value() == AddressScope::kPublic, host);
+}
+
+TEST_CASE("exposure: a public address needs all three, unless it is meant or was so before") {
+  Settings secured;
+  secured.cluster_secret_file = secured.tls_cert_file = secured.admin_secret_file = "file";
+  CHECK(judge_exposure(secured, AddressScope::kPublic, false).message == "");
+  const auto only_warns = [](const Exposure& exposure) {
+    return !exposure.refused && exposure.insecure.size() == 1;
+  };
+  for (const auto file :
+       {&Settings::cluster_secret_file, &Settings::tls_cert_file, &Settings::admin_secret_file}) {
+    Settings lacking = secured;
+    lacking.*file = "";
+    CHECK(judge_exposure(lacking, AddressScope::kPublic, false).refused);
+    CHECK(judge_exposure(lacking, AddressScope::kLoopback, false).insecure.empty());
+    CHECK(only_warns(judge_exposure(lacking, AddressScope::kPrivate, false)));
+    CHECK(only_warns(judge_exposure(lacking, AddressScope::kPublic, true)));
+    lacking.insecure = true;
+    CHECK(only_warns(judge_exposure(lacking, AddressScope::kPublic, false)));
+  }
+  secured.accept_plaintext = true;
+  CHECK(only_warns(judge_exposure(secured, AddressScope::kPublic, false)));
+}
+
+}  // namespace vordb::server::exposure_test
