@@ -11,6 +11,8 @@ namespace vordb::io {
 
 class FrameBuffer {
  public:
+  // Until a read has filled it: most connections only ever see short requests.
+  static constexpr size_t kFirstBytes = 1024;
   static constexpr size_t kSmallBytes = 16384;
 
   std::string_view unused() const { return {bytes_.get() + begin_, end_ - begin_}; }
@@ -27,8 +29,10 @@ class FrameBuffer {
   // or 0: memory for them is taken only as half of what there is has been filled.
   void prepare(size_t wanted) {
     const size_t left = end_ - begin_;
-    if (left == 0 && capacity_ > kSmallBytes) release();
-    if (bytes_ == nullptr) return resize(kSmallBytes);
+    if (left == 0 && capacity_ > kSmallBytes) return resize(kSmallBytes);
+    if (bytes_ == nullptr) return resize(kFirstBytes);
+    if (capacity_ < kSmallBytes && (end_ == capacity_ || wanted > capacity_))
+      return resize(kSmallBytes);
     const size_t needed = wanted > left ? wanted : left + 1;
     if (needed > capacity_ && left >= capacity_ / 2) {
       return resize(wanted > capacity_ && wanted < capacity_ * 2 ? wanted : capacity_ * 2);

@@ -122,7 +122,7 @@ TEST_CASE("frame buffer: a claimed length costs nothing until its bytes come") {
   FrameBuffer buffer;
   const size_t claimed = 16u << 20;
   buffer.prepare(claimed);
-  CHECK(buffer.capacity() == FrameBuffer::kSmallBytes);
+  CHECK(buffer.capacity() == FrameBuffer::kFirstBytes);
   size_t received = 0;
   while (received < claimed) {
     buffer.prepare(claimed);
