@@ -91,7 +91,12 @@ absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
   for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
     ++number;
     const absl::string_view secret = absl::StripAsciiWhitespace(line);
-    if (secret.empty()) continue;
+    if (secret.empty() || secret.front() == '#') continue;
+    // Words that a person or a failed command has put there must not let anybody in.
+    if (secret.find_first_of(" \t") != absl::string_view::npos) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          path, ": line ", number, " has a space; a secret has none, and a comment begins with #"));
+    }
     if (secret.size() < kSecretCharactersMin || secret.size() > kSecretCharactersMax) {
       return absl::InvalidArgumentError(
           absl::StrCat(path, ": line ", number, " has ", secret.size(),

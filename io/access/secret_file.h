@@ -27,8 +27,8 @@ absl::StatusOr<std::string> read_small_file(const std::string& path);
 // Kubernetes hands secrets to a container that way.
 absl::StatusOr<std::string> read_private_file(const std::string& path);
 
-// The 1 to 4 lines of a private file, each a secret of 32 to 1,024 characters. An error never says
-// what a line holds.
+// The 1 to 4 secrets of a private file: one a line, 32 to 1,024 characters without a space. Lines
+// that begin with # are comments. An error never says what a line holds.
 absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path);
 
 // Writes and syncs a new file. AlreadyExists: there is one, and it is left as it is.

@@ -34,6 +34,15 @@ TEST_CASE("secret file: it holds one to four secrets, and an error says what is 
   CHECK(absl::IsAlreadyExists(create_file(path, kSecret, 0600)));
 }
 
+TEST_CASE("secret file: neither a comment nor a sentence is a secret") {
+  TempDir dir;
+  const std::string path = dir.path() + "/secret";
+  REQUIRE(create_file(path, "#" + new_secret() + "\n" + kSecret + "\n", 0600).ok());
+  CHECK(read_secrets(path).value() == std::vector{kSecret});
+  std::ofstream(path) << "bash: vordb-cli: command not found\n";
+  CHECK(problem(path).starts_with(": line 1 has a space"));
+}
+
 TEST_CASE("secret file: one that every user may read or write is refused") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";

@@ -2,7 +2,6 @@
 
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -19,11 +18,8 @@ absl::Status SecurityFiles::read() {
 
 bool SecurityFiles::reread() {
   changed_ = false;
-  const std::vector<std::string> before = std::exchange(problems_, read_all());
-  for (const std::string& problem : problems_) {
-    if (std::find(before.begin(), before.end(), problem) == before.end())
-      log_.error("{}; what was read before stays in use", problem);
-  }
+  for (const std::string& problem : read_all())
+    log_.error("{}; what was read before stays in use", problem);
   return changed_;
 }
 

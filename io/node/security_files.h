@@ -35,7 +35,7 @@ class SecurityFiles {
 
   // At the start. The error names the setting and the file.
   absl::Status read();
-  // Later: whether secrets() has changed. A file that is no good is logged, once, and what it held
+  // Later: whether secrets() has changed. A file that is no good is logged, and what it held
   // before stays in use; the other files count all the same.
   bool reread();
 
@@ -51,8 +51,7 @@ class SecurityFiles {
   spdlog::logger& log_;
   AuditLog& audit_;
   NodeSecrets secrets_;
-  CertifiedKey pair_;                  // of secrets_.tls
-  std::vector<std::string> problems_;  // of the last reading
+  CertifiedKey pair_;  // of secrets_.tls
   bool changed_ = false;
   bool expiry_logged_ = false;
 };
