@@ -95,13 +95,17 @@ void Login::review_now(UserId user, Operation operation, const std::string& buck
 
 ClientError Login::refuse(UserId user, const std::string& action, const std::string& object,
                           ClientError error) {
-  AuditEntry refusal = entry(user, action, object);
-  refusal.outcome = audit_outcome(error);
-  audit_.record_refusal(refusal);
+  record_refusal(user, action, object, audit_outcome(error));
   // Browsers and many libraries send their credentials only when they are asked for them.
   if (user != kNoUser && user == users_.anonymous())
     return unauthenticated("anonymous: " + error.message);
   return error;
+}
+
+void Login::record_refusal(UserId user, std::string action, std::string object, std::string why) {
+  AuditEntry refusal = entry(user, std::move(action), std::move(object));
+  refusal.outcome = std::move(why);
+  audit_.record_refusal(refusal);
 }
 
 AuditEntry Login::entry(UserId user, std::string action, std::string object) const {

@@ -66,6 +66,7 @@ class Login {
     if (users_.is_on()) review_now(user, operation, bucket, reply);
   }
 
+  void record_refusal(UserId user, std::string action, std::string object, std::string why);
   // Without its outcome.
   AuditEntry entry(UserId user, std::string action, std::string object) const;
 

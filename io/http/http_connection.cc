@@ -172,6 +172,7 @@ bool HttpConnection::accept_head() {
     problem = HeadProblem{400, "Idempotency-Key must have 1..64 bytes"};
   }
   if (problem) {
+    if (problem->status == 403) login_.record_refusal(kNoUser, "request", "", problem->word);
     refuse(http_error(problem->status, problem->word, problem->message));
     return false;
   }

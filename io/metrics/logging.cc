@@ -1,5 +1,6 @@
 #include "io/metrics/logging.h"
 
+#include <google/protobuf/stubs/logging.h>
 #include <poll.h>
 #include <spdlog/async.h>
 #include <spdlog/details/null_mutex.h>
@@ -89,6 +90,9 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
 }  // namespace
 
 std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json) {
+  // Protobuf would report each string of a client that is no UTF-8, on the shard's thread and
+  // straight to standard error.
+  static const google::protobuf::LogSilencer silencer;
   spdlog::init_thread_pool(kQueuedLines, 1);
   auto sink = std::make_shared<StandardErrorSink>();
   auto formatter = std::make_unique<spdlog::pattern_formatter>(spdlog::pattern_time_type::utc);

@@ -188,7 +188,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
 
   void refuse_bytes(const std::string& problem) {
     ++receiver_->shared->counters.garbage;
-    receiver_->shared->logger->warn("a connection from {} was closed: {}", address_, problem);
+    if (greeted_ || receiver_->shared->refusals.allows(address_, steady_us()))
+      receiver_->shared->logger->warn("a connection from {} was closed: {}", address_, problem);
     close();
   }
 

@@ -10,6 +10,8 @@
 
 #include "absl/strings/str_split.h"
 #include "io/access/secret_file.h"
+#include "io/testing/frame_fixture.h"
+#include "io/testing/http_fixture.h"
 #include "proto/client.pb.h"
 #include "server/cli/cli.h"
 #include "server/process_tests/cluster_harness.h"
@@ -189,6 +191,31 @@ TEST_CASE("users: admin's secret changes with its file, and the audit log holds 
   CHECK(lines.contains({"shop", "put", "b", "forbidden"}));
   CHECK(!has(log, "my-"));
   CHECK(!has(log, site.options("shop").credentials->secret));
+}
+
+TEST_CASE("users: strangers cannot fill the log, and a web page leaves a line in it") {
+  using namespace io::testing;
+  Site site(1);
+  NodeProcess& node = site.cluster.node(1);
+  const auto send = [](uint16_t port, const std::string& bytes) {
+    RawClient stranger(port);
+    stranger.send(bytes);
+    stranger.shut_sending();
+    stranger.read_to_end();
+  };
+  pb::Request create;
+  create.mutable_create_bucket()->mutable_config()->set_type("x");
+  std::string no_utf8 = create.SerializeAsString();
+  no_utf8.back() = '\xff';
+  for (int i = 0; i < 200; ++i) {
+    send(node.http_port(), request("POST", "/admin/force", "", "Origin: http://evil.example\r\n"));
+    send(node.tcp_port(), frame(no_utf8) + get_frame(1, "") + get_frame(2, "k"));
+    RawClient(node.cluster_port()).send(std::string(40, 'x'));
+  }
+  node.reload("SIGHUP");
+  const std::string log = node.log();
+  CHECK(has(log, "cross_site"));
+  CHECK_MESSAGE(std::count(log.begin(), log.end(), '\n') < 150, log.substr(0, 2000));
 }
 
 TEST_CASE("users: vordb-cli takes the admin secret from a node's settings, for this machine only") {
