@@ -105,16 +105,20 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
   if (!hint.empty()) cli.err << "  hint: " << printable(hint) << '\n';
 }
 
+std::string refuse_empty(const std::string& text) {
+  return text.empty() ? "must not be empty" : "";
+}
+
 int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint) {
   print_error(cli, "BAD_USAGE", std::string(why.message()), hint, "rejected");
   return kCliUsage;
 }
 
 int tls_failed(Cli& cli, const absl::Status& why) {
-  print_error(
-      cli, "TLS_FAILED", std::string(why.message()),
-      "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` tells what a node shows.",
-      "rejected");
+  print_error(cli, "TLS_FAILED", std::string(why.message()),
+              "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` tells what a node "
+              "shows. It takes a new certificate on SIGHUP, or within 30 s.",
+              "rejected");
   return kCliUnreachable;
 }
 
@@ -183,13 +187,16 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
       ->check(CLI::Range(1, 3600000))
       ->capture_default_str();
   app.add_option("--ca-file", cli.ca_file, "Speak TLS, and trust the authorities in this file")
-      ->envname("VORDB_CA_FILE");
+      ->envname("VORDB_CA_FILE")
+      ->check(refuse_empty);
   app.add_flag("--tls", cli.tls, "Speak TLS, and trust the system's authorities")
       ->envname("VORDB_TLS");
   app.add_option("--user", cli.user, "Name of the user; admin if only a secret is given")
-      ->envname("VORDB_USER");
+      ->envname("VORDB_USER")
+      ->check(refuse_empty);
   app.add_option("--secret-file", cli.secret_file, "File with that user's secret")
-      ->envname("VORDB_SECRET_FILE");
+      ->envname("VORDB_SECRET_FILE")
+      ->check(refuse_empty);
   app.add_flag("--json", cli.json, "Answers as JSON, for scripts");
   app.add_flag("--raw", cli.raw, "get: exactly the bytes of the value, without a line break");
   declare_commands(app, cli);

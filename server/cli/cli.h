@@ -82,6 +82,10 @@ int show_cluster_members(Cli& cli);
 void print_error(Cli& cli, const std::string& code, const std::string& message,
                  const std::string& hint, const char* outcome);
 
+// A check of CLI11 for an option that does something else when it is absent: a variable that a
+// script has not set must not pass for that.
+std::string refuse_empty(const std::string& text);
+
 // These print a failure and return its exit status.
 int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
 int tls_failed(Cli& cli, const absl::Status& why);

@@ -95,8 +95,10 @@ void declare_user_commands(CLI::App& app, Cli& cli) {
   };
   // Not --secret-file: that holds the secret of the caller, which must not become the user's.
   const auto add_secret_file = [&](CLI::App* command) {
-    return command->add_option("--new-secret-file", arguments->secret_file,
-                               "Takes the user's secret from this file instead of making one");
+    return command
+        ->add_option("--new-secret-file", arguments->secret_file,
+                     "Takes the user's secret from this file instead of making one")
+        ->check(refuse_empty);
   };
   CLI::App* const create = add("create", "Creates a user and prints its secret, once");
   create->add_option("--grant", arguments->grants, kGrantMeaning)->allow_extra_args(false);

@@ -224,6 +224,8 @@ TEST_CASE("users: vordb-cli takes the admin secret from a node's settings, for t
   std::ofstream(settings) << fmt::format("admin_secret_file = '{}'\nhttp_port = {}\n",
                                          site.file("admin"), site.cluster.node(1).http_port());
   CHECK(run_program("vordb-cli", {"status"}, {{"VORDB_CONFIG", settings}}).exit_status == 0);
+  CHECK(run_program("vordb-cli", {"--user", "", "status"}, {{"VORDB_CONFIG", settings}})
+            .exit_status == kCliUsage);
   // 127.1 leads to the same node, and stands for any other host here.
   const ProgramResult elsewhere = run_program(
       "vordb-cli", {"status", "--http-port", std::to_string(site.cluster.node(1).http_port())},
