@@ -11,7 +11,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
-steps=(asan tsan headers lto proofs explore canary seeds histories many mutants bugs page compilers bench fresh)
+steps=(asan tsan fuzz headers lto proofs explore canary seeds histories many mutants bugs page compilers bench fresh)
 out=build/nightly
 
 limited() {
@@ -46,6 +46,21 @@ step_tsan() {
   build tsan vordb vordb-cli vordb-bench vordb-sim io_test server_test properties_test &&
     tests "${fixed[@]}" ctest --test-dir build/tsan -L '^(io|server|properties)$' \
       -E 'swarm: .*(seeds|hundred)|chaos scenarios'
+}
+
+# What a stranger can send to each port, for a minute or FUZZ_SECONDS. The corpus grows from run to
+# run; an input that fails is kept beside it.
+step_fuzz() {
+  build fuzz vordb-fuzz || return 1
+  local port seconds=${FUZZ_SECONDS:-60} failed=0
+  for port in http frames peer; do
+    mkdir -p "$out/fuzz/$port"
+    limited $((seconds + 600)) build/fuzz/bin/vordb-fuzz "--$port" "$out/fuzz/$port" \
+      -max_total_time="$seconds" -max_len=20000 -len_control=20 -timeout=20 \
+      -artifact_prefix="$out/fuzz/$port-" 2>"$out/fuzz/$port.txt" || failed=1
+    echo "$out/fuzz/$port.txt: $(tail -1 "$out/fuzz/$port.txt")"
+  done
+  return "$failed"
 }
 
 step_headers() { build clang check_headers; }

@@ -10,6 +10,7 @@
 #   properties/proofs/**/*.cc  -> vordb-proofs (cmake/proofs.cmake)
 #   core/schema/rule_compiler_main.cc -> a tool of the build, which makes a source of vordb_core
 #   properties/request_cost/   -> vordb-request-cost, which a profiler counts
+#   io/testing/fuzz_main.cc    -> vordb-fuzz, in the preset fuzz only
 #   other properties/**/*.cc   -> vordb_properties_support (helpers of the property suites)
 #   any *_test.cc              -> the test program of its folder (cmake/tests.cmake)
 #
@@ -140,6 +141,16 @@ function(vordb_server_programs)
     endforeach()
   endif()
   set(VORDB_PROGRAMS ${programs} PARENT_SCOPE)
+endfunction()
+
+function(vordb_fuzzer)
+  if(NOT VORDB_SANITIZE MATCHES fuzzer)
+    return()
+  endif()
+  add_executable(vordb-fuzz io/testing/fuzz_main.cc)
+  target_link_libraries(vordb-fuzz PRIVATE vordb_io doctest::doctest vordb_flags)
+  target_compile_definitions(vordb-fuzz PRIVATE DOCTEST_CONFIG_DISABLE)
+  target_link_options(vordb-fuzz PRIVATE -fsanitize=fuzzer)
 endfunction()
 
 function(vordb_request_cost)

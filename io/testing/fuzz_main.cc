@@ -1,0 +1,199 @@
+// vordb-fuzz: libFuzzer as a stranger at one of a node's ports. `make nightly STEP=fuzz` runs it.
+//
+//   vordb-fuzz --http|--frames|--peer CORPUS [flags of libFuzzer]
+//
+// An input goes through a socket to the real server. Its first byte chooses how the node is set up,
+// its second where the rest is cut in two. Beside what the sanitizers see, it is a finding if a
+// stranger is taken for a user or for a node, or if its connection stays after it has gone.
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+
+#include "io/access/secret_file.h"
+#include "io/net/certificate.h"
+#include "io/peer/peer_frames.h"
+#include "io/peer/peer_receiver.h"
+#include "io/testing/frame_fixture.h"
+#include "io/testing/http_fixture.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::io {
+namespace {
+
+using boost::asio::ip::tcp;
+
+// Bits of an input's first byte.
+constexpr uint8_t kWithTls = 1;
+constexpr uint8_t kWithAnonymous = 2;
+constexpr uint8_t kInBatches = 4;  // the parts get the checksums that a fuzzer cannot guess
+
+constexpr UserId kAnonymousId = 20;
+
+std::string port_name;
+boost::asio::io_context loop;
+const auto silent_log = std::make_shared<spdlog::logger>("fuzz");
+const google::protobuf::LogSilencer silent_protobuf;
+
+struct SocketPair {
+  SocketPair() {
+    int ends[2];
+    const int failed = socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends);
+    VORDB_ASSERT(failed == 0, "no descriptor is leaked");
+    stranger = ends[0];
+    node.assign(tcp::v4(), ends[1]);
+  }
+  ~SocketPair() { close(stranger); }
+
+  std::string received() const {
+    char bytes[65536];
+    return {bytes, size_t(std::max<ssize_t>(recv(stranger, bytes, sizeof bytes, 0), 0))};
+  }
+
+  int stranger = -1;
+  tcp::socket node{loop};
+};
+
+template <typename Server>
+void converse(Server& server, const std::vector<std::string>& parts) {
+  SocketPair pair;
+  const auto settle = [&] {
+    do loop.restart();
+    while (loop.poll() > 0 || !pair.received().empty());
+  };
+  server.adopt(std::move(pair.node));
+  for (const std::string& part : parts) {
+    send(pair.stranger, part.data(), part.size(), MSG_NOSIGNAL);
+    settle();
+  }
+  shutdown(pair.stranger, SHUT_WR);
+  settle();
+  VORDB_ASSERT(server.connections() == 0, "a connection ends with its client");
+}
+
+struct ClientPorts {
+  ClientPorts() {
+    access.users.use_admin_secrets({new_secret()});
+    backend.deliver = [this](ClientId client, ClientReply reply) {
+      return is_http(client) ? http.deliver(client, std::move(reply))
+                             : frames.deliver(client, std::move(reply));
+    };
+  }
+
+  void run(uint8_t setup, const std::vector<std::string>& parts) {
+    const auto configuration = std::make_shared<Configuration>();
+    configuration->epoch = kAnonymousId;
+    if (setup & kWithAnonymous) configuration->users = {{kAnonymousId, "anonymous", {}, {}}};
+    access.users.use(configuration);
+    access.tls.use(setup & kWithTls ? certificate : nullptr);
+    node.last_change.request = 1;
+    if (port_name == "--http") converse(http, parts);
+    if (port_name == "--frames") converse(frames, parts);
+    VORDB_ASSERT(node.last_change.request == 1, "a stranger commands nothing");
+    for (const ClientRequest& request : std::exchange(backend.seen, {})) {
+      VORDB_ASSERT(request.user == kAnonymousId ||
+                       (request.user == kNoUser && request.operation == Operation::kPing),
+                   "a stranger is no user");
+    }
+    backend.values.clear();
+    backend.broken.clear();
+  }
+
+  const TlsContext certificate = *server_context(*issue_certificate(new_authority(), {"n"}, 1));
+  AuditLog audit{*silent_log};
+  ClientAccess access{loop, {}, audit};
+  testing::FakeBackend backend;
+  testing::FakeNode node;
+  ShardMetrics metrics;
+  HttpServer http{loop, backend, node, {}, metrics, access};
+  FrameServer frames{loop, backend, {}, metrics, access};
+};
+
+struct PeerPort {
+  explicit PeerPort(bool with_secret) {
+    if (with_secret) shared->security.use({new_secret()});
+  }
+  void on_message() const { VORDB_ASSERT(!shared->security.is_on(), "a stranger is no node"); }
+
+  std::shared_ptr<PeerShared> shared =
+      std::make_shared<PeerShared>(PeerOptions{.features = program_features()}, "n", silent_log);
+  PeerReceiver receiver{
+      loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
+};
+
+void run_input(uint8_t setup, std::vector<std::string> parts) {
+  // Never destroyed: OpenSSL is cleaned up before the loop gives up what it holds of them.
+  static ClientPorts& clients = *new ClientPorts;
+  static PeerPort &open = *new PeerPort(false), &secured = *new PeerPort(true);
+  if (port_name != "--peer") return clients.run(setup, parts);
+  if (setup & kInBatches) {
+    for (std::string& part : parts) part = batch_header(1, std::vector{part}) + part;
+  }
+  converse((setup & kWithTls ? secured : open).receiver, parts);
+}
+
+// The first bytes of a node that holds some other secret.
+std::string client_hello() {
+  SocketPair pair;
+  Socket socket(std::move(pair.node));
+  PeerSecurity security;
+  security.use({new_secret()});
+  security.encrypt(socket, TlsRole::kClient);
+  socket.async_handshake([](Socket::Error, size_t) {});
+  socket.close();
+  loop.poll();
+  return pair.received();
+}
+
+std::vector<std::pair<std::string, std::string>> seeds() {
+  using testing::request;
+  pb::Request login;
+  login.mutable_auth()->set_user("admin");
+  login.mutable_auth()->set_secret("guess");
+  pb::PeerHello hello;
+  PeerShared({}, "m", silent_log).say_hello(&hello);
+  pb::PeerMessage message;
+  message.mutable_cluster_message()->mutable_heartbeat()->set_boot(1);
+  const size_t header = empty_batch().size();
+  return {
+      {"", client_hello()},
+      {single_batch(0, hello).substr(header), single_batch(0, message).substr(header)},
+      {testing::put_frame(1, "k", "v"), testing::frame(login.SerializeAsString())},
+      {request("GET", "/set/a%2Fb?limit=1", "", "Authorization: Basic YWRtaW46Z3Vlc3M=\r\n"),
+       request("PUT", "/kv/k?w=1", R"({"value":"\u00e4"})", "Origin: http://x\r\n")},
+      {request("POST", "/admin/users/create", R"({"name":"u","grants":["read,write:a*"]})"),
+       request("POST", "/admin/join", R"({"seed_node":"n@[::1]:1"})")},
+      {request("POST", "/buckets", "", "Transfer-Encoding: chunked\r\nExpect: 100-continue\r\n"),
+       "c\r\n{\"name\":\"b\"}\r\n0\r\n\r\n"}};
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
+  port_name = *argc >= 3 ? (*argv)[1] : "";
+  if (port_name != "--http" && port_name != "--frames" && port_name != "--peer") {
+    std::fputs("usage: vordb-fuzz --http|--frames|--peer CORPUS|INPUT [flags of libFuzzer]\n",
+               stderr);
+    std::exit(2);
+  }
+  int number = 0;
+  for (const auto& [first, second] : seeds()) {
+    for (char setup = 0; setup < 8; ++setup) {
+      std::ofstream(std::string((*argv)[2]) + "/seed" + std::to_string(++number))
+          << setup << char(first.size()) << first << second;
+    }
+  }
+  return 0;
+}
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  if (size < 2) return 0;
+  const std::string rest(data + 2, data + size);
+  const size_t cut = std::min<size_t>(data[1], rest.size());
+  run_input(data[0], {rest.substr(0, cut), rest.substr(cut)});
+  return 0;
+}
+
+}  // namespace vordb::io
