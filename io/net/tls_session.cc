@@ -48,6 +48,10 @@ TlsContext new_tls_context() {
                      SSL_CTX_set1_groups_list(made, "X25519:P-256") == 1 &&
                      SSL_CTX_set_cipher_list(made, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
   VORDB_ASSERT(ready, "OpenSSL has TLS");
+  // Many clients would choose SHA-384, for which few processors have instructions.
+  SSL_CTX_set_ciphersuites(
+      made, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+  SSL_CTX_set_options(made, SSL_OP_CIPHER_SERVER_PREFERENCE);
   SSL_CTX_set_num_tickets(made, 0);
   SSL_CTX_set_session_cache_mode(made, SSL_SESS_CACHE_OFF);
   // The messages of all protocols say where they end, so an end without close_notify hides nothing.
