@@ -101,9 +101,9 @@ class SkipList : public rocksdb::MemTableRep {
   Iterator* GetDynamicPrefixIterator(rocksdb::Arena* arena) override;
 
   // The first entry that is not before `key`; null: there is none.
-  const char* first_from(const Key& key) const { return next(find(key, nullptr)); }
+  const char* first_from(const Key& key) const { return find(key, nullptr).after; }
   // The last entry before `key`; null: there is none.
-  const char* last_before(const Key& key) const { return or_null(find(key, nullptr)); }
+  const char* last_before(const Key& key) const { return or_null(find(key, nullptr).before); }
   const char* first() const { return next(begin()); }
   const char* last() const {
     const char* at = begin();
@@ -121,8 +121,15 @@ class SkipList : public rocksdb::MemTableRep {
   const char* begin() const { return reinterpret_cast<const char*>(first_.data() + kLevels); }
   const char* or_null(const char* entry) const { return entry == begin() ? nullptr : entry; }
 
-  // The last entry before `key`, or begin(). `before`, if given: the same for each level.
-  const char* find(const Key& key, const char** before) const {
+  // Two entries that were neighbours at one moment of a search. A reader must not follow the link
+  // of `before` again: it may lead to a new entry by now, which is before the key too.
+  struct Gap {
+    const char* before;  // the last entry before the key, or begin()
+    const char* after;   // the first entry that is not before the key, or null
+  };
+
+  // `before`, if given, receives Gap::before for each level.
+  Gap find(const Key& key, const char** before) const {
     const char* at = begin();
     const char* not_before = nullptr;  // is reached on several levels, and compared once
     for (int level = kLevels - 1; level >= 0; --level) {
@@ -136,7 +143,7 @@ class SkipList : public rocksdb::MemTableRep {
       }
       if (before != nullptr) before[level] = at;
     }
-    return at;
+    return {at, not_before};
   }
 
   // xorshift64 (G. Marsaglia, 2003).

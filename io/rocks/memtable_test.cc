@@ -160,5 +160,29 @@ TEST_CASE("memtable: readers see all that was written before, in order, while a 
   CHECK(!wrong);
 }
 
+// Every write changes the very link that the reader's search ends at.
+TEST_CASE("memtable: a key is found while a writer adds entries directly before it") {
+  const TempDir folder;
+  Database database(folder.path());
+  rocksdb::DB& db = *database.db;
+  const std::string sought = "z";
+  REQUIRE(db.Put({}, sought, "").ok());
+  std::atomic<bool> writing{true};
+  uint64_t missed = 0;
+  std::thread reader([&] {
+    std::string value;
+    while (writing) missed += !db.Get({}, sought, &value).ok();
+  });
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  bool written = true;
+  for (uint32_t number = 1'000'000; number < 1'300'000; ++number)
+    written &= db.Put(unlogged, std::to_string(number), "").ok();
+  writing = false;
+  reader.join();
+  CHECK(written);
+  CHECK(missed == 0);
+}
+
 }  // namespace
 }  // namespace vordb::io::memtable_test
