@@ -23,6 +23,8 @@ struct Database {
     rocksdb::Options options;
     options.create_if_missing = true;
     options.allow_concurrent_memtable_write = false;
+    // A compaction shares cached blocks with readers, by atomics that ThreadSanitizer does not see.
+    options.disable_auto_compactions = true;
     options.memtable_factory = new_memtable_factory();
     rocksdb::DB* opened = nullptr;
     REQUIRE(rocksdb::DB::Open(options, path, &opened).ok());
