@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <condition_variable>
+#include <latch>
 #include <mutex>
 #include <vector>
 
@@ -173,6 +174,7 @@ Runtime::~Runtime() = default;
 absl::Status Runtime::start() {
   if (absl::Status status = impl_->files.read(); !status.ok()) return status;
   impl_->use_cluster_secrets();
+  impl_->files.log_changes();
   if (absl::Status status = impl_->open_store(); !status.ok()) return status;
   impl_->make_shards();
   for (const auto& shard : impl_->shards) {
@@ -188,8 +190,16 @@ absl::Status Runtime::start() {
 void Runtime::reread_secrets() {
   if (!impl_->files.reread()) return;
   impl_->use_cluster_secrets();
-  for (const auto& shard : impl_->shards)
-    shard->post([loop = shard.get(), secrets = impl_->files.secrets()] { loop->use(secrets); });
+  // Shared, since count_down() may still run when wait() has returned.
+  const auto in_use = std::make_shared<std::latch>(impl_->shards.size());
+  for (const auto& shard : impl_->shards) {
+    shard->post([loop = shard.get(), secrets = impl_->files.secrets(), in_use] {
+      loop->use(secrets);
+      in_use->count_down();
+    });
+  }
+  in_use->wait();
+  impl_->files.log_changes();
 }
 
 bool Runtime::drain(uint64_t timeout_ms) {

@@ -61,7 +61,8 @@ class Runtime {
   absl::Status start();
 
   // Takes over secrets that have changed in their files and closes what withdrawn ones have let in.
-  // A file that is no good is logged, and what it held before stays in use. Not from two threads.
+  // A file that is no good is logged, and what it held before stays in use. Waits for the shards,
+  // so it is called while they run, from one thread that is none of theirs.
   void reread_secrets();
 
   // Accepts no more and answers what is in flight. True when every client has its answer and

@@ -17,10 +17,20 @@ absl::Status SecurityFiles::read() {
 }
 
 bool SecurityFiles::reread() {
-  changed_ = false;
   for (const std::string& problem : read_all())
     log_.error("{}; what was read before stays in use", problem);
-  return changed_;
+  return !changed_.empty();
+}
+
+void SecurityFiles::log_changes() {
+  for (const std::string& path : changed_) {
+    if (path == paths_.tls_cert) {
+      log_.info("clients are shown a certificate for {}, valid until {}",
+                secrets_.certificate->names_text(), secrets_.certificate->expiry_text());
+    }
+    audit_.record({"", "", "load", path, "ok"});
+  }
+  changed_.clear();
 }
 
 // Returns the problems.
@@ -46,7 +56,7 @@ absl::Status SecurityFiles::read_secret_list(const std::string& path,
   absl::StatusOr<std::vector<std::string>> secrets = read_secrets(path);
   if (!secrets.ok() || *secrets == *in_use) return secrets.status();
   *in_use = *std::move(secrets);
-  note_change(path);
+  changed_.push_back(path);
   return absl::OkStatus();
 }
 
@@ -67,15 +77,8 @@ absl::Status SecurityFiles::read_certificate() {
   secrets_.tls = *context;
   secrets_.certificate = *parse_certificate(pair_.certificate);
   expiry_logged_ = false;
-  log_.info("clients are shown a certificate for {}, valid until {}",
-            secrets_.certificate->names_text(), secrets_.certificate->expiry_text());
-  note_change(paths_.tls_cert);
+  changed_.push_back(paths_.tls_cert);
   return absl::OkStatus();
-}
-
-void SecurityFiles::note_change(const std::string& path) {
-  changed_ = true;
-  audit_.record({"", "", "load", path, "ok"});
 }
 
 }  // namespace vordb::io

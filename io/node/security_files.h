@@ -38,6 +38,9 @@ class SecurityFiles {
   // Later: whether secrets() has changed. A file that is no good is logged, and what it held
   // before stays in use; the other files count all the same.
   bool reread();
+  // Logs the files that have changed. Called once the node uses their content, since an operator
+  // takes the line to mean that a withdrawn secret lets nobody in.
+  void log_changes();
 
   const NodeSecrets& secrets() const { return secrets_; }
 
@@ -45,14 +48,13 @@ class SecurityFiles {
   std::vector<std::string> read_all();
   absl::Status read_secret_list(const std::string& path, std::vector<std::string>* in_use);
   absl::Status read_certificate();
-  void note_change(const std::string& path);
 
   const SecurityPaths paths_;
   spdlog::logger& log_;
   AuditLog& audit_;
   NodeSecrets secrets_;
-  CertifiedKey pair_;  // of secrets_.tls
-  bool changed_ = false;
+  CertifiedKey pair_;                 // of secrets_.tls
+  std::vector<std::string> changed_;  // paths, until log_changes()
   bool expiry_logged_ = false;
 };
 

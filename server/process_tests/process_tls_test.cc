@@ -68,10 +68,7 @@ TEST_CASE("tls: a refusal names what the node shows and what the client asked fo
   }
   REQUIRE(t.node.cli({"cert", "create", t.dir, "10.0.0.2"}).exit_status == 0);
   t.node.reload("10.0.0.2");
-  CHECK(poll_until(10000, [&] {
-    return has(t.node.cli({"--ca-file", t.ca, "ping"}).err,
-               "for 10.0.0.2; you asked for 127.0.0.1");
-  }));
+  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 10.0.0.2; you asked for 127.0.0.1"));
 }
 
 TEST_CASE("tls: a certificate is replaced under load, and half of a new pair is not taken") {
@@ -86,7 +83,7 @@ TEST_CASE("tls: a certificate is replaced under load, and half of a new pair is 
   CHECK(has(t.shown(), "names: first, "));
   std::ofstream(t.dir + "/node.key") << new_key;
   t.node.reload("a certificate for second");
-  CHECK(poll_until(10000, [&] { return has(t.shown(), "names: second, "); }));
+  CHECK(has(t.shown(), "names: second, "));
   const uint64_t before = load.acknowledged();
   CHECK(poll_until(30000, [&] { return load.acknowledged() > before + 10; }));
   load.stop();

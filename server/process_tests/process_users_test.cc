@@ -173,8 +173,8 @@ TEST_CASE("users: admin's secret changes with its file, and the audit log holds 
   io::FrameClient with_old = site.connect("admin");
   std::ofstream(site.file("admin")) << io::new_secret();
   node.reload(R"("action":"load")");
-  CHECK(gets_closed(with_old));
   CHECK(node.http("GET", "/status").status == 401);
+  CHECK(gets_closed(with_old));
   CHECK(site.run("admin", "status").exit_status == 0);
   node.kill_hard();
 
