@@ -78,6 +78,8 @@ void TlsAcceptor::hand_on(const ClientPointer& client) {
   forget(client)(std::move(client->socket));
 }
 
+// `client` is a copy, since forget() erases the list entry that a reference might name.
+// NOLINTNEXTLINE(performance-unnecessary-value-param)
 void TlsAcceptor::drop(ClientPointer client, const std::string& why) {
   if (!client->address.empty()) audit_.record_refusal({"", client->address, "handshake", "", why});
   client->socket.close();

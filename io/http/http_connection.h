@@ -24,8 +24,8 @@ class HttpConnection;
 
 // What the connections of one server share.
 struct HttpShared {
-  HttpShared(boost::asio::io_context& io, Backend& to, NodeAdmin& node, HttpServerOptions with,
-             ShardMetrics& counts, ClientAccess& checks)
+  HttpShared(boost::asio::io_context& io, Backend& to, NodeAdmin& node,
+             const HttpServerOptions& with, ShardMetrics& counts, ClientAccess& checks)
       : loop(io),
         backend(to),
         admin(node),

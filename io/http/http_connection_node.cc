@@ -29,7 +29,7 @@ std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(cons
 
 // For the outcome of the command to_node_. It is recorded also if the client has gone by then.
 Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
-  const Answer<AdminOutcome> answer = answer_as<AdminOutcome>(
+  Answer<AdminOutcome> answer = answer_as<AdminOutcome>(
       [shown_action](const AdminOutcome& result) { return to_http(result, shown_action); });
   if (!shared_->access.users.is_on()) return answer;
   AuditEntry entry =

@@ -73,7 +73,8 @@ struct HttpServer::Impl {
 };
 
 HttpServer::HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
-                       HttpServerOptions options, ShardMetrics& metrics, ClientAccess& access)
+                       const HttpServerOptions& options, ShardMetrics& metrics,
+                       ClientAccess& access)
     : impl_(std::make_unique<Impl>(
           std::make_shared<HttpShared>(loop, backend, admin, options, metrics, access))) {}
 

@@ -34,7 +34,7 @@ class HttpServer {
  public:
   // All references outlive the server. Destroyed after the loop has stopped, or on its thread.
   HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
-             HttpServerOptions options, ShardMetrics& metrics, ClientAccess& access);
+             const HttpServerOptions& options, ShardMetrics& metrics, ClientAccess& access);
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

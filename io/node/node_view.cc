@@ -165,7 +165,7 @@ void NodeView::status(Answer<NodeStatus> done) {
 }
 
 void NodeView::members(Answer<MembersInfo> done) {
-  collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
+  collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
     const Configuration& configuration = *shards_.front()->configuration();
     MembersInfo all;
     all.plain_links = peers_.shared().counters.plain_links;
@@ -267,7 +267,7 @@ void NodeView::change(ClusterChange change, Answer<AdminOutcome> done) {
   });
 }
 
-void NodeView::await_members(uint64_t epoch, uint64_t until_us, Answer<AdminOutcome> done) {
+void NodeView::await_members(uint64_t epoch, uint64_t until_us, const Answer<AdminOutcome>& done) {
   ShardLoop& first = *shards_.front();
   std::map<NodeNumber, PeerFigures> peers = first.figures().peers;
   std::vector<std::string> unconfirmed;

@@ -55,7 +55,7 @@ class NodeView final : public NodeAdmin {
   // On shard 0's thread.
   void change_now(ClusterChange change, Answer<AdminOutcome> done);
   // Answers once every member is known to use the epoch, or names those that are not by `until_us`.
-  void await_members(uint64_t epoch, uint64_t until_us, Answer<AdminOutcome> done);
+  void await_members(uint64_t epoch, uint64_t until_us, const Answer<AdminOutcome>& done);
   // Refuses at once a seed that cannot be reached or is another node than the operator meant.
   void join_through(ClusterChange change, Answer<AdminOutcome> done);
 

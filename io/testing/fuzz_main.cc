@@ -34,8 +34,8 @@ constexpr UserId kAnonymousId = 20;
 
 std::string port_name;
 boost::asio::io_context loop;
-const auto silent_log = std::make_shared<spdlog::logger>("fuzz");
-const google::protobuf::LogSilencer silent_protobuf;
+const auto kSilentLog = std::make_shared<spdlog::logger>("fuzz");
+const google::protobuf::LogSilencer kSilentProtobuf;
 
 struct SocketPair {
   SocketPair() {
@@ -102,7 +102,7 @@ struct ClientPorts {
   }
 
   const TlsContext certificate = *server_context(*issue_certificate(new_authority(), {"n"}, 1));
-  AuditLog audit{*silent_log};
+  AuditLog audit{*kSilentLog};
   ClientAccess access{loop, {}, audit};
   testing::FakeBackend backend;
   testing::FakeNode node;
@@ -118,7 +118,7 @@ struct PeerPort {
   void on_message() const { VORDB_ASSERT(!shared->security.is_on(), "a stranger is no node"); }
 
   std::shared_ptr<PeerShared> shared =
-      std::make_shared<PeerShared>(PeerOptions{.features = program_features()}, "n", silent_log);
+      std::make_shared<PeerShared>(PeerOptions{.features = program_features()}, "n", kSilentLog);
   PeerReceiver receiver{
       loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
 };
@@ -129,7 +129,7 @@ void run_input(uint8_t setup, std::vector<std::string> parts) {
   static PeerPort &open = *new PeerPort(false), &secured = *new PeerPort(true);
   if (port_name != "--peer") return clients.run(setup, parts);
   if (setup & kInBatches) {
-    for (std::string& part : parts) part = batch_header(1, std::vector{part}) + part;
+    for (std::string& part : parts) part.insert(0, batch_header(1, std::vector{part}));
   }
   converse((setup & kWithTls ? secured : open).receiver, parts);
 }
@@ -153,7 +153,7 @@ std::vector<std::pair<std::string, std::string>> seeds() {
   login.mutable_auth()->set_user("admin");
   login.mutable_auth()->set_secret("guess");
   pb::PeerHello hello;
-  PeerShared({}, "m", silent_log).say_hello(&hello);
+  PeerShared({}, "m", kSilentLog).say_hello(&hello);
   pb::PeerMessage message;
   message.mutable_cluster_message()->mutable_heartbeat()->set_boot(1);
   const size_t header = empty_batch().size();
@@ -171,6 +171,7 @@ std::vector<std::pair<std::string, std::string>> seeds() {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-*): libFuzzer declares it
 extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   port_name = *argc >= 3 ? (*argv)[1] : "";
   if (port_name != "--http" && port_name != "--frames" && port_name != "--peer") {
@@ -188,6 +189,7 @@ extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   return 0;
 }
 
+// NOLINTNEXTLINE(readability-*): libFuzzer declares it
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 2) return 0;
   const std::string rest(data + 2, data + size);

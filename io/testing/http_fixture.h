@@ -60,7 +60,7 @@ class FakeNode : public NodeAdmin {
 
 class HttpFixture {
  public:
-  explicit HttpFixture(HttpServerOptions options = {}, TlsAcceptorOptions tls = {})
+  explicit HttpFixture(const HttpServerOptions& options = {}, TlsAcceptorOptions tls = {})
       : access(thread.loop, tls, audit) {
     server = std::make_unique<HttpServer>(thread.loop, backend, node, options, metrics, access);
     backend.deliver = [this](ClientId client, ClientReply reply) {

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/str_cat.h"
 #include "io/access/secret_file.h"
 #include "io/peer/peer_security.h"
 #include "server/process_tests/cluster_harness.h"
@@ -98,8 +99,8 @@ TEST_CASE("security: a cluster changes over, rotates its secret and goes back, w
   CHECK(members_say("none left"));
   restart_all(secured, with_tls);
 
-  for (const std::string& text :
-       {old_secret + "\n" + new_secret, new_secret + "\n" + old_secret, new_secret}) {
+  for (const std::string& text : {absl::StrCat(old_secret, "\n", new_secret),
+                                  absl::StrCat(new_secret, "\n", old_secret), new_secret}) {
     write_secrets(dir + "cluster", text);
     for (const size_t number : all) cluster.node(number).reload("cluster secrets known here");
     CHECK(all_serve(with_tls));
