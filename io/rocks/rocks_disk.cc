@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "io/rocks/read_failures.h"
 #include "io/rocks/read_pool.h"
+#include "io/rocks/rocks_options.h"
 #include "rocksdb/db.h"
 #include "rocksdb/snapshot.h"
 
@@ -20,8 +22,25 @@ rocksdb::Status read_point(rocksdb::DB& db, const rocksdb::ReadOptions& options,
   rocksdb::PinnableSlice value;
   const rocksdb::Status status = db.Get(options, family, slice(request.begin), &value);
   if (status.IsNotFound()) return rocksdb::Status::OK();
+  // Older versions report a table that is not open as an empty value (upstream pull request 12443).
+  if (rocksdb_older_than(9, 1) && options.read_tier == rocksdb::kBlockCacheTier && status.ok() &&
+      value.empty())
+    return rocksdb::Status::Incomplete();
   if (status.ok()) result.records.push_back({request.begin, value.ToString()});
   return status;
+}
+
+// Returns the error that an iterator dropped; never OK. Only the code that applies range deletions
+// drops errors, so a scan that ignores them reports a persistent one.
+rocksdb::Status find_dropped_error(rocksdb::DB& db, rocksdb::ReadOptions options,
+                                   rocksdb::ColumnFamilyHandle* family, std::string_view begin) {
+  options.ignore_range_deletions = true;
+  options.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(options, family));
+  at->Seek(slice(begin));
+  while (at->Valid()) at->Next();
+  if (!at->status().ok()) return at->status();
+  return rocksdb::Status::IOError("a table block could not be read during a scan");
 }
 
 rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
@@ -31,6 +50,7 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
   rocksdb::ReadOptions options = base;
   const rocksdb::Slice end = slice(request.end);
   options.iterate_upper_bound = &end;
+  const ReadFailureDetector detector;
   const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(options, family));
   uint64_t bytes = 0;
   for (at->Seek(slice(request.begin)); at->Valid(); at->Next()) {
@@ -41,6 +61,8 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
     result.records.push_back({at->key().ToString(), at->value().ToString()});
     bytes += at->key().size() + at->value().size();
   }
+  if (at->status().ok() && detector.failed())
+    return find_dropped_error(db, options, family, request.begin);
   return at->status();
 }
 
@@ -93,8 +115,8 @@ void RocksDisk::end_turn() {
 
 std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
   std::shared_ptr<const rocksdb::Snapshot> view = snapshot(request.snapshot);
-  // Points only: where an iterator may not fetch a block, RocksDB 7.8 has been seen to end a range
-  // early and call that its end, if another range was deleted in one of the files.
+  // Point reads only: a cache-only iterator can drop its Incomplete status like any other error
+  // (read_failures.h).
   if (request.is_point()) {
     std::optional<ReadResult> result =
         read_store(store_, request, view.get(), rocksdb::ReadTier::kBlockCacheTier);

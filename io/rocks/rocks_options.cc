@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "io/rocks/memtable.h"
+#include "io/rocks/read_failures.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/env.h"
 #include "rocksdb/filter_policy.h"
@@ -19,6 +20,10 @@
 namespace vordb::io {
 
 namespace {
+
+static_assert(
+    rocksdb_older_than(8, 1) || !rocksdb_older_than(8, 7),
+    "compactions in RocksDB 8.1 to 8.6 can lose data after a read error; use 8.7 or later");
 
 constexpr uint64_t kMiB = 1 << 20;
 
@@ -43,8 +48,10 @@ class ForwardingLogger : public rocksdb::Logger {
 
 rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   rocksdb::DBOptions db;
+  if (options.env) db.env = options.env;
   db.create_if_missing = true;
   db.paranoid_checks = true;
+  if (rocksdb_older_than(8, 7)) db.statistics = new_read_failure_statistics();
   // A torn last write is dropped whole. That nothing else is dropped with it is seen to before
   // (io/rocks/rocks_log_check.cc); a closed log that is missing or too short RocksDB reports
   // itself.
@@ -68,7 +75,9 @@ rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   db.max_background_jobs = 2;
   db.max_open_files = int(options.max_open_files);
   db.bytes_per_sync = kMiB;
-  db.max_manifest_file_size = 16 * kMiB;
+  // A small manifest shortens the next start, but in older versions a rollover can leave a store
+  // that does not open (upstream pull requests 10892 and 12865).
+  db.max_manifest_file_size = (rocksdb_older_than(9, 5) ? 1024 : 16) * kMiB;
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   // Not RocksDB's own file LOG: on a full device it aborts the process (Debian's build has

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "io/rocks/rocks_store.h"
+#include "rocksdb/version.h"
 
 namespace rocksdb {
 struct DBOptions;
@@ -10,6 +11,11 @@ struct ColumnFamilyOptions;
 }  // namespace rocksdb
 
 namespace vordb::io {
+
+// Whether the RocksDB in use is older than `major`.`minor`. See docs/rocksdb.md.
+constexpr bool rocksdb_older_than(int major, int minor) {
+  return ROCKSDB_MAJOR < major || (ROCKSDB_MAJOR == major && ROCKSDB_MINOR < minor);
+}
 
 rocksdb::DBOptions database_options(const RocksStoreOptions& options);
 rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options);

@@ -23,6 +23,7 @@
 namespace rocksdb {
 class ColumnFamilyHandle;
 class DB;
+class Env;
 class Status;
 }  // namespace rocksdb
 
@@ -47,6 +48,8 @@ struct RocksStoreOptions {
   // Receives RocksDB's warnings and errors and what was cut from its logs, on any thread; they hold
   // no user data. May be null.
   std::function<void(std::string_view)> log;
+  // Replaces RocksDB's default environment, for fault injection. Must outlive the store.
+  rocksdb::Env* env = nullptr;
 };
 
 // Of a family's damaged data DataLoss, of any other failure Unavailable; the text names the family
