@@ -53,6 +53,7 @@ vordb_tests(core PRIVATE vordb_core_testing)
 vordb_tests(io PRIVATE vordb_io)
 vordb_tests(sim PRIVATE vordb_sim)
 vordb_tests(server PRIVATE vordb_server vordb_server_sim)
+vordb_disk_fault_library()
 # Contract tests run the same cases against both sides of each door, so properties sees both.
 vordb_tests(properties PRIVATE vordb_properties_support vordb_prover rapidcheck)
 

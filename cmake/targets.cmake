@@ -11,6 +11,7 @@
 #   core/schema/rule_compiler_main.cc -> a tool of the build, which makes a source of vordb_core
 #   properties/request_cost/   -> vordb-request-cost, which a profiler counts
 #   io/testing/fuzz_main.cc    -> vordb-fuzz, in the preset fuzz only
+#   io/testing/disk_fault_preload.cc -> libvordb_disk_faults.so, which tests preload into nodes
 #   other properties/**/*.cc   -> vordb_properties_support (helpers of the property suites)
 #   any *_test.cc              -> the test program of its folder (cmake/tests.cmake)
 #
@@ -151,6 +152,16 @@ function(vordb_fuzzer)
   target_link_libraries(vordb-fuzz PRIVATE vordb_io doctest::doctest vordb_flags)
   target_compile_definitions(vordb-fuzz PRIVATE DOCTEST_CONFIG_DISABLE)
   target_link_options(vordb-fuzz PRIVATE -fsanitize=fuzzer)
+endfunction()
+
+# Not instrumented: it is loaded before the sanitizer's runtime.
+function(vordb_disk_fault_library)
+  add_library(vordb_disk_faults MODULE io/testing/disk_fault_preload.cc)
+  target_include_directories(vordb_disk_faults PRIVATE "${CMAKE_SOURCE_DIR}")
+  target_link_libraries(vordb_disk_faults PRIVATE vordb_flags ${CMAKE_DL_LIBS})
+  target_compile_options(vordb_disk_faults PRIVATE -fno-sanitize=all)
+  target_link_options(vordb_disk_faults PRIVATE -fno-sanitize=all)
+  add_dependencies(server_test vordb_disk_faults)
 endfunction()
 
 function(vordb_request_cost)

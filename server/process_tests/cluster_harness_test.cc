@@ -52,9 +52,10 @@ Cluster::Cluster(size_t count, std::vector<std::string> flags) : flags_(std::mov
 
 NodeProcess& Cluster::add_node() {
   const size_t number = nodes_.size() + 1;
-  std::vector<std::string> flags = {"--node_id",          fmt::format("node{}", number),
-                                    "--sync_interval_ms", "200",
-                                    "--durability",       "buffered"};
+  std::vector<std::string> flags = {"--node_id", fmt::format("node{}", number),
+                                    "--sync_interval_ms", "200"};
+  if (std::find(flags_.begin(), flags_.end(), "--durability") == flags_.end())
+    flags.insert(flags.end(), {"--durability", "buffered"});
   flags.insert(flags.end(), flags_.begin(), flags_.end());
   nodes_.push_back(
       std::make_unique<NodeProcess>(fmt::format("{}/n{}", dir_.path(), number), std::move(flags)));

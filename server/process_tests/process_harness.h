@@ -86,6 +86,11 @@ class NodeProcess {
   // At this port for peers; before it starts.
   void move_to(uint16_t cluster_port) { cluster_port_ = cluster_port; }
 
+  // Additional environment variables for later starts.
+  void set_environment(std::map<std::string, std::string> added) {
+    environment_ = std::move(added);
+  }
+
   // With so many descriptors at most (`ulimit -n`); before it starts.
   void limit_descriptors(int count);
   // With this file as its standard error; before it starts. log() has only what a plain file holds.
@@ -116,6 +121,7 @@ class NodeProcess {
  private:
   std::string data_dir_;
   std::vector<std::string> flags_;
+  std::map<std::string, std::string> environment_;
   std::string log_path_;
   uint16_t http_port_ = free_port();
   uint16_t tcp_port_ = free_port();

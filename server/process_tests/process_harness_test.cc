@@ -179,6 +179,7 @@ void NodeProcess::launch(const std::vector<std::string>& more_flags) {
       {"VORDB_CF_WRITE_BUFFER_SIZE_MB", "1"},
       {"VORDB_BLOCK_CACHE_SIZE_MB", "16"},
       {"VORDB_MIN_FREE_MB", "16"}};
+  for (const auto& [name, value] : environment_) settings[name] = value;
   std::vector<std::string> arguments = flags_;
   arguments.insert(arguments.end(), more_flags.begin(), more_flags.end());
   pid_ = spawn("vordb", arguments, settings, "/dev/null", "/dev/null", log_path_, before_);
