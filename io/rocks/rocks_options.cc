@@ -8,7 +8,6 @@
 #include <string_view>
 #include <utility>
 
-#include "io/rocks/memtable.h"
 #include "io/rocks/read_failures.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/env.h"
@@ -95,7 +94,6 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
 
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  family.memtable_factory = new_memtable_factory();
   family.write_buffer_size = options.cf_write_buffer_size_mb * kMiB;
   family.max_write_buffer_number = 3;
   // In proportion to the small write buffers: level 1 is what four flushes make, times four.
