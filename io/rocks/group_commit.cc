@@ -14,6 +14,7 @@
 #include "io/rocks/rocks_families.h"
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_store.h"
+#include "io/rocks/wal_syncer.h"
 #include "rocksdb/db.h"
 #include "rocksdb/perf_level.h"
 #include "rocksdb/write_batch.h"
@@ -118,25 +119,24 @@ absl::Status GroupCommit::write_now(const Batch& batch) {
 void GroupCommit::run() {
   // Counting comparisons costs a tenth of the throughput.
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  if (options_.buffered)
+    syncer_ = std::make_unique<WalSyncer>(options_.sync_interval_ms,
+                                          std::bind_front(&GroupCommit::sync, this), marker_);
   while (wait()) {
     if (!group_.empty()) write(group_);
     group_.clear();
-    const uint64_t interval_us = options_.sync_interval_ms * 1000;
-    if (unsynced_since_us_ != 0 && steady_us() - unsynced_since_us_ >= interval_us) sync();
-    if (unmarked_ && unsynced_since_us_ == 0 && steady_us() - marked_us_ >= kMarkIntervalUs) mark();
+    if (unmarked_ && steady_us() - marked_us_ >= kMarkIntervalUs) mark();
   }
-  if (unsynced_since_us_ != 0) sync();
   mark();
+  syncer_.reset();
 }
 
-// Fills group_ with all that is queued. It stays empty when the time for a sync or a mark came
-// first; false: the end.
+// Fills group_ with all that is queued. It stays empty when the time for a mark came first;
+// false: the end.
 bool GroupCommit::wait() {
   const auto ready = [this] { return stop_ || !queue_.empty(); };
   std::unique_lock lock(mutex_);
-  if (unsynced_since_us_ != 0) {
-    wake_.wait_for(lock, std::chrono::milliseconds(options_.sync_interval_ms), ready);
-  } else if (unmarked_) {
+  if (unmarked_) {
     wake_.wait_for(lock, std::chrono::microseconds(kMarkIntervalUs), ready);
   } else {
     wake_.wait(lock, ready);
@@ -151,14 +151,16 @@ void GroupCommit::write(const std::vector<Commit>& group) {
   for (const Commit& commit : group) append(commit.batch, families_, *write_, erased);
   rocksdb::WriteOptions options;
   options.sync = !options_.buffered;
+  if (syncer_) syncer_->wait_for_overdue_sync();
   check(db_.Write(options, write_.get()), "write");
-  if (!options_.buffered) note_position();
-  if (options_.buffered && unsynced_since_us_ == 0) unsynced_since_us_ = steady_us();
-  unmarked_ = true;
-  if (!erased.empty()) {
-    if (unsynced_since_us_ != 0) sync();
-    check(families_.renew(erased), "make a family anew");
+  if (syncer_) {
+    syncer_->schedule_sync();
+  } else {
+    position_.store(db_.GetLatestSequenceNumber(), std::memory_order_relaxed);
   }
+  unmarked_ = true;
+  // renew() starts with a synced write, so this group is durable before a family is dropped.
+  if (!erased.empty()) check(families_.renew(erased), "make a family anew");
   if (write_->GetDataSize() > kKeptBufferBytes) write_ = std::make_unique<rocksdb::WriteBatch>();
 
   // One delivery a shard; a node has few.
@@ -175,19 +177,21 @@ void GroupCommit::write(const std::vector<Commit>& group) {
   for (auto& entry : events) entry.first->deliver(std::move(entry.second));
 }
 
+// Runs on the syncer's thread. Writes that arrive during the sync are not covered by it.
 void GroupCommit::sync() {
+  const uint64_t covered = db_.GetLatestSequenceNumber();
   check(db_.SyncWAL(), "sync");
-  note_position();
-  unsynced_since_us_ = 0;
-}
-
-// Nobody else writes what is not synced.
-void GroupCommit::note_position() {
-  position_.store(db_.GetLatestSequenceNumber(), std::memory_order_relaxed);
+  position_.store(covered, std::memory_order_relaxed);
 }
 
 void GroupCommit::mark() {
-  marker_.mark();
+  if (const std::optional<LogMark> end = marker_.current_end()) {
+    if (syncer_) {
+      syncer_->publish_after_sync(*end);
+    } else {
+      marker_.publish(*end);
+    }
+  }
   unmarked_ = false;
   marked_us_ = steady_us();
 }

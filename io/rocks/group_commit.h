@@ -29,6 +29,7 @@ namespace vordb::io {
 
 class LogMarker;
 class RocksFamilies;
+class WalSyncer;
 
 // Where a shard's completions go. Kept alive by the operations that are under way; closed when the
 // shard's disk goes.
@@ -82,7 +83,6 @@ class GroupCommit {
   bool wait();
   void write(const std::vector<Commit>& group);
   void sync();
-  void note_position();
   void mark();
   void check(const rocksdb::Status& status, std::string_view what);
 
@@ -102,8 +102,8 @@ class GroupCommit {
   // Of the thread.
   std::vector<Commit> group_;
   std::unique_ptr<rocksdb::WriteBatch> write_;
-  uint64_t unsynced_since_us_ = 0;  // 0: nothing is
-  bool unmarked_ = false;           // what is synced is not in the log's mark yet
+  std::unique_ptr<WalSyncer> syncer_;  // null unless `buffered`
+  bool unmarked_ = false;              // there were writes since the last mark
   uint64_t marked_us_ = 0;
   std::thread thread_;
 };

@@ -94,7 +94,7 @@ absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
 
 LogMarker::LogMarker(rocksdb::DB& db, std::string directory, bool buffered, Log log)
     : db_(db), directory_(std::move(directory)), buffered_(buffered), log_(std::move(log)) {
-  if (const std::optional<LogMark> mark = look()) write(*mark);
+  if (const std::optional<LogMark> mark = current_end()) write(*mark);
   thread_ = std::thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), "log mark");
 }
@@ -108,9 +108,7 @@ LogMarker::~LogMarker() {
   thread_.join();
 }
 
-void LogMarker::mark() {
-  std::optional<LogMark> mark = look();
-  if (!mark) return;
+void LogMarker::publish(LogMark mark) {
   {
     const std::lock_guard lock(mutex_);
     next_ = std::move(mark);
@@ -118,7 +116,7 @@ void LogMarker::mark() {
   wake_.notify_one();
 }
 
-std::optional<LogMark> LogMarker::look() const {
+std::optional<LogMark> LogMarker::current_end() const {
   std::unique_ptr<rocksdb::LogFile> log;
   if (!db_.GetCurrentWalFile(&log).ok() || !log) return std::nullopt;
   return LogMark{log->LogNumber(), log->SizeFileBytes(), db_.GetLatestSequenceNumber(), buffered_,

@@ -53,11 +53,12 @@ class LogMarker {
   LogMarker(const LogMarker&) = delete;
   LogMarker& operator=(const LogMarker&) = delete;
 
-  // All that the database holds is synced now, and nobody writes to it during the call.
-  void mark();
+  // Returns the current end of the log, or nullopt after an I/O error. No write may be in progress.
+  std::optional<LogMark> current_end() const;
+  // Writes `mark` in the background. The log must be synced up to it. Any thread.
+  void publish(LogMark mark);
 
  private:
-  std::optional<LogMark> look() const;
   void write(const LogMark& mark);
   void run();
 

@@ -107,7 +107,7 @@ const Setting kTable[] = {
      .choices = "fsync|buffered",
      .meaning = "`fsync`: an acknowledged write survives power loss. `buffered`: it survives kill "
                 "-9, and a power loss "
-                "takes at most the last interval."},
+                "takes at most the last second, provided that a sync takes less than 0.5 s."},
     {.name = "column_families",
      .group = "Storage",
      .member = &S::column_families,
