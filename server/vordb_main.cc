@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -203,6 +204,8 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->error("cannot start: {}", std::string(descriptors.status().message()));
     return 1;
   }
+  // Files stay private when they are copied out of the data directory.
+  umask(0077);
   absl::StatusOr<io::DataDir> dir = io::DataDir::open(settings.data_dir);
   if (!dir.ok()) {
     log->error("{}", std::string(dir.status().message()));

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -23,16 +24,34 @@ std::string holder_of(int fd) {
 
 }  // namespace
 
-absl::StatusOr<DataDir> DataDir::open(const std::string& path) {
+std::error_code create_private_directories(const std::filesystem::path& path) {
   std::error_code error;
-  std::filesystem::create_directories(path, error);
-  if (error)
+  std::filesystem::path current;
+  for (const std::filesystem::path& part : std::filesystem::absolute(path, error)) {
+    current /= part;
+    if (std::error_code ignored; std::filesystem::is_directory(current, ignored)) continue;
+    if (mkdir(current.c_str(), 0700) != 0 && errno != EEXIST)
+      return {errno, std::generic_category()};
+    // A parent without read permission cannot be synced, and some file systems return EINVAL.
+    const int parent = ::open(current.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (parent < 0) continue;
+    if (fsync(parent) != 0 && errno != EINVAL) error.assign(errno, std::generic_category());
+    close(parent);
+  }
+  if (error || std::filesystem::is_directory(path, error)) return error;
+  return std::make_error_code(std::errc::not_a_directory);
+}
+
+absl::StatusOr<DataDir> DataDir::open(const std::string& path) {
+  if (const std::error_code error = create_private_directories(path))
     return absl::PermissionDeniedError("data_dir " + path + " cannot be made: " + error.message());
   const std::string lock = path + "/vordb.lock";
-  const int fd = ::open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  const int fd = ::open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (fd < 0)
     return absl::PermissionDeniedError(lock + " cannot be opened: " + std::strerror(errno));
   DataDir dir(path, fd);
+  // Any user who can read the file can lock it and keep the node from starting.
+  fchmod(fd, 0600);
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK)
       return absl::InternalError(lock + " cannot be locked: " + std::strerror(errno));

@@ -1,12 +1,18 @@
 // The folder of everything durable, held by one process at a time.
 #pragma once
 
+#include <filesystem>
 #include <string>
+#include <system_error>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
 namespace vordb::io {
+
+// Creates `path` and its missing parents with mode 0700, and syncs each new directory entry.
+// Existing directories are left unchanged.
+std::error_code create_private_directories(const std::filesystem::path& path);
 
 class DataDir {
  public:

@@ -70,6 +70,14 @@ TEST_CASE("clearing a data directory deletes the store only") {
   CHECK_FALSE(DataDir::open(temp.path()).ok());
 }
 
+TEST_CASE("the lock file of a data directory is not written through a symbolic link") {
+  TempDir temp;
+  std::ofstream(temp.path() + "/precious") << "x";
+  std::filesystem::create_symlink(temp.path() + "/precious", temp.path() + "/vordb.lock");
+  CHECK_FALSE(DataDir::open(temp.path()).ok());
+  CHECK(read_file(temp.path() + "/precious") == "x");
+}
+
 TEST_CASE("a data directory that cannot be made is named") {
   TempDir temp;
   std::ofstream(temp.path() + "/file") << "x";

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "io/net/steady_time.h"
+#include "io/rocks/data_dir.h"
 #include "io/rocks/group_commit.h"
 #include "io/rocks/read_pool.h"
 #include "io/rocks/rocks_damage.h"
@@ -88,11 +89,17 @@ uint16_t RocksStore::column_families() const { return uint16_t(families_->size()
 bool RocksStore::damaged() { return families_->damaged(); }
 
 absl::Status RocksStore::open_database() {
-  std::error_code error;
-  std::filesystem::create_directories(options_.directory, error);
+  std::error_code error = create_private_directories(options_.directory);
   if (error) {
     return absl::UnavailableError(absl::StrCat("cannot create the data directory ",
                                                options_.directory, ": ", error.message()));
+  }
+  // Protects a store that was created or restored with wider permissions.
+  std::filesystem::permissions(options_.directory, std::filesystem::perms::owner_all, error);
+  if (error && options_.log) {
+    options_.log(absl::StrCat("cannot set the mode of ", options_.directory,
+                              " to 0700: ", error.message(),
+                              "; other users may be able to read it. Make this user its owner"));
   }
   const rocksdb::Status current =
       rocksdb::Env::Default()->FileExists(options_.directory + "/CURRENT");

@@ -2,6 +2,7 @@
 // is reported and never served.
 #include <fmt/format.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <doctest/doctest.h>
@@ -102,6 +103,33 @@ TEST_CASE("a full disk refuses writes with a clear error, goes on reading, and r
   CHECK(get(client, "after").value().value() == "v");
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
+}
+
+TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
+  namespace fs = std::filesystem;
+  const auto is_private = [](const fs::path& path) {
+    return (fs::status(path).permissions() & (fs::perms::group_all | fs::perms::others_all)) ==
+           fs::perms::none;
+  };
+  TempDir dir;
+  const fs::path data = dir.path() + "/data";
+  NodeProcess node(data);
+  const mode_t previous = umask(0);
+  node.start();
+  umask(previous);
+  REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
+  node.kill_hard();
+  CHECK(is_private(data));
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(data)) {
+    CHECK_MESSAGE(is_private(entry), entry.path());
+    fs::permissions(entry, fs::perms(0755));
+  }
+  fs::permissions(data, fs::perms(0755));
+  node.start();
+  CHECK(node.http("GET", "/kv/k").status == 200);
+  CHECK(is_private(data / "store"));
+  CHECK(is_private(data / "vordb.lock"));
+  CHECK_FALSE(is_private(data));  // it may be shared, such as a mount point
 }
 
 struct Place {
