@@ -27,7 +27,7 @@ include(cmake/proofs.cmake)
 enable_testing()
 
 vordb_proto_library()
-vordb_library(core PUBLIC vordb_proto xxhash::xxhash
+vordb_library(core PUBLIC vordb_proto xxhash::xxhash sodium::sodium
               absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
               absl::inlined_vector absl::span absl::status absl::statusor absl::strings)
 vordb_compile_rules()

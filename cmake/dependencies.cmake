@@ -24,8 +24,8 @@ find_package(CLI11 REQUIRED CONFIG)
 find_package(doctest REQUIRED CONFIG)
 find_package(rapidcheck REQUIRED CONFIG)
 
-# Debian ships no CMake package for xxHash, zstd and Z3, and that of RocksDB does not find what its
-# static library needs; each is one header folder and one library.
+# Debian ships no CMake package for xxHash, libsodium, zstd and Z3, and that of RocksDB does not find
+# what its static library needs; each is one header folder and one library.
 function(vordb_import_library target header)
   string(MAKE_C_IDENTIFIER "VORDB_${target}" variable)
   find_path(${variable}_INCLUDE ${header} REQUIRED)
@@ -37,6 +37,7 @@ function(vordb_import_library target header)
 endfunction()
 
 vordb_import_library(xxhash::xxhash xxhash.h xxhash)
+vordb_import_library(sodium::sodium sodium.h sodium)
 vordb_import_library(zstd::zstd zstd.h zstd)
 vordb_import_library(edit::edit editline/readline.h edit)
 if(VORDB_SANITIZE)

@@ -78,8 +78,10 @@ inline constexpr size_t kRecentOperations = 32;
 inline constexpr NodeNumber kNodesMax = 1 << 20;
 
 struct Configuration {
-  uint64_t epoch = 0;      // 0: none is known, the node serves nothing
-  std::string cluster_id;  // 16 random bytes
+  uint64_t epoch = 0;  // 0: none is known, the node serves nothing
+  // 16 random bytes. Also the key that authenticates causal contexts (C32): never show it to
+  // clients.
+  std::string cluster_id;
   uint64_t previous_checksum = 0;
   uint32_t ring_size = 0;
   std::vector<Member> members;  // by node number; removed ones stay as long as they matter

@@ -121,6 +121,7 @@ bool Coordinator::refuse_unready(const Admitted& request, Turn& turn) {
 void Coordinator::answer(ClientId client, const LockRequest& locks, ClientReply&& reply,
                          Turn& turn) {
   locks_.release(locks, ready_);
+  if (!reply.context.empty()) sign_token(turn.configuration.cluster_id, &reply.context);
   if (reply.context.size() > kTokenBytesMax) {
     reply.context.clear();
     ++contexts_withheld_;

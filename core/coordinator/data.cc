@@ -252,10 +252,10 @@ void Coordinator::send_to_vnode(Asked&& asked, Pending&& pending, Turn& turn) {
 bool Coordinator::take_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen,
                                Turn& turn) {
   if (request.context.empty()) return true;
-  absl::StatusOr<CausalToken> token = decode_token(request.context);
+  absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
   if (!token.ok()) {
     refuse(request, ErrorCode::kBadRequest, std::string(token.status().message()),
-           "give back the context of an answer unchanged", turn);
+           "send the context of a response unchanged, or read the key again without one", turn);
     return false;
   }
   *seen = std::make_shared<const CausalToken>(*std::move(token));

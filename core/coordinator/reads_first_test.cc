@@ -81,6 +81,7 @@ TEST_CASE("coordinator: which mutations read first") {
   Lab lab({1, 2, 3});
   ClientRequest with_context = lab.request(Operation::kSetRemove, "orswot 2,2");
   with_context.context = encode_token({{3, 0}, {}, {}});
+  sign_token(lab.cluster_id(), &with_context.context);
   const auto reads = [&](ClientRequest request) {
     lab.lose_all();
     lab.submit(std::move(request));

@@ -1,6 +1,9 @@
 #include "core/storage/causal_token.h"
 
+#include <sodium.h>
+
 #include <algorithm>
+#include <array>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/types/span.h"
@@ -18,6 +21,19 @@ void write_placement(PlacementId placement, Hlc hlc, MessageWriter& out) {
   out.fixed64(3, hlc.word);
   out.number(2, placement.partition);
   out.number(1, placement.n);
+}
+
+using TokenTag = std::array<unsigned char, kTokenTagBytes>;
+static_assert(kTokenTagBytes == crypto_shorthash_siphash24_BYTES);
+
+// SipHash is a pure function: it does not depend on sodium_init(), which would read entropy.
+TokenTag compute_tag(std::string_view key, std::string_view token) {
+  std::array<unsigned char, crypto_shorthash_siphash24_KEYBYTES> padded_key{};
+  key.copy(reinterpret_cast<char*>(padded_key.data()), padded_key.size());
+  TokenTag tag;
+  crypto_shorthash_siphash24(tag.data(), reinterpret_cast<const unsigned char*>(token.data()),
+                             token.size(), padded_key.data());
+  return tag;
 }
 
 }  // namespace
@@ -70,6 +86,21 @@ absl::StatusOr<CausalToken> decode_token(std::string_view bytes) {
   seen.past = crdt::CausalPast(clock_from_pb(token.clock()));
   for (const pb::ReplicaId& life : token.full_below()) seen.past.fill_below(from_pb(life));
   return seen;
+}
+
+void sign_token(std::string_view key, std::string* token) {
+  const TokenTag tag = compute_tag(key, *token);
+  token->append(reinterpret_cast<const char*>(tag.data()), tag.size());
+}
+
+absl::StatusOr<CausalToken> verify_token(std::string_view key, std::string_view context) {
+  if (context.size() > kTokenTagBytes) {
+    const std::string_view token = context.substr(0, context.size() - kTokenTagBytes);
+    const TokenTag tag = compute_tag(key, token);
+    if (sodium_memcmp(tag.data(), context.data() + token.size(), tag.size()) == 0)
+      return decode_token(token);
+  }
+  return absl::InvalidArgumentError("the context was modified or was not issued by this cluster");
 }
 
 }  // namespace vordb

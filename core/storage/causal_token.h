@@ -47,4 +47,15 @@ void take_token_time(const CausalToken& seen, const Instant& now, uint64_t drift
 // InvalidArgument for bytes that are no causal token.
 absl::StatusOr<CausalToken> decode_token(std::string_view bytes);
 
+// Size of the authentication tag at the end of a client's context.
+inline constexpr size_t kTokenTagBytes = 8;
+
+// Appends an authentication tag to an encoded token before it is sent to a client (C32). The tag is
+// SipHash-2-4 (Aumasson, Bernstein, INDOCRYPT 2012), keyed with the first 16 bytes of `key`.
+void sign_token(std::string_view key, std::string* token);
+
+// Verifies and decodes a context from a client. Returns InvalidArgument unless `context` is the
+// result of sign_token() with the same key.
+absl::StatusOr<CausalToken> verify_token(std::string_view key, std::string_view context);
+
 }  // namespace vordb

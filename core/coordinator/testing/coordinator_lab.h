@@ -221,6 +221,7 @@ class CoordinatorLab {
       take_out();
     }
   }
+  const std::string& cluster_id() const { return configuration_.cluster_id; }
   size_t waiting() const { return coordinator_.waiting(); }
   uint64_t wall_ms() const { return clock_.wall; }
 

@@ -3,6 +3,7 @@
 // client was shown, however often the node has restarted.
 #include <doctest/doctest.h>
 
+#include "core/cluster/configuration.h"
 #include "core/shard/testing/shard_lab.h"
 #include "core/storage/causal_token.h"
 
@@ -162,6 +163,33 @@ TEST_CASE("causal context: stays small and is understood after a thousand restar
   lab.restart();
   CHECK(lab.erase("s", "__default_set__", read.context).kind == Kind::kOk);
   CHECK(lab.members("s").items.empty());
+}
+
+TEST_CASE("causal context: a forged one is rejected and expires no key (C32)") {
+  ShardLab lab;
+  lab.create("sessions", BucketType::kLww, 2);
+  lab.put("k", "v", "sessions");
+  const std::string genuine = lab.put("other", "v").context;
+  CausalToken future = *verify_token(lab.shard().configuration()->cluster_id, genuine);
+  future.hlc = Hlc::from_ms(future.hlc.ms() + 4'000);
+
+  Names forgeries = {encode_token(future), encode_token(future), genuine + "x",
+                     encode_token(future) + genuine.substr(genuine.size() - kTokenTagBytes)};
+  sign_token("another cluster", &forgeries.front());
+  for (size_t i = 0; i < genuine.size(); ++i) {
+    forgeries.emplace_back(genuine)[i] ^= 1;
+    if (i > 0) forgeries.push_back(genuine.substr(0, i));
+  }
+  for (const Operation operation : {Operation::kGet, Operation::kPut, Operation::kDelete}) {
+    ClientRequest request = read_of(operation, "other", "");
+    for (const std::string& forgery : forgeries) {
+      request.context = forgery;
+      CHECK(refused(lab.ask(request), ErrorCode::kBadRequest));
+    }
+    request.context = genuine;
+    CHECK(lab.ask(request).kind != Kind::kError);
+  }
+  CHECK(lab.get("k", "sessions").value == "v");
 }
 
 }  // namespace shard_time_test
