@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/base/big_endian.h"
 #include "core/base/prefetch.h"
 #include "core/base/sort_unique.h"
 #include "core/cluster/quorum.h"
@@ -92,6 +93,14 @@ KeyRead what_to_read(const KeyMutation& mutation, const Bucket& bucket) {
 PlacementId placement_of(uint64_t key_hash, const Bucket& bucket, const Turn& turn) {
   return {bucket.config.replication_n,
           cluster::partition_of(key_hash, turn.configuration.ring_size)};
+}
+
+// Clients choose idempotency keys independently, so each user has its own in each bucket (D17).
+std::string scoped_request_token(const ClientRequest& request, BucketId bucket) {
+  std::string token;
+  append_big_endian(token, request.user);
+  append_big_endian(token, bucket);
+  return token + request.request_token;
 }
 
 // What a mutation needs that involves other owners.
@@ -301,7 +310,8 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
   mutation.value = std::move(request.value);
   mutation.elements = std::move(request.elements);
   mutation.amount = request.amount;
-  mutation.request_token = std::move(request.request_token);
+  if (!request.request_token.empty())
+    mutation.request_token = scoped_request_token(request, bucket.id);
   if (bucket.config.ttl_seconds != 0) mutation.now_ms = hlc_.tick(turn.env.clock.now()).ms();
 
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);

@@ -122,5 +122,21 @@ TEST_CASE("access: a request that has waited is judged when it runs") {
   CHECK(is_forbidden(lab.reply(read)));
 }
 
+TEST_CASE("access: idempotency keys are scoped by user and bucket (D17)") {
+  NodeOptions options = with_features();
+  options.ring_size = 1;
+  ShardLab lab(options);
+  const UserId shop = create(lab, {"write:*"});
+  for (const std::string bucket : {"likes", "views"}) {
+    lab.create(bucket, BucketType::kPnCounter);
+    for (const UserId user : {shop, kAdminUser, shop, kAdminUser}) {
+      ClientRequest increment = request_as(user, Operation::kCounterIncrement, bucket);
+      increment.request_token = "1";
+      CHECK(lab.ask(increment).kind == ClientReply::Kind::kOk);
+    }
+    CHECK(lab.total("k", bucket).counter == 2);
+  }
+}
+
 }  // namespace
 }  // namespace vordb::sim::shard_access_test
