@@ -49,6 +49,9 @@ void Membership::call_missing(Turn& turn) {
   if (!has(options_.features, kCalls)) return;
   std::set<std::string> where = contacts_.hints();
   std::set<std::string> answering, former;
+  // The first call already reports the member's last known start, so that a stale disk is detected
+  // even if no response can get through.
+  std::map<std::string, NodeNumber> expected;
   size_t members = 0, here = 1;
   for (const Member& m : current_->members) {
     if (m.status == MemberStatus::kRemoved) continue;
@@ -56,6 +59,7 @@ void Membership::call_missing(Turn& turn) {
     where.insert(m.address);
     where.insert(address_of(m));
     if (m.node == self_) continue;
+    expected[address_of(m)] = m.node;
     if (!has(m.features, kCalls)) former.insert(address_of(m));
     if (is_missing(m, turn)) continue;
     ++here;
@@ -67,7 +71,7 @@ void Membership::call_missing(Turn& turn) {
                     heartbeats_.is_past_start(turn.env.clock.monotonic_us(), patience(turn));
   for (const std::string& address : where) {
     if (address == options_.address || answering.contains(address)) continue;
-    if (lost || !former.contains(address)) send_call({address}, turn);
+    if (lost || !former.contains(address)) send_call({address, expected[address]}, turn);
   }
 }
 

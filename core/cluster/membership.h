@@ -105,7 +105,7 @@ class Membership {
   // One call of an exchange (proto/peer.proto).
   struct NextCall {
     std::string address;
-    NodeNumber to = 0;  // 0: any node that listens there
+    NodeNumber to = 0;  // the member expected at the address; 0: unknown
     uint32_t step = 1;
     uint64_t answers = 0;
     VORDB_FIELDS(NextCall, address, to, step, answers)

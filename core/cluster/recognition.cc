@@ -60,6 +60,7 @@ void Recognition::hear(NodeNumber from, NodeNumber self, const pb::Call& call,
   const pb::KnownLife& said = call.receiver();
   // The report may be meant for another member that had this address before.
   if (said.node() != self) return;
+  if (asked_us) record_response(from, now_us);
   if (asked_us && said.taken() == life_.now.id) follows(from, *asked_us);
   told(from, {said.taken(), from_pb(said.served()), said.served_at(), now_us});
 }
@@ -100,7 +101,10 @@ Recognition::Stand Recognition::stand_of(const Member& member, uint64_t now_us,
   const uint64_t spoke_us = at == others_.end() ? 0 : at->second.spoke_us;
   // A program without calls cannot say which life it follows.
   if (!has(member.features, kCalls) && spoke_us > since_us_) return Stand::kFollows;
-  const bool is_silent = now_us >= std::max(spoke_us, since_us_) + patience.patience_us;
+  // A member that cannot receive calls, or cannot store their result, may send heartbeats
+  // indefinitely. Only its responses extend the wait.
+  const uint64_t responded_us = at == others_.end() ? 0 : at->second.responded_us;
+  const bool is_silent = now_us >= std::max(responded_us, since_us_) + patience.patience_us;
   return member.status == MemberStatus::kDown || is_silent ? Stand::kIsSilent : Stand::kIsAwaited;
 }
 

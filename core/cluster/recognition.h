@@ -2,9 +2,10 @@
 // which start of the node they follow (core/cluster/lives.h): its disk may be an older copy, or a
 // copy of one that serves elsewhere.
 //
-// A start serves once all other members follow it. Members that are silent for the whole patience
-// are not waited for, but a majority of the acceptors, this node included, must follow the start
-// before it votes. If fewer were enough, a disk and its copy could both reach that number.
+// A start serves once all other members follow it. Members that respond to no call within the
+// timeout are not waited for, even if their heartbeats arrive, but a majority of the acceptors,
+// this node included, must follow the start before it votes. If fewer were enough, a disk and its
+// copy could both reach that number.
 //
 // A start that serves also waits for its clock: the times of its writes begin above those that were
 // given before (D2).
@@ -78,6 +79,8 @@ class Recognition {
 
   // A sign of life from a member with a disk that is no copy.
   void spoke(NodeNumber node, uint64_t now_us);
+  // The member responded to a call and named the start that it follows, this one or another.
+  void record_response(NodeNumber node, uint64_t now_us) { others_[node].responded_us = now_us; }
   // The member's call. `asked_us`: when this node asked the question that it answers.
   void hear(NodeNumber from, NodeNumber self, const pb::Call& call,
             std::optional<uint64_t> asked_us, uint64_t now_us);
@@ -116,9 +119,10 @@ class Recognition {
 
   struct Other {
     uint64_t spoke_us = 0;
+    uint64_t responded_us = 0;
     uint64_t followed_us = 0;  // when it was asked
     Word word;
-    VORDB_FIELDS(Other, spoke_us, followed_us, word)
+    VORDB_FIELDS(Other, spoke_us, responded_us, followed_us, word)
   };
   DiskLife life_;
   Service service_;

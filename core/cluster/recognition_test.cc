@@ -56,7 +56,9 @@ TEST_CASE("recognition: who is silent is waited for, and then a majority must fo
   CHECK(of.at(190) == Verdict::kServesData);
   of.recognition.follows(3, 180);
   CHECK(of.at(190) == Verdict::kServes);
-  of.recognition.spoke(4, 150);  // it is there, and follows another start
+  of.recognition.spoke(4, 150);  // a one-way link
+  CHECK(of.at(190) == Verdict::kServes);
+  of.recognition.record_response(4, 150);  // it is there, and follows another start
   CHECK(of.at(190) == Verdict::kWaits);
 }
 
@@ -152,7 +154,7 @@ TEST_CASE("recognition: a start waits for its clock, unless that was set back (D
 TEST_CASE("recognition: requests are refused once a start has waited for long") {
   Start start;
   const auto judge = [&](uint64_t now_us) {
-    start.recognition.spoke(2, now_us);
+    start.recognition.record_response(2, now_us);
     return start.judge(now_us);
   };
   CHECK(judge(2'000'099) == Step::kNone);

@@ -279,4 +279,24 @@ TEST_CASE("membership: who was away while all others were replaced is told of th
   }
 }
 
+TEST_CASE(
+    "membership: a peer behind a one-way link blocks the restart of a stale disk only (C24)") {
+  for (const bool stale : {false, true}) {
+    CAPTURE(stale);
+    Lab lab(6);
+    grow_to(lab, 3);
+    lab.run_ms(1'000);
+    const auto backup = lab.nodes[1]->disk;
+    lab.isolate(0, true);  // only n3 learns that the disk of n2 has advanced
+    const uint64_t create = lab.create(1, "since");
+    REQUIRE(lab.run_until(5'000, [&] { return lab.ok(create); }));
+    lab.run_ms(1'000);
+    lab.crash(1);
+    if (stale) lab.nodes[1]->disk = backup;
+    lab.cut = {{1, 2}};
+    lab.start(1);
+    CHECK(lab.run_until(2'500, [&] { return !lab.nodes[1]->paused; }) == !stale);
+  }
+}
+
 }  // namespace returning_test
