@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/access.h"
 #include "core/env/coordinator_knobs.h"
@@ -254,6 +255,15 @@ void Coordinator::expire(OpId op, Turn& turn) {
   const Work* work = pending.work ? &*pending.work : nullptr;
   const bool handed_over = !work || work->may_be_applied();
   const bool unknown = mutates(pending.operation) && handed_over;
+  if (!unknown && work && work->awaits_handoff()) {
+    return fail(op,
+                ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                            absl::StrCat("the request needs ", work->largest_quorum(),
+                                         " replicas, and the partition has ", work->sets.present(),
+                                         " until its handoff completes"),
+                            "retry; `vordb-cli cluster handoff` shows the progress"},
+                turn);
+  }
   if (!unknown && work && work->error) {
     ClientError error = *work->error;
     error.outcome = Outcome::kRejected;

@@ -224,9 +224,11 @@ bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, Pl
   return check_present(request, work, turn);
 }
 
-// Refuses a request that needs more owners than there are: quorums are never lowered.
+// Rejects a request that needs more replicas than the cluster can have: quorums are never lowered.
+// If there are enough members, a handoff will add the missing replicas, and the request waits.
 bool Coordinator::check_present(const Admitted& request, const Work& work, Turn& turn) {
-  const unsigned have = work.sets.present();
+  if (work.needed <= work.sets.present()) return true;
+  const size_t have = staying_members(turn.configuration).size();
   if (work.needed <= have) return true;
   refuse(request, ErrorCode::kUnavailable,
          absl::StrCat("this needs ", int(work.needed), " replicas and the cluster has ", have),
@@ -315,7 +317,7 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
   if (bucket.config.ttl_seconds != 0) mutation.now_ms = hlc_.tick(turn.env.clock.now()).ms();
 
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
-  const bool sole = is_sole_owner(mutation.placement, turn);
+  const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
   const bool reads = !sole && reads_first(mutation, bucket);
   // A mutation with a context or a request token may need another owner than this node: one that
   // has seen all that the context names, or the one that answers request tokens.
@@ -360,12 +362,12 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
     read.subkeys.push_back(crdt::element_subkey(request.elements[0]));
   }
   if (request.operation == Operation::kSetMembers) read.after = std::move(request.after);
+  const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
   // A page may need a second read (seek_set).
-  if (is_sole_owner(read.placement, turn) && !read.after) {
+  if (r == 1 && is_sole_owner(read.placement, turn) && !read.after) {
     send_to_vnode(std::move(read), std::move(pending), turn);
     return;
   }
-  const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
   Work work;
   work.sets = OwnerSets::of(turn.configuration, read.placement);
   // A request that asks for fewer than the bucket's own R is promised nothing.

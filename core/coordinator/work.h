@@ -3,6 +3,7 @@
 // Work.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -43,6 +44,11 @@ struct Work {
   KeyRead read;                             // the read that owners are sent
   std::shared_ptr<const CausalToken> seen;  // what the answer must not be older than
   Box<KeyMutation> mutation;
+
+  // The largest quorum that any stage of the request needs.
+  unsigned largest_quorum() const { return mutation && !reads_first ? w : std::max(w, needed); }
+  // True if the placement has too few replicas for the request until a handoff completes.
+  bool awaits_handoff() const { return sets.present() < largest_quorum(); }
 
   // ---- asking and gathering
   OwnerMask tried = 0;  // owners that were asked in vain; a mutation goes to another one

@@ -61,6 +61,11 @@ NodeNumber Coordinator::choose_mutator(const Pending& pending, Turn& turn) const
 void Coordinator::begin_mutation(OpId op, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Work& work = *pending.work;
+  if (work.awaits_handoff()) {
+    work.stage = Stage::kWaiting;
+    work.next_us = UINT64_MAX;  // adopt() resumes the request
+    return;
+  }
   work.mutator = choose_mutator(pending, turn);
   if (work.mutator == 0) return wait_for_owner(op, turn);
   if (work.reads_first) {

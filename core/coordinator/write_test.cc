@@ -128,7 +128,9 @@ TEST_CASE("coordinator: a removed incarnation counts for nothing") {
   SUBCASE("and quorums are not lowered") {
     lab.remove(2);
     lab.remove(3);
-    CHECK(lab.failed(lab.submit(Operation::kPut, "lww 2,1"), Outcome::kRejected));
+    const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
+    lab.advance(5000);
+    CHECK(lab.failed(client, Outcome::kRejected));
     CHECK(lab.count<KeyMutation>() == 0);
   }
 }
@@ -339,6 +341,7 @@ TEST_CASE("coordinator: a request token goes to the first owner only") {
 
 TEST_CASE("coordinator: more replicas than there are is refused and says so") {
   Lab lab({1});
+  lab.configuration().members.resize(1);
   const ClientId client = lab.submit(Operation::kPut, "lww 2,2");
   CHECK(lab.failed(client, Outcome::kRejected));
   CHECK(lab.reply(client).error.message == "this needs 2 replicas and the cluster has 1");
@@ -404,6 +407,26 @@ TEST_CASE("coordinator: a node in no cluster, or out of it, serves nothing") {
     lab.submit(Operation::kGet, "lww 1,1");
     CHECK(lab.count<KeyRead>(1) == 1);
   }
+}
+
+TEST_CASE("coordinator: a request waits for the handoff that will provide its quorum") {
+  Lab lab({1});
+  const ClientId late_write = lab.submit(Operation::kPut, "lww 2,1");
+  const ClientId late_read = lab.submit(Operation::kGet, "lww 2,2");
+  lab.answer_read(1);
+  lab.advance(5000);
+  for (const ClientId client : {late_write, late_read}) {
+    CHECK(lab.failed(client, Outcome::kRejected));
+    CHECK(lab.reply(client).error.message.find("handoff") != std::string::npos);
+  }
+  const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
+  lab.change_owners({1}, {1, 2, 3});
+  CHECK(lab.count<KeyMutation>() == 0);
+  lab.change_owners({1, 2, 3});
+  const KeyMutation m = lab.take<KeyMutation>(1);
+  lab.deliver(lab.done(m, 1));
+  lab.deliver(lab.ack(m.op, 2, 1));
+  CHECK(lab.succeeded(client));
 }
 
 }  // namespace write_test
