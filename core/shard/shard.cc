@@ -79,6 +79,7 @@ struct Shard::Call final : LocalVnodes {
 
   void use(std::shared_ptr<const Configuration> chosen) {
     s.configuration = std::move(chosen);
+    s.configured_at = s.ticks;
     tell_network();
     vnode::Turn turn = vnode_turn();
     s.vnodes.configuration_changed(turn);

@@ -48,7 +48,8 @@ struct Shard::Impl {
   bool clock_ahead = false;
   KeyCache cache;
   uint64_t ticks = 0;
-  ShardReport reported;  // the last one that was sent
+  uint64_t configured_at = 0;  // the tick of the last configuration change
+  ShardReport reported;        // the last one that was sent
   uint64_t reported_at = 0;
 
   std::vector<Envelope> outbox;
@@ -65,9 +66,9 @@ struct Shard::Impl {
   void add_to(Fingerprint& fingerprint) const;
 
   VORDB_FIELDS(Impl, index, options, started, configuration, membership, coordinator, vnodes,
-               suspected, found, service, clock_ahead, cache, ticks, reported, reported_at, outbox,
-               requests, held, next_out, next_request, draining, committed_in_turn, commits,
-               turned_away)
+               suspected, found, service, clock_ahead, cache, ticks, configured_at, reported,
+               reported_at, outbox, requests, held, next_out, next_request, draining,
+               committed_in_turn, commits, turned_away)
 };
 
 }  // namespace vordb

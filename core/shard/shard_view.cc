@@ -92,7 +92,7 @@ ShardFigures Shard::figures(uint64_t now_ms) const {
       if (epoch != 0 && m.status != MemberStatus::kRemoved) figures.peers[m.node].epoch = epoch;
     }
   }
-  s.vnodes.add_to(figures, *s.configuration, now_ms);
+  s.vnodes.add_to(figures, *s.configuration, now_ms, (s.ticks - s.configured_at) * kTickMs);
   return figures;
 }
 
@@ -103,7 +103,8 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
         const bool decides = name != "cache" && name != "ticks" && name != "reported_at" &&
-                             name != "commits" && name != "turned_away" &&
+                             name != "configured_at" && name != "commits" &&
+                             name != "turned_away" &&
                              (name != "configuration" || !membership);  // membership has it too
         if (decides) add_fields(field, fingerprint);
       },

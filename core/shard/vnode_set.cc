@@ -209,8 +209,8 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
   }
 }
 
-void VnodeSet::add_to(ShardFigures& figures, const Configuration& configuration,
-                      uint64_t now_ms) const {
+void VnodeSet::add_to(ShardFigures& figures, const Configuration& configuration, uint64_t now_ms,
+                      uint64_t initial_lag_ms) const {
   figures.vnodes = uint32_t(vnodes_.size());
   figures.keys_purged = metrics.keys_purged;
   figures.scrub_ranges = metrics.scrubbed.ranges;
@@ -246,7 +246,8 @@ void VnodeSet::add_to(ShardFigures& figures, const Configuration& configuration,
     figures.unacknowledged_dots += most;
     if (vnode.settled(configuration)) return;
     const uint64_t stable_ms = vnode.stable_time().ms();
-    figures.stable_lag_ms = std::max(figures.stable_lag_ms, now_ms - std::min(now_ms, stable_ms));
+    const uint64_t lag_ms = stable_ms == 0 ? initial_lag_ms : now_ms - std::min(now_ms, stable_ms);
+    figures.stable_lag_ms = std::max(figures.stable_lag_ms, lag_ms);
   });
 }
 

@@ -62,7 +62,9 @@ class VnodeSet {
 
   bool idle() const;
   void add_to(ShardReport& report, const Configuration& configuration) const;
-  void add_to(ShardFigures& figures, const Configuration& configuration, uint64_t now_ms) const;
+  // The lag of a vnode that has no stable time yet is reported as `initial_lag_ms`.
+  void add_to(ShardFigures& figures, const Configuration& configuration, uint64_t now_ms,
+              uint64_t initial_lag_ms) const;
 
   // Lent to the vnodes (vnode::Turn).
   std::vector<PlacementId> unflushed;
