@@ -200,11 +200,12 @@ struct MembersFound {
   VORDB_FIELDS(MembersFound, members)
 };
 
-// Membership -> every shard: whether this node's wall clock is too far ahead of the others' to
-// accept mutations. They would win over all writes elsewhere until the other clocks catch up.
+// Membership -> every shard: the result of comparing the wall clock with those of the peers (C33).
 struct ClockJudged {
-  bool ahead = false;
-  VORDB_FIELDS(ClockJudged, ahead)
+  bool ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
+  // The cluster time minus the local monotonic time; nullopt in a cluster of one node.
+  std::optional<int64_t> cluster_offset_ms = std::nullopt;
+  VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms)
 };
 
 // Membership -> every shard: this node was admitted to another cluster and its store was emptied.

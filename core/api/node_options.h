@@ -34,7 +34,7 @@ struct NodeOptions {
   uint64_t ttl_sweep_interval_ms = 60000;
   uint64_t scrub_interval_ms = 86'400'000;   // with a placement's other owners; 0: when asked
   uint64_t handoff_bytes_per_s = 32u << 20;  // 0: unlimited
-  uint64_t max_clock_drift_ms = 60000;
+  uint64_t max_clock_drift_ms = 5000;
   uint64_t cache_bytes = 256ull << 20;     // of this shard's key cache
   uint64_t max_reply_bytes = 16ull << 20;  // larger answers are refused with a hint to page
   bool durability_buffered = false;

@@ -79,7 +79,7 @@ void Membership::send_call(const NextCall& next, Turn& turn) {
   pb::ClusterMessage body;
   pb::Call* call = body.mutable_call();
   call->set_address(options_.address);
-  *call->mutable_heartbeat() = heartbeat(turn);
+  *call->mutable_heartbeat() = heartbeat(next.to, turn);
   call->mutable_heartbeat()->set_serves(recognition_.serves());
   to_pb(recognition_.life().served, call->mutable_served());
   call->set_is_copy(is_without_vnodes(recognition_.service()));
@@ -121,6 +121,7 @@ void Membership::receive_call(const pb::PeerMessage& message, Turn& turn) {
   for (const std::string& address : call.member_addresses()) contacts_.hear_of(address);
   const bool known = current_->member(from) != nullptr;
   if (known) recognition_.hear(from, self_, call, asked_us, now_us);
+  if (!call.is_copy()) record_clock(from, call.heartbeat(), turn);
   const bool changes = known && (call.is_copy() ? lives_.is_copy(from, life.now.id)
                                                 : asked_us && meet(from, call, life, turn));
   if (changes) {
@@ -196,6 +197,7 @@ void Membership::begin_to_serve(Turn& turn) {
 // recognize an earlier copy of the disk as older.
 void Membership::serving_durable(Turn& turn) {
   if (!is_held(recognition_.service())) return;
+  judge_clock(turn);
   change_service(Service::kFull, turn);
   heartbeats_.hurry();
   send_heartbeats(turn);

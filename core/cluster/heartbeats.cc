@@ -2,19 +2,11 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/cluster/chain.h"
 #include "core/cluster/quorum.h"
 
 namespace vordb::cluster {
-
-namespace {
-
-// How long a member's report of its clock counts.
-constexpr uint64_t kWallMemoryUs = 10'000'000;
-
-}  // namespace
 
 void Heartbeats::begin(uint64_t now_us) {
   if (started_us_ == 0) started_us_ = std::max<uint64_t>(now_us, 1);
@@ -81,48 +73,6 @@ bool Heartbeats::suspect(std::vector<NodeNumber> silent) {
   if (silent == suspected_) return false;
   suspected_ = std::move(silent);
   return true;
-}
-
-void Heartbeats::compare_clocks(NodeNumber node, uint64_t its_wall_ms, uint64_t wall_ms,
-                                uint64_t now_us) {
-  Peer& peer = peers_[node];
-  peer.wall_offset_ms = int64_t(its_wall_ms) - int64_t(now_us / 1000);
-  peer.wall_told_us = std::max<uint64_t>(now_us, 1);
-  peer.clock_lead_ms = int64_t(wall_ms) - int64_t(its_wall_ms);
-}
-
-std::vector<std::pair<NodeNumber, int64_t>> Heartbeats::clock_leads(
-    const Configuration& current) const {
-  std::vector<std::pair<NodeNumber, int64_t>> leads;
-  for (const auto& [node, peer] : peers_) {
-    if (peer.wall_told_us != 0 && current.is_member(node))
-      leads.emplace_back(node, peer.clock_lead_ms);
-  }
-  return leads;
-}
-
-// The majority of the members that were heard lately decides which clock is right.
-std::optional<Heartbeats::ClockVerdict> Heartbeats::judge_clock(const Configuration& current,
-                                                                uint64_t drift_ms_max,
-                                                                uint64_t wall_ms, uint64_t now_us) {
-  const int64_t own_ms = int64_t(wall_ms) - int64_t(now_us / 1000);
-  size_t heard = 0, behind = 0;
-  for (const auto& [node, peer] : peers_) {
-    const bool lately = peer.wall_told_us != 0 && now_us < peer.wall_told_us + kWallMemoryUs;
-    if (!lately || !current.is_member(node)) continue;
-    ++heard;
-    if (own_ms - peer.wall_offset_ms > int64_t(drift_ms_max)) ++behind;
-  }
-  const bool ahead = is_majority(behind, heard);
-  if (ahead == clock_ahead_) return std::nullopt;
-  clock_ahead_ = ahead;
-  if (!ahead)
-    return ClockVerdict{
-        false, "this node's clock is near those of the other members again: it takes writes"};
-  return ClockVerdict{
-      true,
-      absl::StrCat("this node's clock is more than max_clock_drift_ms ahead of ", behind, " of ",
-                   heard, " other members heard: it takes no writes until the clock is set right")};
 }
 
 void Heartbeats::check() const {

@@ -1,6 +1,5 @@
-// What this member knows of each other member by its messages: when it was last heard, which
-// configuration it has, how far its clock is off. From that follow the members that count as
-// silent, and whether this node's own clock is ahead of the others.
+// The failure detector: when each other member last sent a message, which configuration it uses,
+// and which members are suspected as a result.
 #pragma once
 
 #include <cstdint>
@@ -56,21 +55,6 @@ class Heartbeats {
   bool suspect(std::vector<NodeNumber> silent);
   const std::vector<NodeNumber>& suspected() const { return suspected_; }
 
-  // The wall clocks of this node and of a member, at one moment.
-  void compare_clocks(NodeNumber node, uint64_t its_wall_ms, uint64_t wall_ms, uint64_t now_us);
-  // How far this node's wall clock was ahead of each other member's, in ms, by that member's last
-  // report.
-  std::vector<std::pair<NodeNumber, int64_t>> clock_leads(const Configuration& current) const;
-  // Whether this node's clock is ahead of most, by more than this. Writes of such a node would win
-  // over all writes elsewhere, until the other clocks catch up.
-  struct ClockVerdict {
-    bool ahead = false;
-    std::string text;  // for the log
-  };
-  // nullopt: as before.
-  std::optional<ClockVerdict> judge_clock(const Configuration& current, uint64_t drift_ms_max,
-                                          uint64_t wall_ms, uint64_t now_us);
-
   void check() const;
 
  private:
@@ -79,20 +63,14 @@ class Heartbeats {
     uint64_t heard_us = 0;
     uint64_t news_us = 0;   // when news was last sent to it or requested from it
     uint64_t rival_us = 0;  // when a life of it answered that is not followed
-    // The member's wall clock minus this node's monotonic one, and when it was reported; 0: never.
-    int64_t wall_offset_ms = 0;
-    uint64_t wall_told_us = 0;
-    int64_t clock_lead_ms = 0;  // this node's wall clock minus the member's, at that time
-    VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us, wall_offset_ms, wall_told_us,
-                 clock_lead_ms)
+    VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us)
   };
 
   std::map<NodeNumber, Peer> peers_;
   std::vector<NodeNumber> suspected_;  // ascending
-  bool clock_ahead_ = false;
   uint64_t started_us_ = 0;
   uint64_t due_us_ = 0;
-  VORDB_FIELDS(Heartbeats, peers_, suspected_, clock_ahead_, started_us_, due_us_)
+  VORDB_FIELDS(Heartbeats, peers_, suspected_, started_us_, due_us_)
 };
 
 }  // namespace vordb::cluster

@@ -11,7 +11,6 @@ namespace {
 
 constexpr Patience kLimits{.heartbeat_us = 10, .silence_us = 50, .patience_us = 90};
 constexpr uint64_t kStartUs = 100;
-constexpr uint64_t kDriftMs = 1000;
 
 Configuration members(NodeNumber count) {
   Configuration configuration;
@@ -80,27 +79,6 @@ TEST_CASE("heartbeats: a configuration is sent to one member once an interval") 
   CHECK_FALSE(heartbeats.may_send_news(2, 119, 20));
   CHECK(heartbeats.may_send_news(3, 119, 20));
   CHECK(heartbeats.may_send_news(2, 120, 20));
-}
-
-TEST_CASE("heartbeats: the clock of this node is ahead if a majority says so") {
-  const Configuration current = members(4);
-  Heartbeats heartbeats = started();
-  const auto judge = [&](uint64_t wall_ms) {
-    return heartbeats.judge_clock(current, kDriftMs, wall_ms, kStartUs);
-  };
-  heartbeats.compare_clocks(2, 10'000, 12'000, kStartUs);
-  heartbeats.compare_clocks(3, 12'000, 12'000, kStartUs);
-  CHECK_FALSE(judge(12'000));
-  heartbeats.compare_clocks(4, 10'999, 12'000, kStartUs);
-  const auto ahead = judge(12'000);
-  REQUIRE(ahead);
-  CHECK(ahead->ahead);
-  CHECK(ahead->text.find("2 of 3 other members") != std::string::npos);
-  CHECK_MESSAGE(!judge(12'000), "that was told");
-  REQUIRE(judge(11'999));
-  CHECK(heartbeats.clock_leads(current) ==
-        std::vector<std::pair<NodeNumber, int64_t>>{{2, 2000}, {3, 0}, {4, 1001}});
-  CHECK_MESSAGE(heartbeats.clock_leads(members(2)).size() == 1, "of members only");
 }
 
 TEST_CASE("heartbeats: as another member the node starts with no knowledge of the others") {

@@ -196,9 +196,9 @@ void Membership::become(NodeNumber node, Turn& turn) {
   removal_told_ = false;
   moves_.become(self_);
   changes_ = ChangeQueue(options_.shards, 0);
+  judge_clock(turn);
   tell_shards(NodeReborn{current_, node}, turn);
   tell_shards(PeersSuspected{}, turn);
-  tell_shards(ClockJudged{}, turn);
   change_service(Service::kFull, turn);
 }
 

@@ -322,7 +322,7 @@ void Membership::tick(Turn& turn) {
   send_heartbeats(turn);
   judge_start(turn);
   find_suspects(turn);
-  judge_clock(turn);
+  if (!is_held(recognition_.service())) judge_clock(turn);
   if (turn.env.buggify(MembershipSite::kGivesUpBallot)) chain_->abandon();
   if (chain_->proposing()) {
     ChainEffects effects;

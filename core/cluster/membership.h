@@ -36,6 +36,7 @@
 #include "core/cluster/disk_life.h"
 #include "core/cluster/founding.h"
 #include "core/cluster/healing.h"
+#include "core/cluster/health/clock_monitor.h"
 #include "core/cluster/heartbeats.h"
 #include "core/cluster/join_attempt.h"
 #include "core/cluster/lives.h"
@@ -80,9 +81,7 @@ class Membership {
   void tick(Turn& turn);
   // How far this node's wall clock is ahead of each other member's, in ms, by that member's last
   // report.
-  std::vector<std::pair<NodeNumber, int64_t>> clock_leads() const {
-    return heartbeats_.clock_leads(*current_);
-  }
+  std::vector<std::pair<NodeNumber, int64_t>> clock_leads() const;
   // The highest epoch that another member was heard to use; 0: it was not heard.
   uint64_t epoch_of(NodeNumber node) const { return heartbeats_.epoch_of(node); }
 
@@ -164,10 +163,12 @@ class Membership {
   void receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void receive_news(const pb::ConfigurationNews& news, uint64_t epoch, NodeNumber from, Turn& turn);
   void receive_vote(NodeNumber from, const pb::ClusterMessage& message, Turn& turn);
-  pb::Heartbeat heartbeat(Turn& turn) const;
+  pb::Heartbeat heartbeat(NodeNumber to, Turn& turn) const;
   void send_heartbeat(NodeNumber to, Turn& turn);
   void send_heartbeats(Turn& turn);
   void find_suspects(Turn& turn);
+  void record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
+  void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
   void judge_clock(Turn& turn);
   bool silent(NodeNumber node, const Turn& turn) const;
 
@@ -247,6 +248,7 @@ class Membership {
   std::map<NodeNumber, pb::ClusterMessage> early_;
 
   Heartbeats heartbeats_;
+  ClockMonitor clocks_;
   Lives lives_;
   Recognition recognition_;
   Contacts contacts_;
@@ -260,9 +262,9 @@ class Membership {
   uint64_t lacking_told_us_ = 0;   // when the log last said that this program is too old
   bool removal_told_ = false;
   VORDB_FIELDS(Membership, options_, self_, healing_, nonce_, current_, chain_, changes_,
-               installing_, pending_, last_op_, to_self_, early_, heartbeats_, lives_, recognition_,
-               contacts_, join_, founding_, founder_, moves_, features_seen_us_, lacking_told_us_,
-               removal_told_)
+               installing_, pending_, last_op_, to_self_, early_, heartbeats_, clocks_, lives_,
+               recognition_, contacts_, join_, founding_, founder_, moves_, features_seen_us_,
+               lacking_told_us_, removal_told_)
 };
 
 }  // namespace vordb::cluster

@@ -1,8 +1,10 @@
 // Contact between members: heartbeats, the configuration for members that are behind, and the
 // detection of silent members. Every message here may be lost and is repeated.
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/cluster/membership.h"
 #include "core/env/membership_knobs.h"
 #include "core/env/membership_sites.h"
@@ -16,6 +18,17 @@ namespace {
 bool is_of_founders(const pb::ClusterMessage& body) {
   return body.has_founding_hello() || body.has_founding_entry() || body.has_founding_stored() ||
          body.has_founding_refusal() || body.has_seed_call();
+}
+
+std::string describe_clock_error(ClockMonitor::State state, int64_t error_ms, uint64_t drift_ms) {
+  const char* effect = "the node uses the cluster time instead";
+  if (state == ClockMonitor::State::kAhead) effect = "the node rejects writes";
+  if (state == ClockMonitor::State::kUnverified)
+    effect = "no peer is reachable to confirm the step, so the node ignores it";
+  return absl::StrCat("the local clock is ", std::abs(error_ms), " ms ",
+                      error_ms > 0 ? "ahead of" : "behind",
+                      " the cluster time (max_clock_drift_ms is ", drift_ms, "): ", effect,
+                      "; check the time synchronization of the hosts");
 }
 
 }  // namespace
@@ -38,6 +51,9 @@ void Membership::send(NodeNumber to, pb::ClusterMessage body, Turn& turn) {
 }
 
 void Membership::send_to(const std::string& address, pb::ClusterMessage body, Turn& turn) {
+  const uint64_t wall_ms = turn.env.clock.wall_ms();
+  if (body.has_join_reply()) body.mutable_join_reply()->set_wall_ms(wall_ms);
+  if (body.has_founding_hello()) body.mutable_founding_hello()->set_wall_ms(wall_ms);
   if (!address.empty()) turn.env.network.send_to(address, sealed(std::move(body)));
 }
 
@@ -45,6 +61,7 @@ void Membership::step(const Letter& letter, Turn& turn) {
   using Body = pb::ClusterMessage::BodyCase;
   const pb::PeerMessage& message = letter.message;
   const pb::ClusterMessage& body = message.cluster_message();
+  if (join_ || founding_) record_clock_before_joining(message, turn);
   if (body.body_case() == Body::kJoin) return receive_join(body.join(), turn);
   if (body.body_case() == Body::kJoinReply) {
     if (join_)
@@ -196,22 +213,25 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
 void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   const LifePoint life{heartbeat.life(), heartbeat.boot(), heartbeat.position()};
   if (lives_.heard(from, life, heartbeat.serves())) note_lives(std::nullopt, turn);
-  Clock& clock = turn.env.clock;
-  heartbeats_.compare_clocks(from, heartbeat.wall_ms(), clock.wall_ms(), clock.monotonic_us());
+  record_clock(from, heartbeat, turn);
 }
 
-pb::Heartbeat Membership::heartbeat(Turn& turn) const {
+pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
   pb::Heartbeat heartbeat;
   heartbeat.set_wall_ms(turn.env.clock.wall_ms());
   heartbeat.set_boot(recognition_.life().now.boot);
   heartbeat.set_life(recognition_.life().now.id);
   heartbeat.set_position(turn.env.disk.position());
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  heartbeat.set_sent_us(now_us);
+  if (const Member* receiver = current_->member(to))
+    heartbeat.set_echo_us(clocks_.echo_us(receiver->node_id, now_us));
   return heartbeat;
 }
 
 void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
   pb::ClusterMessage body;
-  *body.mutable_heartbeat() = heartbeat(turn);
+  *body.mutable_heartbeat() = heartbeat(to, turn);
   const Member* member = current_->member(to);
   if (member && has(member->features, kCalls))
     body.mutable_heartbeat()->set_serves(recognition_.serves());
@@ -248,13 +268,52 @@ void Membership::find_suspects(Turn& turn) {
   if (heartbeats_.suspect(suspects)) tell_shards(PeersSuspected{std::move(suspects)}, turn);
 }
 
+void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
+  if (!current_->is_member(from)) return;
+  clocks_.record(current_->member(from)->node_id,
+                 {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us()},
+                 turn.env.clock.now());
+}
+
+// A new member serves requests before it receives its first heartbeat.
+void Membership::record_clock_before_joining(const pb::PeerMessage& message, Turn& turn) {
+  const pb::FoundingHello& hello = message.cluster_message().founding_hello();
+  if (hello.wall_ms() != 0)
+    clocks_.record(hello.node_id(), {hello.wall_ms()}, turn.env.clock.now());
+  const pb::JoinReply& reply = message.cluster_message().join_reply();
+  for (const pb::MemberRecord& member : reply.configuration().members()) {
+    if (member.node() == message.from_node() && reply.wall_ms() != 0)
+      clocks_.record(member.node_id(), {reply.wall_ms()}, turn.env.clock.now());
+  }
+}
+
+std::vector<std::pair<NodeNumber, int64_t>> Membership::clock_leads() const {
+  std::vector<std::pair<NodeNumber, int64_t>> leads;
+  for (const Member& m : current_->members) {
+    if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
+    if (const auto lead_ms = clocks_.lead_ms(m.node_id)) leads.emplace_back(m.node, *lead_ms);
+  }
+  return leads;
+}
+
 void Membership::judge_clock(Turn& turn) {
-  Clock& clock = turn.env.clock;
-  const std::optional<Heartbeats::ClockVerdict> verdict = heartbeats_.judge_clock(
-      *current_, options_.max_clock_drift_ms, clock.wall_ms(), clock.monotonic_us());
-  if (!verdict) return;
-  turn.env.telemetry.log(LogLevel::kError, verdict->text);
-  tell_shards(ClockJudged{verdict->ahead}, turn);
+  using State = ClockMonitor::State;
+  std::vector<std::string_view> peers;
+  for (const Member& m : current_->members) {
+    if (m.node != self_ && m.status != MemberStatus::kRemoved) peers.push_back(m.node_id);
+  }
+  const Instant now = turn.env.clock.now();
+  const State before = clocks_.state();
+  if (!clocks_.update(peers, options_.max_clock_drift_ms, now)) return;
+  const State state = clocks_.state();
+  tell_shards(ClockJudged{state == State::kAhead, clocks_.cluster_offset_ms()}, turn);
+  if (state == before) return;
+  if (state == State::kInSync)
+    return turn.env.telemetry.log(LogLevel::kInfo,
+                                  "the local clock agrees with the cluster time again");
+  const int64_t error_ms = clock_offset_ms(now) - *clocks_.cluster_offset_ms();
+  turn.env.telemetry.log(LogLevel::kError,
+                         describe_clock_error(state, error_ms, options_.max_clock_drift_ms));
 }
 
 }  // namespace vordb::cluster

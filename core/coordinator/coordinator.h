@@ -88,6 +88,9 @@ class Coordinator {
   // Repeats requests, asks other owners, and ends operations that have timed out.
   void tick(Turn& turn);
 
+  // Discards the hybrid time. Only for a node that has joined another cluster.
+  void reset_clock() { hlc_ = HlcClock(); }
+
   // Requests that were not answered yet.
   size_t waiting() const {
     return pending_.size() + locks_.waiting() + (ready_.size() - next_ready_);

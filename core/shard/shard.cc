@@ -2,6 +2,7 @@
 // actors go through one queue, in order.
 #include "core/shard/shard.h"
 
+#include <cstdlib>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "core/base/fields.h"
 #include "core/env/shard_knobs.h"
 #include "core/env/shard_sites.h"
+#include "core/shard/corrected_clock.h"
 #include "core/shard/muted_network.h"
 #include "core/shard/shard_impl.h"
 #include "core/storage/codec.h"
@@ -36,17 +38,29 @@ struct Shard::Call final : LocalVnodes {
   Impl& s;
   Env& env;
   std::optional<MutedEnv> muted;
+  std::optional<CorrectedEnv> corrected;
+
+  // The interfaces for actors that have hybrid clocks. The wall clock is checked at every use,
+  // since a single wrong reading would spread to all replicas (C33).
+  Env& checked_env() {
+    if (!s.clock.cluster_offset_ms) return env;
+    const Instant now = env.clock.now();
+    const int64_t error_ms = cluster::clock_offset_ms(now) - *s.clock.cluster_offset_ms;
+    if (uint64_t(std::abs(error_ms)) <= s.options->max_clock_drift_ms) return env;
+    return corrected.emplace(env, now.wall_ms - uint64_t(error_ms)).env;
+  }
+  // Before the node serves, its wall clock has not been compared with any peer's. A wall time of 0
+  // lets the hybrid clocks continue from their stored upper bound.
+  Env& starting_env() { return muted.emplace(corrected.emplace(env, 0).env).env; }
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
-    return {env,         *s.configuration, *s.options,    s.cache, s.outbox, s.started.node,
-            s.suspected, s.service,        s.clock_ahead, *this};
+    return {checked_env(),  *s.configuration, *s.options, s.cache,       s.outbox,
+            s.started.node, s.suspected,      s.service,  s.clock.ahead, *this};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
-    if (is_held(s.service) && !muted) muted.emplace(env);
-    Env& door = is_held(s.service) ? muted->env : env;
-    return {door,
+    return {is_held(s.service) ? starting_env() : checked_env(),
             *s.configuration,
             *s.options,
             s.cache,
@@ -56,7 +70,7 @@ struct Shard::Call final : LocalVnodes {
             s.vnodes.hlc_upper_bound,
             s.vnodes.fetches,
             s.vnodes.metrics,
-            s.clock_ahead};
+            s.clock.ahead};
   }
 
   void tell_network() {
@@ -174,7 +188,7 @@ struct Shard::Call final : LocalVnodes {
     s.found = std::move(m.members);
     tell_network();
   }
-  void handle(ActorId, ClockJudged&& m) { s.clock_ahead = m.ahead; }
+  void handle(ActorId, ClockJudged&& m) { s.clock = m; }
   void handle(ActorId, ServiceChanged&& m) {
     s.service = m.service;
     std::move(s.held.begin(), s.held.end(), std::back_inserter(s.requests));
@@ -191,6 +205,9 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, NodeReborn&& m) {
     s.cache.clear();
     s.found.clear();
+    // The times of a node on its own were never compared with those of a peer.
+    if (m.configuration->cluster_id != s.configuration->cluster_id)
+      s.coordinator.edit().reset_clock();
     s.started.node = m.node;
     s.started.incarnation = m.configuration->member(m.node)->admitted;
     s.vnodes.become(s.started);

@@ -45,7 +45,7 @@ struct Shard::Impl {
   std::vector<NodeNumber> suspected;
   std::map<NodeNumber, FoundMember> found;
   Service service = Service::kFull;
-  bool clock_ahead = false;
+  ClockJudged clock;
   KeyCache cache;
   uint64_t ticks = 0;
   uint64_t configured_at = 0;  // the tick of the last configuration change
@@ -66,9 +66,9 @@ struct Shard::Impl {
   void add_to(Fingerprint& fingerprint) const;
 
   VORDB_FIELDS(Impl, index, options, started, configuration, membership, coordinator, vnodes,
-               suspected, found, service, clock_ahead, cache, ticks, configured_at, reported,
-               reported_at, outbox, requests, held, next_out, next_request, draining,
-               committed_in_turn, commits, turned_away)
+               suspected, found, service, clock, cache, ticks, configured_at, reported, reported_at,
+               outbox, requests, held, next_out, next_request, draining, committed_in_turn, commits,
+               turned_away)
 };
 
 }  // namespace vordb

@@ -194,7 +194,9 @@ const Setting kTable[] = {
      .member = &S::max_clock_drift_ms,
      .min = 100,
      .max = kDayMs,
-     .meaning = "A node whose clock is this far ahead of its peers refuses writes, ms."},
+     .meaning =
+         "Largest tolerated difference between a node's clock and the cluster time, in ms. Beyond "
+         "it the node uses the cluster time and, if its clock is ahead, rejects writes."},
 
     {.name = "default_ttl_seconds",
      .group = "Expiry",

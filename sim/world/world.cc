@@ -55,7 +55,8 @@ NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered
 // Two clocks that are each off by this much are not too far apart for one another.
 int64_t clock_offset_ms(const Scenario& scenario, uint32_t machines) {
   if (machines == 1) return kClockOffsetMsMax;
-  const int64_t tolerated_ms = int64_t(scenario.node.max_clock_drift_ms) / 2 - kClockMarginMs;
+  const int64_t drift_ms = int64_t(scenario.node.max_clock_drift_ms);
+  const int64_t tolerated_ms = drift_ms / 2 - std::min(kClockMarginMs, drift_ms / 10);
   return std::clamp<int64_t>(tolerated_ms, 0, kClockOffsetMsMax);
 }
 

@@ -338,4 +338,17 @@ TEST_CASE("founding: a node that waits to found may be told to join instead") {
   CHECK(lab.used(at).cluster_id == lab.used(0).cluster_id);
 }
 
+TEST_CASE("founding: initial and joining members compare clocks before they serve (C33)") {
+  Lab lab(3);
+  const auto check_detected = [&](size_t index) {
+    lab.nodes[index]->wall_ahead_ms = 600'000;
+    REQUIRE(lab.run_until(10'000, [&] { return lab.nodes[index]->number != 0; }));
+    CHECK(lab.nodes[index]->clock_ahead);
+  };
+  lab.place_founders(3);
+  for (size_t i = 0; i < 3; ++i) lab.start(i);
+  check_detected(2);
+  check_detected(lab.add("n4", {0}));
+}
+
 }  // namespace founding_test

@@ -1,0 +1,33 @@
+// The interfaces of a shard with another wall time, for calls during which the machine's wall clock
+// cannot be trusted (C33).
+#pragma once
+
+#include <cstdint>
+
+#include "core/env/env.h"
+
+namespace vordb {
+
+class CorrectedClock final : public Clock {
+ public:
+  explicit CorrectedClock(Instant now) : now_(now) {}
+
+  uint64_t wall_ms() override { return now_.wall_ms; }
+  uint64_t monotonic_us() override { return now_.monotonic_us; }
+
+ private:
+  Instant now_;
+};
+
+struct CorrectedEnv {
+  CorrectedEnv(const Env& of, uint64_t wall_ms)
+      : clock({wall_ms, of.clock.monotonic_us()}), env{clock,        of.network, of.disk, of.random,
+                                                       of.telemetry, of.knobs,   of.sites} {}
+  CorrectedEnv(const CorrectedEnv&) = delete;
+  CorrectedEnv& operator=(const CorrectedEnv&) = delete;
+
+  CorrectedClock clock;
+  Env env;
+};
+
+}  // namespace vordb
