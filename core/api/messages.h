@@ -13,6 +13,7 @@
 
 #include "core/api/client_api.h"
 #include "core/api/delivery.h"
+#include "core/api/peer_health.h"
 #include "core/api/service.h"
 #include "core/api/users.h"
 #include "core/base/fields.h"
@@ -186,12 +187,6 @@ struct ConfigurationInUse {
   uint16_t shard = 0;
   uint64_t epoch = 0;
   VORDB_FIELDS(ConfigurationInUse, shard, epoch)
-};
-
-// Membership -> every shard: these members are silent. Affects routing, never safety.
-struct PeersSuspected {
-  std::vector<NodeNumber> nodes;  // ascending
-  VORDB_FIELDS(PeersSuspected, nodes)
 };
 
 // Membership -> every shard: the life of each other member that counts, and its address.

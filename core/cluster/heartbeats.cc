@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
+#include "core/base/sort_unique.h"
 #include "core/cluster/chain.h"
 #include "core/cluster/quorum.h"
 
@@ -69,15 +70,32 @@ bool Heartbeats::may_send_news(NodeNumber to, uint64_t now_us, uint64_t interval
   return true;
 }
 
-bool Heartbeats::suspect(std::vector<NodeNumber> silent) {
-  if (silent == suspected_) return false;
-  suspected_ = std::move(silent);
+bool Heartbeats::update_suspects(const Configuration& current, NodeNumber self,
+                                 const std::vector<NodeNumber>& silent) {
+  PeersSuspected found;
+  for (const Member& m : current.members) {
+    if (m.node == self || m.status == MemberStatus::kRemoved) continue;
+    const HealthReport& report = peers_[m.node].health;
+    const bool is_silent = contains(silent, m.node);
+    const bool is_blocked = !is_silent && (report.disk_stalled || contains(report.silent, self));
+    if (is_blocked) found.blocked.push_back(m.node);
+    if (is_silent || is_blocked || m.status == MemberStatus::kDown) found.nodes.push_back(m.node);
+    if (!is_silent && report.slow) found.slow.push_back(m.node);
+    for (const NodeNumber other : report.silent)
+      found.broken_links.emplace_back(std::minmax(m.node, other));
+  }
+  std::erase_if(found.broken_links, [&](const PeersSuspected::Link& link) {
+    return found.is_suspected(link.first) || found.is_suspected(link.second);
+  });
+  sort_unique(found.broken_links);
+  if (found == suspected_) return false;
+  suspected_ = std::move(found);
   return true;
 }
 
 void Heartbeats::check() const {
   VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "a node starts, then sends");
-  VORDB_ASSERT(std::is_sorted(suspected_.begin(), suspected_.end()),
+  VORDB_ASSERT(std::is_sorted(suspected().begin(), suspected().end()),
                "equal lists have equal orders");
 }
 

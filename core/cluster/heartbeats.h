@@ -9,12 +9,23 @@
 #include <utility>
 #include <vector>
 
+#include "core/api/peer_health.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/cluster/configuration.h"
 #include "core/cluster/recognition.h"
 
 namespace vordb::cluster {
+
+// What a member reports about itself in each heartbeat (pb::Heartbeat).
+struct HealthReport {
+  bool disk_stalled = false;
+  bool slow = false;
+  std::vector<NodeNumber> silent;
+
+  bool operator==(const HealthReport&) const = default;
+  VORDB_FIELDS(HealthReport, disk_stalled, slow, silent)
+};
 
 class Heartbeats {
  public:
@@ -51,9 +62,15 @@ class Heartbeats {
   // once in this interval. If so, it counts as sent.
   bool may_send_news(NodeNumber to, uint64_t now_us, uint64_t interval_us);
 
-  // The members that count as silent. True: others than before.
-  bool suspect(std::vector<NodeNumber> silent);
-  const std::vector<NodeNumber>& suspected() const { return suspected_; }
+  void record_health(NodeNumber from, HealthReport report) {
+    peers_[from].health = std::move(report);
+  }
+  // Recomputes peer_health() from the members' last reports and from the members that are silent
+  // towards this node. Returns true if it has changed.
+  bool update_suspects(const Configuration& current, NodeNumber self,
+                       const std::vector<NodeNumber>& silent);
+  const PeersSuspected& peer_health() const { return suspected_; }
+  const std::vector<NodeNumber>& suspected() const { return suspected_.nodes; }
 
   void check() const;
 
@@ -63,11 +80,12 @@ class Heartbeats {
     uint64_t heard_us = 0;
     uint64_t news_us = 0;   // when news was last sent to it or requested from it
     uint64_t rival_us = 0;  // when a life of it answered that is not followed
-    VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us)
+    HealthReport health;
+    VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us, health)
   };
 
   std::map<NodeNumber, Peer> peers_;
-  std::vector<NodeNumber> suspected_;  // ascending
+  PeersSuspected suspected_;
   uint64_t started_us_ = 0;
   uint64_t due_us_ = 0;
   VORDB_FIELDS(Heartbeats, peers_, suspected_, started_us_, due_us_)

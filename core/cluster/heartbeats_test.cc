@@ -85,13 +85,30 @@ TEST_CASE("heartbeats: as another member the node starts with no knowledge of th
   Heartbeats heartbeats = started();
   CHECK(heartbeats.is_due(200, kLimits));
   heartbeats.heard(2, 5, true, 200);
-  CHECK(heartbeats.suspect({3}));
-  CHECK_FALSE(heartbeats.suspect({3}));
+  CHECK(heartbeats.update_suspects(members(3), 1, {3}));
+  CHECK_FALSE(heartbeats.update_suspects(members(3), 1, {3}));
   heartbeats.begin_anew(205);
   CHECK(heartbeats.suspected().empty());
   CHECK_FALSE(heartbeats.hears(2, 205, kLimits));
   CHECK(heartbeats.started_us() == 205);
   CHECK_MESSAGE(!heartbeats.is_due(205, kLimits), "the others were told a moment ago");
+}
+
+TEST_CASE("heartbeats: a member that is not silent may still be unable to serve (C34)") {
+  using Nodes = std::vector<NodeNumber>;
+  Heartbeats heartbeats = started();
+  heartbeats.record_health(2, {.disk_stalled = true});
+  heartbeats.record_health(3, {.silent = {1, 4}});
+  heartbeats.record_health(4, {.slow = true});
+  heartbeats.record_health(5, {.silent = {4, 6}});
+  heartbeats.update_suspects(members(6), 1, {6});
+  CHECK(heartbeats.suspected() == Nodes{2, 3, 6});
+  CHECK(heartbeats.peer_health().blocked == Nodes{2, 3});
+  CHECK(heartbeats.peer_health().slow == Nodes{4});
+  CHECK(heartbeats.peer_health().broken_links == std::vector<PeersSuspected::Link>{{4, 5}});
+  heartbeats.record_health(2, {});
+  CHECK(heartbeats.update_suspects(members(6), 1, {6}));
+  CHECK(heartbeats.suspected() == Nodes{3, 6});
 }
 
 }  // namespace

@@ -190,6 +190,7 @@ void Membership::become(NodeNumber node, Turn& turn) {
   to_self_.clear();
   early_.clear();
   heartbeats_.begin_anew(turn.env.clock.monotonic_us());
+  health_.silent.clear();
   lives_ = {};
   recognition_ = Recognition(recognition_.life(), Service::kFull, 0);
   contacts_ = Contacts(options_);

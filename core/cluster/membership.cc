@@ -316,6 +316,7 @@ void Membership::tick(Turn& turn) {
     give_up_disk("this disk is an older copy, put in the place of the one that served", turn);
   if (join_) tick_join(turn);
   tick_founding(turn);
+  check_own_health(turn);
   if (current_->epoch == 0) return;
   tell_removal(turn);
   heal(turn);

@@ -166,6 +166,7 @@ class Membership {
   pb::Heartbeat heartbeat(NodeNumber to, Turn& turn) const;
   void send_heartbeat(NodeNumber to, Turn& turn);
   void send_heartbeats(Turn& turn);
+  void check_own_health(Turn& turn);
   void find_suspects(Turn& turn);
   void record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
@@ -249,6 +250,8 @@ class Membership {
 
   Heartbeats heartbeats_;
   ClockMonitor clocks_;
+  HealthReport health_;  // of this node
+  uint64_t slow_until_us_ = 0;
   Lives lives_;
   Recognition recognition_;
   Contacts contacts_;
@@ -262,9 +265,9 @@ class Membership {
   uint64_t lacking_told_us_ = 0;   // when the log last said that this program is too old
   bool removal_told_ = false;
   VORDB_FIELDS(Membership, options_, self_, healing_, nonce_, current_, chain_, changes_,
-               installing_, pending_, last_op_, to_self_, early_, heartbeats_, clocks_, lives_,
-               recognition_, contacts_, join_, founding_, founder_, moves_, features_seen_us_,
-               lacking_told_us_, removal_told_)
+               installing_, pending_, last_op_, to_self_, early_, heartbeats_, clocks_, health_,
+               slow_until_us_, lives_, recognition_, contacts_, join_, founding_, founder_, moves_,
+               features_seen_us_, lacking_told_us_, removal_told_)
 };
 
 }  // namespace vordb::cluster

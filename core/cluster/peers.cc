@@ -13,6 +13,13 @@ namespace vordb::cluster {
 
 namespace {
 
+// A write may wait for several disk operations in a row, so a disk is slow if one takes this
+// fraction of the request timeout.
+constexpr uint64_t kSlowDiskDivisor = 4;
+// A slow disk gets little traffic, so a moment without a backlog does not show that it has
+// recovered.
+constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
+
 // Whether the message is of nodes that found a cluster: one to another, or a question to a node
 // that may be in a cluster already.
 bool is_of_founders(const pb::ClusterMessage& body) {
@@ -196,6 +203,7 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
   if (message.has_promise()) epoch = message.promise().epoch();
   if (message.has_accepted()) epoch = message.accepted().epoch();
   if (epoch == 0 || !recognition_.votes()) return;
+  if (asks && health_.disk_stalled) return;  // the votes would pile up behind the stalled commit
   if (asks && epoch > (installing_ ? current_->epoch : current_->epoch + 1)) {
     early_[from] = message;
     return;
@@ -214,6 +222,9 @@ void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbe
   const LifePoint life{heartbeat.life(), heartbeat.boot(), heartbeat.position()};
   if (lives_.heard(from, life, heartbeat.serves())) note_lives(std::nullopt, turn);
   record_clock(from, heartbeat, turn);
+  heartbeats_.record_health(from, {heartbeat.disk_stalled(),
+                                   heartbeat.slow(),
+                                   {heartbeat.silent().begin(), heartbeat.silent().end()}});
 }
 
 pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
@@ -226,6 +237,9 @@ pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
   heartbeat.set_sent_us(now_us);
   if (const Member* receiver = current_->member(to))
     heartbeat.set_echo_us(clocks_.echo_us(receiver->node_id, now_us));
+  heartbeat.set_disk_stalled(health_.disk_stalled);
+  heartbeat.set_slow(health_.slow || is_held(recognition_.service()));
+  heartbeat.mutable_silent()->Assign(health_.silent.begin(), health_.silent.end());
   return heartbeat;
 }
 
@@ -259,13 +273,35 @@ bool Membership::silent(NodeNumber node, const Turn& turn) const {
   return heartbeats_.is_silent(node, turn.env.clock.monotonic_us(), patience(turn));
 }
 
-void Membership::find_suspects(Turn& turn) {
-  std::vector<NodeNumber> suspects;
+void Membership::check_own_health(Turn& turn) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const DiskBacklog backlog = turn.env.disk.backlog();
+  const uint64_t timeout_ms =
+      std::min(options_.write_quorum_timeout_ms, options_.read_quorum_timeout_ms);
+  if (backlog.stalled() || backlog.age_us >= timeout_ms * 1000 / kSlowDiskDivisor)
+    slow_until_us_ = now_us + kSlowDiskPenaltyUs;
+  HealthReport health{backlog.stalled(), now_us < slow_until_us_, {}};
   for (const Member& m : current_->members) {
-    if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
-    if (m.status == MemberStatus::kDown || silent(m.node, turn)) suspects.push_back(m.node);
+    if (m.node != self_ && m.status != MemberStatus::kRemoved && silent(m.node, turn))
+      health.silent.push_back(m.node);
   }
-  if (heartbeats_.suspect(suspects)) tell_shards(PeersSuspected{std::move(suspects)}, turn);
+  if (health == health_) return;
+  if (health.disk_stalled && !health_.disk_stalled) {
+    turn.env.telemetry.log(LogLevel::kError,
+                           absl::StrCat("the disk is stalled: an operation has been pending for ",
+                                        backlog.age_us / 1000,
+                                        " ms. This node's replicas reject requests until it "
+                                        "completes; check the device of data_dir"));
+  } else if (!health.disk_stalled && health_.disk_stalled) {
+    turn.env.telemetry.log(LogLevel::kWarning, "the disk has recovered from its stall");
+  }
+  health_ = std::move(health);
+  heartbeats_.hurry();
+}
+
+void Membership::find_suspects(Turn& turn) {
+  if (heartbeats_.update_suspects(*current_, self_, health_.silent))
+    tell_shards(heartbeats_.peer_health(), turn);
 }
 
 void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {

@@ -2,6 +2,7 @@
 #include "core/coordinator/coordinator.h"
 
 #include <algorithm>
+#include <climits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,8 +16,18 @@ namespace vordb::coordinator {
 
 namespace {
 
-bool is_suspected(NodeNumber node, const Turn& turn) {
-  return std::binary_search(turn.suspected.begin(), turn.suspected.end(), node);
+// Routing penalties. A broken link to another replica costs 1.
+constexpr int kSlowPenalty = 100;
+constexpr int kSuspectedPenalty = 1000;
+
+// 0 for a healthy node that is connected to all replicas in `among`.
+int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, const Turn& turn) {
+  if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
+  int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
+  for (const NodeNumber other : sets.nodes) {
+    if (turn.peers.is_broken(node, other) && (sets.bit(other) & among) != 0) ++penalty;
+  }
+  return penalty;
 }
 
 }  // namespace
@@ -31,17 +42,38 @@ NodeNumber first_choice(const OwnerSets& sets, OwnerMask among, OwnerMask withou
                         const Turn& turn) {
   const OwnerMask left = among & sets.members & ~without;
   NodeNumber best = 0;
-  int best_rank = 3;
+  int best_rank = INT_MAX;
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & left) == 0) continue;
-    const bool self = node == turn.node;
-    const int rank = self && !self_last ? 0 : self || is_suspected(node, turn) ? 2 : 1;
+    const int own_rank = self_last ? kSuspectedPenalty : -1;
+    const int rank = node == turn.node ? own_rank : routing_penalty(node, sets, sets.members, turn);
     if (rank < best_rank) {
       best = node;
       best_rank = rank;
     }
   }
   return best;
+}
+
+OwnerMask preferred_quorum(const Work& work, const Turn& turn) {
+  const OwnerSets& sets = work.sets;
+  OwnerMask suspected = 0;
+  for (const NodeNumber node : turn.peers.nodes) suspected |= sets.bit(node);
+  OwnerMask preferred = sets.members & ~suspected;
+  for (;;) {
+    OwnerMask worst = 0;
+    int worst_penalty = 0;
+    for (const NodeNumber node : sets.nodes) {
+      if (node == work.mutator) continue;  // the others must be able to repair it
+      const int penalty = routing_penalty(node, sets, preferred, turn);
+      if (penalty <= worst_penalty || (sets.bit(node) & preferred) == 0) continue;
+      worst = sets.bit(node);
+      worst_penalty = penalty;
+    }
+    // A suspected member that responds has recovered, so asking it does no harm.
+    if (worst == 0 || !sets.reached(preferred & ~worst, work.needed)) return preferred | suspected;
+    preferred &= ~worst;
+  }
 }
 
 std::string_view bucket_named(const ClientRequest& request) {

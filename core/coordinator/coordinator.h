@@ -58,11 +58,12 @@ struct Turn {
   const NodeOptions& options;
   const KeyCache& cache;  // of this shard's vnodes, for prefetching
   std::vector<Envelope>& outbox;
-  NodeNumber node = 0;                       // this node
-  const std::vector<NodeNumber>& suspected;  // nodes to be asked last; ascending
+  NodeNumber node = 0;  // this node
+  const PeersSuspected& peers;
   Service service = Service::kFull;
   bool clock_ahead = false;  // mutations are refused
   LocalVnodes& vnodes;
+  bool disk_stalled = false;  // this node's vnodes reject requests
 };
 
 class Coordinator {
@@ -207,9 +208,14 @@ inline bool is_allowed(const ClientRequest& request, const Turn& turn) {
 }
 
 // The node to ask first, among the members in `among` and not in `without`: this one unless
-// `self_last`, then nodes that are not suspected, then the others. 0: there is none.
+// `self_last`, then healthy nodes, then slow or partly connected ones, then suspected ones (C34).
+// 0: there is none.
 NodeNumber first_choice(const OwnerSets& sets, OwnerMask among, OwnerMask without, bool self_last,
                         const Turn& turn);
+
+// The members to ask first for a read quorum. Slow and partly connected ones are left out
+// while the others suffice: a response may oblige its sender to repair other replicas.
+OwnerMask preferred_quorum(const Work& work, const Turn& turn);
 
 // Addresses `message` to the vnode of its placement on `node`.
 template <typename M>

@@ -132,7 +132,8 @@ LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& tur
   }
   // In a cluster of one node without a recent refusal, mutate() sends every mutation to its vnode
   // at once.
-  const bool in_order = turn.configuration.members.size() == 1 && troubled_until_us_.empty();
+  const bool in_order =
+      turn.configuration.members.size() == 1 && troubled_until_us_.empty() && !turn.disk_stalled;
   return locks_of(request, name, in_order);
 }
 
@@ -389,7 +390,7 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
 }
 
 bool Coordinator::troubled(PlacementId placement, Turn& turn) const {
-  if (turn.env.buggify(CoordinatorSite::kAsksSelfLast)) return true;
+  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAsksSelfLast)) return true;
   if (troubled_until_us_.empty()) return false;
   const auto at = troubled_until_us_.find(placement);
   return at != troubled_until_us_.end() && turn.env.clock.monotonic_us() < at->second;

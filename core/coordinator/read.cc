@@ -77,7 +77,7 @@ void Coordinator::gather(OpId op, Turn& turn) {
   work.unsure.clear();
   work.known = CausalToken{pending_.find(op)->placement, {}, {}};
   work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(work.round, turn);
-  send_reads(op, ~OwnerMask{0}, turn);
+  send_reads(op, preferred_quorum(work, turn), turn);
 }
 
 void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {

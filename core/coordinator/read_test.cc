@@ -334,4 +334,21 @@ TEST_CASE("coordinator: the listing of keys asks one owner a partition, then the
   CHECK(lab.waiting() == 0);
 }
 
+TEST_CASE("coordinator: slow and partly connected replicas are asked last (C34)") {
+  for (const PeersSuspected& peers :
+       {PeersSuspected{.slow = {2}}, PeersSuspected{.broken_links = {{2, 3}, {2, 4}}}}) {
+    CoordinatorLab lab({2, 3, 4});
+    lab.peers() = peers;
+    lab.submit(Operation::kPut, "lww 2,1");
+    CHECK(lab.count<KeyMutation>(3) == 1);
+    lab.submit(Operation::kGet, "lww 2,2");
+    CHECK(lab.count<KeyRead>() == 2);
+    CHECK(lab.count<KeyRead>(2) == 0);
+    lab.submit(Operation::kGet, "lww 1,3");
+    CHECK(lab.count<KeyRead>(2) == 1);
+    lab.advance(300);
+    CHECK(lab.count<KeyRead>(2) == 3);
+  }
+}
+
 }  // namespace read_test

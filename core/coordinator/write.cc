@@ -53,9 +53,7 @@ NodeNumber Coordinator::choose_mutator(const Pending& pending, Turn& turn) const
                         turn);
   }
   const NodeNumber node = turn.configuration.answerer(pending.placement);
-  const bool suspected =
-      node != turn.node && std::binary_search(turn.suspected.begin(), turn.suspected.end(), node);
-  return suspected ? 0 : node;
+  return turn.peers.is_suspected(node) ? 0 : node;
 }
 
 void Coordinator::begin_mutation(OpId op, Turn& turn) {

@@ -69,6 +69,18 @@ enum class FreeSpace : uint8_t {
   kLittle,  // less than half of the reserve: only what frees space is written
 };
 
+// The incomplete operations of a node's disk, over all shards.
+struct DiskBacklog {
+  // An operation that has been pending for this long marks the disk as stalled (C34).
+  static constexpr uint64_t kStalledUs = 5'000'000;
+
+  uint64_t age_us = 0;  // of the oldest commit, sync or read; 0: none is pending
+  uint64_t bytes = 0;   // of the batches that are not durable yet
+
+  bool stalled() const { return age_us >= kStalledUs; }
+  VORDB_FIELDS(DiskBacklog, age_us, bytes)
+};
+
 class Disk {
  public:
   virtual ~Disk() = default;
@@ -96,6 +108,9 @@ class Disk {
   virtual void close_snapshot(SnapshotId snapshot) = 0;
 
   virtual FreeSpace free_space() = 0;
+
+  // Never waits for the device. A disk that does not model time has no backlog.
+  virtual DiskBacklog backlog() { return {}; }
 
   // Whether the disk has met damage in some data family, on behalf of any reader, and the family
   // was not erased since. Other reads may still be right.

@@ -29,6 +29,16 @@ namespace {
 // The tags under which a driver's own events are counted; messages between actors follow them.
 enum Tag : uint8_t { kTagRequest, kTagCommitted, kTagRead, kTagPeer, kTagTick, kTagMessages };
 
+// Peers send data at their own pace, so a disk that falls behind must drop it to bound the node's
+// memory. Anti-entropy resends it. A burst that the disk absorbs quickly has a higher limit.
+bool pauses_replication(const DiskBacklog& backlog) {
+  constexpr uint64_t kBurstUs = 500'000;
+  constexpr uint64_t kBurstBytesMax = 256 << 20;
+  constexpr uint64_t kSustainedBytesMax = 16 << 20;
+  return backlog.stalled() ||
+         backlog.bytes >= (backlog.age_us < kBurstUs ? kBurstBytesMax : kSustainedBytesMax);
+}
+
 }  // namespace
 
 // One call of a driver: the shard, and the interfaces that it was lent.
@@ -55,8 +65,9 @@ struct Shard::Call final : LocalVnodes {
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
-    return {checked_env(),  *s.configuration, *s.options, s.cache,       s.outbox,
-            s.started.node, s.suspected,      s.service,  s.clock.ahead, *this};
+    return {checked_env(),      *s.configuration, *s.options, s.cache,       s.outbox,
+            s.started.node,     s.peers,          s.service,  s.clock.ahead, *this,
+            s.backlog.stalled()};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
@@ -70,7 +81,9 @@ struct Shard::Call final : LocalVnodes {
             s.vnodes.hlc_upper_bound,
             s.vnodes.fetches,
             s.vnodes.metrics,
-            s.clock.ahead};
+            s.clock.ahead,
+            s.backlog.stalled(),
+            s.peers.blocked};
   }
 
   void tell_network() {
@@ -183,7 +196,7 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, BucketChange&& m) { step_membership(std::move(m)); }
   void handle(ActorId, ConfigurationInUse&& m) { step_membership(std::move(m)); }
   void handle(ActorId, ShardReport&& m) { step_membership(std::move(m)); }
-  void handle(ActorId, PeersSuspected&& m) { s.suspected = std::move(m.nodes); }
+  void handle(ActorId, PeersSuspected&& m) { s.peers = std::move(m); }
   void handle(ActorId, MembersFound&& m) {
     s.found = std::move(m.members);
     tell_network();
@@ -266,6 +279,8 @@ struct Shard::Call final : LocalVnodes {
     }
     if (is_held(s.service)) return;
     if (const auto why = s.stopped_at_door(by, message)) return turn_away(from, *why);
+    if (pauses_replication(s.backlog) && (message.has_digest() || is_between_vnodes(message)))
+      return;
     if (message.has_digest()) {
       vnode::Turn turn = vnode_turn();
       return s.vnodes.hear_digest(message, turn);
@@ -424,6 +439,7 @@ void Shard::tick(Env& env) {
   Impl& s = *impl_;
   Call call(s, env);
   env.telemetry.received(ActorKind::kCoordinator, kTagTick);
+  s.backlog = env.disk.backlog();
   coordinator::Turn turn = call.coordinator_turn();
   s.coordinator.edit().tick(turn);
   if (s.membership) {
@@ -434,7 +450,8 @@ void Shard::tick(Env& env) {
   }
   if (++s.ticks % env.knobs.shard.report_look_ticks == 0) call.report();
   // While the node is held its disk may be a copy, from which nothing must be deleted.
-  if (!is_held(s.service)) {
+  // Paused vnodes announce nothing, so their peers send no repairs that would be dropped.
+  if (!is_held(s.service) && !pauses_replication(s.backlog)) {
     vnode::Turn vnodes = call.vnode_turn();
     s.vnodes.tick(vnodes);
   }

@@ -10,6 +10,7 @@
 #include "core/api/service.h"
 #include "core/base/ids.h"
 #include "core/base/lag_histogram.h"
+#include "core/env/disk.h"
 
 namespace vordb {
 
@@ -30,6 +31,7 @@ struct ShardFigures {
   uint64_t keys_purged = 0;
   uint64_t contexts_withheld = 0;  // causal contexts too large to be given to a client
   uint64_t commits = 0;
+  DiskBacklog disk;  // of the whole node
   uint64_t corrupt_vnodes = 0;
   bool heals = false;  // the node leaves because its data is damaged, to return empty
   uint64_t waiting_operations = 0;
@@ -61,7 +63,7 @@ struct ShardFigures {
   uint64_t stable_lag_ms = 0;
   LagHistogram convergence;  // samples: from durable here until every owner has confirmed it
   std::map<NodeNumber, PeerFigures> peers;
-  std::vector<NodeNumber> suspected;  // members that have sent nothing lately
+  std::vector<NodeNumber> suspected;  // members that are not expected to respond
   bool alone = false;                 // there are other members, and all are suspected
   std::vector<NodeNumber> awaited;    // members that a started node waits for before it serves
   std::string why_joining;            // of a node that is to become a member

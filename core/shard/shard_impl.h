@@ -42,7 +42,8 @@ struct Shard::Impl {
   std::optional<Cow<cluster::Membership>> membership;
   Cow<coordinator::Coordinator> coordinator;
   VnodeSet vnodes;
-  std::vector<NodeNumber> suspected;
+  PeersSuspected peers;
+  DiskBacklog backlog;  // at the last tick
   std::map<NodeNumber, FoundMember> found;
   Service service = Service::kFull;
   ClockJudged clock;
@@ -65,8 +66,8 @@ struct Shard::Impl {
   // Adds the state that Shard::fingerprint() covers.
   void add_to(Fingerprint& fingerprint) const;
 
-  VORDB_FIELDS(Impl, index, options, started, configuration, membership, coordinator, vnodes,
-               suspected, found, service, clock, cache, ticks, configured_at, reported, reported_at,
+  VORDB_FIELDS(Impl, index, options, started, configuration, membership, coordinator, vnodes, peers,
+               backlog, found, service, clock, cache, ticks, configured_at, reported, reported_at,
                outbox, requests, held, next_out, next_request, draining, committed_in_turn, commits,
                turned_away)
 };

@@ -73,13 +73,14 @@ ShardFigures Shard::figures(uint64_t now_ms) const {
   figures.contexts_withheld = s.coordinator->contexts_withheld();
   figures.repairs = s.coordinator->repairs();
   figures.turned_away = s.turned_away;
-  figures.suspected = s.suspected;
+  figures.suspected = s.peers.nodes;
+  figures.disk = s.backlog;
   figures.alone = s.configuration->has_others(s.started.node) &&
                   std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
                               [&](const Member& member) {
                                 return member.node == s.started.node ||
                                        member.status == MemberStatus::kRemoved ||
-                                       contains(s.suspected, member.node);
+                                       s.peers.is_suspected(member.node);
                               });
   if (s.membership) {
     figures.heals = (*s.membership)->heals();

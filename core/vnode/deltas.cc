@@ -183,7 +183,7 @@ void Deltas::begin_push(KeyPush push) {
   const bool by_dot = push.dot.counter != 0;
   const bool nothing = push.subkeys.empty() && !by_dot;
   if (vnode.corrupt() || vnode.gone() || !vnode.status.fenced || push.pv != vnode.roles.pv ||
-      nothing || turn.env.buggify(VnodeSite::kRefusesPush) ||
+      nothing || turn.disk_stalled || turn.env.buggify(VnodeSite::kRefusesPush) ||
       (by_dot && !vnode.durable.known().contains(push.dot))) {
     return Acknowledgements(*this).send_ack(waiter, true);
   }

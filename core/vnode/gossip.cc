@@ -17,6 +17,7 @@ using crdt::Dot;
 // Sends what the peer's clock lacks. A vnode that is not complete sends nothing: its entries may
 // show dots that it has not settled.
 void Gossip::begin(NodeNumber to) {
+  if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
   const bool receives = contains(vnode.roles.receivers, to);
   if (!receives || !peer || !peer->fenced || vnode.progress.in_round(to)) return;

@@ -30,6 +30,7 @@ std::optional<ClientError> Mutations::refusal(const KeyMutation& mutation) const
   if (vnode.corrupt()) return damaged();
   if (!vnode.status.fenced) return unmet();
   if (turn.clock_ahead) return clock_ahead();
+  if (turn.disk_stalled) return disk_stalled();
   const FreeSpace space = turn.env.disk.free_space();
   if (space == FreeSpace::kLow && adds(mutation.operation)) {
     return rejected(ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",

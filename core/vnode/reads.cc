@@ -40,6 +40,8 @@ void Reads::begin(KeyRead&& read) {
   }
   if (vnode.corrupt()) {
     reply.error = damaged();
+  } else if (turn.disk_stalled) {
+    reply.error = disk_stalled();
   } else if (!vnode.status.fenced || (read.alone && !vnode.status.synced)) {
     reply.error = unmet();
   } else if (read.seen && read.seen->placement == vnode.id &&
@@ -222,10 +224,10 @@ void Reads::answer_state(const KeyRead& read, std::shared_ptr<const KeyState> st
 void Reads::begin_listing(KeyList list) {
   // Only one owner is asked. One that lacks a snapshot, or has dropped its data, would leave out
   // keys that all others have.
-  if (vnode.gone() || !vnode.status.fenced || !vnode.status.synced) {
+  if (vnode.gone() || !vnode.status.fenced || !vnode.status.synced || turn.disk_stalled) {
     KeyListReply refused;
     refused.op = list.op;
-    refused.error = vnode.gone() ? not_owner() : unmet();
+    refused.error = vnode.gone() ? not_owner() : turn.disk_stalled ? disk_stalled() : unmet();
     turn.outbox.push_back(to_coordinator(vnode.self.node, list, std::move(refused)));
     return;
   }

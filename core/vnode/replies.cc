@@ -42,6 +42,11 @@ ClientError clock_ahead() {
                   "set its clock right");
 }
 
+ClientError disk_stalled() {
+  return rejected(ErrorCode::kUnavailable, "the disk of a replica is stalled",
+                  "retry; /readyz identifies the affected node");
+}
+
 ClientError bucket_gone() {
   return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
 }

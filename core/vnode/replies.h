@@ -29,6 +29,7 @@ ClientError unmet();       // the vnode is not fenced, or not in step with anoth
 ClientError behind();      // the client has seen more than this replica
 ClientError unsure_of_token();
 ClientError clock_ahead();
+ClientError disk_stalled();
 ClientError bucket_gone();
 
 // Refuse requests for a placement that this node does not serve, and so keeps no vnode for. Such

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "core/api/messages.h"
@@ -28,7 +29,9 @@ struct Turn {
   HlcUpperBound& hlc_upper_bound;
   uint32_t& fetches;  // snapshots that vnodes of this shard are receiving
   VnodeMetrics& metrics;
-  bool clock_ahead = false;  // this node's clock is too far ahead: it takes no mutations
+  bool clock_ahead = false;   // this node's clock is too far ahead: it takes no mutations
+  bool disk_stalled = false;  // requests are rejected
+  std::span<const NodeNumber> blocked_peers = {};  // see PeersSuspected::blocked
 };
 
 // How often pulse() comes.

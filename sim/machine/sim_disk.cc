@@ -41,6 +41,8 @@ void SimDisk::close_snapshot(SnapshotId snapshot) { live().close_snapshot(snapsh
 
 FreeSpace SimDisk::free_space() { return live().free_space(); }
 
+DiskBacklog SimDisk::backlog() { return live().backlog(); }
+
 bool SimDisk::damaged() { return live().damage_met(); }
 
 uint64_t SimDisk::position() { return live().position(); }

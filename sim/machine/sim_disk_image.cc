@@ -81,6 +81,7 @@ void SimDiskImage::finish_read(std::vector<SimDiskEvent>& events) {
 }
 
 void SimDiskImage::enqueue(Group&& turn) {
+  for (Commit& commit : turn) commit.queued_us = *now_us_;
   queue_.insert(queue_.end(), std::make_move_iterator(turn.begin()),
                 std::make_move_iterator(turn.end()));
   begin_write();
@@ -138,7 +139,7 @@ std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId
                               choices_.below(Decision::kReadAsOfQuestion, 2) == 0;
   const uint64_t due_us = due_in(Decision::kReadTime, knobs_.read_us_min, knobs_.read_us_max);
   LateRead& read = late_reads_.emplace_back(
-      LateRead{shard, actor, op, request, std::nullopt, records_.groups(), due_us});
+      LateRead{shard, actor, op, request, std::nullopt, records_.groups(), due_us, *now_us_});
   if (as_of_question) {
     if (result.status.ok()) ++counts_[DiskFault::kStaleRead].injected;
     read.held = std::move(result);
@@ -187,6 +188,17 @@ SnapshotId SimDiskImage::open_snapshot() {
 void SimDiskImage::close_snapshot(SnapshotId snapshot) {
   const size_t closed = snapshots_.erase(snapshot);
   VORDB_ASSERT(closed == 1, "a snapshot is closed once");
+}
+
+DiskBacklog SimDiskImage::backlog() const {
+  DiskBacklog backlog;
+  if (writing()) backlog.age_us = *now_us_ - in_flight_.front().queued_us;
+  if (reading())
+    backlog.age_us = std::max(backlog.age_us, *now_us_ - late_reads_.front().queued_us);
+  for (const Group* group : {&in_flight_, &queue_}) {
+    for (const Commit& commit : *group) backlog.bytes += commit.batch.bytes();
+  }
+  return backlog;
 }
 
 FreeSpace SimDiskImage::free_space() {

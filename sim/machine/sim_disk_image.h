@@ -129,6 +129,10 @@ class SimDiskImage {
 
   // ---- Oracles, which look at the disk without the node and without counting as reads.
   const SimRecords& records() const { return records_; }
+  DiskBacklog backlog() const;
+  size_t pending_operations() const {
+    return queue_.size() + in_flight_.size() + late_reads_.size();
+  }
   // Over all that the node's future can depend on.
   std::pair<uint64_t, uint64_t> fingerprint() const;
 
@@ -140,6 +144,7 @@ class SimDiskImage {
     ActorId actor;
     OpId op;
     Batch batch;
+    uint64_t queued_us = 0;
   };
   using Group = std::vector<Commit>;
   struct LateRead {
@@ -151,6 +156,7 @@ class SimDiskImage {
         held;         // the result as of the question; else it is made as of the answer
     uint64_t groups;  // how many had been written when it was asked
     uint64_t due_us;
+    uint64_t queued_us;
   };
 
   // SimDisk's half.

@@ -209,7 +209,8 @@ class CoordinatorLab {
     coordinator_.configuration_changed(c);
     take_out();
   }
-  void suspect(std::vector<NodeNumber> nodes) { suspected_ = std::move(nodes); }
+  void suspect(std::vector<NodeNumber> nodes) { suspected_.nodes = std::move(nodes); }
+  PeersSuspected& peers() { return suspected_; }
   void pause(bool paused) { service_ = paused ? Service::kReading : Service::kFull; }
   void set_clock_ahead(bool ahead) { clock_ahead_ = ahead; }
   void advance(uint64_t ms) {
@@ -304,7 +305,7 @@ class CoordinatorLab {
   Configuration configuration_;
   NodeOptions options_;
   KeyCache cache_{0};
-  std::vector<NodeNumber> suspected_;
+  PeersSuspected suspected_;
   Service service_ = Service::kFull;
   bool clock_ahead_ = false;
   std::vector<Envelope> outbox_;

@@ -1,0 +1,39 @@
+// The failure detector's view of the other members (C34). It affects routing, never safety.
+#pragma once
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+
+namespace vordb {
+
+// Membership -> every shard. All lists are ascending.
+struct PeersSuspected {
+  using Link = std::pair<NodeNumber, NodeNumber>;  // the lower number first
+
+  // Not expected to respond: silent, marked down, or among `blocked`.
+  std::vector<NodeNumber> nodes;
+  // Running, but unable to store data from this node: its messages do not reach them, or their disk
+  // is stalled.
+  std::vector<NodeNumber> blocked;
+  // Expected to respond late: they are starting, or their disk was slow recently.
+  std::vector<NodeNumber> slow;
+  // Pairs of members that are not suspected, of which at least one cannot reach the other.
+  std::vector<Link> broken_links;
+
+  bool is_suspected(NodeNumber node) const {
+    return std::binary_search(nodes.begin(), nodes.end(), node);
+  }
+  bool is_slow(NodeNumber node) const { return std::binary_search(slow.begin(), slow.end(), node); }
+  bool is_broken(NodeNumber a, NodeNumber b) const {
+    return std::binary_search(broken_links.begin(), broken_links.end(), Link(std::minmax(a, b)));
+  }
+
+  bool operator==(const PeersSuspected&) const = default;
+  VORDB_FIELDS(PeersSuspected, nodes, blocked, slow, broken_links)
+};
+
+}  // namespace vordb
