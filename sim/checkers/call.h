@@ -50,6 +50,7 @@ struct Call {
   uint32_t limit = 0;
   std::optional<std::string> after;
   std::string context;          // the token given back, or empty
+  bool forged = false;          // the client has modified `context`
   Span context_origin;          // when the call that brought `context` ran
   bool context_of_all = false;  // that call was a read of the whole key
   // And the elements of the set that it showed, ascending; null: it was none of a whole set.

@@ -28,7 +28,7 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
              causes.stalled || cluster_troubled || ahead || overtaken ||
              context_->may_be_unheard_of(call);
     case ErrorCode::kBadRequest:
-      return std::max(call.w, call.r) > plan.config.replication_n;
+      return call.forged || std::max(call.w, call.r) > plan.config.replication_n;
     case ErrorCode::kDiskFull:
       return causes.no_space;
     case ErrorCode::kCorrupt:

@@ -61,6 +61,7 @@ const char* to_string(Property property) {
                                                       "deleted_user_refused",
                                                       "allowed_not_refused",
                                                       "user_changes_kept",
+                                                      "forged_context_rejected",
                                                       "canary"};
   return kNames[int(property)];
 }

@@ -63,9 +63,10 @@ enum class Property : uint8_t {
   kInTouch,            // faults over, every member hears every other, wherever they are
   kTrueDiskStays,      // no member yields to a copy of its disk
   kOnlyAllowedServed,  // C31: a user is served only what a configuration of its node allows
-  kDeletedUserRefused,  // C31: by each node once it uses the epoch of the deletion
-  kAllowedNotRefused,   // C31: a user that has the right is not refused as forbidden
-  kUserChangesKept,     // C30: users are what the changes of operators have made of them
+  kDeletedUserRefused,     // C31: by each node once it uses the epoch of the deletion
+  kAllowedNotRefused,      // C31: a user that has the right is not refused as forbidden
+  kUserChangesKept,        // C30: users are what the changes of operators have made of them
+  kForgedContextRejected,  // C32
   kCanary,  // of a scenario with a canary: fails in one run of a hundred, whatever the node does
 };
 inline constexpr int kProperties = int(Property::kCanary) + 1;

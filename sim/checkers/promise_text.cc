@@ -113,6 +113,8 @@ const char* promise_of(Property property) {
     case Property::kUserChangesKept:
       return "Users change only as operators asked, and a change is in use at its node when it is "
              "answered.";
+    case Property::kForgedContextRejected:
+      return "A request with a modified causal context is rejected.";
     case Property::kCanary:
       return "Nothing: of a scenario with a canary one run in a hundred fails, whatever happens.";
   }

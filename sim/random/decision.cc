@@ -135,6 +135,8 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "is_prefix",
                                           "prefix",
                                           "grant",
+                                          "forges",
+                                          "forgery",
                                           "next"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);

@@ -167,6 +167,8 @@ enum class Decision : uint8_t {
   kIsPrefix,
   kPrefix,
   kGrant,
+  kForges,
+  kForgery,
   kNext,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kNext) + 1;

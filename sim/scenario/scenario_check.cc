@@ -129,6 +129,8 @@ absl::Status check_scenario(const Scenario& scenario) {
     if (absl::Status status = check_bucket(scenario, i); !status.ok()) return status;
   }
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
+  if (scenario.workload.hostile > scenario.workload.clients)
+    return wrong("/clients/hostile", "is at most /clients/count");
   return check_size(scenario);
 }
 

@@ -74,6 +74,7 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
   number(json, "switch_per_million", workload.switch_per_million);
   number(json, "impatient_per_million", workload.impatient_per_million);
   number(json, "users", workload.users);
+  number(json, "hostile", workload.hostile);
   number(json, "timeout_ms", workload.timeout_ms);
   number(json, "patience_ms", workload.patience_ms);
 }

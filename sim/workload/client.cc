@@ -133,6 +133,7 @@ void SimClient::answer(std::string_view bytes, bool of_earlier_life) {
   if (!current_.has_value() || !waiting_ || answer->request_id != request_id_)
     return of_earlier_life ? void() : late(answer->request_id, answer->reply);
   waiting_ = false;
+  host_->check_response(*current_, answer->reply, sent_at_us_);
   if (answer->reply.kind == ClientReply::Kind::kError) return failed(answer->reply.error);
   finish(answer->reply);
 }

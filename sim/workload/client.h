@@ -18,6 +18,7 @@
 #include "sim/random/bound.h"
 #include "sim/random/chooser.h"
 #include "sim/workload/client_wire.h"
+#include "sim/workload/hostile.h"
 #include "sim/workload/workload.h"
 
 namespace vordb::sim {
@@ -52,6 +53,8 @@ class ClientHost {
   // A line of the trace that nobody hashes; only worth making when there is a sink.
   virtual void note(uint32_t client, const std::string& text) = 0;
   virtual bool is_heard() const = 0;
+  // An attempt that was sent at `sent_at_us` got this response, which may be an error.
+  virtual void check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) = 0;
   // A mutation was acknowledged, and the oracles know it.
   virtual void acknowledged(const Call& call, const ClientReply& reply) = 0;
   virtual void late_answer(uint32_t client, const std::string& text) = 0;
@@ -197,6 +200,7 @@ class SimClient {
   std::optional<Repeat> to_repeat_;
   std::vector<Abandoned> abandoned_;
   std::vector<Seen> seen_;
+  CollidingKeys colliding_keys_;
   std::deque<Call> script_;
   uint32_t node_ = 0;
   uint32_t unheard_ = 0;             // attempts in a row that reached nobody

@@ -61,6 +61,14 @@ void SimClient::dress(Call& call, const Choices& choices) {
       choices.chance(Decision::kHasToken, plan_.token_per_million))
     call.request_token =
         "t" + std::to_string(choices.bits(Decision::kToken)) + "-" + std::to_string(index_);
+  const bool hostile = index_ < plan_.hostile;
+  if (hostile && !call.request_token.empty())
+    call.request_token = colliding_keys_.next(call) + "-" + std::to_string(index_);
+  if (hostile && on_key && !seen_.empty() && choices.chance(Decision::kForges, 500'000)) {
+    call.context = forge_context(seen_.back().context, choices);
+    call.forged = true;
+    return;
+  }
   if (!on_key || churns || !choices.chance(Decision::kGivesContext, plan_.context_per_million))
     return;
   // A counter's reset with a context has a meaning of its own; it is not modelled.

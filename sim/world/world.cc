@@ -409,6 +409,14 @@ void World::note(uint32_t client, const std::string& text) {
   trace_.comment(now_us_, Voice::client(client), text);
 }
 
+void World::check_response(const Call& call, const ClientReply& reply, uint64_t) {
+  if (!call.forged) return;
+  findings_.evaluated(Property::kForgedContextRejected, true);
+  if (reply.kind != ClientReply::Kind::kError || reply.error.outcome != Outcome::kRejected)
+    findings_.violated(Property::kForgedContextRejected,
+                       name_of(call) + " was executed with a forged context");
+}
+
 void World::acknowledged(const Call& call, const ClientReply& reply) {
   const BucketPlan& plan = catalogue_->bucket(call.bucket);
   const bool plain =

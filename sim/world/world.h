@@ -107,6 +107,7 @@ class World : public ClientHost,
   uint64_t carried_out_before_us() const override;
   void note(uint32_t client, const std::string& text) override;
   bool is_heard() const override { return trace_.heard(); }
+  void check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) override;
   void acknowledged(const Call& call, const ClientReply& reply) override;
   void late_answer(uint32_t client, const std::string& text) override;
 
