@@ -62,6 +62,8 @@ const char* to_string(Property property) {
                                                       "allowed_not_refused",
                                                       "user_changes_kept",
                                                       "forged_context_rejected",
+                                                      "quorum_available",
+                                                      "queues_bounded",
                                                       "canary"};
   return kNames[int(property)];
 }

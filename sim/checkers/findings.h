@@ -67,6 +67,8 @@ enum class Property : uint8_t {
   kAllowedNotRefused,      // C31: a user that has the right is not refused as forbidden
   kUserChangesKept,        // C30: users are what the changes of operators have made of them
   kForgedContextRejected,  // C32
+  kQuorumAvailable,        // I10: requests with a healthy quorum succeed
+  kQueuesBounded,          // I10: a permanent fault lets no queue grow
   kCanary,  // of a scenario with a canary: fails in one run of a hundred, whatever the node does
 };
 inline constexpr int kProperties = int(Property::kCanary) + 1;

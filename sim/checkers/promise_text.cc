@@ -115,6 +115,12 @@ const char* promise_of(Property property) {
              "answered.";
     case Property::kForgedContextRejected:
       return "A request with a modified causal context is rejected.";
+    case Property::kQuorumAvailable:
+      return "Under permanent faults, a request through a healthy node succeeds if its quorum is "
+             "healthy.";
+    case Property::kQueuesBounded:
+      return "Under permanent faults, the disk queue and the pending requests of every node stay "
+             "bounded.";
     case Property::kCanary:
       return "Nothing: of a scenario with a canary one run in a hundred fails, whatever happens.";
   }

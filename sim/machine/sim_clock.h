@@ -48,6 +48,11 @@ class NodeTime {
   }
   uint32_t steps() const { return steps_; }
 
+  // An error beyond max_clock_drift_ms. The node reads it, but wall_ms() and therefore the oracles
+  // exclude it: it must never appear in a timestamp or an expiry (C33).
+  void set_error_ms(int64_t error_ms) { error_ms_ = error_ms; }
+  int64_t error_ms() const { return error_ms_; }
+
  private:
   uint64_t local_us() const {
     const int64_t passed = int64_t(*now_us_ - base_us_);
@@ -58,6 +63,7 @@ class NodeTime {
   uint64_t base_us_ = 0;
   uint64_t base_local_us_ = 0;
   int64_t offset_ms_ = 0;
+  int64_t error_ms_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;
   int32_t ppm_ = 0;
   uint32_t steps_ = 0;
@@ -67,7 +73,7 @@ class SimClock : public Clock {
  public:
   explicit SimClock(const NodeTime& time) : time_(time) {}
   void attach(const NodeTime& time) { time_.bind(time); }
-  uint64_t wall_ms() override { return time_->wall_ms(); }
+  uint64_t wall_ms() override { return time_->wall_ms() + uint64_t(time_->error_ms()); }
   uint64_t monotonic_us() override { return time_->monotonic_us(); }
 
  private:

@@ -11,10 +11,10 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr const char* kStreamNames[] = {"unnamed",  "world",  "machine", "shard",      "random",
-                                        "disk",     "link",   "arrival", "connection", "client",
-                                        "calls",    "behind", "fault",   "strike",     "moment",
-                                        "operator", "knobs",  "sites",   "site",       "users"};
+constexpr const char* kStreamNames[] = {
+    "unnamed", "world",      "machine", "shard", "random", "disk",  "link",
+    "arrival", "connection", "client",  "calls", "behind", "fault", "strike",
+    "moment",  "operator",   "knobs",   "sites", "site",   "users", "permanent"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "buffered",
                                           "first_start",
@@ -137,6 +137,8 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "grant",
                                           "forges",
                                           "forgery",
+                                          "faulty_nodes",
+                                          "permanent_fault",
                                           "next"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);

@@ -34,8 +34,9 @@ enum class StreamKind : uint8_t {
   kSites,       // by Site, from 1: whether it is on, and how much
   kSite,        // by Site: whether it strikes
   kUsers,       // how operators change users
+  kPermanent,   // the permanent faults, and the restarts during them
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kUsers) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kPermanent) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {
@@ -169,6 +170,8 @@ enum class Decision : uint8_t {
   kGrant,
   kForges,
   kForgery,
+  kFaultyNodes,
+  kPermanentFault,
   kNext,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kNext) + 1;

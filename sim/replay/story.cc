@@ -106,7 +106,7 @@ void StoryWriter::starts(uint32_t node) {
 
 void StoryWriter::enter(std::string_view phase) {
   phase_ = phase;
-  if (phase != "settle") return;
+  if (phase != "settle" && phase != "recover") return;
   // Every fault ends here.
   for (StoryFault& fault : story_.faults) fault.end_us = std::min(fault.end_us, now_us_);
 }

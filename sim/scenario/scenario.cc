@@ -139,6 +139,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "one-node-crashes",
                                                  "partition-delay",
                                                  "partitions",
+                                                 "permanent-faults",
                                                  "rolling-upgrade",
                                                  "three-node-crashes",
                                                  "ttl-and-deletes",

@@ -25,10 +25,11 @@ struct Scenario {
 
   std::string text;  // all of it, as JSON: what this was read from, with its overrides
   std::string name;
-  uint64_t seed = 1;              // of a run that is given none
-  uint64_t duration_ms = 10'000;  // of the phase with faults and load
-  uint64_t settle_ms = 2'000;     // after it: no faults, then every key is read
-  uint64_t converge_ms = 60'000;  // so long at most, until all owners of all data are equal
+  uint64_t seed = 1;                 // of a run that is given none
+  uint64_t duration_ms = 10'000;     // of the phase with faults and load
+  uint64_t permanent_faults_ms = 0;  // of the phase with permanent faults; 0: none
+  uint64_t settle_ms = 2'000;        // after it: no faults, then every key is read
+  uint64_t converge_ms = 60'000;     // so long at most, until all owners of all data are equal
   NodeOptions node;
   struct Nodes {
     uint32_t count = 1;  // found the cluster before the load begins
@@ -53,8 +54,8 @@ struct Scenario {
     uint64_t run_relevant_ms = 10'000;
     VORDB_FIELDS(Minimum, acknowledged, crashes, relevant, run_relevant_ms)
   } minimum;
-  VORDB_FIELDS(Scenario, text, name, seed, duration_ms, settle_ms, converge_ms, node, nodes,
-               durability, workload, faults, canary, minimum)
+  VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
+               node, nodes, durability, workload, faults, canary, minimum)
 };
 
 // `overrides`: JSON pointers to values that replace the file's, such as {"/duration_ms", "2000"}.

@@ -131,6 +131,9 @@ absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (scenario.workload.hostile > scenario.workload.clients)
     return wrong("/clients/hostile", "is at most /clients/count");
+  if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)
+    return wrong("/permanent_faults_ms",
+                 "needs a healthy majority: set /nodes/count to at least 3");
   return check_size(scenario);
 }
 

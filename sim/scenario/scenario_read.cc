@@ -142,6 +142,7 @@ Scenario read_scenario(const Json& json) {
   scenario.name = text(json, "name");
   number(json, "seed", scenario.seed);
   number(json, "duration_ms", scenario.duration_ms);
+  number(json, "permanent_faults_ms", scenario.permanent_faults_ms);
   number(json, "settle_ms", scenario.settle_ms);
   number(json, "converge_ms", scenario.converge_ms);
   flag(json, "canary", scenario.canary);

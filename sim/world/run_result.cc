@@ -39,6 +39,10 @@ void judge(const Scenario& scenario, RunResult& result) {
       result.untested.push_back(std::string("the injector of ") + to_string(FaultKind(kind)) +
                                 " died: it is overdue by " + std::to_string(overdue_us) + " us");
   }
+  if (scenario.permanent_faults_ms > 0 && !result.node_lost &&
+      result.findings.count(Property::kQuorumAvailable).relevant == 0)
+    result.untested.emplace_back(
+        "no request was checked under permanent faults: raise permanent_faults_ms");
   if (whole && result.findings.count(Property::kAnsweredOnce).evaluated == 0)
     result.untested.push_back("no answer was checked");
   result.outcome = result.untested.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;

@@ -78,6 +78,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       configuration_oracle_(findings_),
       // Of a chooser of its own: the run is the same with and without it.
       canary_dies_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
+      permanent_(scenario),
       sites_(scenario.faults, chooser_),
       odd_knobs_(has_odd_knobs(scenario.faults, chooser_)) {}
 
@@ -359,6 +360,8 @@ NowBounds World::now_bounds() const {
     lead_ms = std::max(lead_ms, time.highest_lead_ms());
   }
   bounds.high_ms = uint64_t(int64_t(NodeTime::true_ms(now_us_)) + lead_ms) + 1;
+  bounds.low_ms -= permanent_.clock_tolerance_ms();
+  bounds.high_ms += permanent_.clock_tolerance_ms();
   return bounds;
 }
 
@@ -388,9 +391,11 @@ ErrorCauses World::causes(uint32_t node, uint64_t since_us) const {
   causes.clock_stepped = clock_steps() > 0;
   causes.stalled = faults_->stalled_long_since(since_us - std::min(since_us, kStallLagUs));
   if (alone()) return causes;
-  causes.elsewhere = asked_others_us_ >= since_us;
-  causes.unreachable =
-      std::max(unwell_us_, misjudged_us_) >= felt_us || faults_->disturbed_since(felt_us);
+  // A node with a stalled disk or a wrong clock passes its requests to other replicas.
+  const bool permanent = permanent_.drained_us() > felt_us;
+  causes.elsewhere = asked_others_us_ >= since_us || causes.stalled || permanent;
+  causes.unreachable = permanent || std::max(unwell_us_, misjudged_us_) >= felt_us ||
+                       faults_->disturbed_since(felt_us);
   causes.changing = restless_us_ >= felt_us;
   causes.outside = operators_->duty(node) != Duty::kServing || causes.changing;
   return causes;
@@ -402,15 +407,18 @@ uint64_t World::carried_out_before_us() const {
   const uint64_t longest_us =
       (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000 +
       kPauseUsMax + 2 * (kNetworkFaultUsMax + kSlowLinkUsMax);
-  return now_us_ - std::min(now_us_, longest_us);
+  // Or on a disk that is stalled for a whole phase.
+  const uint64_t from_us =
+      now_us_ < permanent_.drained_us() + longest_us ? permanent_.started_us() : now_us_;
+  return from_us - std::min(from_us, longest_us);
 }
 
 void World::note(uint32_t client, const std::string& text) {
   trace_.comment(now_us_, Voice::client(client), text);
 }
 
-void World::check_response(const Call& call, const ClientReply& reply, uint64_t) {
-  if (!call.forged) return;
+void World::check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
+  if (!call.forged) return permanent_.check_response(*this, call, reply, sent_at_us, findings_);
   findings_.evaluated(Property::kForgedContextRejected, true);
   if (reply.kind != ClientReply::Kind::kError || reply.error.outcome != Outcome::kRejected)
     findings_.violated(Property::kForgedContextRejected,

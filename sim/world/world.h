@@ -4,6 +4,8 @@
 //
 // A run has six parts: the cluster forms; the buckets are made; load and faults; faults end, and
 // the cluster must come to rest and converge; every key is read once more through every node.
+// With `permanent_faults_ms`, two more phases follow the load: membership changes complete, and the
+// load continues under permanent faults (permanent_faults.h).
 #pragma once
 
 #include <cstdint>

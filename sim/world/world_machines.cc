@@ -22,7 +22,7 @@ void World::boot(uint32_t index) {
   Machine& machine = machines_[index];
   SimNode& node = *machine.node;
   const Duty duty = operators_->duty(index);
-  if (node.up() || duty == Duty::kSpare || duty == Duty::kDead) return;
+  if (node.up() || duty == Duty::kSpare || duty == Duty::kDead || permanent_.is_dead(index)) return;
   // A process begins at the time that its disk says.
   note_lead(int64_t(highest_upper_bound_ms(node.disk())) - int64_t(NodeTime::true_ms(now_us_)));
   machine.last_boot_us = now_us_;
@@ -39,7 +39,7 @@ void World::boot(uint32_t index) {
 
 std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
   // Once faults are over, all is as usual.
-  if (!odd_knobs_ || phase_ >= Phase::kSettle) return std::make_shared<const Knobs>();
+  if (!odd_knobs_ || phase_ > Phase::kLoad) return std::make_shared<const Knobs>();
   auto knobs = std::make_shared<const Knobs>(
       draw_knobs(chooser_.stream(StreamKind::kKnobs, index + 1), scenario_.faults.odd_knobs_max));
   const std::string odd = text_of(*knobs);

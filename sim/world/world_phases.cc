@@ -16,7 +16,8 @@ constexpr uint64_t kFormFaultsUsMax = 8'000'000;
 constexpr uint64_t kPhaseUsMax = 60'000'000;  // without faults, each part ends within this
 
 const char* name_of(int phase) {
-  static constexpr const char* kNames[] = {"form", "setup", "load", "settle", "audit", "done"};
+  static constexpr const char* kNames[] = {"form",      "setup",  "load",  "recover",
+                                           "permanent", "settle", "audit", "done"};
   return kNames[phase];
 }
 
@@ -84,11 +85,19 @@ void World::enter(Phase phase) {
   } else if (phase == Phase::kLoad) {
     mode = SimClient::Mode::kLoad;
     faults_->start(now_us_);
-  } else if (phase == Phase::kSettle) {
+  } else if (phase == Phase::kPermanent) {
+    mode = SimClient::Mode::kLoad;
+    permanent_.start(*this, chooser_.stream(StreamKind::kPermanent), now_us_);
+  } else if (phase == Phase::kRecover || phase == Phase::kSettle) {
     faults_->stop(now_us_);
-    for (Machine& machine : machines_) machine.node->set_knobs(std::make_shared<const Knobs>());
+    for (uint32_t machine = 0; machine < nodes(); ++machine) {
+      machines_[machine].node->set_knobs(std::make_shared<const Knobs>());
+      if (permanent_.is_dead(machine)) plan_boot(machine, 0);
+    }
+    permanent_.stop(*this);
     if (scenario_.canary) look_at_canary();
-    quiet_from_us_ = std::max(links_->last_arrival_us(), faults_->stalled_until_us());
+    quiet_from_us_ =
+        std::max({links_->last_arrival_us(), faults_->stalled_until_us(), permanent_.drained_us()});
     // What may be forgotten at some time is forgotten by the slowest clock.
     const NowBounds now = now_bounds();
     settle_us_max_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
@@ -167,8 +176,18 @@ void World::advance_phase() {
       if (why.empty()) return enter(Phase::kLoad);
       break;
     case Phase::kLoad:
-      if (lasted_us >= scenario_.duration_ms * 1000) enter(Phase::kSettle);
-      return;
+      if (lasted_us < scenario_.duration_ms * 1000) return;
+      return enter(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
+    case Phase::kRecover:
+      if (now_us_ < quiet_from_us_) return;
+      limit_us = settle_us_max_;
+      property = Property::kClusterSettles;
+      why = why_not_done();
+      if (why.empty()) return enter(Phase::kPermanent);
+      break;
+    case Phase::kPermanent:
+      if (lasted_us >= scenario_.permanent_faults_ms * 1000) return enter(Phase::kSettle);
+      return permanent_.tick(*this, chooser_.stream(StreamKind::kPermanent), findings_, now_us_);
     case Phase::kSettle: {
       limit_us = settle_us_max_;
       const uint64_t waits_us =
@@ -211,6 +230,7 @@ void World::look_at_calm() {
   for (const uint32_t machine : operators_->in_service()) {
     if (!machines_[machine].node->up()) unwell_us_ = now_us_;
   }
+  if (now_us_ <= permanent_.drained_us()) unwell_us_ = now_us_;
   if (!at_rest()) restless_us_ = now_us_;
   const uint64_t since_us = now_us_ - std::min(now_us_, kCheckEveryUs);
   oracles_->time_passed(

@@ -26,11 +26,12 @@
 #include "sim/workload/workload.h"
 #include "sim/world/faults.h"
 #include "sim/world/operators.h"
+#include "sim/world/permanent_faults.h"
 
 namespace vordb::sim {
 
 struct WorldState {
-  enum class Phase : uint8_t { kForm, kSetup, kLoad, kSettle, kAudit, kDone };
+  enum class Phase : uint8_t { kForm, kSetup, kLoad, kRecover, kPermanent, kSettle, kAudit, kDone };
 
   struct Machine {
     Box<SimNode> node;
@@ -69,6 +70,7 @@ struct WorldState {
   Box<Links> links_;
   Box<Operators> operators_;
   Box<FaultInjector> faults_;
+  PermanentFaults permanent_;
   SiteFaults sites_;
   const bool odd_knobs_;
   Box<Oracles> oracles_;

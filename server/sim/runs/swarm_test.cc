@@ -127,7 +127,7 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario hold") {
   for (const char* scenario :
        {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
         "membership-churn", "moving", "buckets", "founding", "everything", "kill",
-        "partition-delay", "combined", "rolling-upgrade", "users"}) {
+        "partition-delay", "combined", "rolling-upgrade", "users", "permanent-faults"}) {
     check_holds("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
     from += kSeeds;
   }
