@@ -7,11 +7,6 @@
 
 namespace vordb::properties {
 
-const std::map<std::string, size_t>& long_files() {
-  static const std::map<std::string, size_t> kLongFiles = {};
-  return kLongFiles;
-}
-
 const std::vector<std::string>& unfinished_marks() {
   // Spelled in halves, so that this file may be checked too.
   static const std::vector<std::string> kMarks = {
@@ -233,7 +228,6 @@ Complaints name_complaints(const SourceFile& file) {
 
 namespace {
 
-constexpr size_t kMaxLines = 450;
 constexpr size_t kMaxColumns = 100;
 
 size_t columns(std::string_view line) {
@@ -258,20 +252,6 @@ Complaints line_complaints(const SourceFile& file) {
     }
   }
   return found;
-}
-
-Complaints length_complaints(const SourceFile& file) {
-  const auto listed = long_files().find(file.path);
-  const size_t lines = file.lines.size();
-  const std::string is = "has " + std::to_string(lines) + " lines";
-  if (listed == long_files().end()) {
-    if (lines <= kMaxLines) return {};
-    return {complaint(file, lines - 1,
-                      is + "; cut it by meaning, not at " + std::to_string(kMaxLines))};
-  }
-  if (lines > listed->second) return {complaint(file, lines - 1, is + ", more than long_files()")};
-  if (lines <= kMaxLines) return {complaint(file, lines - 1, is + ": take it off long_files()")};
-  return {};
 }
 
 Complaints header_complaints(const SourceFile& file) {

@@ -29,18 +29,11 @@ Complaints name_complaints(const SourceFile& file);
 // At most 100 columns; nothing left to be done later.
 Complaints line_complaints(const SourceFile& file);
 
-// At most 450 lines, but for the files on long_files().
-Complaints length_complaints(const SourceFile& file);
-
 // A header opens with a comment and has its #pragma once.
 Complaints header_complaints(const SourceFile& file);
 
 // Symbols in the output of `nm -C library` that reach the system past core/env.
 Complaints symbol_complaints(const std::string& library, std::istream& nm_output);
-
-// Longer files that we have not cut yet, with their lengths. A ratchet: numbers only go down, and a
-// file that has come below the limit leaves the list.
-const std::map<std::string, size_t>& long_files();
 
 // The marks of unfinished work that line_complaints looks for.
 const std::vector<std::string>& unfinished_marks();

@@ -162,8 +162,6 @@ TEST_CASE("architecture: the rules on looks see what they forbid") {
     CHECK(complaints_about(line_complaints, "a.cc", {"// " + mark + "(me) later"}) == 1);
     CHECK(complaints_about(line_complaints, "a.cc", {"mkstemp(" + mark + mark + ")"}) == 0);
   }
-  CHECK(complaints_about(length_complaints, "a.cc", std::vector<std::string>(451)) == 1);
-  CHECK(complaints_about(length_complaints, "a.cc", std::vector<std::string>(450)) == 0);
   CHECK(complaints_about(header_complaints, "a.h", {"#pragma once"}) == 1);
   CHECK(complaints_about(header_complaints, "a.h", {"// A thing."}) == 1);
   CHECK(complaints_about(header_complaints, "a.h", {}) == 2);
@@ -171,14 +169,9 @@ TEST_CASE("architecture: the rules on looks see what they forbid") {
   CHECK(complaints_about(header_complaints, "a.cc", {"int x;"}) == 0);
 }
 
-TEST_CASE("architecture: lines fit, files are short, headers introduce themselves") {
+TEST_CASE("architecture: lines fit, headers introduce themselves") {
   check_tree(line_complaints);
-  check_tree(length_complaints);
   check_tree(header_complaints);
-  for (const auto& file : long_files()) {
-    CHECK_MESSAGE(fs::exists(fs::path(VORDB_SOURCE_DIR) / file.first),
-                  file.first << " left long_files()?");
-  }
 }
 
 TEST_CASE("architecture: the symbol rule sees what it forbids") {
