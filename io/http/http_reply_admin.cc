@@ -92,11 +92,9 @@ HttpResponse to_http(const HandoffInfo& handoff) {
                      {"from", move.from},
                      {"to", move.to}});
   }
-  OrderedJson json = {{"version", handoff.version},
-                      {"moving", handoff.moves.size()},
-                      {"draining", handoff.draining},
-                      {"draining_here", handoff.draining_here},
-                      {"waits_for", handoff.waits_for}};
+  OrderedJson json = {{"version", handoff.version},   {"moving", handoff.moves.size()},
+                      {"draining", handoff.draining}, {"draining_here", handoff.draining_here},
+                      {"joining", handoff.joining},   {"waits_for", handoff.waits_for}};
   append_figures(json, handoff.figures);
   json["moves"] = std::move(moves);
   return answer(200, json);

@@ -78,6 +78,7 @@ struct HandoffInfo {
   // Partitions whose earlier owners still hand over, and how many wait for this node.
   uint32_t draining = 0;
   uint32_t draining_here = 0;
+  std::vector<std::string> joining;    // nodes whose partitions are not assigned yet
   std::vector<std::string> waits_for;  // silent members without which some may not end
   // Of this node: its name and what it counts.
   std::vector<std::pair<std::string, uint64_t>> figures;

@@ -230,6 +230,12 @@ void NodeView::handoff(Answer<HandoffInfo> done) {
     HandoffInfo info = handoff_of(*configuration);
     info.waits_for = names_of(
         *configuration, cluster::holding_up(*configuration, samples.front().figures.suspected));
+    for (const Member& member : configuration->members) {
+      if (member.status == MemberStatus::kJoining) info.joining.push_back(member.node_id);
+    }
+    const Service service = samples.front().figures.service;
+    if (configuration->epoch == 0 || service == Service::kReading || service == Service::kNothing)
+      info.joining.push_back(options_.node_id);
     info.figures = handoff_figures(sum_of(samples));
     done(std::move(info));
   });

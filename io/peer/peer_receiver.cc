@@ -219,8 +219,9 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     const uint64_t own = shared.identity().cluster;
     if (hello.cluster() != own && hello.cluster() != 0 && own != 0) {
       // It may want to join: membership decides, and data is refused message by message.
-      shared.logger->info("peer {} belongs to another cluster; only membership listens to it",
-                          peer_name(hello));
+      shared.logger->info(
+          "peer {} does not share a cluster with this node yet; accepting join messages only",
+          peer_name(hello));
     }
     answer(single_batch(0, welcome));
   }

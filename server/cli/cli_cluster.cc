@@ -169,7 +169,7 @@ void print_plan(Cli& cli, const Json& answer) {
 
 std::string progress_bar(size_t done, size_t total) {
   constexpr size_t kWidth = 40;
-  const size_t filled = total == 0 ? kWidth : done * kWidth / total;
+  const size_t filled = done * kWidth / total;
   return fmt::format("[{}{}] {}/{} partitions", std::string(filled, '#'),
                      std::string(kWidth - filled, '.'), done, total);
 }
@@ -185,13 +185,16 @@ int watch_handoff(Cli& cli) {
     if (status != kCliOk) return status;
     const size_t left = json.value("moving", size_t{0}) + json.value("draining", size_t{0});
     total = std::max(total, left);
-    std::string bar = progress_bar(total - left, total);
+    const auto joining = json.value("joining", std::vector<std::string>{});
+    std::string bar = total == 0 ? "no handoff in progress" : progress_bar(total - left, total);
+    if (left == 0 && !joining.empty())
+      bar = fmt::format("waiting for {} to join the cluster", fmt::join(joining, ", "));
     const auto silent = json.value("waits_for", std::vector<std::string>{});
     if (!silent.empty()) bar += fmt::format(", waits for {}, silent", fmt::join(silent, ", "));
-    if (cli.out_is_terminal) cli.out << '\r' << bar << std::flush;
+    if (cli.out_is_terminal) cli.out << fmt::format("\r{:<{}}", bar, shown.size()) << std::flush;
     if (!cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
     shown = bar;
-    if (left == 0) break;
+    if (left == 0 && joining.empty()) break;
     std::this_thread::sleep_for(kWatchPause);
   }
   if (cli.out_is_terminal) cli.out << '\n';

@@ -341,7 +341,7 @@ TEST_CASE("ping, status and the cluster from the shell") {
   CHECK(contains(cli({"cluster", "ring", "--partitions"}).out, "255"));
   CHECK(cli.json({"ring"})["owners"].size() == 256);
   CHECK(contains(cli({"handoff"}).out, "moving: 0"));
-  CHECK(contains(cli({"handoff", "--watch"}).out, "0/0 partitions"));
+  CHECK(contains(cli({"handoff", "--watch"}).out, "no handoff in progress"));
   CHECK(cli({"repair"}).status == kCliOk);
   CHECK(cli({"full-sync"}).status == kCliOk);
   const CliResult plan = cli({"plan", "join", "node2"});
