@@ -1,6 +1,6 @@
 // vordb: one node. Reads its settings, holds its data directory, runs until SIGTERM or SIGINT, then
 // answers what is in flight and exits. SIGHUP reads the settings again. Exit status: 0 stopped as
-// asked, 1 could not start, 2 wrong settings.
+// asked, 1 could not start, 2 wrong settings, 74 the disk failed or stalled.
 #include <fmt/format.h>
 #include <pthread.h>
 #include <spdlog/spdlog.h>
@@ -117,6 +117,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.write_buffer_mb = settings.cf_write_buffer_size_mb;
   options.block_cache_mb = settings.block_cache_size_mb;
   options.min_free_mb = settings.min_free_mb;
+  options.disk_stall_timeout_ms = settings.disk_stall_timeout_ms;
   options.descriptors = descriptors;
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);
   options.idle_timeout_ms = settings.idle_timeout_ms;
@@ -237,7 +238,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
                                                                   ? "SIGINT"
                                                                   : "the terminal is gone");
   if (!runtime.drain(kDrainMs))
-    log->warn("some clients did not take their answers within {} ms", kDrainMs);
+    log->warn("requests or disk writes were still in flight after {} ms", kDrainMs);
   return 0;
 }
 

@@ -267,6 +267,11 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
                                 [](const PeerSample& other) { return other.connected; })));
   append("vordb_cluster_alone", "1: there are other members, and this node hears none of them.",
          !samples.empty() && samples.front().figures.alone);
+  const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().figures.disk;
+  families->push_back(single("vordb_disk_pending_seconds",
+                             "Age of the oldest incomplete disk operation; 5 or more is a stall.",
+                             kGauge, double(disk.age_us) / 1e6));
+  append("vordb_disk_pending_bytes", "Size of the commits that wait for the disk.", disk.bytes);
   append("vordb_moving_partitions", "Partitions that get new owners.", node.moving_partitions);
   append("vordb_draining_partitions", "Partitions that earlier owners still hand over.",
          node.draining_partitions);

@@ -124,6 +124,10 @@ NodeStatus NodeView::status_of(const Configuration& configuration) const {
 // What an operator is to know who wonders why a node serves nothing.
 std::string NodeView::why_not_serving(const std::string& state, const Configuration& configuration,
                                       const ShardFigures& figures) const {
+  if (state == "disk_stalled") {
+    return "a disk operation has been pending for " + std::to_string(figures.disk.age_us / 1000) +
+           " ms; check the device of data_dir";
+  }
   if (state == "starting") {
     const std::string names = absl::StrJoin(names_of(configuration, figures.awaited), ", ");
     return names.empty() ? "it looks for the other members"
@@ -157,6 +161,10 @@ void NodeView::status(Answer<NodeStatus> done) {
       if (is_held(service) || is_without_vnodes(service)) status.serving = false;
     }
     const ShardFigures& first = samples.front().figures;
+    if (first.disk.stalled()) {
+      status.state = "disk_stalled";
+      status.serving = false;
+    }
     status.alone = status.serving && first.alone;
     if (!status.serving) status.reason = why_not_serving(status.state, *configuration, first);
     status.num_vnodes = std::max(status.num_vnodes, vnodes);

@@ -109,6 +109,7 @@ absl::Status Runtime::Impl::open_store() {
   store_options.block_cache_size_mb = options.block_cache_mb;
   store_options.max_open_files = options.descriptors.store_files;
   store_options.min_free_mb = options.min_free_mb;
+  store_options.stall_timeout_ms = options.disk_stall_timeout_ms;
   store_options.buffered = options.node.durability_buffered;
   store_options.accept_log_loss = options.accept_log_loss;
   store_options.log = [log = logger](std::string_view text) { log->warn("store: {}", text); };
@@ -203,6 +204,7 @@ void Runtime::reread_secrets() {
 }
 
 bool Runtime::drain(uint64_t timeout_ms) {
+  impl_->store->watchdog().begin_shutdown();
   // Shared with the shards: one that drains after the timeout still finds it.
   struct Progress {
     std::mutex mutex;

@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "core/env/disk.h"
+#include "io/rocks/disk_watchdog.h"
 
 namespace rocksdb {
 class DB;
@@ -59,6 +60,7 @@ class GroupCommit {
     ActorId actor;
     OpId op;
     Batch batch;
+    DiskWatchdog::Operation watched = nullptr;  // set in the last commit of a turn
   };
   using Fatal = std::function<void(std::string_view)>;
 

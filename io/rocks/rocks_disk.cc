@@ -110,7 +110,11 @@ void RocksDisk::commit(ActorId actor, OpId op, Batch batch) {
 }
 
 void RocksDisk::end_turn() {
-  if (!turn_.empty()) store_.group_commit().enqueue(turn_);
+  if (turn_.empty()) return;
+  uint64_t bytes = 0;
+  for (const GroupCommit::Commit& commit : turn_) bytes += commit.batch.bytes();
+  turn_.back().watched = store_.watchdog().track(DiskWatchdog::Kind::kCommit, bytes);
+  store_.group_commit().enqueue(turn_);
 }
 
 std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
@@ -123,7 +127,8 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
     if (result) return result;
   }
   store_.read_pool().post([&store = store_, channel = channel_, actor, op, request,
-                           view = std::move(view)] {
+                           view = std::move(view),
+                           watched = store_.watchdog().track(DiskWatchdog::Kind::kRead)] {
     std::vector<DiskEvent> events;
     events.push_back({DiskEvent::Kind::kRead, actor, op, read_device(store, request, view.get())});
     channel->deliver(std::move(events));
@@ -132,10 +137,12 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
 }
 
 ReadResult RocksDisk::read_at_start(const ReadRequest& request) {
+  const DiskWatchdog::Operation watched = store_.watchdog().track(DiskWatchdog::Kind::kRead);
   return read_device(store_, request, snapshot(request.snapshot).get());
 }
 
 absl::Status RocksDisk::commit_at_start(const Batch& batch) {
+  const DiskWatchdog::Operation watched = store_.watchdog().track(DiskWatchdog::Kind::kCommit);
   return store_.group_commit().write_now(batch);
 }
 
@@ -155,6 +162,8 @@ void RocksDisk::close_snapshot(SnapshotId snapshot) {
 }
 
 FreeSpace RocksDisk::free_space() { return store_.free_space(); }
+
+DiskBacklog RocksDisk::backlog() { return store_.watchdog().backlog(); }
 
 bool RocksDisk::damaged() { return store_.damaged(); }
 

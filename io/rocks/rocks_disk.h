@@ -40,6 +40,7 @@ class RocksDisk : public Disk {
   SnapshotId open_snapshot() override;
   void close_snapshot(SnapshotId snapshot) override;
   FreeSpace free_space() override;
+  DiskBacklog backlog() override;
   bool damaged() override;
   uint64_t position() override;
 

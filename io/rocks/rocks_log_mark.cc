@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -92,8 +93,13 @@ absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
   return sync_path(directory, O_RDONLY | O_DIRECTORY);
 }
 
-LogMarker::LogMarker(rocksdb::DB& db, std::string directory, bool buffered, Log log)
-    : db_(db), directory_(std::move(directory)), buffered_(buffered), log_(std::move(log)) {
+LogMarker::LogMarker(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
+                     Log log)
+    : db_(db),
+      watchdog_(watchdog),
+      directory_(std::move(directory)),
+      buffered_(buffered),
+      log_(std::move(log)) {
   if (const std::optional<LogMark> mark = current_end()) write(*mark);
   thread_ = std::thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), "log mark");
@@ -124,6 +130,8 @@ std::optional<LogMark> LogMarker::current_end() const {
 }
 
 void LogMarker::write(const LogMark& mark) {
+  const DiskWatchdog::Operation probe = watchdog_.track(DiskWatchdog::Kind::kProbe);
+  last_ = mark;
   const absl::Status status = write_log_mark(directory_, mark);
   // Once, not each second of a full disk.
   if (!status.ok() && !failed_ && log_)
@@ -132,10 +140,13 @@ void LogMarker::write(const LogMark& mark) {
 }
 
 void LogMarker::run() {
+  // An idle node rewrites its last mark, so that it detects a stalled disk before a request does.
+  constexpr std::chrono::seconds kProbeInterval{3};
   std::unique_lock lock(mutex_);
   while (true) {
-    wake_.wait(lock, [this] { return stop_ || next_; });
-    if (!next_) return;
+    if (!wake_.wait_for(lock, kProbeInterval, [this] { return stop_ || next_; })) next_ = last_;
+    if (!next_ && stop_) return;
+    if (!next_) continue;
     const LogMark mark = *std::exchange(next_, std::nullopt);
     lock.unlock();
     write(mark);

@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "io/rocks/disk_watchdog.h"
 
 namespace rocksdb {
 class DB;
@@ -45,9 +46,9 @@ class LogMarker {
   using Log = std::function<void(std::string_view)>;
 
   // Writes the first mark before it returns. A mark that cannot be written is logged, no more: on a
-  // full disk the node goes on, and the older mark promises less. `db` outlives it; `log` may be
-  // null.
-  LogMarker(rocksdb::DB& db, std::string directory, bool buffered, Log log);
+  // full disk the node goes on, and the older mark promises less. `db` and `watchdog` outlive it;
+  // `log` may be null.
+  LogMarker(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered, Log log);
   // Writes what is still to be written.
   ~LogMarker();
   LogMarker(const LogMarker&) = delete;
@@ -63,11 +64,13 @@ class LogMarker {
   void run();
 
   rocksdb::DB& db_;
+  DiskWatchdog& watchdog_;
   const std::string directory_;
   const bool buffered_;
   const Log log_;
   const std::string boot_ = kernel_boot();
-  bool failed_ = false;  // of the thread
+  bool failed_ = false;          // of the thread
+  std::optional<LogMark> last_;  // of the thread
 
   std::mutex mutex_;
   std::condition_variable wake_;

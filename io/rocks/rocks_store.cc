@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -55,11 +56,12 @@ absl::Status to_absl(const rocksdb::Status& status, Family family) {
 absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOptions& options,
                                                              Fatal fatal) {
   std::unique_ptr<RocksStore> store(new RocksStore(options, std::move(fatal)));
+  const DiskWatchdog::Operation opening = store->watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   if (absl::Status status = store->open_database(); !status.ok()) return status;
   if (absl::Status status = store->complete_families(); !status.ok()) return status;
   store->read_pool_ = std::make_unique<ReadPool>(kReadThreads);
-  store->log_marker_ =
-      std::make_unique<LogMarker>(*store->db_, options.directory, options.buffered, options.log);
+  store->log_marker_ = std::make_unique<LogMarker>(*store->db_, store->watchdog_, options.directory,
+                                                   options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(
       *store->db_, *store->families_,
       GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_marker_,
@@ -68,9 +70,15 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
 }
 
 RocksStore::RocksStore(RocksStoreOptions options, Fatal fatal)
-    : options_(std::move(options)), fatal_(std::move(fatal)) {}
+    : options_(std::move(options)),
+      fatal_(std::move(fatal)),
+      watchdog_(options_.stall_timeout_ms, [this](std::string_view reason) {
+        if (fatal_) fatal_(reason);
+        std::_Exit(kExitCode);
+      }) {}
 
 RocksStore::~RocksStore() {
+  const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   group_commit_.reset();
   log_marker_.reset();
   read_pool_.reset();
@@ -152,7 +160,7 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   rocksdb::DB* db = nullptr;
   const auto damage = std::make_shared<DamageWatch>(kDataFamilies);
   rocksdb::DBOptions database = database_options(options_);
-  database.listeners = {damage};
+  database.listeners = {damage, watchdog_.new_progress_listener()};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return explain(opened);

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "core/env/batch.h"
 #include "core/env/disk.h"
+#include "io/rocks/disk_watchdog.h"
 
 namespace rocksdb {
 class ColumnFamilyHandle;
@@ -43,6 +44,8 @@ struct RocksStoreOptions {
   uint32_t max_open_files = 512;  // table files that stay open; others are opened when needed
   bool buffered = false;
   uint64_t sync_interval_ms = 1000;  // `buffered` only
+  // The process exits if a disk operation makes no progress for this long; 0: never.
+  uint64_t stall_timeout_ms = 0;
   // Opens even when the logs have lost what they promised (io/rocks/rocks_log_check.h), without it.
   bool accept_log_loss = false;
   // Receives RocksDB's warnings and errors and what was cut from its logs, on any thread; they hold
@@ -61,8 +64,8 @@ class RocksStore {
   // The exit code of a process whose disk failed (EX_IOERR).
   static constexpr int kExitCode = 74;
 
-  // Receives the last words when a write or sync fails; the process exits after it returns. Called
-  // on any thread.
+  // Receives the last words when a write or sync fails or times out; the process exits after it
+  // returns. Called on any thread.
   using Fatal = std::function<void(std::string_view)>;
 
   // FailedPrecondition: another process has the directory, or its families are fewer than asked
@@ -90,6 +93,7 @@ class RocksStore {
   rocksdb::ColumnFamilyHandle* family(Family family) const;
   GroupCommit& group_commit() { return *group_commit_; }
   ReadPool& read_pool() { return *read_pool_; }
+  DiskWatchdog& watchdog() { return watchdog_; }
 
  private:
   RocksStore(RocksStoreOptions options, Fatal fatal);
@@ -104,6 +108,7 @@ class RocksStore {
 
   RocksStoreOptions options_;
   Fatal fatal_;
+  DiskWatchdog watchdog_;
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilies> families_;
   std::atomic<uint64_t> space_checked_us_{0};

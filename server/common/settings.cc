@@ -142,6 +142,13 @@ const Setting kTable[] = {
      .default_text = "2 x column_families x cf_write_buffer_size_mb + 64",
      .meaning = "Free space on the device of data_dir below which additions are refused with "
                 "`disk_full`, MiB; below half of it removals are too."},
+    {.name = "disk_stall_timeout_ms",
+     .group = "Storage",
+     .member = &S::disk_stall_timeout_ms,
+     .min = 0,
+     .max = kDayMs,
+     .meaning = "Exit with status 74 if a disk operation makes no progress for this long, in ms; 0 "
+                "disables the exit."},
 
     {.name = "shards",
      .group = "Threads",

@@ -38,6 +38,7 @@ struct Settings {
   uint64_t block_cache_size_mb = 512;
   uint64_t cache_size_mb = 256;
   uint64_t min_free_mb = 0;
+  uint64_t disk_stall_timeout_ms = 60000;
 
   uint64_t shards = 0;
 

@@ -1,0 +1,68 @@
+// Tracks the incomplete disk operations of a store, and reports a device that has stopped making
+// progress. It runs on its own thread and never touches the disk, so it works while all other
+// threads are blocked. All methods are thread-safe.
+#pragma once
+
+#include <array>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <string_view>
+#include <thread>
+
+#include "core/env/disk.h"
+
+namespace rocksdb {
+class EventListener;
+}
+
+namespace vordb::io {
+
+class DiskWatchdog {
+ public:
+  // Operations of one kind wait for each other, so the completion of one is progress for all.
+  enum class Kind : uint8_t { kCommit, kProbe, kRead, kOpenOrClose };
+  // An operation is pending until the last copy of its handle is destroyed, which must happen
+  // before the watchdog is destroyed.
+  using Operation = std::shared_ptr<void>;
+  // Called at most once, on the watchdog's thread, with a message for the log.
+  using OnTimeout = std::function<void(std::string_view)>;
+
+  // Calls `on_timeout` if an operation makes no progress for `timeout_ms`; 0: never.
+  DiskWatchdog(uint64_t timeout_ms, OnTimeout on_timeout);
+  ~DiskWatchdog();
+
+  [[nodiscard]] Operation track(Kind kind, uint64_t bytes = 0);
+  // The age has a resolution of 100 ms and excludes time during which the process was paused.
+  DiskBacklog backlog() const;
+  // From now on a stalled disk times out, whatever `timeout_ms` was.
+  void begin_shutdown();
+  // A listener that counts the I/O of flushes and compactions as progress: RocksDB stalls commits
+  // until these catch up. The database must be closed before the watchdog is destroyed.
+  std::shared_ptr<rocksdb::EventListener> new_progress_listener();
+
+ private:
+  class ProgressListener;
+  struct Queue {
+    std::list<uint64_t> started_us;  // oldest first
+    uint64_t progress_us = 0;
+  };
+
+  void run();
+  void record_progress();
+
+  const OnTimeout on_timeout_;
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  std::array<Queue, size_t(Kind::kOpenOrClose) + 1> queues_;
+  uint64_t timeout_us_;
+  uint64_t now_us_ = 0;  // time during which the process was running
+  uint64_t bytes_ = 0;
+  bool stop_ = false;
+  std::thread thread_;
+};
+
+}  // namespace vordb::io

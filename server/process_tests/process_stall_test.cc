@@ -1,0 +1,96 @@
+// Real nodes whose disk stops completing syncs (C34).
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+
+#include <csignal>
+
+#include "server/process_tests/cluster_harness.h"
+#include "server/process_tests/disk_fault_injector.h"
+
+namespace vordb::server::process_stall_test {
+namespace {
+
+constexpr int kDiskFailed = 74;
+
+void await_stall(NodeProcess& node) {
+  REQUIRE(poll_until(30'000, [&] {
+    const io::HttpAnswer ready = node.http("GET", "/readyz");
+    return ready.status == 503 && has(ready.body, "disk_stalled") &&
+           has(node.log(), "the disk is stalled");
+  }));
+}
+
+double pending_bytes(NodeProcess& node) {
+  const std::string name = "\nvordb_disk_pending_bytes ";
+  const std::string metrics = node.http("GET", "/metrics").body;
+  return std::stod(metrics.substr(metrics.find(name) + name.size()));
+}
+
+TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers") {
+  constexpr size_t kKeys = 80;
+  const std::string value(20'000, 'x');
+  Cluster cluster(5, {"--disk_stall_timeout_ms", "0"});
+  NodeProcess& stalled = cluster.node(3);
+  stalled.kill_hard();
+  DiskFaultInjector disk(stalled);
+  cluster.start(3);
+  cluster.settle({1, 2, 3, 4, 5});
+
+  disk.faults().stall_syncs = true;
+  await_stall(stalled);
+  const double pending_before = pending_bytes(stalled);
+  for (size_t key = 0; key < kKeys; ++key) {
+    const size_t healthy[] = {1, 2, 4, 5};
+    const io::HttpAnswer put = cluster.node(healthy[key / 2 % 4])
+                                   .http("PUT", fmt::format("/kv/{}?w={}", key, 1 + key % 2),
+                                         fmt::format(R"({{"value":"{}"}})", value));
+    REQUIRE_MESSAGE(put.status == 200, put.body);
+  }
+  CHECK(pending_bytes(stalled) < pending_before + double(5 * value.size()));
+
+  const auto serves_all_keys = [&] {
+    for (size_t key = 0; key < kKeys; ++key) {
+      if (!has(stalled.http("GET", fmt::format("/kv/{}", key)).body, value)) return false;
+    }
+    return true;
+  };
+  CHECK_MESSAGE(poll_until(30'000, serves_all_keys), "from other replicas");
+  disk.clear_faults();
+  REQUIRE(poll_until(30'000, [&] { return stalled.http("GET", "/readyz").status == 200; }));
+  CHECK_MESSAGE(poll_until(30'000, serves_all_keys), "from its own replicas");
+}
+
+TEST_CASE("stalled disk: the node exits after the timeout, not counting a pause") {
+  const TempDir directory;
+  NodeProcess node(directory.path() + "/data", {"--disk_stall_timeout_ms", "3000"});
+  DiskFaultInjector disk(node);
+  node.start();
+  disk.faults().stall_syncs = true;
+  REQUIRE(poll_until(30'000, [&] { return disk.faults().delayed_syncs > 0; }));
+  const auto has_exited = [&] { return node.has_exited(); };
+  node.signal(SIGSTOP);
+  CHECK_FALSE(poll_until(3500, has_exited));
+  node.signal(SIGCONT);
+  CHECK_FALSE(poll_until(300, has_exited));
+  CHECK(node.wait(30'000) == kDiskFailed);
+  CHECK(has(node.log(), "disk_stall_timeout_ms"));
+
+  node.launch();
+  CHECK_MESSAGE(node.wait(30'000) == kDiskFailed, "the timeout also applies at startup");
+}
+
+TEST_CASE("stalled disk: writes are rejected, and SIGTERM ends the node") {
+  const TempDir directory;
+  NodeProcess node(directory.path() + "/data",
+                   {"--disk_stall_timeout_ms", "0", "--durability", "buffered", "--shards", "1"});
+  DiskFaultInjector disk(node);
+  node.start();
+  disk.faults().stall_syncs = true;
+  await_stall(node);
+  CHECK(has(node.http("PUT", "/kv/k", R"({"value":"v"})").body, R"("outcome":"rejected")"));
+  node.signal(SIGTERM);
+  CHECK(node.wait(30'000) == kDiskFailed);
+}
+
+}  // namespace
+}  // namespace vordb::server::process_stall_test
