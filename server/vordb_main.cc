@@ -109,7 +109,6 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
                                    const io::DescriptorShares& descriptors) {
   io::RuntimeOptions options;
   options.node = node_options(settings);
-  options.host = settings.host;
   options.http_port = uint16_t(settings.http_port);
   options.tcp_port = uint16_t(settings.tcp_port);
   options.cluster_port = uint16_t(settings.cluster_port);
@@ -184,17 +183,34 @@ int wait_to_stop(const std::vector<std::string>& arguments, Settings running, io
   }
 }
 
+// Resolves the address to listen on. Returns nullopt if SIGTERM or SIGINT arrives first.
+std::optional<absl::StatusOr<io::IpAddresses>> resolve_own_host(const std::string& host,
+                                                                spdlog::logger& log) {
+  sigset_t stop_signals = handled_signals();
+  sigdelset(&stop_signals, SIGHUP);
+  const io::HostLookup lookup(host);
+  for (bool first = true;; first = false) {
+    if (auto found = lookup.wait_for(std::chrono::milliseconds(500))) return found;
+    if (first) log.warn("DNS lookup of host {} is slow; waiting for it", host);
+    const timespec no_wait{};
+    if (sigtimedwait(&stop_signals, nullptr, &no_wait) > 0) return std::nullopt;
+  }
+}
+
 // The node's life. The exit status.
 int serve(const Config& config, const std::vector<std::string>& arguments,
           const std::shared_ptr<spdlog::logger>& log) {
   const Settings& settings = config.settings;
-  const absl::StatusOr<AddressScope> scope = scope_of(settings.host);
-  if (!scope.ok()) {
-    log->error("cannot start: {}", std::string(scope.status().message()));
+  const auto addresses = resolve_own_host(settings.host, *log);
+  if (!addresses) return 0;
+  if (!addresses->ok()) {
+    log->error("cannot start: cannot listen on {}: {}", settings.host,
+               std::string(addresses->status().message()));
     return 1;
   }
+  const AddressScope scope = scope_of(**addresses);
   const bool exempt = !settings.fresh_start && is_exempt(settings.data_dir);
-  const Exposure exposure = judge_exposure(settings, *scope, exempt);
+  const Exposure exposure = judge_exposure(settings, scope, exempt);
   if (exposure.refused) {
     log->error("{}", exposure.message);
     return 2;
@@ -216,6 +232,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   // Before a new store is made, which would pass for an old one after a crash.
   if (!exempt) guard(settings, *log);
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
+  options.host = (*addresses)->front().to_string();
   options.accept_log_loss = config.accept_log_loss;
   options.insecure = exposure.insecure;
   io::Runtime runtime(std::move(options), log);
@@ -224,7 +241,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 1;
   }
   // Only now: after a start that has failed, an operator goes back to the settings before.
-  if (exempt && (*scope != AddressScope::kPublic || exposure.insecure.empty()))
+  if (exempt && (scope != AddressScope::kPublic || exposure.insecure.empty()))
     guard(settings, *log);
   log->info(
       "vordb listens: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, "

@@ -1,6 +1,5 @@
 #include "io/net/client_stream.h"
 
-#include <netdb.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <poll.h>
@@ -12,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
-#include "io/net/asio.h"
+#include "io/net/host_lookup.h"
 
 namespace vordb::io {
 namespace {
@@ -33,13 +32,13 @@ absl::Status wait_for(int fd, short events, int timeout_ms) {
 }
 
 // A connected socket, or the errno of the failure in `error`.
-int connect_one(const addrinfo& address, int timeout_ms, int* error) {
-  const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+int connect_one(const boost::asio::ip::tcp::endpoint& address, int timeout_ms, int* error) {
+  const int fd = socket(address.protocol().family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) {
     *error = errno;
     return -1;
   }
-  *error = connect(fd, address.ai_addr, address.ai_addrlen) == 0 ? 0 : errno;
+  *error = connect(fd, address.data(), socklen_t(address.size())) == 0 ? 0 : errno;
   if (*error == EINPROGRESS) {
     socklen_t size = sizeof *error;
     if (!wait_for(fd, POLLOUT, timeout_ms).ok()) {
@@ -86,15 +85,16 @@ absl::StatusOr<TlsContext> client_context(const Trust& trust) {
 absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(
     const std::string& host, uint16_t port, int timeout_ms, const std::optional<Trust>& tls) {
   const std::string name(without_brackets(host));
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const int failure = getaddrinfo(name.c_str(), std::to_string(port).c_str(), &hints, &found);
-  if (failure != 0) return absl::InvalidArgumentError(host + ": " + gai_strerror(failure));
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
+  const auto found = HostLookup(name).wait_for(std::chrono::milliseconds(timeout_ms));
+  if (!found) {
+    return absl::UnavailableError(
+        absl::StrCat("DNS lookup of ", name, " timed out after ", timeout_ms, " ms"));
+  }
+  if (!found->ok()) return absl::InvalidArgumentError(found->status().message());
+  const IpAddresses& addresses = **found;
   int fd = -1, error = 0;
-  for (const addrinfo* address = found; address && fd < 0; address = address->ai_next)
-    fd = connect_one(*address, timeout_ms, &error);
+  for (size_t i = 0; i < addresses.size() && fd < 0; ++i)
+    fd = connect_one({addresses[i], port}, timeout_ms, &error);
   const std::string where = format_address(name, port);
   if (fd < 0) return absl::UnavailableError(where + ": " + errno_text(error));
   std::unique_ptr<ClientStream> stream(new ClientStream(fd, where, timeout_ms));

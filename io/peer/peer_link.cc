@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <random>
 #include <utility>
 
@@ -34,8 +35,8 @@ PeerLink::PeerLink(boost::asio::io_context& loop, std::string address,
                    std::shared_ptr<PeerShared> shared)
     : loop_(loop),
       address_(std::move(address)),
+      target_(parse_address(address_)),
       shared_(std::move(shared)),
-      resolver_(loop),
       socket_(loop),
       timer_(loop),
       retry_ms_(shared_->options.retry_ms) {}
@@ -93,7 +94,7 @@ void PeerLink::tell_greeted(const pb::PeerHello* peer, const std::string& why) {
 void PeerLink::stop() {
   state_ = State::kStopped;
   ++attempt_;
-  resolver_.cancel();
+  lookup_.reset();
   close_socket();
   drop_queue();
 }
@@ -101,35 +102,84 @@ void PeerLink::stop() {
 // ---- connecting
 
 void PeerLink::connect() {
+  if (!target_) return fail("this is no address");
+  state_ = State::kResolving;
+  start_lookup();
+  timer_.expires_after(std::chrono::milliseconds(shared_->options.slow_lookup_ms));
+  timer_.async_wait([self = shared_from_this(), attempt = ++attempt_](Error error) {
+    if (!error && attempt == self->attempt_) self->on_slow_lookup();
+  });
+}
+
+void PeerLink::start_lookup() {
+  if (lookup_) return;
+  lookup_.emplace(target_->host, shared_->resolver, [&loop = loop_, weak = weak_from_this()] {
+    boost::asio::post(loop, [weak] {
+      if (const auto self = weak.lock(); self && self->lookup_) self->on_lookup_done();
+    });
+  });
+}
+
+void PeerLink::on_slow_lookup() {
+  if (!std::exchange(slow_lookup_logged_, true)) {
+    shared_->logger->warn("peer at {}: DNS lookup takes more than {} ms; {}", address_,
+                          shared_->options.slow_lookup_ms,
+                          addresses_.empty() ? "waiting for it" : "using the last known address");
+  }
+  if (!addresses_.empty()) return open_socket();
+  timer_.expires_after(std::chrono::milliseconds(shared_->options.lookup_timeout_ms));
+  timer_.async_wait([self = shared_from_this(), attempt = attempt_](Error error) {
+    if (!error && attempt == self->attempt_)
+      self->fail("DNS lookup timed out; check the name servers, or use an IP address");
+  });
+}
+
+void PeerLink::on_lookup_done() {
+  const absl::StatusOr<IpAddresses> found = *lookup_->wait_for({});
+  lookup_.reset();
+  const bool failed_before = std::exchange(lookup_failed_, !found.ok());
+  if (!found.ok()) {
+    const std::string cause(found.status().message());
+    if (addresses_.empty()) return fail(cause);
+    if (!failed_before)
+      shared_->logger->warn("peer at {}: {}; using the last known address", address_, cause);
+    if (state_ == State::kResolving) open_socket();
+    return;
+  }
+  const bool unchanged =
+      std::is_permutation(found->begin(), found->end(), addresses_.begin(), addresses_.end());
+  if (!unchanged) {
+    addresses_ = *found;
+    first_address_ = 0;
+  }
+  if (unchanged && state_ != State::kResolving) return;
+  // An open connection ends too: its address may belong to another node by now.
+  close_socket();
+  open_socket();
+}
+
+void PeerLink::open_socket() {
   state_ = State::kConnecting;
-  Error cancelled;
-  timer_.cancel(cancelled);
-  const std::optional<HostPort> address = parse_address(address_);
-  if (!address) return fail("this is no address");
   const uint64_t attempt = ++attempt_;
   timer_.expires_after(std::chrono::milliseconds(shared_->options.connect_timeout_ms));
   timer_.async_wait([self = shared_from_this(), attempt](Error error) {
-    if (!error && attempt == self->attempt_) self->fail("no answer in time");
+    if (error || attempt != self->attempt_) return;
+    ++self->first_address_;
+    self->fail("no answer in time");
   });
-  const auto connected = [self = shared_from_this(), attempt](Error error, const tcp::endpoint&) {
-    if (attempt != self->attempt_) return;
-    if (error) return self->fail(error.message());
-    self->greet();
-  };
-  Error error;
-  const auto ip = boost::asio::ip::make_address(address->host, error);
-  const std::string port = std::to_string(address->port);
-  if (!error) {
-    const Endpoints endpoint =
-        Endpoints::create(tcp::endpoint(ip, address->port), address->host, port);
-    return boost::asio::async_connect(socket_.transport(), endpoint, connected);
-  }
-  resolver_.async_resolve(
-      address->host, port,
-      [self = shared_from_this(), attempt, connected](Error failed, Endpoints found) {
+  connect_address(0);
+}
+
+// Not boost::asio::async_connect(), which would continue on a socket that a later attempt reopened.
+void PeerLink::connect_address(size_t index) {
+  socket_.close();
+  socket_.transport().async_connect(
+      {addresses_[(first_address_ + index) % addresses_.size()], target_->port},
+      [self = shared_from_this(), attempt = attempt_, index](Error error) {
         if (attempt != self->attempt_) return;
-        if (failed) return self->fail(failed.message());
-        boost::asio::async_connect(self->socket_.transport(), found, connected);
+        if (!error) return self->greet();
+        if (index + 1 == self->addresses_.size()) return self->fail(error.message());
+        self->connect_address(index + 1);
       });
 }
 
@@ -225,6 +275,7 @@ bool PeerLink::take(std::string_view payload) {
   if (!encrypted()) ++shared_->counters.plain_links;
   retry_ms_ = shared_->options.retry_ms;
   last_failure_.clear();
+  slow_lookup_logged_ = false;
   used_us_ = heard_us_;
   ++shared_->counters.connections_made;
   peer_ = std::move(*welcome.mutable_answerer());
@@ -310,6 +361,7 @@ void PeerLink::check_time() {
     state_ = State::kIdle;
     return;
   }
+  if (lookup_failed_) start_lookup();
   ping_due_ = true;
   write();
   watch();

@@ -4,6 +4,9 @@
 // write; what does not fit its queue, or was queued when the connection broke, is dropped and
 // counted. It connects when there is something to send, tries again with growing, jittered pauses,
 // and ends a connection whose other side gives no sign of life.
+//
+// A host name is resolved for each connection attempt, with at most one lookup in flight per link.
+// While DNS is slow or failing, the link uses the last addresses that it resolved.
 #pragma once
 
 #include <atomic>
@@ -11,9 +14,11 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "core/base/host_port.h"
 #include "io/net/frame_buffer.h"
 #include "io/net/socket.h"
 #include "io/peer/peer_shared.h"
@@ -49,17 +54,29 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void stop();
 
  private:
-  enum class State : uint8_t { kIdle, kConnecting, kGreeting, kOpen, kPausing, kStopped };
+  enum class State : uint8_t {
+    kIdle,
+    kResolving,
+    kConnecting,
+    kGreeting,
+    kOpen,
+    kPausing,
+    kStopped
+  };
   struct Chunk {
     NodeNumber to = 0;
     uint32_t messages = 0;
     std::string payload;
   };
   using Error = boost::system::error_code;
-  using Endpoints = boost::asio::ip::tcp::resolver::results_type;
 
   void enqueue(Chunk chunk);
   void connect();
+  void start_lookup();
+  void on_slow_lookup();
+  void on_lookup_done();
+  void open_socket();
+  void connect_address(size_t index);
   void greet();
   void greeting_failed(Error error);
   void read();
@@ -78,6 +95,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   boost::asio::io_context& loop_;
   const std::string address_;
+  const std::optional<HostPort> target_;  // nullopt: address_ is malformed
   const std::shared_ptr<PeerShared> shared_;
 
   std::atomic<uint64_t> queued_bytes_{0};
@@ -87,7 +105,11 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // Of the loop's thread.
   State state_ = State::kIdle;
-  boost::asio::ip::tcp::resolver resolver_;
+  std::optional<HostLookup> lookup_;  // in flight
+  IpAddresses addresses_;             // of the last successful lookup
+  size_t first_address_ = 0;          // advances when an address does not respond
+  bool lookup_failed_ = false;        // the most recent one
+  bool slow_lookup_logged_ = false;
   Socket socket_;
   boost::asio::steady_timer timer_;
   uint64_t attempt_ = 0;  // handlers of earlier attempts find another number

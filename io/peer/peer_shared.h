@@ -12,6 +12,7 @@
 #include "core/api/features.h"
 #include "core/base/ids.h"
 #include "io/access/log_throttle.h"
+#include "io/net/host_lookup.h"
 #include "io/peer/peer_security.h"
 
 namespace spdlog {
@@ -29,7 +30,9 @@ struct PeerOptions {
   uint64_t unconnected_bytes = 1ull << 20;   // that wait while it is being connected to
   uint32_t max_connections = 256;            // that peers have made, of one shard
   uint64_t max_message_bytes = 64ull << 20;  // larger ones are neither sent nor taken
-  uint64_t connect_timeout_ms = 3000;        // with the handshake
+  uint64_t connect_timeout_ms = 3000;        // with the handshake, without the DNS lookup
+  uint64_t slow_lookup_ms = 500;             // after this, the last known addresses are used
+  uint64_t lookup_timeout_ms = 15000;  // without known addresses; a later result is still used
   uint64_t ping_interval_ms = 2000;
   uint64_t silence_ms = 10000;  // without a sign of life: the connection is dead
   uint64_t unused_ms = 300000;  // without a message: it is closed
@@ -78,6 +81,7 @@ class PeerShared {
   const std::shared_ptr<spdlog::logger> logger;
   PeerCounters counters;
   PeerSecurity security;
+  Resolver resolver = resolve_host;  // tests replace it before the first link is created
   LogThrottle refusals;
 
   PeerIdentity identity() const {

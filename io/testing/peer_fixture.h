@@ -44,7 +44,8 @@ class ReceivingSide {
     pb::PeerMessage message;
   };
 
-  explicit ReceivingSide(PeerOptions options = {}, uint16_t port_or_any = 0)
+  explicit ReceivingSide(PeerOptions options = {}, uint16_t port_or_any = 0,
+                         const char* host = "127.0.0.1")
       : shared(peer_shared("node2", 2, options)) {
     receiver = std::make_unique<PeerReceiver>(
         thread.loop, shared,
@@ -60,7 +61,7 @@ class ReceivingSide {
           std::vector<Listener::Target>{{&thread.loop, [this](boost::asio::ip::tcp::socket s) {
                                            receiver->adopt(std::move(s));
                                          }}});
-      REQUIRE(listener->listen("127.0.0.1", port_or_any).ok());
+      REQUIRE(listener->listen(host, port_or_any).ok());
       port = listener->port();
     });
   }

@@ -31,15 +31,9 @@ AddressScope address_scope(const ip::address& address) {
 
 }  // namespace
 
-absl::StatusOr<AddressScope> scope_of(const std::string& host) {
-  boost::asio::io_context loop;
-  boost::system::error_code error;
-  const auto found = ip::tcp::resolver(loop).resolve(host, "0", ip::tcp::resolver::passive, error);
-  if (error)
-    return absl::UnavailableError(fmt::format("cannot listen on {}: {}", host, error.message()));
+AddressScope scope_of(const io::IpAddresses& addresses) {
   AddressScope widest = AddressScope::kLoopback;
-  for (const auto& each : found)
-    widest = std::max(widest, address_scope(each.endpoint().address()));
+  for (const auto& each : addresses) widest = std::max(widest, address_scope(each));
   return widest;
 }
 

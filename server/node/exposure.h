@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "io/net/host_lookup.h"
 #include "server/common/settings.h"
 
 namespace vordb::server {
@@ -18,8 +19,8 @@ enum class AddressScope : uint8_t {
   kPublic,   // every other, and the wildcards
 };
 
-// The widest of a host's addresses. An error if the name is unknown.
-absl::StatusOr<AddressScope> scope_of(const std::string& host);
+// The widest of a host's addresses.
+AddressScope scope_of(const io::IpAddresses& addresses);
 
 struct Exposure {
   // What other machines find unprotected, as /status names it: "cluster_secret", "tls", "users",
