@@ -1,5 +1,6 @@
 #include "io/access/authenticator.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -34,6 +35,10 @@ bool Authenticator::use(std::shared_ptr<const Configuration> configuration) {
   configuration_ = std::move(configuration);
   const User* const anonymous = configuration_->user(kAnonymousName);
   anonymous_ = anonymous ? anonymous->id : kNoUser;
+  anonymous_has_data_access_ =
+      anonymous &&
+      std::any_of(anonymous->grants.begin(), anonymous->grants.end(),
+                  [](const Grant& grant) { return grant.rights != bit_of(Right::kMonitor); });
   return changed;
 }
 
@@ -48,16 +53,20 @@ UserId Authenticator::find(const std::string& name, const std::string& secret_ha
 }
 
 std::optional<ClientError> Login::log_in(const Credentials& credentials) {
-  name_ = credentials.user;
+  const std::string& name = credentials.user;
   secret_hash_ = sha256(credentials.secret);
-  user_ = users_.find(name_, secret_hash_);
-  if (user_ != kNoUser) return std::nullopt;
+  user_ = users_.find(name, secret_hash_);
+  if (user_ != kNoUser) {
+    name_ = name;
+    has_logged_in_ = true;
+    return std::nullopt;
+  }
   ++failures_;
-  const bool known = name_ == kAdminName || users_.configuration().user(name_);
+  const bool known = name == kAdminName || users_.configuration().user(name);
   if (!known && users_.configuration().epoch == 0) return no_users_yet();
   // An unknown name may be a secret in the wrong place.
   audit_.record_refusal(
-      {known ? name_ : "", address_, "login", "", known ? "wrong secret" : "unknown user"});
+      {known ? name : "", address_, "login", "", known ? "wrong secret" : "unknown user"});
   return unauthenticated("the user is unknown here, or the secret is wrong");
 }
 

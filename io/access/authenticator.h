@@ -28,6 +28,8 @@ class Authenticator {
   const Configuration& configuration() const { return *configuration_; }
   // The user of a client without credentials.
   UserId anonymous() const { return is_on() ? anonymous_ : kAdminUser; }
+  // Whether clients without credentials have a right other than `monitor`.
+  bool anonymous_has_data_access() const { return !is_on() || anonymous_has_data_access_; }
   // kNoUser unless the user with this name has a secret with this hash.
   UserId find(const std::string& name, const std::string& secret_hash) const;
 
@@ -35,6 +37,7 @@ class Authenticator {
   std::vector<std::string> admin_hashes_;
   std::shared_ptr<const Configuration> configuration_ = std::make_shared<Configuration>();
   UserId anonymous_ = kNoUser;
+  bool anonymous_has_data_access_ = false;
 };
 
 // The user of one connection, and the connection's lines in the audit log.
@@ -45,6 +48,12 @@ class Login {
       : users_(users), audit_(audit), address_(std::move(address)) {}
 
   UserId user() const { return user_ ? *user_ : users_.anonymous(); }
+  const std::string& address() const { return address_; }
+  // Whether the limits of UnauthenticatedPool apply. One successful login lifts them permanently,
+  // since a proxy may mix requests with and without credentials on one connection.
+  bool is_restricted() const { return !has_logged_in_ && !users_.anonymous_has_data_access(); }
+  // Whether a request may exceed kUnauthenticatedBytesMax.
+  bool allows_large_requests() const { return user() != kNoUser && !is_restricted(); }
 
   // After an error the connection has no user, not even the anonymous one.
   std::optional<ClientError> log_in(const Credentials& credentials);
@@ -84,6 +93,7 @@ class Login {
   std::string name_;
   std::string secret_hash_;
   uint32_t failures_ = 0;
+  bool has_logged_in_ = false;
 };
 
 // AuditEntry::outcome of a change that has failed, or may have.

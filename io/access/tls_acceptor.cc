@@ -1,5 +1,6 @@
 #include "io/access/tls_acceptor.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vordb::io {
@@ -13,11 +14,18 @@ struct TlsAcceptor::Client {
   Done done;            // empty once it was called
   std::string address;  // empty until the first byte: a probe of the port is not worth a line
   std::chrono::steady_clock::time_point begun;  // its handshake
+  UnauthenticatedPool* pool = nullptr;
+  UnauthenticatedPool::Id pool_id = 0;
 };
 
-void TlsAcceptor::accept(Socket socket, Done done) {
+void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, Done done) {
   if (!is_on()) return done(std::move(socket));
   const auto client = std::make_shared<Client>(std::move(socket), std::move(done));
+  client->pool = &pool;
+  client->pool_id = pool.add(client->socket.remote_address(), [this, weak = std::weak_ptr(client)] {
+    drop(weak.lock(), "evicted at the connection limit");
+    begin_handshakes();
+  });
   set_deadline(client, options_.silence);
   client->socket.async_detect_tls([this, client](Socket::Error error, bool speaks_tls) {
     if (!client->done) return;
@@ -41,8 +49,7 @@ void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::millise
 
 void TlsAcceptor::begin_handshakes() {
   while (!waiting_.empty() && make_room()) {
-    const ClientPointer client = running_.emplace_back(std::move(waiting_.back()));
-    waiting_.pop_back();
+    const ClientPointer client = running_.emplace_back(take_next_waiting());
     client->begun = std::chrono::steady_clock::now();
     client->socket.encrypt(context_, TlsRole::kServer);
     client->socket.async_handshake([this, client](Socket::Error error, size_t) {
@@ -55,6 +62,16 @@ void TlsAcceptor::begin_handshakes() {
       begin_handshakes();
     });
   }
+}
+
+TlsAcceptor::ClientPointer TlsAcceptor::take_next_waiting() {
+  const auto next =
+      std::min_element(waiting_.rbegin(), waiting_.rend(), [](const auto& a, const auto& b) {
+        return a->pool->connections_from(a->address) < b->pool->connections_from(b->address);
+      });
+  ClientPointer client = std::move(*next);
+  waiting_.erase(std::next(next).base());
+  return client;
 }
 
 // False: there is none now, and begin_handshakes() is called again when there may be.
@@ -88,6 +105,7 @@ void TlsAcceptor::drop(ClientPointer client, const std::string& why) {
 
 TlsAcceptor::Done TlsAcceptor::forget(const ClientPointer& client) {
   client->deadline.cancel();
+  client->pool->remove(client->pool_id);
   if (std::erase(running_, client) == 0) std::erase(waiting_, client);
   return std::exchange(client->done, nullptr);
 }

@@ -3,7 +3,8 @@
 // An unfinished handshake holds several times the memory of an idle connection, so only a few are
 // under way at once. Further clients wait and are not refused: all of them reconnect together after
 // a restart. Stalled clients cannot keep others out: a slow handshake gives way to a waiting
-// client, and the newest of those is first. Used by the loop's thread only.
+// client, and the newest one from the address with the fewest connections is first. Used by the
+// loop's thread only.
 #pragma once
 
 #include <chrono>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "io/access/audit_log.h"
+#include "io/access/unauthenticated_pool.h"
 #include "io/net/socket.h"
 
 namespace vordb::io {
@@ -38,8 +40,9 @@ class TlsAcceptor {
 
   // `done` is called once, maybe from here, and with nothing if the client is gone. A client that
   // speaks plain is handed on too, to be served or to be told that it is refused.
+  // Until then the client is in `pool`, which must live as long as `done`.
   using Done = std::function<void(std::optional<Socket>)>;
-  void accept(Socket socket, Done done);
+  void accept(Socket socket, UnauthenticatedPool& pool, Done done);
   bool refuses(const Socket& socket) const {
     return is_on() && !socket.is_encrypted() && !options_.accept_plaintext;
   }
@@ -51,6 +54,7 @@ class TlsAcceptor {
   void set_deadline(const ClientPointer& client, std::chrono::milliseconds after);
   void begin_handshakes();
   bool make_room();
+  ClientPointer take_next_waiting();
   void hand_on(const ClientPointer& client);
   void drop(ClientPointer client, const std::string& why);
   Done forget(const ClientPointer& client);

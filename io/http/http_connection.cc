@@ -44,7 +44,16 @@ struct HttpConnection::Parser {
     request.eager(false);
     request.body_limit(std::numeric_limits<uint64_t>::max());
   }
+
+  // An estimate: each header is a separate allocation with list and tree links.
+  size_t memory_bytes() const {
+    constexpr size_t kBytesPerHeader = 80;
+    return head_bytes + kBytesPerHeader * head_lines + request.get().body().capacity();
+  }
+
   http::request_parser<http::string_body> request;
+  size_t head_bytes = 0;  // parsed so far
+  size_t head_lines = 0;  // counted only before login
   bool head_accepted = false;
 };
 
@@ -61,13 +70,38 @@ HttpConnection::~HttpConnection() = default;
 void HttpConnection::start() {
   shared_->metrics.connection_opened(Protocol::kHttp, plain_);
   read();
+  update_pool_entry();
+}
+
+void HttpConnection::update_pool_entry() {
+  UnauthenticatedPool& pool = shared_->unauthenticated;
+  if (closed_ || !login_.is_restricted()) {
+    if (pool_id_ == 0) return;
+    if (!closed_) socket_.limit_unsent_bytes(0);
+    return pool.remove(std::exchange(pool_id_, 0));
+  }
+  if (pool_id_ == 0) {
+    socket_.limit_unsent_bytes(UnauthenticatedPool::kUnsentBytesMax);
+    pool_id_ = pool.add(login_.address(), [this] {
+      shared_->metrics.connection_refused(Protocol::kHttp);
+      login_.record_refusal(kNoUser, "connect", "", "evicted before login");
+      shared_from_this()->close();
+    });
+  }
+  pool.set_memory(pool_id_, in_.capacity() + out_.capacity() + writing_.capacity() +
+                                socket_.tls_buffer_bytes(write_active_) +
+                                (parser_ ? parser_->memory_bytes() : 0) + context_.capacity());
 }
 
 // ---- input ----
 
 void HttpConnection::read() {
   if (reading_ || closed_ || no_more_input_ || close_after_ || to_node_ || paused()) return;
-  in_.prepare(0);
+  if (login_.is_restricted()) {
+    in_.prepare_minimal();
+  } else {
+    in_.prepare(0);
+  }
   reading_ = true;
   socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
                           [self = shared_from_this()](error_code error, size_t bytes) {
@@ -89,6 +123,8 @@ void HttpConnection::on_read(error_code error, size_t bytes) {
 }
 
 bool HttpConnection::paused() const {
+  if (login_.is_restricted())
+    return !ring_.empty() || out_.size() + writing_.size() > UnauthenticatedPool::kUnsentBytesMax;
   return ring_.size() >= std::min<uint64_t>(ring_.window(kMaxBytesInFlight), kMaxUnanswered) ||
          out_.size() + writing_.size() > kMaxBytesInFlight || requests_bytes_ > kMaxBytesInFlight;
 }
@@ -102,6 +138,7 @@ void HttpConnection::go_on() {
   handling_ = false;
   flush();
   read();
+  update_pool_entry();
   // A client that has shut its side in the middle of a request gets no answer to it.
   const bool ended = close_after_ || no_more_input_;
   if (!ended || closed_ || !ring_.empty() || write_active_ || !out_.empty() || reading_) return;
@@ -136,7 +173,15 @@ bool HttpConnection::parse_some() {
   const std::string_view bytes = in_.unused();
   if (bytes.empty()) return false;
   error_code error;
-  in_.use(parser_->request.put(boost::asio::buffer(bytes.data(), bytes.size()), error));
+  const size_t used = parser_->request.put(boost::asio::buffer(bytes.data(), bytes.size()), error);
+  in_.use(used);
+  if (!parser_->head_accepted) {
+    // Beast applies header_limit() to each put() separately.
+    parser_->head_bytes += used;
+    if (parser_->head_bytes > shared_->options.max_head_bytes) error = http::error::header_limit;
+    if (login_.is_restricted())
+      parser_->head_lines += size_t(std::count(bytes.begin(), bytes.begin() + used, '\n'));
+  }
   if (!error && parser_->request.is_header_done() && !parser_->head_accepted && !accept_head())
     return false;
   if (error == http::error::need_more) {
@@ -209,7 +254,7 @@ bool HttpConnection::authenticate() {
   }
   const bool is_long = parser_->request.chunked() ||
                        parser_->request.content_length().value_or(0) > kUnauthenticatedBytesMax;
-  if (login_.user() != kNoUser || !is_long) return true;
+  if (login_.allows_large_requests() || !is_long) return true;
   refuse(to_http(login_error_ ? *login_error_ : login_.refuse_stranger("request")));
   return false;
 }
@@ -337,7 +382,7 @@ void HttpConnection::flush() {
 
 void HttpConnection::on_written(error_code error) {
   writing_.clear();
-  if (writing_.capacity() > kKeptBodyBytes) std::string().swap(writing_);
+  if (login_.is_restricted() || writing_.capacity() > kKeptBodyBytes) std::string().swap(writing_);
   if (closed_ || shared_->stopped) return release_if_unused();
   if (error) return close();
   last_active_us_ = steady_us();
@@ -357,6 +402,7 @@ void HttpConnection::close() {
   if (!closed_) {
     closed_ = true;
     socket_.close();
+    update_pool_entry();
     shared_->metrics.connection_closed(Protocol::kHttp, plain_);
     if (to_node_) {
       // The node's answer may never come.
@@ -368,6 +414,7 @@ void HttpConnection::close() {
 }
 
 void HttpConnection::check_time(uint64_t now_us) {
+  update_pool_entry();  // a partial TLS record does not complete a read
   if (closed_ || (!ring_.empty() && !write_active_)) return;
   const auto over = [now_us](uint64_t since_us, uint64_t limit_ms) {
     return limit_ms != 0 && now_us > since_us + limit_ms * 1000;

@@ -45,6 +45,7 @@ struct HttpShared {
   ClientAccess& access;
   ClientCodec codec;
   GentleCloser closer;
+  UnauthenticatedPool unauthenticated;
   ConnectionTable<HttpConnection> table;
   ResumeQueue<HttpConnection> ready;
   bool stopped = false;  // the server is gone: handlers that still run do nothing
@@ -115,6 +116,7 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   void refuse(const HttpResponse& response);
   void flush();
   void on_written(boost::system::error_code error);
+  void update_pool_entry();
   void release_if_unused();
 
   template <typename T>
@@ -126,8 +128,9 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   std::shared_ptr<HttpShared> shared_;
   ConnectionTable<HttpConnection>::Place place_;
   Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
-  std::string authorization_;  // the header that login_ has accepted
-  const bool local_;           // it came to a loopback address
+  std::string authorization_;            // the header that login_ has accepted
+  const bool local_;                     // it came to a loopback address
+  UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
   FrameBuffer in_;
   std::unique_ptr<Parser> parser_;  // null between requests
   std::string out_;

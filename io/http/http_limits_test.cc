@@ -216,4 +216,18 @@ TEST_CASE("http limits: a deep body is refused and harmless") {
   CHECK(read_answer(client).status == 200);
 }
 
+TEST_CASE("http limits: the head limit also applies to a head that arrives in pieces") {
+  HttpFixture f({.max_head_bytes = 2000});
+  RawClient client(f.port), other(f.port);
+  client.send("GET /healthz HTTP/1.1\r\nHost: x\r\na");
+  for (int i = 0; i < 30; ++i) {
+    // A round trip on another connection, so that the server reads each piece separately.
+    other.send(request("GET", "/healthz"));
+    read_answer(other);
+    client.try_send(": " + std::string(100, 'v') + "\r\na");
+  }
+  client.try_send(": v\r\n\r\n");
+  CHECK(read_answer(client).status == 431);
+}
+
 }  // namespace vordb::io::http_limits_test

@@ -39,8 +39,8 @@ class HttpServer {
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  // Serves an accepted socket of this loop (io/net/listener.h). Over max_connections it gets a 503
-  // and is closed.
+  // Serves an accepted socket of this loop (io/net/listener.h). At max_connections it replaces an
+  // unauthenticated connection; if there is none, it gets an error and is closed.
   void adopt(boost::asio::ip::tcp::socket socket);
 
   // The answer to a request. False if no request of this server waits under this id.

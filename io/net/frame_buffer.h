@@ -40,6 +40,14 @@ class FrameBuffer {
     if (begin_ > 0 && capacity_ - begin_ < capacity_ / 2 + left) compact();
   }
 
+  // Like prepare(), but grows only when the unused bytes fill the buffer, trading speed for memory.
+  void prepare_minimal() {
+    size_t capacity = kFirstBytes;
+    while (capacity <= end_ - begin_) capacity *= 2;
+    if (capacity != capacity_) return resize(capacity);
+    compact();
+  }
+
   void release() {
     bytes_.reset();
     capacity_ = begin_ = end_ = 0;

@@ -1,5 +1,7 @@
 #include "io/net/socket.h"
 
+#include <netinet/tcp.h>
+
 namespace vordb::io {
 
 void Socket::encrypt(const TlsContext& context, TlsRole role) {
@@ -16,6 +18,10 @@ std::string Socket::remote_address() const {
   Error error;
   const tcp::endpoint remote = socket_.remote_endpoint(error);
   return error ? "" : remote.address().to_string(error);
+}
+
+void Socket::limit_unsent_bytes(int bytes) {
+  setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
 void Socket::end_sending() {

@@ -42,6 +42,14 @@ class Socket {
   // The IP address of the other side; empty once it has gone.
   std::string remote_address() const;
 
+  // Limits the unsent bytes that the kernel queues, which otherwise grow to megabytes when the
+  // other side does not read. 0 restores the system default.
+  void limit_unsent_bytes(int bytes);
+  // Estimates the memory that OpenSSL holds for partly received or partly sent records, in bytes.
+  size_t tls_buffer_bytes(bool writing) const {
+    return tls_ ? kRecordBytes * (size_t{!tls_->is_drained()} + size_t{writing}) : 0;
+  }
+
   executor_type get_executor() { return socket_.get_executor(); }
   tcp::socket& transport() { return socket_; }
 

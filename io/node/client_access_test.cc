@@ -1,6 +1,8 @@
 // Users at the doors of both protocols: credentials, the right of each route, limits, audit lines.
 #include <doctest/doctest.h>
 
+#include <deque>
+
 #include "absl/strings/escaping.h"
 #include "core/cluster/access.h"
 #include "io/access/secret_file.h"
@@ -212,6 +214,78 @@ TEST_CASE("access: of each address one refusal a second is logged") {
   int allowed = 1;
   for (int i = 0; i < 1000; ++i) allowed += throttle.allows(std::to_string(i), 1'000'006);
   CHECK(allowed == 64);
+}
+
+TEST_CASE("access: unauthenticated clients do not use the memory budget of users") {
+  FrameFixture f({.max_held_bytes = 100});
+  SUBCASE("no anonymous user") { set_users(f, {}); }
+  SUBCASE("anonymous may only monitor") { set_users(f, {{22, "anonymous", {}, kWatcher.grants}}); }
+  RawClient attacker(f.port), admin(f.port);
+  attacker.flood(std::string(65536, '\0'));
+  f.thread.run([&] { f.backend.values["k"] = std::string(100000, 'v'); });
+  CHECK(error_code(admin, auth_frame("admin", "secret of admin")) == "");
+  CHECK(error_code(admin, get_frame(1, "k")) == "");
+}
+
+TEST_CASE("access: an unauthenticated client that does not read gets few responses") {
+  const auto check = [](auto& f, Protocol protocol, const std::string& one) {
+    set_users(f, {});
+    std::string many;
+    for (int i = 0; i < 1000; ++i) many += one;
+    RawClient attacker(f.port);
+    attacker.flood(many);
+    // The client's own receive buffer holds about a thousand.
+    f.thread.run([&] {
+      CHECK(f.metrics.requests(Operation::kGet, protocol, RequestStatus::kError) < 3000);
+    });
+  };
+  FrameFixture frames;
+  check(frames, Protocol::kTcp, get_frame(1, "k"));
+  HttpFixture http;
+  check(http, Protocol::kHttp, request("GET", "/kv/k"));
+}
+
+TEST_CASE("access: at the connection limit, unauthenticated clients make room for users") {
+  const auto check = [](auto& f, auto log_in) {
+    set_users(f, {kShop});
+    RawClient early(f.port);
+    CHECK(log_in(early));
+    RawClient slow(f.port, "127.0.0.2");
+    std::deque<RawClient> attackers;
+    for (int i = 0; i < 20; ++i) attackers.emplace_back(f.port);
+    RawClient late(f.port);
+    REQUIRE(log_in(late));
+    CHECK(log_in(slow));
+    CHECK(log_in(early));
+    for (int i = 0; i < 18; ++i) CHECK(attackers[i].read_to_end() == "");
+  };
+  SUBCASE("binary") {
+    FrameFixture f({.max_connections = 5});
+    check(f,
+          [](RawClient& c) { return error_code(c, auth_frame("shop", "secret of shop")).empty(); });
+  }
+  SUBCASE("HTTP") {
+    HttpFixture f({.max_connections = 5});
+    check(f, [](RawClient& c) { return get(c, "/kv/k", as("shop")) == 404; });
+  }
+}
+
+TEST_CASE("access: large HTTP heads before login share a budget, and a user's long key fits") {
+  HttpFixture f;
+  set_users(f, {kShop});
+  std::string head = "PUT /kv/k HTTP/1.1\r\nContent-Length: 1\r\n";
+  SUBCASE("one unfinished header") { head += "a: " + std::string(60000, 'a'); }
+  SUBCASE("many headers and no body") {
+    for (int i = 0; i < 1000; ++i) head += "a:\r\n";
+    head += "\r\n";
+  }
+  RawClient probe(f.port);
+  std::deque<RawClient> attackers;
+  for (int i = 0; i < 100; ++i) attackers.emplace_back(f.port).try_send(head);
+  CHECK(attackers.front().read_to_end() == "");
+  RawClient client(f.port);
+  CHECK(get(client, "/kv/" + std::string(60000, 'k'), as("shop")) == 404);
+  CHECK(get(probe, "/healthz", "") == 200);
 }
 
 }  // namespace vordb::io::client_access_test

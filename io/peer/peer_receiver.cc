@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/wire/peer_codec.h"
 #include "core/wire/peer_wire.h"
+#include "io/access/unauthenticated_pool.h"
 #include "io/net/frame_buffer.h"
 #include "io/net/socket.h"
 #include "io/net/steady_time.h"
@@ -24,7 +25,9 @@ using boost::system::error_code;
 
 namespace {
 
-constexpr size_t kHelloBytesMax = 64u << 10;
+constexpr size_t kHelloBytesMax = 4000;
+// Charged for an unfinished TLS handshake, which allows 64 of them per shard.
+constexpr size_t kPeerHandshakeBytes = UnauthenticatedPool::kBudgetBytes / 64;
 // What a batch holds beyond its largest message.
 constexpr size_t kBatchBytesBeyond = 2u << 20;
 constexpr size_t kArenaBytes = 4096;
@@ -60,6 +63,7 @@ struct PeerReceiver::Impl {
   Routes routes;
   boost::asio::steady_timer sweep;
   std::set<std::shared_ptr<Connection>> connections;
+  UnauthenticatedPool unauthenticated;  // until the greeting is accepted
   bool stopped = false;
 };
 
@@ -72,6 +76,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
         heard_us_(steady_us()) {}
 
   void start() {
+    pool_id_ = receiver_->unauthenticated.add(address_, [this] { shared_from_this()->close(); });
     socket_.async_detect_tls([self = shared_from_this()](error_code error, bool speaks_tls) {
       if (error || self->closed_) return self->close();
       self->on_first_byte(speaks_tls);
@@ -79,15 +84,20 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   }
 
   void read() {
-    in_.prepare(wanted_);
+    if (greeted_) {
+      in_.prepare(wanted_);
+    } else {
+      in_.prepare_minimal();
+    }
     socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
                             [self = this->shared_from_this()](error_code error, size_t bytes) {
                               if (self->closed_) return;
                               if (error) return self->on_error(error);
                               self->in_.received(bytes);
                               self->receiver_->shared->counters.bytes_received += bytes;
-                              if (!self->closing_) self->heard_us_ = steady_us();
                               if (!self->closing_) self->take_batches();
+                              // Sending the greeting slowly does not extend its deadline.
+                              if (self->greeted_ && !self->closing_) self->heard_us_ = steady_us();
                               if (self->closing_) self->in_.release();
                               if (!self->closed_) self->read();
                             });
@@ -97,6 +107,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     if (closed_) return;
     closed_ = true;
     socket_.close();
+    receiver_->unauthenticated.remove(pool_id_);
     if (counted_plain_) --receiver_->shared->counters.plain_links;
     receiver_->connections.erase(this->shared_from_this());
   }
@@ -112,9 +123,6 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     close();
   }
 
-  bool is_admitted() const { return greeted_ && !closing_; }
-  uint64_t heard_us() const { return heard_us_; }
-
  private:
   void on_first_byte(bool speaks_tls) {
     const PeerShared& shared = *receiver_->shared;
@@ -124,6 +132,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     }
     if (speaks_tls) {
       shared.security.encrypt(socket_, TlsRole::kServer);
+      receiver_->unauthenticated.set_memory(pool_id_, kPeerHandshakeBytes);
     } else if (shared.security.is_on() && !shared.options.accept_plaintext) {
       pb::PeerWelcome welcome;
       welcome.set_refusal("only encrypted connections are taken here: set cluster_secret_file");
@@ -175,7 +184,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       if (!greeted_) {
         greet(batch.payload);
       } else if (batch.payload.empty()) {
-        answer(empty_batch());
+        if (out_.empty()) answer(empty_batch());  // one queued reply serves all pings
       } else {
         deliver(batch);
         delivered = true;
@@ -214,6 +223,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     }
     // Its handshake may have begun before the secrets changed.
     if (shared.security.is_revoked(socket_)) return end_if_revoked();
+    receiver_->unauthenticated.remove(pool_id_);
     counted_plain_ = !socket_.is_encrypted();
     if (counted_plain_) ++shared.counters.plain_links;
     const uint64_t own = shared.identity().cluster;
@@ -275,6 +285,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   Socket socket_;
   const std::string address_;
   std::shared_ptr<Impl> receiver_;
+  UnauthenticatedPool::Id pool_id_ = 0;
   FrameBuffer in_;
   size_t wanted_ = 0;
   ReceivedMessage received_;
@@ -299,16 +310,8 @@ void PeerReceiver::Impl::sweep_later(std::shared_ptr<Impl> self) {
   });
 }
 
-// Strangers that connect and say nothing must not keep the members out: the oldest gives way.
 bool PeerReceiver::Impl::make_room() {
-  if (connections.size() < shared->options.max_connections) return true;
-  std::shared_ptr<Connection> oldest;
-  for (const auto& connection : connections) {
-    if (connection->is_admitted()) continue;
-    if (!oldest || connection->heard_us() < oldest->heard_us()) oldest = connection;
-  }
-  if (oldest) oldest->close();
-  return oldest != nullptr;
+  return connections.size() < shared->options.max_connections || unauthenticated.evict_one();
 }
 
 PeerReceiver::PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<PeerShared> shared,

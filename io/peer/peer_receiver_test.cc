@@ -136,4 +136,23 @@ TEST_CASE("peer receiver: who gives no sign of life is closed") {
   CHECK(side.thread.get<size_t>([&] { return side.receiver->connections(); }) == 0);
 }
 
+TEST_CASE("peer receiver: replies to pings do not pile up") {
+  ReceivingSide side;
+  RawClient client(side.port);
+  std::string pings = greeting();
+  for (int i = 0; i < 10000; ++i) pings += empty_batch();
+  client.send(pings);
+  client.shut_sending();
+  CHECK(client.read_to_end().size() < pings.size() / 10);
+}
+
+TEST_CASE("peer receiver: a flood from one address does not evict a connecting member") {
+  ReceivingSide side({.max_connections = 3});
+  RawClient member(side.port, "127.0.0.2");
+  RawClient first(side.port), second(side.port), third(side.port), fourth(side.port);
+  CHECK(first.read_to_end() == "");
+  member.send(greeting());
+  CHECK(read_single<pb::PeerWelcome>(member).version() == 1);
+}
+
 }  // namespace vordb::io::peer_receiver_test

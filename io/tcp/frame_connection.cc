@@ -52,6 +52,26 @@ FrameConnection::~FrameConnection() = default;
 void FrameConnection::start() {
   shared_->metrics.connection_opened(Protocol::kTcp, plain_);
   read();
+  update_pool_entry();
+}
+
+void FrameConnection::update_pool_entry() {
+  UnauthenticatedPool& pool = shared_->unauthenticated;
+  if (closed_ || !login_.is_restricted()) {
+    if (pool_id_ == 0) return;
+    if (!closed_) socket_.limit_unsent_bytes(0);
+    return pool.remove(std::exchange(pool_id_, 0));
+  }
+  if (pool_id_ == 0) {
+    socket_.limit_unsent_bytes(UnauthenticatedPool::kUnsentBytesMax);
+    pool_id_ = pool.add(login_.address(), [this] {
+      shared_->metrics.connection_refused(Protocol::kTcp);
+      login_.record_refusal(kNoUser, "connect", "", "evicted before login");
+      shared_from_this()->close();
+    });
+  }
+  pool.set_memory(pool_id_, in_.capacity() + out_.capacity() + writing_.capacity() +
+                                socket_.tls_buffer_bytes(write_active_));
 }
 
 // ---- input ----
@@ -62,7 +82,11 @@ void FrameConnection::read() {
   if (in_.unused().size() >= kFrameHeaderBytes) {
     wanted = kFrameHeaderBytes + read_big_endian<uint32_t>(in_.unused());
   }
-  in_.prepare(wanted);
+  if (login_.is_restricted()) {
+    in_.prepare_minimal();
+  } else {
+    in_.prepare(wanted);
+  }
   const uint64_t over_small = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
   hold(int64_t(over_small) - int64_t(buffer_held_));
   buffer_held_ = over_small;
@@ -91,7 +115,8 @@ void FrameConnection::on_read(error_code error, size_t bytes) {
 }
 
 uint32_t FrameConnection::frame_bytes_max() const {
-  return login_.user() == kNoUser ? kUnauthenticatedBytesMax : shared_->options.max_frame_bytes;
+  return login_.allows_large_requests() ? shared_->options.max_frame_bytes
+                                        : kUnauthenticatedBytesMax;
 }
 
 bool FrameConnection::has_frame() const {
@@ -117,7 +142,7 @@ void FrameConnection::handle_frames() {
 }
 
 void FrameConnection::refuse_long_frame() {
-  if (login_.user() == kNoUser) {
+  if (!login_.allows_large_requests()) {
     const ClientError error = login_.refuse_stranger("request");
     return refuse_and_close(error.code, error.message, error.hint);
   }
@@ -244,6 +269,8 @@ bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
 }
 
 bool FrameConnection::paused() const {
+  if (login_.is_restricted())
+    return !ring_.empty() || out_.size() + writing_.size() > UnauthenticatedPool::kUnsentBytesMax;
   const FrameServerOptions& options = shared_->options;
   const uint64_t window =
       std::min<uint64_t>(ring_.window(kAnswerBytesInFlight), options.max_unanswered);
@@ -264,6 +291,7 @@ void FrameConnection::go_on() {
   read();
   // read() itself may have refused and left an answer to write.
   flush();
+  update_pool_entry();
   const bool all_sent = ring_.empty() && out_.empty() && !write_active_;
   if (!no_more_input_ || !all_sent || (!gently_ && has_frame()) || reading_) return;
   if (gently_) shared_->closer.close(socket_.release());
@@ -285,7 +313,7 @@ void FrameConnection::on_written(error_code error) {
   if (closed_ || shared_->stopped) return release_if_unused();
   hold(-int64_t(writing_.size()));
   writing_.clear();
-  if (writing_.capacity() > kKeptFrameBytes) std::string().swap(writing_);
+  if (login_.is_restricted() || writing_.capacity() > kKeptFrameBytes) std::string().swap(writing_);
   if (error) return close();
   last_active_us_ = steady_us();
   go_on();
@@ -304,6 +332,7 @@ void FrameConnection::close() {
   if (!closed_) {
     closed_ = true;
     socket_.close();
+    update_pool_entry();
     shared_->metrics.connection_closed(Protocol::kTcp, plain_);
     // The answers of what is still under way are counted when they come, and go nowhere.
     hold(int64_t(requests_bytes_) - int64_t(held_bytes_));
@@ -313,10 +342,12 @@ void FrameConnection::close() {
 
 void FrameConnection::hold(int64_t bytes) {
   held_bytes_ += uint64_t(bytes);
-  shared_->held_bytes += uint64_t(bytes);
+  const uint64_t charge = login_.is_restricted() ? 0 : held_bytes_;
+  shared_->held_bytes += charge - std::exchange(charged_bytes_, charge);
 }
 
 void FrameConnection::check_idle(uint64_t now_us) {
+  update_pool_entry();  // a partial TLS record does not complete a read
   const uint64_t limit_us = shared_->options.idle_timeout_ms * 1000;
   const bool waits_for_us = !ring_.empty() && !write_active_;
   if (limit_us != 0 && !closed_ && !waits_for_us && now_us > last_active_us_ + limit_us) close();

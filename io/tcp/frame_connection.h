@@ -41,6 +41,7 @@ struct FrameShared {
   ClientAccess& access;
   ClientCodec codec;
   GentleCloser closer;
+  UnauthenticatedPool unauthenticated;
   ConnectionTable<FrameConnection> table;
   ResumeQueue<FrameConnection> ready;
   uint64_t held_bytes = 0;  // by all connections, towards options.max_held_bytes
@@ -109,6 +110,7 @@ class FrameConnection : public Resumable, public std::enable_shared_from_this<Fr
   void on_written(boost::system::error_code error);
   void go_on();
   void hold(int64_t bytes);
+  void update_pool_entry();
   void release_if_unused();
 
   Socket socket_;
@@ -116,11 +118,13 @@ class FrameConnection : public Resumable, public std::enable_shared_from_this<Fr
   std::shared_ptr<FrameShared> shared_;
   ConnectionTable<FrameConnection>::Place place_;
   Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
+  UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
   FrameBuffer in_;
   ReplyRing<FrameRequest> ring_;
   std::string out_;      // answers to write
   std::string writing_;  // answers being written
   uint64_t held_bytes_ = 0;
+  uint64_t charged_bytes_ = 0;   // the part of held_bytes_ that counts in FrameShared
   uint64_t requests_bytes_ = 0;  // of unanswered requests
   uint64_t last_active_us_;
   uint64_t buffer_held_ = 0;

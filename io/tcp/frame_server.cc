@@ -84,10 +84,11 @@ FrameServer::~FrameServer() {
 
 void FrameServer::adopt(tcp::socket socket) {
   FrameShared& shared = *impl_->shared;
-  if (shared.table.count() + impl_->accepting >= shared.options.max_connections)
+  if (shared.table.count() + impl_->accepting >= shared.options.max_connections &&
+      !shared.unauthenticated.evict_one())
     return impl_->refuse_for_limit(Socket(std::move(socket)));
   ++impl_->accepting;
-  shared.access.tls.accept(Socket(std::move(socket)),
+  shared.access.tls.accept(Socket(std::move(socket)), shared.unauthenticated,
                            [this, alive = impl_->shared](std::optional<Socket> ready) {
                              if (alive->stopped) return;
                              --impl_->accepting;

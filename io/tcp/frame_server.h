@@ -39,8 +39,8 @@ class FrameServer {
   FrameServer(const FrameServer&) = delete;
   FrameServer& operator=(const FrameServer&) = delete;
 
-  // Serves an accepted socket of this loop (io/net/listener.h). Over max_connections it is told so
-  // and closed.
+  // Serves an accepted socket of this loop (io/net/listener.h). At max_connections it replaces an
+  // unauthenticated connection; if there is none, it gets an error and is closed.
   void adopt(boost::asio::ip::tcp::socket socket);
 
   // The answer to a request. False if no request of this server waits under this id.

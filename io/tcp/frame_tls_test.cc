@@ -99,10 +99,34 @@ TEST_CASE("tls: a client waits for a free handshake, and a stalled one gives way
   }
 }
 
-TEST_CASE("tls: clients before their handshake count towards the limit of connections") {
-  TlsFixture f({}, {.max_connections = 1});
-  RawClient silent(f.port);
+TEST_CASE("tls: at the connection limit, a client before its handshake makes room") {
+  TlsFixture f({.silence = 1h, .timeout = 1h}, {.max_connections = 1});
+  RawClient attacker(f.port);
+  SUBCASE("silent") {}
+  SUBCASE("stalled") { attacker.send(kStartOfHello); }
+  const absl::StatusOr<FrameClient> client = f.connect();
+  REQUIRE(client.ok());
+  CHECK(attacker.read_to_end() == "");
+  f.wait_for([&] { return f.server->connections() == 1; });
   CHECK(absl::IsUnavailable(f.connect().status()));
+}
+
+TEST_CASE("tls: the next handshake goes to the address with the fewest connections") {
+  TlsFixture f({.handshakes_max = 1, .timeout = 1h, .slow = 1h});
+  const auto send_and_sync = [&](RawClient& client, const std::string& bytes) {
+    client.send(bytes);
+    RawClient plain(f.port);
+    plain.send(get_frame(1, "k"));
+    read_response(plain);
+  };
+  RawClient running(f.port), other(f.port, "127.0.0.2"), newer(f.port), newest(f.port);
+  send_and_sync(running, kStartOfHello);
+  // An invalid record: the server closes the connection as soon as it starts the handshake.
+  send_and_sync(other, "\x16garbage");
+  send_and_sync(newer, kStartOfHello);
+  send_and_sync(newest, kStartOfHello);
+  running.close();
+  CHECK_NOTHROW(other.read_to_end());
 }
 
 TEST_CASE("tls: a client that expects one certificate takes no other") {

@@ -2,6 +2,7 @@
 // that waits for bytes that never come fails after a generous time instead of hanging.
 #pragma once
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
@@ -54,7 +55,10 @@ class LoopThread {
 
 class RawClient {
  public:
-  explicit RawClient(uint16_t port) : socket_(loop_) {
+  // `source` is the client's own address, in 127.0.0.0/8.
+  explicit RawClient(uint16_t port, const char* source = nullptr) : socket_(loop_) {
+    socket_.open(boost::asio::ip::tcp::v4());
+    if (source != nullptr) socket_.bind({boost::asio::ip::make_address(source), 0});
     socket_.connect({boost::asio::ip::make_address("127.0.0.1"), port});
     socket_.set_option(boost::asio::ip::tcp::no_delay(true));
     const timeval fuse{20, 0};
@@ -69,6 +73,17 @@ class RawClient {
     boost::system::error_code error;
     boost::asio::write(socket_, boost::asio::buffer(bytes), error);
     return !error;
+  }
+
+  // Sends `bytes` repeatedly until the server has read nothing for 200 ms, or has closed.
+  void flood(std::string_view bytes) {
+    pollfd writable{socket_.native_handle(), POLLOUT, 0};
+    for (size_t at = 0; poll(&writable, 1, 200) > 0; at %= bytes.size()) {
+      const ssize_t sent =
+          ::send(writable.fd, bytes.data() + at, bytes.size() - at, MSG_DONTWAIT | MSG_NOSIGNAL);
+      if (sent < 0) return;
+      at += size_t(sent);
+    }
   }
 
   void shut_sending() { socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_send); }

@@ -1,0 +1,53 @@
+// The unauthenticated connections of one listener on one shard.
+//
+// Anyone who can reach the port can create them, so they are evicted when connection slots or their
+// own memory budget run out. Rejecting new connections instead would lock out legitimate clients.
+// The victim is the oldest connection of the address that has the most. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+namespace vordb::io {
+
+class UnauthenticatedPool {
+ public:
+  using Id = uint64_t;  // never 0
+
+  // Connections that buffer more than kAllowanceBytes share kBudgetBytes.
+  static constexpr size_t kAllowanceBytes = 6u << 10;
+  static constexpr size_t kBudgetBytes = 4u << 20;
+  // Requests are not processed while more response bytes than this wait to be sent.
+  static constexpr size_t kUnsentBytesMax = 512;
+
+  // `close` is called on eviction, after the connection has been removed from the pool.
+  Id add(const std::string& address, std::function<void()> close);
+  // Ignores ids that are not in the pool, as does set_memory().
+  void remove(Id id);
+  // Records the size of a connection's buffers. Evicts others while the budget is exceeded.
+  void set_memory(Id id, size_t bytes);
+  // Frees a connection slot. Returns false if the pool is empty.
+  bool evict_one();
+
+  size_t connections_from(const std::string& address) const;
+
+ private:
+  using AddressCounts = std::map<std::string, size_t>;
+  struct Entry {
+    AddressCounts::iterator address;
+    std::function<void()> close;
+    size_t charged_bytes = 0;
+  };
+
+  bool evict(size_t min_charged_bytes, Id spared);
+
+  AddressCounts addresses_;
+  std::map<Id, Entry> entries_;  // oldest first
+  Id last_id_ = 0;
+  size_t charged_bytes_ = 0;
+};
+
+}  // namespace vordb::io
