@@ -7,6 +7,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <ctime>
 #include <memory>
 
@@ -88,15 +89,30 @@ std::vector<std::string> alternative_names(const X509* certificate) {
   return names;
 }
 
+int64_t unix_seconds(const ASN1_TIME* time) {
+  std::tm parts{};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
+}
+
+std::string utc_text(std::time_t at) {
+  std::tm parts{};
+  char text[32];
+  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&at, &parts))};
+}
+
+void narrow_validity(const X509* certificate, CertificateInfo* info) {
+  info->valid_from = std::max(info->valid_from, unix_seconds(X509_get0_notBefore(certificate)));
+  info->expires_at = std::min(info->expires_at, unix_seconds(X509_get0_notAfter(certificate)));
+}
+
 CertificateInfo certificate_info(const X509* certificate) {
   CertificateInfo info;
   info.names = alternative_names(certificate);
   info.issuer = written_by([&](BIO* out) {
     X509_NAME_print_ex(out, X509_get_issuer_name(certificate), 0, XN_FLAG_RFC2253);
   });
-  std::tm expiry{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &expiry) == 1)
-    info.expires_at = timegm(&expiry);
+  info.valid_from = unix_seconds(X509_get0_notBefore(certificate));
+  info.expires_at = unix_seconds(X509_get0_notAfter(certificate));
   std::string hash(32, '\0');
   X509_digest(certificate, EVP_sha256(), reinterpret_cast<uint8_t*>(hash.data()), nullptr);
   info.fingerprint = absl::BytesToHexString(hash);
@@ -153,12 +169,7 @@ absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Ex
 
 int64_t CertificateInfo::seconds_left() const { return expires_at - std::time(nullptr); }
 
-std::string CertificateInfo::expiry_text() const {
-  const std::time_t at = expires_at;
-  std::tm parts{};
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&at, &parts))};
-}
+std::string CertificateInfo::expiry_text() const { return utc_text(expires_at); }
 
 std::string CertificateInfo::names_text() const {
   return names.empty() ? "no name" : absl::StrJoin(names, ", ");
@@ -200,13 +211,39 @@ absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
 absl::StatusOr<CertificateInfo> parse_certificate(const std::string& text) {
   const absl::StatusOr<std::vector<X509Pointer>> chain = parse_chain(text);
   if (!chain.ok()) return chain.status();
-  return certificate_info(chain->front().get());
+  CertificateInfo info = certificate_info(chain->front().get());
+  for (const X509Pointer& each : *chain) narrow_validity(each.get(), &info);
+  return info;
+}
+
+absl::Status check_usable(const std::string& text) {
+  const absl::StatusOr<CertificateInfo> info = parse_certificate(text);
+  if (!info.ok()) return info.status();
+  const std::vector<X509Pointer> chain = *parse_chain(text);
+  const std::string subject = chain.size() > 1 ? "has a chain that " : "";
+  if (info->seconds_left() <= 0)
+    return absl::FailedPreconditionError(subject + "expired at " + info->expiry_text());
+  if (info->valid_from > std::time(nullptr))
+    return absl::FailedPreconditionError(subject + "is not valid before " +
+                                         utc_text(info->valid_from));
+  X509* const leaf = chain.front().get();
+  if (X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1)
+    return absl::FailedPreconditionError("has a key usage that excludes TLS servers");
+  const auto signed_leaf = [leaf](const X509Pointer& issuer) {
+    return X509_verify(leaf, X509_get0_pubkey(issuer.get())) == 1;
+  };
+  if (chain.size() > 1 && std::none_of(chain.begin(), chain.end(), signed_leaf))
+    return absl::FailedPreconditionError(subject + "lacks its issuer " + info->issuer);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session) {
   const X509* const shown = SSL_get0_peer_certificate(session.native_handle());
   if (shown == nullptr) return absl::FailedPreconditionError("the server shows no certificate");
-  return certificate_info(shown);
+  CertificateInfo info = certificate_info(shown);
+  const auto* const chain = SSL_get_peer_cert_chain(session.native_handle());
+  for (int i = 0; i < sk_X509_num(chain); ++i) narrow_validity(sk_X509_value(chain, i), &info);
+  return info;
 }
 
 absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair) {

@@ -20,7 +20,9 @@ struct CertifiedKey {
 struct CertificateInfo {
   std::vector<std::string> names;  // host names and IP addresses
   std::string issuer;
-  int64_t expires_at = 0;   // seconds since 1970
+  // The period in which all certificates of the chain are valid, in seconds since 1970.
+  int64_t valid_from = 0;
+  int64_t expires_at = 0;
   std::string fingerprint;  // SHA-256, in hex
 
   // Negative once it has expired.
@@ -40,6 +42,10 @@ absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
 absl::StatusOr<CertificateInfo> parse_certificate(const std::string& text);
 // Of the one that the server has shown in a completed handshake.
 absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session);
+
+// Returns FailedPrecondition, with the reason, if clients would reject this chain now even though
+// they trust its root. InvalidArgument: the text cannot be parsed.
+absl::Status check_usable(const std::string& text);
 
 // Refused unless certificate and key belong together. An expired certificate is taken: a node that
 // refused it could not start any more.

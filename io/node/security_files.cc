@@ -42,11 +42,12 @@ std::vector<std::string> SecurityFiles::read_all() {
   check("cluster_secret_file", read_secret_list(paths_.cluster_secret, &secrets_.cluster));
   check("admin_secret_file", read_secret_list(paths_.admin_secret, &secrets_.admin));
   check("tls_cert_file, tls_key_file", read_certificate());
-  const std::optional<CertificateInfo>& certificate = secrets_.certificate;
-  if (certificate && certificate->seconds_left() <= 0 && !std::exchange(expiry_logged_, true)) {
-    log_.error("the certificate in {} expired at {}: clients refuse this node until it is replaced",
-               paths_.tls_cert, certificate->expiry_text());
+  const absl::Status usable = secrets_.tls ? check_usable(pair_.certificate) : absl::OkStatus();
+  if (!usable.ok() && !unusable_logged_) {
+    log_.error("the certificate in {} {}: clients refuse this node until it is replaced",
+               paths_.tls_cert, std::string(usable.message()));
   }
+  unusable_logged_ = !usable.ok();
   return problems;
 }
 
@@ -73,10 +74,15 @@ absl::Status SecurityFiles::read_certificate() {
     return absl::InvalidArgumentError(
         absl::StrCat(paths_.tls_cert, " with ", paths_.tls_key, ": ", context.status().message()));
   }
+  const absl::Status usable = check_usable(pair.certificate);
+  if (!usable.ok() && secrets_.tls && check_usable(pair_.certificate).ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the certificate in ", paths_.tls_cert, " ", usable.message()));
+  }
   pair_ = std::move(pair);
   secrets_.tls = *context;
   secrets_.certificate = *parse_certificate(pair_.certificate);
-  expiry_logged_ = false;
+  unusable_logged_ = false;
   changed_.push_back(paths_.tls_cert);
   return absl::OkStatus();
 }

@@ -55,7 +55,7 @@ class SecurityFiles {
   NodeSecrets secrets_;
   CertifiedKey pair_;                 // of secrets_.tls
   std::vector<std::string> changed_;  // paths, until log_changes()
-  bool expiry_logged_ = false;
+  bool unusable_logged_ = false;
 };
 
 }  // namespace vordb::io
