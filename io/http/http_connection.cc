@@ -205,6 +205,7 @@ bool HttpConnection::accept_head() {
   head_only_ = head.method() == http::verb::head;
   std::optional<HeadProblem> problem = check_framing(head);
   if (!problem) problem = check_web_page(head, local_, shared_->options.names);
+  if (!problem) problem = check_supported(head);
   std::optional<std::string> context, key;
   if (!problem) problem = read_single(head, "X-Vordb-Context", &context);
   if (!problem) problem = read_single(head, "Idempotency-Key", &key);

@@ -26,7 +26,42 @@ std::optional<HeadProblem> check_length(string_view text) {
   return std::nullopt;
 }
 
+// Returns why the header cannot be honored, or null if it can be honored or safely ignored.
+const char* unsupported_reason(const HttpHead::value_type& header, bool is_read) {
+  constexpr const char* kConditional = "conditional requests are not implemented";
+  switch (header.name()) {
+    case http::field::if_match:
+    case http::field::if_unmodified_since:
+      return kConditional;
+    case http::field::if_none_match:
+    case http::field::if_modified_since:
+      return is_read ? nullptr : kConditional;  // a full response satisfies a cache
+    case http::field::content_range:
+      return "send the whole value";
+    case http::field::content_encoding:
+      return iequals(header.value(), "identity") ? nullptr : "send the body uncompressed";
+    default:
+      break;
+  }
+  const string_view name = header.name_string();
+  if (iequals(name, "X-HTTP-Method-Override")) return "use the method itself";
+  if (iequals(name.substr(0, 8), "X-Vordb-") && !iequals(name, "X-Vordb-Context"))
+    return "the only X-Vordb header is X-Vordb-Context";
+  return nullptr;
+}
+
 }  // namespace
+
+std::optional<HeadProblem> check_supported(const HttpHead& head) {
+  const bool is_read = head.method() == http::verb::get || head.method() == http::verb::head;
+  for (const auto& header : head) {
+    if (const char* const reason = unsupported_reason(header, is_read)) {
+      const std::string name(header.name_string().substr(0, 64));
+      return HeadProblem{400, "unsupported header " + name + ": " + reason};
+    }
+  }
+  return std::nullopt;
+}
 
 std::optional<HeadProblem> check_framing(const HttpHead& head) {
   const auto lengths = head.count(http::field::content_length);

@@ -26,6 +26,10 @@ using HttpHead = boost::beast::http::header<true, boost::beast::http::fields>;
 // Transfer-Encoding, exactly "chunked" and not in HTTP/1.0; not both.
 std::optional<HeadProblem> check_framing(const HttpHead& head);
 
+// Rejects headers that change the meaning of a request but are not implemented: preconditions,
+// partial or encoded bodies, method overrides, and unknown X-Vordb-* headers.
+std::optional<HeadProblem> check_supported(const HttpHead& head);
+
 // The one value of a header of ours; nothing returned when it is absent or was read, a problem when
 // it is given twice.
 std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,

@@ -37,7 +37,7 @@ const std::string* text_of(JsonFields& fields, std::string_view name) {
 
 HttpRoute route_join(HttpRequest& request) {
   JsonFields fields({"seed_node"});
-  if (const auto problem = fields.parse(request.body)) return bad_request(*problem);
+  if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* seed = text_of(fields, "seed_node");
   if (!seed) return bad_request("seed_node must be a string");
   if (!parse_seed(*seed)) {
@@ -53,7 +53,7 @@ HttpRoute route_change(Kind kind, HttpRequest& request) {
   JsonFields fields({"node_id", "accept_loss"});
   const bool of_this_node = kind == Kind::kLeave || kind == Kind::kForce;
   if (!of_this_node || !request.body.empty()) {
-    if (const auto problem = fields.parse(request.body)) return bad_request(*problem);
+    if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   }
   const std::string* node = text_of(fields, "node_id");
   const bool optional = of_this_node && fields.find("node_id") == nullptr;
@@ -80,7 +80,7 @@ constexpr ChangeName kChangeNames[] = {
 // What a change would do: {"change": "join", "node_id": name, "zone": name}.
 HttpRoute route_plan(HttpRequest& request) {
   JsonFields fields({"change", "node_id", "zone"});
-  if (const auto problem = fields.parse(request.body)) return bad_request(*problem);
+  if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* name = text_of(fields, "change");
   const std::string* node = text_of(fields, "node_id");
   const std::string* zone = text_of(fields, "zone");
@@ -98,8 +98,13 @@ HttpRoute route_plan(HttpRequest& request) {
 // {"name": name, "grants": [grant, ...], "secret_sha256": hex}; the chain knows which kind of
 // change needs which.
 HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
-  JsonFields fields({"name", "grants", "secret_sha256"});
-  if (const auto problem = fields.parse(request.body)) return bad_request(*problem);
+  using Change = UserChange::Kind;
+  std::vector<std::string_view> names = {"name"};
+  if (kind == Change::kCreate || kind == Change::kGrant || kind == Change::kRevoke)
+    names.emplace_back("grants");
+  if (kind == Change::kCreate || kind == Change::kRotate) names.emplace_back("secret_sha256");
+  JsonFields fields(std::move(names));
+  if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* name = text_of(fields, "name");
   if (!name) return bad_request("name must be a string");
   HttpRoute made = change_of(Kind::kUser, "");

@@ -1,5 +1,6 @@
 #include "io/http/http_routes_data.h"
 
+#include <algorithm>
 #include <charconv>
 #include <limits>
 #include <optional>
@@ -49,8 +50,8 @@ struct Parameters {
 };
 
 Problem read_value(const HttpRequest& request, std::string* out) {
-  JsonFields fields({"value"});
-  if (auto problem = fields.parse(request.body)) return *problem;
+  JsonFields fields({"value", "key"});
+  if (auto problem = fields.parse_strict(request.body)) return *problem;
   JsonFields::Field* value = fields.find("value");
   if (value == nullptr || value->kind != JsonFields::Kind::kString) return "value must be a string";
   *out = std::move(value->text);
@@ -59,8 +60,8 @@ Problem read_value(const HttpRequest& request, std::string* out) {
 
 template <typename Body>
 Problem read_elements(const HttpRequest& request, Body* body) {
-  JsonFields fields({"element", "elements"});
-  if (auto problem = fields.parse(request.body)) return *problem;
+  JsonFields fields({"element", "elements", "key"});
+  if (auto problem = fields.parse_strict(request.body)) return *problem;
   JsonFields::Field* one = fields.find("element");
   JsonFields::Field* many = fields.find("elements");
   if ((one == nullptr) == (many == nullptr)) return "element or elements must be given, not both";
@@ -80,8 +81,8 @@ template <typename Body>
 Problem read_amount(const HttpRequest& request, Body* body) {
   body->set_amount(1);
   if (request.body.empty()) return {};
-  JsonFields fields({"amount"});
-  if (auto problem = fields.parse(request.body)) return *problem;
+  JsonFields fields({"amount", "key"});
+  if (auto problem = fields.parse_strict(request.body)) return *problem;
   JsonFields::Field* amount = fields.find("amount");
   if (amount == nullptr) return {};
   if (amount->kind != JsonFields::Kind::kInteger || amount->integer < 1) {
@@ -91,10 +92,24 @@ Problem read_amount(const HttpRequest& request, Body* body) {
   return {};
 }
 
+template <typename Body>
+std::vector<std::string_view> accepted_parameters(const Body* body) {
+  std::vector<std::string_view> names;
+  // A client may send its pair of quorums with every request for a key.
+  if constexpr (requires { body->key(); }) names = {"w", "r"};
+  if constexpr (requires { body->limit(); }) names.insert(names.end(), {"limit", "after"});
+  if constexpr (std::is_same_v<Body, pb::SetContainsRequest>) names.emplace_back("element");
+  return names;
+}
+
 // Puts into the operation's message what each of its fields takes from target, parameters, headers
 // and body.
 template <typename Body>
 Problem fill(DataTarget& target, HttpRequest& request, const Parameters& parameters, Body* body) {
+  if (!request.target.parameters.empty()) {
+    Problem problem = check_parameters(request.target, accepted_parameters(body));
+    if (!problem.empty()) return problem;
+  }
   constexpr bool kOfKey = requires { body->set_key(""); };
   if constexpr (requires { body->set_name(""); }) body->set_name(target.bucket);
   if constexpr (requires { body->set_bucket(""); }) body->set_bucket(target.bucket);
@@ -127,7 +142,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   } else if constexpr (requires { body->set_amount(0); }) {
     return read_amount(request, body);
   }
-  return {};
+  return check_no_fields(request.body);
 }
 
 // The end of every data route: the schema's constraints, then the backend's request or the refusal.
@@ -172,7 +187,7 @@ Problem set_text(JsonFields& fields, const char* name, Setter set) {
 Problem read_bucket(const HttpRequest& request, pb::BucketConfig* config) {
   JsonFields fields({"name", "type", "ttl_seconds", "replication_n", "consistency", "write_quorum",
                      "read_quorum"});
-  if (auto problem = fields.parse(request.body)) return *problem;
+  if (auto problem = fields.parse_strict(request.body)) return *problem;
   if (fields.find("name") == nullptr) return "name must be given";
   Problem problem =
       set_text(fields, "name", [&](std::string text) { config->set_name(std::move(text)); });
@@ -200,6 +215,21 @@ Problem read_bucket(const HttpRequest& request, pb::BucketConfig* config) {
 }
 
 }  // namespace
+
+std::string check_parameters(const HttpTarget& target,
+                             const std::vector<std::string_view>& accepted) {
+  for (const auto& [name, value] : target.parameters) {
+    if (name != "_" && std::find(accepted.begin(), accepted.end(), name) == accepted.end())
+      return unsupported_name("query parameter", name, accepted);
+  }
+  return {};
+}
+
+std::string check_no_fields(const std::string& body) {
+  JsonFields none(std::vector<std::string_view>{});
+  if (body.empty() || none.parse(body).has_value()) return {};
+  return none.parse_strict(body).value_or("");
+}
 
 HttpRoute refused(HttpResponse answer) {
   HttpRoute made;
@@ -237,6 +267,7 @@ HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec) {
   pb::Request* message = codec.begin();
   pb::BucketConfig* config = message->mutable_create_bucket()->mutable_config();
   Problem problem = read_bucket(request, config);
+  if (problem.empty()) problem = check_parameters(request.target, {});
   HttpEcho echo{Operation::kCreateBucket, false, {}, config->name()};
   return converted(std::move(echo), std::move(problem), message, codec);
 }

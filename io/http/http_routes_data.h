@@ -20,4 +20,12 @@ HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec);
 
 HttpRoute refused(HttpResponse answer);
 
+// Returns an error message if the target has a query parameter that is not in `accepted`, else an
+// empty string. The conventional cache buster `_` is always accepted.
+std::string check_parameters(const HttpTarget& target,
+                             const std::vector<std::string_view>& accepted);
+
+// Returns an error message if the body is a JSON object with fields. Any other body is ignored.
+std::string check_no_fields(const std::string& body);
+
 }  // namespace vordb::io

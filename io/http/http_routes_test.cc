@@ -74,7 +74,7 @@ TEST_CASE("http routes: data operations") {
 }
 
 TEST_CASE("http routes: what a request carries") {
-  CHECK(data(ask("PUT", "/kv/a%2Fb?w=2&unknown=x", R"({"value":"\u0000","x":{}})", "tok")).key ==
+  CHECK(data(ask("PUT", "/kv/a%2Fb?w=2&_=1", R"({"value":"\u0000","key":"k"})", "tok")).key ==
         "a/b");
   CHECK(data(ask("PUT", "/kv/k?w=2", R"({"value":"v"})", "tok")).w == 2);
   CHECK(data(ask("PUT", "/kv/k", R"({"value":"\u0000"})", "tok")).value == std::string(1, '\0'));
@@ -271,6 +271,38 @@ TEST_CASE("http routes: changes of members") {
   CHECK(refusal("POST", "/admin/leave", R"({"node_id":5})") == 400);
   CHECK(refusal("GET", "/admin/remove") == 405);
   CHECK(refusal("POST", "/admin/handoff") == 405);
+}
+
+TEST_CASE("http routes: fields and parameters that would be ignored are rejected by name") {
+  struct Row {
+    std::string method, target, body, name;
+  };
+  for (const Row& row : std::vector<Row>{
+           {"POST", "/buckets", R"({"name":"b","ttl":60,"w":2})", "ttl"},
+           {"POST", "/buckets?w=2", R"({"name":"b"})", "w"},
+           {"POST", "/counter/k/increment", R"({"increment":5})", "increment"},
+           {"POST", "/counter/k/increment", R"({"value":5})", "value"},
+           {"POST", "/counter/k/increment?amount=5", "", "amount"},
+           {"PUT", "/kv/k", R"({"value":"v","ttl_seconds":5})", "ttl_seconds"},
+           {"PUT", "/kv/k?W=3", R"({"value":"v"})", "W"},
+           {"POST", "/set/k/add", R"({"element":"e","w":3})", "w"},
+           {"DELETE", "/set/k", R"({"element":"e"})", "element"},
+           {"DELETE", "/set/k?element=e", "", "element"},
+           {"DELETE", "/set/k?limit=1", "", "limit"},
+           {"DELETE", "/buckets/b", R"({"key":"k"})", "key"},
+           {"GET", "/bucket/b?prefix=a", "", "prefix"},
+           {"POST", "/admin/leave", R"({"node":"n2"})", "node"},
+           {"POST", "/admin/leave?node_id=n2", "", "node_id"},
+           {"POST", "/admin/full-sync", R"({"bucket":"b"})", "bucket"},
+           {"POST", "/admin/users/delete", R"({"name":"u","grants":["admin"]})", "grants"},
+           {"POST", "/admin/users/grant", R"({"name":"u","secret_sha256":""})", "secret_sha256"}}) {
+    const HttpResponse response =
+        ask(row.method, row.target, row.body).answer.value_or(HttpResponse{});
+    CAPTURE(row.target);
+    CHECK(response.status == 400);
+    CHECK(response.body.find("'" + row.name + "'") != std::string::npos);
+  }
+  CHECK(refusal("GET", "/readyz?verbose") == 0);
 }
 
 }  // namespace vordb::io::http_routes_test

@@ -307,4 +307,21 @@ TEST_CASE("http: stop answers what was asked and then closes") {
   CHECK(busy.read_to_end() == "");
 }
 
+TEST_CASE("http: a header that requests unsupported behavior is rejected by name") {
+  HttpFixture f;
+  for (const std::string name :
+       {"If-None-Match", "if-match", "If-Unmodified-Since", "Content-Range", "Content-Encoding",
+        "X-HTTP-Method-Override", "X-Vordb-TTL"}) {
+    RawClient client(f.port);
+    client.send(request("PUT", "/kv/k", R"({"value":"v"})", name + ": *\r\n"));
+    const HttpAnswerText response = read_answer(client);
+    CHECK(response.status == 400);
+    CHECK(response.body.find(name) != std::string::npos);
+  }
+  CHECK(f.requests() == 0);
+  RawClient cache(f.port);
+  cache.send(request("GET", "/kv/absent", "", "If-None-Match: \"a\"\r\nX-Request-Id: 1\r\n"));
+  CHECK(read_answer(cache).status == 404);
+}
+
 }  // namespace vordb::io::http_server_test

@@ -1,5 +1,7 @@
 #include "io/http/json.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <limits>
 #include <nlohmann/json.hpp>
@@ -105,7 +107,10 @@ struct FieldReader {
 
   void begin_field(const std::string& name) {
     current = nullptr;
-    if (std::find(out->names_.begin(), out->names_.end(), name) == out->names_.end()) return;
+    if (std::find(out->names_.begin(), out->names_.end(), name) == out->names_.end()) {
+      if (!out->first_unknown_) out->first_unknown_ = name;
+      return;
+    }
     if (JsonFields::Field* earlier = out->find(name)) {
       *earlier = {};
       current = earlier;
@@ -170,6 +175,19 @@ std::optional<std::string> JsonFields::parse(std::string_view text) {
   }
   if (valid) return std::nullopt;
   return reader.problem.empty() ? std::string("the body is not valid JSON") : reader.problem;
+}
+
+std::optional<std::string> JsonFields::parse_strict(std::string_view text) {
+  first_unknown_.reset();
+  if (auto problem = parse(text)) return problem;
+  if (first_unknown_) return unsupported_name("field", *first_unknown_, names_);
+  return std::nullopt;
+}
+
+std::string unsupported_name(const char* kind, std::string_view name,
+                             const std::vector<std::string_view>& accepted) {
+  return fmt::format("unsupported {} '{}'; this request accepts {}{}", kind, name.substr(0, 64),
+                     accepted.empty() ? "none" : "", fmt::join(accepted, ", "));
 }
 
 JsonFields::Field* JsonFields::find(std::string_view name) {

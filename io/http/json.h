@@ -33,6 +33,9 @@ class JsonFields {
   // Nothing when `text` is an object; else what is wrong with it, without its contents.
   std::optional<std::string> parse(std::string_view text);
 
+  // Like parse(), but a field with any other name is an error that names it.
+  std::optional<std::string> parse_strict(std::string_view text);
+
   // Null when the object has no such field.
   Field* find(std::string_view name);
 
@@ -40,6 +43,11 @@ class JsonFields {
   friend struct FieldReader;
   std::vector<std::string_view> names_;
   std::vector<Field> fields_;
+  std::optional<std::string> first_unknown_;
 };
+
+// The error message for a field or query parameter (`kind`) that is not among `accepted`.
+std::string unsupported_name(const char* kind, std::string_view name,
+                             const std::vector<std::string_view>& accepted);
 
 }  // namespace vordb::io

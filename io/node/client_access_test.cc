@@ -59,13 +59,18 @@ TEST_CASE("access: every route to the node takes its right, and no other") {
   HttpFixture f;
   set_users(f, {kShop, kWatcher});
   RawClient client(f.port);
-  const std::string body = R"({"name":"u","node_id":"n","seed_node":"h:1","change":"join"})";
+  const auto body_for = [](const std::string& target) {
+    if (target.starts_with("/admin/users/")) return R"({"name":"u"})";
+    if (target == "/admin/join") return R"({"seed_node":"h:1"})";
+    if (target == "/admin/plan") return R"({"node_id":"n","change":"join"})";
+    return target == "/admin/full-sync" ? "" : R"({"node_id":"n"})";
+  };
   // The statuses for a stranger, shop, watcher and admin.
   const auto expect = [&](const char* method, const std::string& target,
                           std::vector<int> statuses) {
     std::vector<int> got;
     for (const std::string& headers : {std::string(), as("shop"), as("watcher"), as("admin")}) {
-      client.send(request(method, target, body, headers));
+      client.send(request(method, target, body_for(target), headers));
       got.push_back(read_answer(client).status);
     }
     CHECK_MESSAGE(got == statuses, target);
