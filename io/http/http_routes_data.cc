@@ -8,6 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "core/wire/request_body.h"
+#include "io/http/http_json.h"
 #include "io/http/json.h"
 
 namespace vordb::io {
@@ -49,12 +50,32 @@ struct Parameters {
   }
 };
 
-Problem read_value(const HttpRequest& request, std::string* out) {
-  JsonFields fields({"value", "key"});
+bool decode_base64(const JsonFields::Field& field, std::string* out) {
+  return field.kind == JsonFields::Kind::kString &&
+         (absl::Base64Unescape(field.text, out) || absl::WebSafeBase64Unescape(field.text, out));
+}
+
+// Accepts the response to a GET, and the output of `vordb-cli --json get`.
+Problem read_value(const HttpRequest& request, pb::PutRequest* put) {
+  JsonFields fields({"value", "value_base64", "key", "context"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
+  if (const JsonFields::Field* context = fields.find("context")) {
+    if (!put->context().empty()) return "send either context or X-Vordb-Context, not both";
+    if (!decode_base64(*context, put->mutable_context()))
+      return "context must be the one of an earlier response";
+  }
   JsonFields::Field* value = fields.find("value");
-  if (value == nullptr || value->kind != JsonFields::Kind::kString) return "value must be a string";
-  *out = std::move(value->text);
+  const JsonFields::Field* encoded = fields.find("value_base64");
+  if (value != nullptr ? value->kind != JsonFields::Kind::kString : encoded == nullptr)
+    return "value must be a string";
+  if (encoded == nullptr) {
+    put->set_value(std::move(value->text));
+    return {};
+  }
+  if (!decode_base64(*encoded, put->mutable_value())) return "value_base64 must be a base64 string";
+  // Otherwise a client that edits only one of the two fields could lose its edit.
+  if (value != nullptr && to_text(value->text) != to_text(put->value()))
+    return "value and value_base64 differ; send only one of them";
   return {};
 }
 
@@ -132,7 +153,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
       return "after must be the next of an earlier page";
   }
   if constexpr (requires { body->set_value(""); }) {
-    return read_value(request, body->mutable_value());
+    return read_value(request, body);
   } else if constexpr (requires { body->elements(); }) {
     return read_elements(request, body);
   } else if constexpr (requires { body->set_element(""); }) {

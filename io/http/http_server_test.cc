@@ -324,4 +324,23 @@ TEST_CASE("http: a header that requests unsupported behavior is rejected by name
   CHECK(read_answer(cache).status == 404);
 }
 
+TEST_CASE("http: the response to a GET can be PUT without loss") {
+  HttpFixture f;
+  const std::string binary("\xfb\xff\0a\xe6\x97", 6);
+  f.thread.run([&] { f.backend.values["k"] = binary; });
+  RawClient client(f.port);
+  const auto put = [&](const std::string& body) {
+    client.send(request("PUT", "/kv/copy", body));
+    if (read_answer(client).status == 400) return std::string("rejected");
+    return f.thread.get<std::string>([&] { return f.backend.values["copy"]; });
+  };
+  client.send(request("GET", "/kv/k"));
+  CHECK(put(read_answer(client).body) == binary);
+  CHECK(put(R"({"value_base64":"+/8="})") == "\xfb\xff");
+  CHECK(put(R"({"value_base64":"-_8"})") == "\xfb\xff");
+  CHECK(put(R"({"value_base64":"!"})") == "rejected");
+  CHECK(put(R"({"value":"","value_base64":5})") == "rejected");
+  CHECK(put(R"({"value":"edited","value_base64":"+/8="})") == "rejected");
+}
+
 }  // namespace vordb::io::http_server_test

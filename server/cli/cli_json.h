@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "absl/strings/escaping.h"
 #include "core/base/utf8.h"
 #include "server/cli/cli.h"
 
@@ -16,7 +17,7 @@ inline void set_bytes(Json& json, const std::string& name, const std::string& by
   if (is_utf8(bytes)) {
     json[name] = bytes;
   } else {
-    json[name + "_base64"] = base64(bytes);
+    json[name + "_base64"] = absl::Base64Escape(bytes);
   }
 }
 

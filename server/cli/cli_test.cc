@@ -200,7 +200,9 @@ TEST_CASE("registers from the shell: text, binary values, standard input, JSON")
   const std::string binary("\x00\x01\n\xff", 4);
   CHECK(cli({"put", "b", "-"}, binary).status == kCliOk);
   CHECK(cli({"--raw", "get", "b"}).out == binary);
-  CHECK(cli.json({"get", "b"})["value_base64"] == "AAEK_w");
+  CHECK(cli.json({"get", "b"})["value_base64"] == "AAEK/w==");
+  CHECK(cli.node().http("PUT", "/kv/b", cli.json({"get", "b"}).dump()).status == 200);
+  CHECK(cli.json({"get", "b"})["value_base64"] == "AAEK/w==");
   const nlohmann::json answer = cli.json({"put", "k", "w"});
   CHECK(answer["ok"] == true);
   CHECK(answer["timestamp"].get<int64_t>() > 0);
