@@ -14,13 +14,16 @@ AuditLog::AuditLog(spdlog::logger& logger) : logger_(logger.clone(kAuditLogger))
 
 void AuditLog::record(const AuditEntry& entry) const {
   // The object is a client's text, and may be as long as its request.
-  constexpr size_t kObjectBytesMax = 4096;
-  const nlohmann::ordered_json line = {{"audit", true},
-                                       {"user", entry.user},
-                                       {"address", entry.address},
-                                       {"action", entry.action},
-                                       {"object", entry.object.substr(0, kObjectBytesMax)},
-                                       {"outcome", entry.outcome}};
+  // It is never truncated for a change that may have taken effect.
+  const bool may_have_effect = entry.outcome == "ok" || entry.outcome == "unknown";
+  const size_t object_bytes = may_have_effect ? entry.object.size() : 4096;
+  nlohmann::ordered_json line = {{"audit", true},
+                                 {"user", entry.user},
+                                 {"address", entry.address},
+                                 {"action", entry.action},
+                                 {"object", entry.object.substr(0, object_bytes)},
+                                 {"outcome", entry.outcome}};
+  if (entry.grants) line["grants"] = *entry.grants;
   logger_->info("{}", line.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace));
 }
 

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "io/access/log_throttle.h"
 
@@ -22,6 +24,8 @@ struct AuditEntry {
   std::string action;
   std::string object;   // a bucket, a user, a member, a file
   std::string outcome;  // "ok", or what went wrong
+  // After a successful change of a user: all of that user's grants.
+  std::optional<std::vector<std::string>> grants = {};
 };
 
 class AuditLog {

@@ -1,4 +1,5 @@
 // The questions and commands of an HTTP connection to the node itself.
+#include <map>
 #include <utility>
 
 #include "io/http/http_connection.h"
@@ -9,10 +10,25 @@ namespace vordb::io {
 namespace {
 
 std::string changed_object(const ClusterChange& change) {
-  if (change.kind != ClusterChange::Kind::kUser) return change.node;
+  if (change.kind != ClusterChange::Kind::kUser)
+    return change.node + (change.accept_loss ? " accept_loss" : "");
+  std::map<std::string, uint32_t> merged;
+  for (const Grant& grant : change.user.grants) merged[grant.pattern] |= grant.rights;
   std::string text = change.user.name;
-  for (const Grant& grant : change.user.grants) text += " " + to_string(grant);
+  for (const auto& [pattern, rights] : merged) text += " " + to_string(Grant{rights, pattern});
   return text;
+}
+
+std::optional<std::vector<std::string>> grant_texts(const std::vector<User>& users,
+                                                    const std::string& name) {
+  for (const User& user : users) {
+    if (user.name != name) continue;
+    std::vector<std::string> texts;
+    texts.reserve(user.grants.size());
+    for (const Grant& grant : user.grants) texts.push_back(to_string(grant));
+    return texts;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -34,8 +50,10 @@ Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
   if (!shared_->access.users.is_on()) return answer;
   AuditEntry entry =
       login_.entry(login_.user(), to_node_->action, changed_object(to_node_->change));
-  return [answer, entry, &audit = shared_->access.audit](AdminOutcome result) mutable {
+  return [answer, entry, name = to_node_->change.user.name,
+          &audit = shared_->access.audit](AdminOutcome result) mutable {
     entry.outcome = result.error ? audit_outcome(*result.error) : "ok";
+    entry.grants = grant_texts(result.users, name);
     audit.record(entry);
     answer(std::move(result));
   };

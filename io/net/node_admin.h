@@ -116,6 +116,8 @@ struct AdminOutcome {
   std::optional<ClientError> error;
   // Of a change of users: the members that are not known to use it yet.
   std::optional<std::vector<std::string>> unconfirmed = {};
+  // Of a successful change of users: all users after it.
+  std::vector<User> users = {};
 };
 
 class NodeAdmin {

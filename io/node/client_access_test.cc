@@ -293,4 +293,20 @@ TEST_CASE("access: large HTTP heads before login share a budget, and a user's lo
   CHECK(get(probe, "/healthz", "") == 200);
 }
 
+TEST_CASE("access: repeated or numerous grants cannot push one out of the audit line") {
+  HttpFixture f;
+  set_users(f, {kShop});
+  RawClient client(f.port);
+  std::string body = R"({"name":"shop","grants":[)";
+  for (int i = 0; i < 25000; ++i) body += "\"read:carts" + std::to_string(i % 500) + "\",";
+  client.send(request("POST", "/admin/users/grant", body + R"("write:z*","admin"]})", as("admin")));
+  CHECK(read_answer(client).status == 200);
+  CHECK(f.log.count("shop admin ") == 1);
+  CHECK(f.log.count(" write:z*") == 1);
+  client.send(
+      request("POST", "/admin/remove", R"({"node_id":"n","accept_loss":true})", as("admin")));
+  CHECK(read_answer(client).status == 200);
+  CHECK(f.log.count("n accept_loss") == 1);
+}
+
 }  // namespace vordb::io::client_access_test

@@ -271,7 +271,11 @@ void NodeView::change(ClusterChange change, Answer<AdminOutcome> done) {
     done = [this, tell = std::move(done)](AdminOutcome outcome) {
       if (outcome.error) return tell(std::move(outcome));
       with_configuration([this, tell](const Configuration& configuration) {
-        await_members(configuration.epoch, steady_us() + kConfirmationUs, tell);
+        await_members(configuration.epoch, steady_us() + kConfirmationUs,
+                      [tell, users = configuration.users](AdminOutcome confirmed) {
+                        confirmed.users = users;
+                        tell(std::move(confirmed));
+                      });
       });
     };
   }

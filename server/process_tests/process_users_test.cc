@@ -233,4 +233,14 @@ TEST_CASE("users: vordb-cli takes the admin secret from a node's settings, for t
   CHECK(has(elsewhere.err, "this node serves only its users"));
 }
 
+TEST_CASE("users: the audit log shows the resulting grants") {
+  Site site(1);
+  site.create("shop", " --grant write:carts");
+  std::string command = "user grant shop";
+  for (int i = 0; i < 400; ++i) command += " read:carts";
+  REQUIRE(site.run("admin", command + " admin").exit_status == 0);
+  site.cluster.node(1).reload("SIGHUP");
+  CHECK(has(site.cluster.node(1).log(), R"("grants":["admin","read,write:carts"])"));
+}
+
 }  // namespace vordb::server::process_users_test
