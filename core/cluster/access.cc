@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 
 namespace vordb {
@@ -26,7 +27,11 @@ bool may_see(const Configuration& configuration, UserId user, std::string_view b
 
 ClientError forbidden(Right right, std::string_view bucket) {
   Grant lacking{bit_of(right), ""};
-  if (is_of_bucket(right)) lacking.pattern = bucket.empty() ? "BUCKET" : bucket;
+  // The hint gets pasted into a shell, where a name such as "x admin" or "*" would grant more.
+  const bool is_plain = std::all_of(bucket.begin(), bucket.end(), [](char c) {
+    return absl::ascii_isalnum(uint8_t(c)) || c == '_' || c == '-' || c == '.';
+  });
+  if (is_of_bucket(right)) lacking.pattern = bucket.empty() || !is_plain ? "BUCKET" : bucket;
   return {ErrorCode::kForbidden, Outcome::kRejected,
           absl::StrCat("the user lacks the right ", to_string(right),
                        is_of_bucket(right) ? " on this bucket" : ""),

@@ -2,6 +2,7 @@
 #include <map>
 #include <utility>
 
+#include "io/access/remaining_access.h"
 #include "io/http/http_connection.h"
 #include "io/net/asio.h"
 #include "io/net/steady_time.h"
@@ -45,8 +46,12 @@ std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(cons
 
 // For the outcome of the command to_node_. It is recorded also if the client has gone by then.
 Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
-  Answer<AdminOutcome> answer = answer_as<AdminOutcome>(
-      [shown_action](const AdminOutcome& result) { return to_http(result, shown_action); });
+  Answer<AdminOutcome> answer =
+      answer_as<AdminOutcome>([shown_action, change = to_node_->change.user,
+                               enabled = shared_->access.users.is_on()](AdminOutcome result) {
+        result.warnings = remaining_access(change, result.users, enabled);
+        return to_http(result, shown_action);
+      });
   if (!shared_->access.users.is_on()) return answer;
   AuditEntry entry =
       login_.entry(login_.user(), to_node_->action, changed_object(to_node_->change));

@@ -124,6 +124,7 @@ HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {
   OrderedJson json = {{"ok", true}};
   if (!action.empty()) json["action"] = action;
   if (outcome.unconfirmed) json["unconfirmed"] = *outcome.unconfirmed;
+  if (!outcome.warnings.empty()) json["warnings"] = outcome.warnings;
   return answer(200, json);
 }
 

@@ -118,6 +118,7 @@ struct AdminOutcome {
   std::optional<std::vector<std::string>> unconfirmed = {};
   // Of a successful change of users: all users after it.
   std::vector<User> users = {};
+  std::vector<std::string> warnings = {};
 };
 
 class NodeAdmin {

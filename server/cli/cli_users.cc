@@ -46,6 +46,8 @@ int print_change(Cli& cli, Json answer, const std::string& secret) {
   if (cli.json) return print_json(cli, answer);
   print_line(cli, secret.empty() ? "ok" : secret);
   if (!secret.empty() && cli.out_is_terminal) cli.err << "This secret is not shown again.\n";
+  for (const std::string& warning : answer.value("warnings", std::vector<std::string>{}))
+    cli.err << "warning: " << printable(warning) << '\n';
   for (const std::string& member : answer.value("unconfirmed", std::vector<std::string>{}))
     cli.err << printable(member)
             << " has not confirmed this change: until it hears of it, it serves the users as they "

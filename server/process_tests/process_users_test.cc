@@ -243,4 +243,30 @@ TEST_CASE("users: the audit log shows the resulting grants") {
   CHECK(has(site.cluster.node(1).log(), R"("grants":["admin","read,write:carts"])"));
 }
 
+TEST_CASE("users: a revocation names the grant through which access remains") {
+  Site site(1);
+  const auto revoke = [&](const std::string& grant, const std::string& kept) {
+    site.run("admin", "user delete shop");
+    site.run("admin", "user create shop --grant " + grant + " --grant " + kept);
+    const ProgramResult result = site.run("admin", "user revoke shop " + grant);
+    CHECK(result.exit_status == 0);
+    return result.err;
+  };
+  CHECK(has(revoke("read:carts", "read:cart*"), "grant read:cart* of user shop"));
+  CHECK(has(revoke("read:c*", "read:carts"), "grant read:carts of user shop"));
+  CHECK(has(revoke("monitor", "admin"), "grant admin of user shop"));
+  CHECK(revoke("read:carts", "write:cart*") == "");
+  CHECK(revoke("read:carts", "read:cart") == "");
+  site.run("admin", "user create anonymous --grant read:*");
+  CHECK(has(revoke("read:carts", "monitor"), "grant read:* of user anonymous"));
+  CHECK(has(site.run("admin", "user delete shop").err, "grant read:* of user anonymous"));
+}
+
+TEST_CASE("users: a bucket name cannot widen the grant that a hint suggests") {
+  Site site(1);
+  site.create("shop", "");
+  for (const std::string name : {"*", "x\tadmin", "$(id)"})
+    CHECK(has(site.run("shop", "get k --bucket " + name).err, "NAME read:BUCKET\n"));
+}
+
 }  // namespace vordb::server::process_users_test
