@@ -101,7 +101,8 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
     print_json(cli, json);
     return;
   }
-  cli.err << fmt::format("vordb-cli: {}: {} (outcome: {})\n", code, printable(message), outcome);
+  cli.err << fmt::format("vordb-cli: {}: {} (outcome: {})\n", printable(code), printable(message),
+                         outcome);
   if (!hint.empty()) cli.err << "  hint: " << printable(hint) << '\n';
 }
 

@@ -59,7 +59,8 @@ void print_answer(Cli& cli, const Json& answer) {
     print_line(cli, cell_text(answer));
     return;
   }
-  for (const auto& [name, value] : answer.items()) {
+  for (const auto& [field, value] : answer.items()) {
+    const std::string name = printable(field);
     if (is_rows(value)) {
       cli.out << name << ":\n" << rows_table(value);
     } else if (value.is_array()) {
@@ -157,7 +158,8 @@ void print_partitions(Cli& cli, const Json& answer) {
 
 void print_plan(Cli& cli, const Json& answer) {
   cli.out << fmt::format("{} of {}: {} partitions would change owners, {} copies would move\n",
-                         answer.value("change", ""), answer.value("node_id", ""),
+                         printable(answer.value("change", "")),
+                         printable(answer.value("node_id", "")),
                          answer.value("partitions_moved", 0), answer.value("replicas_moved", 0));
   TextTable table({"node", ">partitions now", ">then"});
   for (const Json& load : answer.value("members", Json::array())) {
@@ -191,7 +193,8 @@ int watch_handoff(Cli& cli) {
       bar = fmt::format("waiting for {} to join the cluster", fmt::join(joining, ", "));
     const auto silent = json.value("waits_for", std::vector<std::string>{});
     if (!silent.empty()) bar += fmt::format(", waits for {}, silent", fmt::join(silent, ", "));
-    if (cli.out_is_terminal) cli.out << fmt::format("\r{:<{}}", bar, shown.size()) << std::flush;
+    if (cli.out_is_terminal)
+      cli.out << fmt::format("\r{:<{}}", printable(bar), shown.size()) << std::flush;
     if (!cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
     shown = bar;
     if (left == 0 && joining.empty()) break;

@@ -11,6 +11,7 @@
 #include "core/wire/request_body.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
+#include "server/cli/text_table.h"
 
 namespace vordb::server {
 namespace {
@@ -175,7 +176,7 @@ int print_members(Cli& cli, const pb::SetMembersResponse& answer) {
   }
   for (const std::string& member : answer.members()) print_line(cli, member);
   if (answer.has_next())
-    cli.err << "there are more: go on with --after '" << answer.next() << "'\n";
+    cli.err << "there are more: go on with --after '" << printable(answer.next()) << "'\n";
   return kCliOk;
 }
 

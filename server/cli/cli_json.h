@@ -26,7 +26,9 @@ inline void set_context(Json& json, const std::string& context) {
 }
 
 inline int print_json(Cli& cli, const Json& json) {
-  cli.out << json.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
+  cli.out << json.dump(-1, ' ', /*ensure_ascii=*/cli.out_is_terminal,
+                       Json::error_handler_t::replace)
+          << '\n';
   return kCliOk;
 }
 

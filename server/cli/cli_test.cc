@@ -388,5 +388,22 @@ TEST_CASE("a join through a port that nobody listens on is refused and changes n
   CHECK(cli.json({"members"})["members"].size() == 1);
 }
 
+TEST_CASE("stored control characters do not reach a terminal") {
+  Client client;
+  const auto on_terminal = [&](std::vector<std::string> arguments) {
+    arguments.insert(arguments.begin(), {"--tcp-port", std::to_string(client.node().tcp_port())});
+    std::stringstream screen;
+    Cli cli{screen, screen, screen, true, true};
+    CHECK(run_cli(arguments, cli) == kCliOk);
+    return screen.str();
+  };
+  client({"put", "k", "é\u009b\x9b\u202e\u202c"});
+  CHECK(on_terminal({"get", "k"}) == "é\\u009b\\x9b\\u202e\\u202c\n");
+  client({"add", "s", "a\u009b", "b"});
+  CHECK_FALSE(contains(on_terminal({"members", "s", "--limit", "1"}), "\u009b"));
+  CHECK(contains(on_terminal({"--json", "members", "s"}), "a\\u009b"));
+  CHECK(client({"members", "s"}).out == "a\u009b\nb\n");
+}
+
 }  // namespace
 }  // namespace vordb::server::cli_test

@@ -51,11 +51,11 @@ TEST_CASE("a table takes any bytes, and letters that nobody knows yet") {
   table.add({"\u0378\xe6\x97", "2"});
   table.add({"abcd", "3"});
   CHECK(table.to_string() ==
-        "k     v\n"
-        "----  -\n"
-        "\xff\xfe    1\n"
-        "\u0378\xe6\x97   2\n"
-        "abcd  3\n");
+        "k          v\n"
+        "---------  -\n"
+        "\\xff\\xfe   1\n"
+        "\u0378\\xe6\\x97  2\n"
+        "abcd       3\n");
 }
 
 }  // namespace
