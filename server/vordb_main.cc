@@ -275,13 +275,18 @@ int run(int argc, char** argv) {
     io::write_to_standard_error(text);
     return 2;
   }
-  if (config.action == Config::Action::kPrint) return print(config.text);
+  if (config.action == Config::Action::kPrint) {
+    for (const std::string& warning : config.warnings)
+      io::write_to_standard_error(fmt::format("vordb: warning: {}\n", warning));
+    return print(config.text);
+  }
   // Before the first thread, so that every one of them leaves the signals to sigwait.
   const sigset_t signals = handled_signals();
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
   const std::shared_ptr<spdlog::logger> log =
       io::make_logger(config.settings.log_level, config.settings.log_format == "json");
+  for (const std::string& warning : config.warnings) log->warn("{}", warning);
   const int status = serve(config, arguments, log);
   if (status == 0) log->info("stopped");
   if (!io::finish_logging()) _exit(status);

@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdlib>
 #include <istream>
 #include <ostream>
 
@@ -71,6 +72,12 @@ void restore_whole(CLI::App& app) {
       "");
   for (CLI::Option* option : app.get_options()) option->transform(restore);
   for (CLI::App* command : app.get_subcommands({})) restore_whole(*command);
+}
+
+// Returns the variable's name, or an empty one if it holds a service link instead of a port.
+std::string port_variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value != nullptr && is_service_url(value) ? "" : name;
 }
 
 // Wrong usage ends the parser before it has set any flag.
@@ -177,11 +184,11 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
       ->envname("VORDB_HOST")
       ->capture_default_str();
   app.add_option("--tcp-port,--tcp_port", cli.tcp_port, "Port of the binary protocol")
-      ->envname("VORDB_TCP_PORT")
+      ->envname(port_variable("VORDB_TCP_PORT"))
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();
   app.add_option("--http-port,--http_port", cli.http_port, "Port of HTTP, for status and cluster")
-      ->envname("VORDB_HTTP_PORT")
+      ->envname(port_variable("VORDB_HTTP_PORT"))
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();
   app.add_option("--timeout-ms", cli.timeout_ms, "How long to wait for the node")

@@ -121,12 +121,19 @@ void read_environment(Config& config, const Environment& environment) {
   for (const auto& [variable, value] : environment) {
     if (!boost::algorithm::starts_with(variable, kPrefix) || variable == kConfigVariable) continue;
     const std::string_view name = std::string_view(variable).substr(kPrefix.size());
-    const Setting* setting = find_setting(boost::algorithm::to_lower_copy(std::string(name)));
+    const std::string lower = boost::algorithm::to_lower_copy(std::string(name));
+    const Setting* setting = find_setting(lower);
     const std::string place = fmt::format("environment variable {}", variable);
-    if (setting && boost::algorithm::to_upper_copy(std::string(name)) == name) {
+    if (!setting) {
+      if (!is_service_link(name) && !is_for_clients(name))
+        config.warnings.push_back(unknown("ignoring " + place, lower));
+    } else if (boost::algorithm::to_upper_copy(lower) != name) {
+      config.warnings.push_back(fmt::format("ignoring {}: the name must be in upper case", place));
+    } else if (name.ends_with("_PORT") && is_service_url(value)) {
+      config.warnings.push_back(
+          fmt::format("ignoring {}: {} is a service link, not a port", place, value));
+    } else {
       set(config, *setting, value, place);
-    } else if (!is_service_link(name) && !is_for_clients(name)) {
-      config.errors.push_back(unknown(place, boost::algorithm::to_lower_copy(std::string(name))));
     }
   }
 }
@@ -272,6 +279,10 @@ uint64_t usable_cores() {
   CPU_ZERO(&set);
   if (sched_getaffinity(0, sizeof set, &set) != 0) return 1;
   return std::max(1, CPU_COUNT(&set));
+}
+
+bool is_service_url(std::string_view value) {
+  return value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://");
 }
 
 Environment process_environment() {

@@ -2,8 +2,9 @@
 // overridden by flags --<name>.
 //
 // Every value is checked wherever it stands; each wrong or unknown one becomes one line of `errors`
-// that names its place (file:line:column, variable or flag) and what it must be. Nothing here
-// touches the data directory or the network.
+// that names its place (file:line:column, variable or flag) and what it must be. An unknown
+// variable is only a warning, since other programs set variables too. Nothing here touches the data
+// directory or the network.
 #pragma once
 
 #include <map>
@@ -29,13 +30,18 @@ struct Config {
       origins;  // setting -> where its value stands; absent: the default
   // Asked for on the command line only: it is for one start, after an operator has looked.
   bool accept_log_loss = false;
-  std::vector<std::string> errors;  // not empty: print them and exit 2
+  std::vector<std::string> errors;    // not empty: print them and exit 2
+  std::vector<std::string> warnings;  // to be logged; they do not prevent the start
 };
 
 // `arguments` without the program's name. `default_file` is read when no --config is given and
 // there is something of this name; one that cannot be read is an error.
 Config load_config(const std::vector<std::string>& arguments, const Environment& environment,
                    const std::string& default_file = "vordb.toml");
+
+// Whether a variable's value is a Kubernetes or Docker service link, such as tcp://10.0.0.1:80. A
+// service named vordb-http produces one in VORDB_HTTP_PORT.
+bool is_service_url(std::string_view value);
 
 // The environment of this process.
 Environment process_environment();

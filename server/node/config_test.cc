@@ -135,9 +135,6 @@ TEST_CASE("flags may be written with dashes, and a lone boolean flag means true"
 TEST_CASE("an unknown setting is named with its place and a suggestion") {
   CHECK(only_error(load_text("zone = \"a\"\n  htpp_port = 4001\n")) ==
         "file.toml:2:3: there is no setting htpp_port; did you mean http_port?");
-  CHECK(only_error(load({}, {{"VORDB_DURABLITY", "fsync"}})) ==
-        "environment variable VORDB_DURABLITY: there is no setting durablity; did you mean "
-        "durability?");
   CHECK(only_error(load({"--colour=red"})) == "flag --colour: there is no setting colour");
   CHECK(only_error(load({"serve"})) ==
         "argument serve: not expected; settings are --<name> <value>");
@@ -282,7 +279,7 @@ TEST_CASE("peers are told the host, or what advertise names") {
 
 TEST_CASE("all errors are reported, not only the first") {
   ConfigFile file("a_b = 1\nshards = 0\n");
-  CHECK(load({"--config", file.path(), "--xyz"}, {{"VORDB_ZZZ", "1"}}).errors.size() == 4);
+  CHECK(load({"--config", file.path(), "--xyz"}, {{"VORDB_RING_SIZE", "0"}}).errors.size() == 4);
 }
 
 TEST_CASE("what --print-config prints is a file with the same settings") {

@@ -86,5 +86,20 @@ TEST_CASE("a bucket has the node's default replicas and quorums when none were g
   CHECK(bucket(node, "own")["read_quorum"] == 2);
 }
 
+TEST_CASE("unknown variables and service links are warnings") {
+  const std::map<std::string, std::string> environment = {
+      {"VORDB_PUBLIC_PORT", "tcp://10.0.0.1:80"},
+      {"VORDB_HTTP_PORT", "tcp://10.0.0.1:80"},
+      {"VORDB_BIN", "x"},
+      {"VORDB_zone", "x"},
+      {"VORDB_DURABLITY", "fsync"}};
+  const ProgramResult result = run_program("vordb", {"--print-config"}, environment);
+  CHECK(result.exit_status == 0);
+  CHECK(result.out.find("http_port = 4001") != std::string::npos);
+  for (const auto& each : environment) CHECK(result.err.find(each.first) != std::string::npos);
+  CHECK(result.err.find("did you mean durability?") != std::string::npos);
+  CHECK(run_program("vordb-cli", {"secret"}, environment).exit_status == 0);
+}
+
 }  // namespace
 }  // namespace vordb::server::process_settings_test
