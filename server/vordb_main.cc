@@ -128,9 +128,8 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   return options;
 }
 
-// Deletes the data when that was asked for. False: it could not.
+// Deletes the data. False: it could not.
 bool make_fresh(const Settings& settings, io::DataDir& dir, spdlog::logger& log) {
-  if (!settings.fresh_start) return true;
   const absl::StatusOr<bool> cleared = dir.clear();
   if (!cleared.ok()) {
     log.error("fresh_start: {}", std::string(cleared.status().message()));
@@ -209,7 +208,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 1;
   }
   const AddressScope scope = scope_of(**addresses);
-  const bool exempt = !settings.fresh_start && is_exempt(settings.data_dir);
+  const bool exempt = !config.fresh_start && is_exempt(settings.data_dir);
   const Exposure exposure = judge_exposure(settings, scope, exempt);
   if (exposure.refused) {
     log->error("{}", exposure.message);
@@ -228,7 +227,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->error("{}", std::string(dir.status().message()));
     return 1;
   }
-  if (!make_fresh(settings, *dir, *log)) return 1;
+  if (config.fresh_start && !make_fresh(settings, *dir, *log)) return 1;
   // Before a new store is made, which would pass for an old one after a crash.
   if (!exempt) guard(settings, *log);
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);

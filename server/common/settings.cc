@@ -287,10 +287,6 @@ const Setting kTable[] = {
      .member = &S::log_format,
      .choices = "text|json",
      .meaning = "Log lines for people or, one JSON object a line, for machines."},
-    {.name = "fresh_start",
-     .group = "Operations",
-     .member = &S::fresh_start,
-     .meaning = "Deletes everything in data_dir before starting, and logs that it did."},
 };
 
 std::optional<uint64_t> parse_number(std::string_view text) {

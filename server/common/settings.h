@@ -68,7 +68,6 @@ struct Settings {
   bool metrics_enabled = true;
   std::string log_level = "info";
   std::string log_format = "text";
-  bool fresh_start = false;
 
   bool operator==(const Settings&) const = default;
 };

@@ -42,6 +42,22 @@ void set(Config& config, const Setting& setting, std::string_view text, const st
   config.origins[setting.name] = place;
 }
 
+// These discard data. In a file or the environment they would do so at every restart.
+bool is_flag_only(std::string_view name) {
+  return name == "fresh_start" || name == "accept_log_loss";
+}
+
+// A disabled one is only a warning: files from an earlier --print-config have `fresh_start =
+// false`.
+void report_flag_only(Config& config, const std::string& place, std::string_view name,
+                      bool disabled) {
+  (disabled ? config.warnings : config.errors)
+      .push_back(fmt::format(
+          "{}: {} is accepted only as a command-line flag, because it would discard data at every "
+          "restart; remove it here, and pass --{} for a single start",
+          place, name, boost::algorithm::replace_all_copy(std::string(name), "_", "-")));
+}
+
 // ---- the file ----
 
 std::string place_of(const std::string& file, const toml::source_region& region) {
@@ -85,6 +101,10 @@ void read_file(Config& config, const std::string& file, bool must_be_there) {
     return;
   }
   for (const auto& [key, node] : table) {
+    if (is_flag_only(key.str())) {
+      report_flag_only(config, place_of(file, key.source()), key.str(), !node.value_or(true));
+      continue;
+    }
     const Setting* setting = find_setting(key.str());
     if (!setting) {
       config.errors.push_back(unknown(place_of(file, key.source()), key.str()));
@@ -124,7 +144,9 @@ void read_environment(Config& config, const Environment& environment) {
     const std::string lower = boost::algorithm::to_lower_copy(std::string(name));
     const Setting* setting = find_setting(lower);
     const std::string place = fmt::format("environment variable {}", variable);
-    if (!setting) {
+    if (is_flag_only(lower)) {
+      report_flag_only(config, place, lower, value == "false" || value == "0");
+    } else if (!setting) {
       if (!is_service_link(name) && !is_for_clients(name))
         config.warnings.push_back(unknown("ignoring " + place, lower));
     } else if (boost::algorithm::to_upper_copy(lower) != name) {
@@ -175,6 +197,8 @@ void read_flags(Config& config, CLI::App& app, Flags& flags,
       "Prints the settings in force as a TOML file, with where each comes from, and exits.");
   app.add_flag("--print-config-docs", flags.print_config_docs,
                "Prints the table of docs/configuration.md and exits.");
+  app.add_flag("--fresh-start,--fresh_start", config.fresh_start,
+               "Deletes all data in data_dir before starting. Pass it for a single start only.");
   app.add_flag("--accept-log-loss", config.accept_log_loss,
                "Starts although the store's log has lost synced writes, without them: once, after "
                "a start was refused for it.");

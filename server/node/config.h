@@ -30,6 +30,7 @@ struct Config {
       origins;  // setting -> where its value stands; absent: the default
   // Asked for on the command line only: it is for one start, after an operator has looked.
   bool accept_log_loss = false;
+  bool fresh_start = false;
   std::vector<std::string> errors;    // not empty: print them and exit 2
   std::vector<std::string> warnings;  // to be logged; they do not prevent the start
 };

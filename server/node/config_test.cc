@@ -61,7 +61,7 @@ TEST_CASE("without any settings the documented defaults hold") {
   CHECK(s.shards == std::max<uint64_t>(1, usable_cores() - 1));
   CHECK(s.durability == "fsync");
   CHECK(s.ring_size == 256);
-  CHECK_FALSE(s.fresh_start);
+  CHECK_FALSE(config.fresh_start);
 }
 
 TEST_CASE("a flag overrides the environment, which overrides the file") {
@@ -96,7 +96,7 @@ TEST_CASE("every setting can be set in each of the three ways") {
         std::get<uint64_t Settings::*>(setting.member) == &Settings::replication_n)
       text = "5";
     if (setting.is_flag())
-      text = setting.member == Setting::Member(&Settings::fresh_start) ? "true" : "false";
+      text = setting.member == Setting::Member(&Settings::insecure) ? "true" : "false";
     if (setting.is_list()) {
       const bool founds = setting.member == Setting::Member(&Settings::initial_members);
       text = founds ? load({}).settings.node_id + "=a:7001,other=b:7002" : "a:7001,b@c";
@@ -124,11 +124,13 @@ TEST_CASE("every setting can be set in each of the three ways") {
 }
 
 TEST_CASE("flags may be written with dashes, and a lone boolean flag means true") {
-  const Config config = load({"--node-id", "n7", "--fresh-start", "--metrics_enabled", "false"});
+  const Config config =
+      load({"--node-id", "n7", "--fresh-start", "--insecure", "--metrics_enabled", "false"});
   REQUIRE(config.errors.empty());
   CHECK(config.settings.node_id == "n7");
   CHECK(config.settings.data_dir == "data/n7");
-  CHECK(config.settings.fresh_start);
+  CHECK(config.fresh_start);
+  CHECK(config.settings.insecure);
   CHECK_FALSE(config.settings.metrics_enabled);
 }
 
@@ -166,8 +168,8 @@ TEST_CASE("a value of the wrong kind is named with its place and what it must be
   CHECK(only_error(load_text("http_port = \"4001\"\n")) ==
         "file.toml:1:13: http_port must be a whole number, 1 to 65535");
   CHECK(only_error(load_text("node_id = 3\n")) == "file.toml:1:11: node_id must be text");
-  CHECK(only_error(load_text("fresh_start = \"yes\"\n")) ==
-        "file.toml:1:15: fresh_start must be true or false");
+  CHECK(only_error(load_text("insecure = \"yes\"\n")) ==
+        "file.toml:1:12: insecure must be true or false");
   CHECK(only_error(load_text("seed_nodes = \"a:7001\"\n")) ==
         "file.toml:1:14: seed_nodes must be a list of texts");
   CHECK(only_error(load_text("[http_port]\n")) ==
@@ -283,9 +285,9 @@ TEST_CASE("all errors are reported, not only the first") {
 }
 
 TEST_CASE("what --print-config prints is a file with the same settings") {
-  const std::vector<std::string> arguments = {"--node_id",     "n1",           "--zone",
-                                              "a\"b\\\n\x01",  "--seed_nodes", "a:7001,b@c",
-                                              "--fresh_start", "--shards",     "3"};
+  const std::vector<std::string> arguments = {"--node_id",    "n1",           "--zone",
+                                              "a\"b\\\n\x01", "--seed_nodes", "a:7001,b@c",
+                                              "--insecure",   "--shards",     "3"};
   std::vector<std::string> printing = arguments;
   printing.push_back("--print-config");
   const Config printed = load(printing);

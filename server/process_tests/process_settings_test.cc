@@ -101,5 +101,20 @@ TEST_CASE("unknown variables and service links are warnings") {
   CHECK(run_program("vordb-cli", {"secret"}, environment).exit_status == 0);
 }
 
+TEST_CASE("options that discard data are accepted only as flags") {
+  TempDir dir;
+  const std::string file = dir.path() + "/vordb.toml";
+  for (const std::string value : {"true", "false"}) {
+    std::ofstream(file) << "fresh_start = " << value;
+    for (const ProgramResult& result :
+         {run_program("vordb", {"--print-config", "--config", file}),
+          run_program("vordb", {"--print-config"}, {{"VORDB_FRESH_START", value}}),
+          run_program("vordb", {"--print-config"}, {{"VORDB_ACCEPT_LOG_LOSS", value}})}) {
+      CHECK(result.exit_status == (value == "true" ? 2 : 0));
+      CHECK(result.err.find("only as a command-line flag") != std::string::npos);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace vordb::server::process_settings_test
