@@ -119,6 +119,10 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.disk_stall_timeout_ms = settings.disk_stall_timeout_ms;
   options.descriptors = descriptors;
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);
+  // An eighth of the memory, but enough for the largest frame on every shard.
+  options.max_held_bytes =
+      std::min(options.max_held_bytes, std::max((process_limits().memory_mb << 20) / 8,
+                                                2 * settings.shards * options.max_frame_bytes));
   options.idle_timeout_ms = settings.idle_timeout_ms;
   options.metrics_enabled = settings.metrics_enabled;
   options.security = {settings.cluster_secret_file, settings.tls_cert_file, settings.tls_key_file,

@@ -18,8 +18,6 @@
 namespace vordb::io {
 namespace {
 
-constexpr uint64_t kHeldBytesMax = 256ull << 20;
-
 uint32_t share(uint64_t whole, uint16_t shards) { return uint32_t((whole + shards - 1) / shards); }
 
 PeerOptions peer_options(const RuntimeOptions& options) {
@@ -39,7 +37,7 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
   loop.frames.max_connections = share(options.descriptors.tcp_connections, shards);
   loop.frames.max_frame_bytes = options.max_frame_bytes;
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
-  loop.frames.max_held_bytes = kHeldBytesMax / shards;
+  loop.frames.max_held_bytes = options.max_held_bytes / shards;
   loop.http.max_connections = share(options.descriptors.http_connections, shards);
   loop.http.idle_timeout_ms = options.idle_timeout_ms;
   loop.http.metrics_enabled = options.metrics_enabled;

@@ -1,6 +1,5 @@
 #include "server/node/config.h"
 
-#include <sched.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -231,17 +230,42 @@ std::string host_name() {
   return name;
 }
 
-void fill_derived(Config& config) {
+void fill_derived(Config& config, const ResourceLimits& limits) {
   Settings& s = config.settings;
   const auto absent = [&](const char* name) { return !config.origins.contains(name); };
   if (absent("node_id")) s.node_id = host_name();
   s.host = without_brackets(s.host);
   s.advertise = without_brackets(absent("advertise") ? s.host : s.advertise);
   if (absent("cluster_port")) s.cluster_port = s.tcp_port + 2000;
+  const auto fit_memory = [&](const char* name, uint64_t& size_mb, uint64_t divisor) {
+    if (absent(name)) size_mb = std::clamp<uint64_t>(limits.memory_mb / divisor, 1, size_mb);
+  };
+  fit_memory("block_cache_size_mb", s.block_cache_size_mb, 8);
+  fit_memory("cache_size_mb", s.cache_size_mb, 16);
+  fit_memory("cf_write_buffer_size_mb", s.cf_write_buffer_size_mb, 16 * s.column_families);
   if (absent("min_free_mb")) s.min_free_mb = 2 * s.column_families * s.cf_write_buffer_size_mb + 64;
-  if (absent("shards")) s.shards = std::clamp<uint64_t>(usable_cores() - 1, 1, 256);
+  if (absent("shards")) s.shards = std::clamp<uint64_t>(limits.cpus - 1, 1, 256);
   if (absent("column_families")) s.column_families = std::min(s.column_families, s.ring_size);
   s.data_dir = boost::algorithm::replace_all_copy(s.data_dir, "{node_id}", s.node_id);
+}
+
+void warn_above_limits(Config& config, const ResourceLimits& limits) {
+  const Settings& s = config.settings;
+  if (s.shards > limits.cpus) {
+    config.warnings.push_back(
+        fmt::format("shards = {} exceeds the {} CPUs available to this process; lower it, or raise "
+                    "the CPU limit",
+                    s.shards, limits.cpus));
+  }
+  const uint64_t total_mb =
+      s.block_cache_size_mb + s.cache_size_mb + 2 * s.column_families * s.cf_write_buffer_size_mb;
+  if (total_mb > limits.memory_mb * 3 / 4) {
+    config.warnings.push_back(
+        fmt::format("block_cache_size_mb + cache_size_mb + 2 x column_families x "
+                    "cf_write_buffer_size_mb = {} MiB exceeds 75% of the {} MiB available to this "
+                    "process; lower them, or raise the memory limit",
+                    total_mb, limits.memory_mb));
+  }
 }
 
 void check_together(Config& config) {
@@ -298,13 +322,6 @@ void check_together(Config& config) {
 
 }  // namespace
 
-uint64_t usable_cores() {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  if (sched_getaffinity(0, sizeof set, &set) != 0) return 1;
-  return std::max(1, CPU_COUNT(&set));
-}
-
 bool is_service_url(std::string_view value) {
   return value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://");
 }
@@ -321,7 +338,7 @@ Environment process_environment() {
 }
 
 Config load_config(const std::vector<std::string>& arguments, const Environment& environment,
-                   const std::string& default_file) {
+                   const std::string& default_file, const ResourceLimits& limits) {
   Config config;
   Flags flags;
   CLI::App app("VorDB: a masterless, replicated key-value store whose values are CRDTs.", "vordb");
@@ -337,7 +354,8 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   for (const auto& [name, text] : flags.values) {
     set(config, *find_setting(name), text, fmt::format("flag --{}", name));
   }
-  fill_derived(config);
+  fill_derived(config, limits);
+  warn_above_limits(config, limits);
   if (config.errors.empty()) check_together(config);
 
   if (flags.version) config.text = fmt::format("vordb {}\n", kVersion);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/common/settings.h"
+#include "server/node/resource_limits.h"
 
 namespace vordb::server {
 
@@ -38,7 +39,8 @@ struct Config {
 // `arguments` without the program's name. `default_file` is read when no --config is given and
 // there is something of this name; one that cannot be read is an error.
 Config load_config(const std::vector<std::string>& arguments, const Environment& environment,
-                   const std::string& default_file = "vordb.toml");
+                   const std::string& default_file = "vordb.toml",
+                   const ResourceLimits& limits = process_limits());
 
 // Whether a variable's value is a Kubernetes or Docker service link, such as tcp://10.0.0.1:80. A
 // service named vordb-http produces one in VORDB_HTTP_PORT.
@@ -46,9 +48,6 @@ bool is_service_url(std::string_view value);
 
 // The environment of this process.
 Environment process_environment();
-
-// Cores that this process may run on.
-uint64_t usable_cores();
 
 // The settings as a TOML file, each with a comment that says where its value comes from.
 std::string print_config(const Config& config);

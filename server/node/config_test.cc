@@ -32,7 +32,8 @@ class ConfigFile {
 };
 
 Config load(const std::vector<std::string>& arguments, const Environment& environment = {}) {
-  return load_config(arguments, environment, "/nonexistent/vordb.toml");
+  return load_config(arguments, environment, "/nonexistent/vordb.toml",
+                     {.cpus = 8, .memory_mb = 16384});
 }
 
 Config load_text(const std::string& toml) {
@@ -58,7 +59,8 @@ TEST_CASE("without any settings the documented defaults hold") {
   CHECK(s.cluster_port == 7001);
   CHECK(s.data_dir == "data/" + s.node_id);
   CHECK(s.min_free_mb == 2 * 16 * 4 + 64);
-  CHECK(s.shards == std::max<uint64_t>(1, usable_cores() - 1));
+  CHECK(s.shards == 7);
+  CHECK(s.block_cache_size_mb == 512);
   CHECK(s.durability == "fsync");
   CHECK(s.ring_size == 256);
   CHECK_FALSE(config.fresh_start);
