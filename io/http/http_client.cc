@@ -37,7 +37,8 @@ absl::StatusOr<HttpAnswer> http_call(const std::string& host, uint16_t port,
                                      const std::string& method, const std::string& target,
                                      const std::string& body, int timeout_ms,
                                      const ClientOptions& options) {
-  const auto stream = ClientStream::connect(host, port, timeout_ms, options.tls);
+  const auto stream =
+      ClientStream::connect(host, port, timeout_ms, options.tls, options.destination);
   if (!stream.ok()) return stream.status();
   const std::string where = format_address(without_brackets(host), port);
   std::string request =

@@ -1,5 +1,6 @@
 #include "io/net/client_stream.h"
 
+#include <ifaddrs.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <poll.h>
@@ -56,6 +57,29 @@ int connect_one(const boost::asio::ip::tcp::endpoint& address, int timeout_ms, i
   return fd;
 }
 
+bool is_interface_address(const boost::asio::ip::address& address) {
+  ifaddrs* all = nullptr;
+  if (getifaddrs(&all) != 0) return false;
+  boost::asio::ip::tcp::endpoint own(address, 0);
+  bool found = false;
+  for (const ifaddrs* each = all; each != nullptr && !found; each = each->ifa_next) {
+    if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != own.protocol().family()) continue;
+    std::memcpy(own.data(), each->ifa_addr, own.size());
+    found = own.address() == address;
+  }
+  freeifaddrs(all);
+  return found;
+}
+
+bool is_within(Destination destination, boost::asio::ip::address address) {
+  if (address.is_v6() && address.to_v6().is_v4_mapped())
+    address = boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6());
+  // Linux connects the wildcard address to loopback.
+  if (destination == Destination::kAny || address.is_loopback() || address.is_unspecified())
+    return true;
+  return destination == Destination::kThisMachine && is_interface_address(address);
+}
+
 // Of the result of send() or recv().
 TlsSession::Progress plain_progress(ssize_t result, TlsSession::Wait if_blocked) {
   if (result > 0) return {.bytes = size_t(result)};
@@ -82,8 +106,10 @@ absl::StatusOr<TlsContext> client_context(const Trust& trust) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(
-    const std::string& host, uint16_t port, int timeout_ms, const std::optional<Trust>& tls) {
+absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(const std::string& host,
+                                                                    uint16_t port, int timeout_ms,
+                                                                    const std::optional<Trust>& tls,
+                                                                    Destination destination) {
   const std::string name(without_brackets(host));
   const auto found = HostLookup(name).wait_for(std::chrono::milliseconds(timeout_ms));
   if (!found) {
@@ -92,6 +118,13 @@ absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(
   }
   if (!found->ok()) return absl::InvalidArgumentError(found->status().message());
   const IpAddresses& addresses = **found;
+  for (const auto& address : addresses) {
+    if (is_within(destination, address)) continue;
+    return absl::PermissionDeniedError(absl::StrCat(address.to_string(), " is not ",
+                                                    destination == Destination::kLoopback
+                                                        ? "a loopback address"
+                                                        : "an address of this machine"));
+  }
   int fd = -1, error = 0;
   for (size_t i = 0; i < addresses.size() && fd < 0; ++i)
     fd = connect_one({addresses[i], port}, timeout_ms, &error);

@@ -21,9 +21,13 @@ struct Trust {
   std::string fingerprint;  // this very certificate, whatever its names and its dates
 };
 
+// Where a client may connect. Checked on the resolved addresses, since a name can point anywhere.
+enum class Destination : uint8_t { kAny, kThisMachine, kLoopback };
+
 struct ClientOptions {
   std::optional<Trust> tls;                // none: plain
   std::optional<Credentials> credentials;  // none: anonymous
+  Destination destination = Destination::kAny;
 };
 
 class ClientStream {
@@ -31,9 +35,10 @@ class ClientStream {
   // `host` is a name or an address; `timeout_ms` bounds each wait for the server, now and later.
   // Unavailable: nothing listens there, or it cannot be reached in time. InvalidArgument: the name
   // is unknown. FailedPrecondition: the server speaks no TLS or is not trusted, and why.
-  static absl::StatusOr<std::unique_ptr<ClientStream>> connect(const std::string& host,
-                                                               uint16_t port, int timeout_ms,
-                                                               const std::optional<Trust>& tls);
+  // PermissionDenied: the host has an address outside `destination`; nothing was sent.
+  static absl::StatusOr<std::unique_ptr<ClientStream>> connect(
+      const std::string& host, uint16_t port, int timeout_ms, const std::optional<Trust>& tls,
+      Destination destination = Destination::kAny);
 
   // The certificate that a server shows, trusted or not.
   static absl::StatusOr<CertificateInfo> certificate_of(const std::string& host, uint16_t port,

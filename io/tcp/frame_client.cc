@@ -17,7 +17,7 @@ constexpr uint32_t kFrameBytesMax = 128u << 20;
 
 absl::StatusOr<FrameClient> FrameClient::connect(const std::string& host, uint16_t port,
                                                  int timeout_ms, const ClientOptions& options) {
-  auto stream = ClientStream::connect(host, port, timeout_ms, options.tls);
+  auto stream = ClientStream::connect(host, port, timeout_ms, options.tls, options.destination);
   if (!stream.ok()) return stream.status();
   FrameClient client(*std::move(stream));
   if (!options.credentials) return client;

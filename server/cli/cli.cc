@@ -28,6 +28,7 @@ constexpr const char* kFooter =
 
 int not_connected(Cli& cli, const absl::Status& status) {
   if (absl::IsFailedPrecondition(status)) return tls_failed(cli, status);
+  if (absl::IsPermissionDenied(status)) return secret_withheld(cli, status);
   if (absl::IsUnauthenticated(status)) {
     print_error(cli, "UNAUTHENTICATED", std::string(status.message()),
                 fmt::format("Check --user {} and --secret-file (VORDB_USER, VORDB_SECRET_FILE).",
@@ -205,6 +206,9 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.add_option("--secret-file", cli.secret_file, "File with that user's secret")
       ->envname("VORDB_SECRET_FILE")
       ->check(refuse_empty);
+  app.add_flag("--allow-plaintext", cli.allow_plaintext,
+               "Allow sending the secret without TLS beyond loopback")
+      ->envname("VORDB_ALLOW_PLAINTEXT");
   app.add_flag("--json", cli.json, "Answers as JSON, for scripts");
   app.add_flag("--raw", cli.raw, "get: exactly the bytes of the value, without a line break");
   declare_commands(app, cli);

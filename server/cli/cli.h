@@ -50,6 +50,7 @@ struct Cli {
   bool json = false;
   bool raw = false;
   bool tls = false;
+  bool allow_plaintext = false;
   std::string ca_file = {};
   std::string user = {};
   std::string secret_file = {};
@@ -88,6 +89,7 @@ std::string refuse_empty(const std::string& text);
 
 // These print a failure and return its exit status.
 int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
+int secret_withheld(Cli& cli, const absl::Status& why);
 int tls_failed(Cli& cli, const absl::Status& why);
 
 // Sets `cli.client` as the flags say, or else the settings of a node on this machine. Anything but

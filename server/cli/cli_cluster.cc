@@ -375,6 +375,7 @@ int ask_node(Cli& cli, const std::string& method, const std::string& target,
   const absl::StatusOr<io::HttpAnswer> answer =
       io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
   if (absl::IsFailedPrecondition(answer.status())) return tls_failed(cli, answer.status());
+  if (absl::IsPermissionDenied(answer.status())) return secret_withheld(cli, answer.status());
   if (!answer.ok()) {
     const bool sent = absl::IsDeadlineExceeded(answer.status()) || absl::IsAborted(answer.status());
     const bool unknown = sent && method != "GET";

@@ -1,4 +1,6 @@
 // How vordb-cli connects: whether with TLS, and as which user (prepare_connection of cli.h).
+#include <ostream>
+
 #include "core/base/host_port.h"
 #include "io/access/secret_file.h"
 #include "server/cli/cli.h"
@@ -12,7 +14,9 @@ namespace {
 std::optional<Settings> local_node(const Cli& cli) {
   Environment environment = process_environment();
   environment.erase("VORDB_HOST");  // it names the node to be asked, wherever that is
-  const Settings settings = load_config({}, environment).settings;
+  const Config config = load_config({}, environment);
+  if (!config.untrusted_file.empty()) cli.err << "warning: " << config.untrusted_file << '\n';
+  const Settings& settings = config.settings;
   if (settings.admin_secret_file.empty() && settings.tls_cert_file.empty()) return std::nullopt;
   const std::string_view host = without_brackets(cli.host);
   const bool is_here = host == settings.host || host == "127.0.0.1" || host == "::1" ||
@@ -42,10 +46,25 @@ absl::Status choose_user(const Cli& cli, const Settings& local, io::ClientOption
     return absl::InvalidArgumentError("--user needs --secret-file (VORDB_SECRET_FILE)");
   const absl::StatusOr<std::vector<std::string>> secrets = io::read_secrets(path);
   if (secrets.ok()) options->credentials = Credentials{user, secrets->front()};
+  if (by_local) {
+    options->destination = io::Destination::kThisMachine;
+  } else if (!options->tls && !cli.allow_plaintext) {
+    options->destination = io::Destination::kLoopback;
+  }
   return secrets.status();
 }
 
 }  // namespace
+
+int secret_withheld(Cli& cli, const absl::Status& why) {
+  print_error(
+      cli, "BAD_USAGE", "the secret was not sent: " + std::string(why.message()),
+      cli.client->destination == io::Destination::kLoopback
+          ? "Use TLS (--ca-file or --tls), or pass --allow-plaintext to send it unencrypted."
+          : "A node's admin_secret_file is used only on its own machine; pass --secret-file.",
+      "rejected");
+  return kCliUsage;
+}
 
 int prepare_connection(Cli& cli) {
   if (cli.client) return kCliOk;

@@ -1,5 +1,7 @@
 #include "server/node/config.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -81,11 +83,39 @@ std::optional<std::string> text_of(const toml::node& node, const Setting& settin
   return std::nullopt;
 }
 
+// Like read_bytes(), but returns EPERM unless only this user, root or the file's group can have
+// written it. The open file is checked, so that it cannot be swapped after the check.
+int read_trusted_bytes(const std::string& file, std::string* bytes) {
+  struct stat status {};
+  const auto has_trusted_owner = [&] { return status.st_uid == geteuid() || status.st_uid == 0; };
+  if (lstat(file.c_str(), &status) != 0) return errno;
+  if (!has_trusted_owner()) return EPERM;
+  const int fd = open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (fd < 0) return errno;
+  const bool trusted = fstat(fd, &status) == 0 && has_trusted_owner() &&
+                       (S_ISDIR(status.st_mode) || (status.st_mode & S_IWOTH) == 0);
+  char part[4096];
+  ssize_t got = 0;
+  while (trusted && (got = read(fd, part, sizeof part)) > 0) bytes->append(part, size_t(got));
+  const int failure = got < 0 ? errno : 0;
+  close(fd);
+  return trusted ? failure : EPERM;
+}
+
 // `must_be_there`: somebody named the file.
 void read_file(Config& config, const std::string& file, bool must_be_there) {
   std::string bytes;
-  const int failure = read_bytes(file, SIZE_MAX, &bytes);
+  const int failure =
+      must_be_there ? read_bytes(file, SIZE_MAX, &bytes) : read_trusted_bytes(file, &bytes);
   if (failure == ENOENT && !must_be_there) return;
+  if (failure == EPERM && !must_be_there) {
+    config.untrusted_file = fmt::format(
+        "{0} is not read, because it belongs to another user or is world-writable; if you trust "
+        "it, set {1}={0}",
+        file, kConfigVariable);
+    config.errors.push_back(config.untrusted_file);
+    return;
+  }
   if (failure != 0) {
     config.errors.push_back(fmt::format("{}: cannot be read: {}; it must be a TOML file", file,
                                         std::generic_category().message(failure)));
@@ -133,7 +163,8 @@ bool is_service_link(std::string_view name) {
 
 // One shell may start a node and vordb-cli.
 bool is_for_clients(std::string_view name) {
-  return name == "CA_FILE" || name == "TLS" || name == "USER" || name == "SECRET_FILE";
+  return name == "CA_FILE" || name == "TLS" || name == "USER" || name == "SECRET_FILE" ||
+         name == "ALLOW_PLAINTEXT";
 }
 
 void read_environment(Config& config, const Environment& environment) {

@@ -32,12 +32,14 @@ struct Config {
   // Asked for on the command line only: it is for one start, after an operator has looked.
   bool accept_log_loss = false;
   bool fresh_start = false;
+  std::string untrusted_file;         // the entry of `errors` about such a default file, if any
   std::vector<std::string> errors;    // not empty: print them and exit 2
   std::vector<std::string> warnings;  // to be logged; they do not prevent the start
 };
 
 // `arguments` without the program's name. `default_file` is read when no --config is given and
-// there is something of this name; one that cannot be read is an error.
+// there is something of this name; one that cannot be read is an error. So is one that another user
+// could have written; it is not read.
 Config load_config(const std::vector<std::string>& arguments, const Environment& environment,
                    const std::string& default_file = "vordb.toml",
                    const ResourceLimits& limits = process_limits());

@@ -1,6 +1,8 @@
 // Users on real nodes, from the shell.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <csignal>
@@ -267,6 +269,47 @@ TEST_CASE("users: a bucket name cannot widen the grant that a hint suggests") {
   site.create("shop", "");
   for (const std::string name : {"*", "x\tadmin", "$(id)"})
     CHECK(has(site.run("shop", "get k --bucket " + name).err, "NAME read:BUCKET\n"));
+}
+
+TEST_CASE("users: a vordb.toml that another user controls is not read implicitly") {
+  Site site(1);
+  const std::string settings = site.file("vordb.toml");
+  std::ofstream(settings) << "admin_secret_file = 'admin'\n";
+  REQUIRE(chmod(settings.c_str(), 0644) == 0);
+  const std::string run_there = "cd " + site.cluster.folder() + " && \"$0\" ";
+  const std::string status =
+      run_there + fmt::format("status --http-port {}", site.cluster.node(1).http_port());
+  CHECK(run_in_shell("vordb-cli", status).exit_status == 0);
+  SUBCASE("world-writable") { REQUIRE(chmod(settings.c_str(), 0666) == 0); }
+  if (geteuid() == 0) {
+    SUBCASE("another owner") { REQUIRE(chown(settings.c_str(), 1, 1) == 0); }
+  }
+  const ProgramResult ignored = run_in_shell("vordb-cli", status);
+  CHECK(has(ignored.err, "vordb.toml is not read"));
+  CHECK(has(ignored.err, "this node serves only its users"));
+  CHECK(run_in_shell("vordb", run_there + "--print-config").exit_status == 2);
+  CHECK(run_in_shell("vordb-cli", status, {{"VORDB_CONFIG", settings}}).exit_status == 0);
+}
+
+TEST_CASE("users: vordb-cli sends no implicit or unencrypted secret to another machine") {
+  const TempDir dir;
+  const std::string secret = dir.path() + "/secret", settings = dir.path() + "/vordb.toml";
+  REQUIRE(io::create_file(secret, io::new_secret(), 0600).ok());
+  // A TCP connection to a multicast address fails without sending a packet.
+  std::ofstream(settings) << fmt::format("host = '224.0.0.1'\nadmin_secret_file = '{}'", secret);
+  for (const char* command : {"ping", "status"}) {
+    const auto with_flag = [&](const char* flag) {
+      return run_program("vordb-cli",
+                         {"--host", "224.0.0.1", "--secret-file", secret, flag, command})
+          .exit_status;
+    };
+    CHECK(with_flag("--json") == kCliUsage);
+    CHECK(with_flag("--allow-plaintext") == kCliUnreachable);
+    CHECK(with_flag("--tls") == kCliUnreachable);
+    for (const char* flag : {"--json", "--tls", "--allow-plaintext"})
+      CHECK(run_program("vordb-cli", {flag, command}, {{"VORDB_CONFIG", settings}}).exit_status ==
+            kCliUsage);
+  }
 }
 
 }  // namespace vordb::server::process_users_test
