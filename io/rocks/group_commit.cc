@@ -112,7 +112,9 @@ absl::Status GroupCommit::write_now(const Batch& batch) {
   VORDB_ASSERT(erased.empty(), "a start erases no family");
   rocksdb::WriteOptions options;
   options.sync = true;
+  const std::lock_guard lock(write_now_mutex_);
   const rocksdb::Status status = db_.Write(options, &write);
+  if (!status.ok()) write_now_failed_ = true;
   return status.ok() ? absl::OkStatus() : absl::UnavailableError(status.ToString());
 }
 
@@ -185,7 +187,8 @@ void GroupCommit::sync() {
 }
 
 void GroupCommit::mark() {
-  if (const std::optional<LogMark> end = marker_.current_end()) {
+  const std::lock_guard lock(write_now_mutex_);
+  if (const std::optional<LogMark> end = marker_.current_end(); end && !write_now_failed_) {
     if (syncer_) {
       syncer_->publish_after_sync(*end);
     } else {

@@ -101,6 +101,10 @@ class GroupCommit {
 
   std::atomic<uint64_t> position_;
 
+  // Keeps mark() from including the bytes of a write_now() that is in progress or has failed.
+  std::mutex write_now_mutex_;
+  bool write_now_failed_ = false;  // under write_now_mutex_
+
   // Of the thread.
   std::vector<Commit> group_;
   std::unique_ptr<rocksdb::WriteBatch> write_;
