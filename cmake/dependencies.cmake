@@ -2,8 +2,8 @@
 # vendored at configure time.
 
 # Libraries that each request calls often are linked statically: a call into a shared one costs a jump
-# more, and each look at a thread-local variable of it a function call. ThreadSanitizer tells RocksDB,
-# which is not instrumented, by the name of its shared library (cmake/tsan.supp).
+# more, and each look at a thread-local variable of it a function call. Sanitizer builds use the
+# shared libraries, which keeps the uninstrumented code apart in reports.
 if(NOT VORDB_SANITIZE)
   set(Protobuf_USE_STATIC_LIBS ON)
 endif()

@@ -66,7 +66,7 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
   return at->status();
 }
 
-// Nothing: a block must be fetched, and `tier` forbids it.
+// Nothing: a block must be fetched, and `tier` forbids it. cmake/tsan.supp names this function.
 std::optional<ReadResult> read_store(RocksStore& store, const ReadRequest& request,
                                      const rocksdb::Snapshot* snapshot, rocksdb::ReadTier tier) {
   rocksdb::ReadOptions options;
@@ -87,11 +87,6 @@ ReadResult read_device(RocksStore& store, const ReadRequest& request,
       read_store(store, request, snapshot, rocksdb::ReadTier::kReadAllTier);
   VORDB_ASSERT(result.has_value(), "a read that may wait comes to an end");
   return std::move(*result);
-}
-
-// cmake/tsan.supp names this function.
-void give_back_snapshot(rocksdb::DB& db, const rocksdb::Snapshot* snapshot) {
-  db.ReleaseSnapshot(snapshot);
 }
 
 }  // namespace
@@ -151,7 +146,7 @@ SnapshotId RocksDisk::open_snapshot() {
   snapshots_.emplace(++last_snapshot_,
                      std::shared_ptr<const rocksdb::Snapshot>(
                          db.GetSnapshot(), [&db](const rocksdb::Snapshot* snapshot) {
-                           give_back_snapshot(db, snapshot);
+                           db.ReleaseSnapshot(snapshot);
                          }));
   return last_snapshot_;
 }
