@@ -18,7 +18,7 @@ using vordb::sim::ClusterLab;
 namespace {
 
 constexpr size_t kFew = 10;
-constexpr uint64_t kSignOfLifeBytes = 60;  // to each other member, every second
+constexpr uint64_t kSignOfLifeBytes = 75;  // to each other member, every second
 
 size_t many() {
   const char* asked = std::getenv("VORDB_NODES");
