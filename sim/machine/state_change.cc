@@ -8,6 +8,7 @@ namespace {
 
 // Of the values that a change shows: how much is compared, is shown around, and is shown in all.
 constexpr size_t kComparedBytes = 4000;
+constexpr size_t kComparedBytesMax = 256'000;  // if the difference lies beyond kComparedBytes
 constexpr size_t kAlikeBytes = 20;
 constexpr size_t kValueBytes = 160;
 
@@ -35,13 +36,19 @@ void narrow(std::string& before, std::string& after, size_t around, size_t max) 
 
 std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after) {
   std::map<ActorId, std::vector<StateChange>> changed;
-  after.changes(
-      before, kComparedBytes,
-      [&](ActorId actor, std::string_view field, const std::string& was, const std::string& is) {
-        StateChange change{std::string(field), was, is};
-        narrow(change.before, change.after, kAlikeBytes, kValueBytes);
-        changed[actor].push_back(std::move(change));
-      });
+  bool truncated = false;
+  const auto add = [&](ActorId actor, std::string_view field, const std::string& was,
+                       const std::string& is) {
+    truncated |= was == is;
+    StateChange change{std::string(field), was, is};
+    narrow(change.before, change.after, kAlikeBytes, kValueBytes);
+    changed[actor].push_back(std::move(change));
+  };
+  after.changes(before, kComparedBytes, add);
+  if (truncated) {
+    changed.clear();
+    after.changes(before, kComparedBytesMax, add);
+  }
   return changed;
 }
 
