@@ -2,8 +2,6 @@
 // number of them, VORDB_WALK for another first seed than the fresh one of this commit.
 #include "sim/explore/setups.h"
 
-#include <cstdlib>
-
 #include <doctest/doctest.h>
 
 #include "sim/explore/chain_walk.h"
@@ -17,14 +15,6 @@ using namespace vordb::sim::explore;
 
 namespace {
 
-uint64_t number_in(const char* variable, uint64_t otherwise) {
-  const char* given = std::getenv(variable);
-  if (!given) return otherwise;
-  const uint64_t number = std::strtoull(given, nullptr, 10);
-  REQUIRE_MESSAGE(number > 0, variable << " wants a number from 1, not " << given);
-  return number;
-}
-
 std::string text_of(const std::vector<std::string>& story) {
   std::string text;
   for (const std::string& line : story) text += "\n  " + line;
@@ -35,9 +25,9 @@ std::string text_of(const std::vector<std::string>& story) {
 // many there were.
 template <typename Walk, typename Count>
 uint64_t go_through(Walk walk, Count count) {
-  const uint64_t asked = number_in("VORDB_WALK", 0);
+  const uint64_t asked = vordb::sim::number_from_environment("VORDB_WALK", 0, 1);
   const uint64_t first = asked != 0 ? asked : vordb::sim::first_fresh_seed();
-  const uint64_t walks = number_in("VORDB_WALKS", 200);
+  const uint64_t walks = vordb::sim::number_from_environment("VORDB_WALKS", 200, 1);
   for (uint64_t seed = first; seed < first + walks; ++seed) {
     const auto result = walk(seed);
     INFO("VORDB_WALKS=1 VORDB_WALK=" << seed << ":" << text_of(result.story));

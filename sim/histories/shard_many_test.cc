@@ -4,11 +4,11 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 
 #include "core/cluster/configuration.h"
 #include "sim/histories/cluster_lab.h"
+#include "sim/replay/fresh_seed_test.h"
 
 namespace shard_many_test {
 
@@ -20,12 +20,7 @@ namespace {
 constexpr size_t kFew = 10;
 constexpr uint64_t kSignOfLifeBytes = 75;  // to each other member, every second
 
-size_t many() {
-  const char* asked = std::getenv("VORDB_NODES");
-  const size_t nodes = asked ? size_t(std::strtoull(asked, nullptr, 10)) : 30;
-  REQUIRE_MESSAGE(nodes > kFew, "VORDB_NODES: more than ", kFew);
-  return nodes;
-}
+size_t many() { return vordb::sim::number_from_environment("VORDB_NODES", 30, kFew + 1); }
 
 bool at_rest(ClusterLab& lab) {
   const Configuration& first = *lab.shard(0).configuration();

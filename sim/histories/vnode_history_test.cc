@@ -21,11 +21,6 @@ constexpr uint64_t kKnownSeeds = 100;
 constexpr uint64_t kFreshSeeds = 150;
 constexpr uint64_t kToldMax = 5;
 
-uint64_t number(const char* variable, uint64_t without) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? without : std::strtoull(text, nullptr, 10);
-}
-
 HistoryFigures run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
                    uint64_t told_max = kToldMax) {
   HistoryFigures sum;
@@ -112,17 +107,20 @@ TEST_CASE("histories of three owners: purges and renewals") {
 // VORDB_HISTORIES of them in all, of every profile or of VORDB_HISTORY_PROFILE alone, from seed
 // VORDB_HISTORY_SEED or from where the commit says. Of one profile it tells the first that fails.
 TEST_CASE("histories of three owners: as many as the environment asks for") {
-  const uint64_t asked = number("VORDB_HISTORIES", 0);
+  const uint64_t asked = vordb::sim::number_from_environment("VORDB_HISTORIES", 0, 1);
   if (asked == 0) return;
   const char* only = std::getenv("VORDB_HISTORY_PROFILE");
   const uint64_t profiles = only == nullptr ? history_profiles().size() : 1;
   // Past those that `make test` runs.
-  uint64_t first = number("VORDB_HISTORY_SEED", 0);
+  uint64_t first = vordb::sim::number_from_environment("VORDB_HISTORY_SEED", 0);
   if (first == 0) first = vordb::sim::first_fresh_seed() + kFreshSeeds;
+  bool found = false;
   for (const HistoryProfile& p : history_profiles()) {
-    if (only == nullptr || std::string(only) == p.name)
-      run(p, first, (asked + profiles - 1) / profiles, only == nullptr ? kToldMax : 1);
+    if (only != nullptr && std::string(only) != p.name) continue;
+    found = true;
+    run(p, first, (asked + profiles - 1) / profiles, only == nullptr ? kToldMax : 1);
   }
+  if (!found) FAIL("VORDB_HISTORY_PROFILE is not the name of a profile: ", std::string(only));
 }
 
 }  // namespace vnode_history_test
