@@ -152,7 +152,12 @@ TEST_CASE("a damaged message that still parses makes a well-formed value or none
     pb::Entry message;
     to_pb(any_entry(), &message);
     std::string bytes = message.SerializeAsString();
-    damage(bytes);
+    // Concatenation duplicates repeated fields. Changed bytes alone rarely give an invalid entry.
+    if (below(4) == 3) {
+      bytes += bytes;
+    } else {
+      damage(bytes);
+    }
     pb::Entry parsed;
     if (!parsed.ParseFromString(bytes)) return;
     ++behind_the_parser;

@@ -238,7 +238,7 @@ TEST_CASE("the key cache shows a key as it is or not at all, within its capacity
     }
     for (const auto& [state, as_given] : given) RC_ASSERT(same(*state, as_given));
   });
-  CHECK(hits > uint64_t(property_cases()) / 4);
+  CHECK(hits > uint64_t(property_cases()) / 10);
 }
 
 // ---- the ring

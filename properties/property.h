@@ -1,10 +1,9 @@
 // Properties over generated inputs inside doctest cases (RapidCheck has no doctest adapter).
 //
 // check_property() runs a body on many inputs; a failing one is shrunk and fails the test case with
-// the smallest counterexample found. The seed is fixed, so that a run can be repeated; the
-// environment changes what is run:
-//   VORDB_PROPERTY_CASES   inputs a property, 1,000 when unset
-//   VORDB_PROPERTY_SEED    any other number for other inputs
+// the smallest counterexample found. A failure prints the command that reproduces it.
+//   VORDB_PROPERTY_CASES   inputs per property; default 1,000
+//   VORDB_PROPERTY_SEED    selects the inputs; default: derived from the commit
 // Inside a body, below() and between() draw, and RC_ASSERT judges.
 #pragma once
 
@@ -17,15 +16,34 @@
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
+#include <rapidcheck/detail/TestListenerAdapter.h>
+
+#include "sim/replay/fresh_seed_test.h"
 
 namespace vordb::properties {
 
-inline uint64_t number_from_environment(const char* name, uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text && *text ? std::strtoull(text, nullptr, 10) : otherwise;
+inline int property_cases() {
+  // RapidCheck multiplies the number by its discard ratio of 10, in an int.
+  return int(sim::number_from_environment("VORDB_PROPERTY_CASES", 1000, 1, 100'000'000));
 }
 
-inline int property_cases() { return int(number_from_environment("VORDB_PROPERTY_CASES", 1000)); }
+inline uint64_t property_seed() {
+  static const uint64_t seed = std::getenv("VORDB_PROPERTY_SEED")
+                                   ? sim::number_from_environment("VORDB_PROPERTY_SEED", 0)
+                                   : sim::first_fresh_seed();
+  return seed;
+}
+
+// Returns a shell command that repeats the current test case with the same inputs.
+inline std::string reproduction_command() {
+  std::string filter = doctest::getContextOptions()->currentTest->m_name;
+  for (char& c : filter) {
+    if (c == ',' || c == '\'') c = '?';  // special to doctest or to the shell
+  }
+  return "VORDB_PROPERTY_SEED=" + std::to_string(property_seed()) +
+         " VORDB_PROPERTY_CASES=" + std::to_string(property_cases()) + " '" +
+         doctest::getContextOptions()->binary_name.c_str() + "' --test-case='" + filter + "'";
+}
 
 template <typename Body>
 void check_property(const std::string& name, Body&& body) {
@@ -33,10 +51,15 @@ void check_property(const std::string& name, Body&& body) {
   metadata.id = name;
   metadata.description = name;
   rc::detail::TestParams params;
-  params.seed = number_from_environment("VORDB_PROPERTY_SEED", 20120618);
+  params.seed = property_seed();
   params.maxSuccess = property_cases();
-  const rc::detail::TestResult result =
-      rc::detail::checkTestable(std::forward<Body>(body), metadata, params);
+  // Printed first, because a failed assertion in the code under test aborts the process.
+  MESSAGE(name, ": reproduce with ", reproduction_command());
+  // The overloads without a listener load RapidCheck's global configuration, which prints an
+  // unrelated seed.
+  rc::detail::TestListenerAdapter listener;
+  const rc::detail::TestResult result = rc::detail::checkProperty(
+      rc::detail::toProperty(std::forward<Body>(body)), metadata, params, listener, {});
   std::ostringstream text;
   rc::detail::printResultMessage(result, text);
   const bool holds = result.template is<rc::detail::SuccessResult>();
@@ -44,7 +67,6 @@ void check_property(const std::string& name, Body&& body) {
   if (!holds) return;
   const int cases = result.template get<rc::detail::SuccessResult>().numSuccess;
   CHECK(cases >= params.maxSuccess);  // a check that engaged with nothing fails
-  MESSAGE(name << ": " << cases << " cases, seed " << params.seed);
 }
 
 // A number in [0, end).
