@@ -1,0 +1,63 @@
+// A client that sends random requests and checks every response against an exact model.
+//
+// It is the only writer of its registers, sets and counters, so each key has one possible state. A
+// write with an unknown outcome adds a second one, and the key is only read until verify_all().
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <random>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "proto/client.pb.h"
+#include "server/process_tests/process_harness.h"
+
+namespace vordb::server {
+
+class ModelClient {
+ public:
+  // Creates the bucket `name` for its registers. All `nodes` (one or three) must be running.
+  // Requests use majority quorums.
+  ModelClient(std::string name, std::vector<NodeProcess*> nodes, uint64_t seed);
+
+  // Sends one request to a random node. Returns whether it succeeded.
+  bool step();
+  // Reads every key from all replicas, which resolves the unknown outcomes. All nodes must be
+  // healthy and must have restarted since the last such outcome, so that no write is in flight.
+  void verify_all();
+
+  // Describes the first response that contradicted the model; empty if none did.
+  const std::string& violation() const { return violation_; }
+
+ private:
+  enum class Type { kRegister, kSet, kCounter };
+  // The value of a register, the members of a set, or the decimal value of a nonzero counter.
+  using State = std::set<std::string>;
+  struct Key {
+    Type type;
+    std::string name;
+    State state;
+    std::optional<State> alternative;  // if the write with an unknown outcome was applied
+    std::string context;
+  };
+
+  pb::Response call(const pb::Request& request);
+  pb::Request make_write(const Key& key, State& result);
+  bool write(Key& key);
+  bool read(Key& key, bool from_all_replicas);
+  bool list_registers();
+  void report(const std::string& violation);
+  uint32_t majority() const { return uint32_t(nodes_.size() / 2 + 1); }
+
+  std::string name_;
+  std::vector<NodeProcess*> nodes_;
+  std::vector<std::optional<io::FrameClient>> connections_;
+  std::mt19937_64 random_;
+  std::vector<Key> keys_;
+  std::string last_error_;
+  std::string violation_;
+};
+
+}  // namespace vordb::server

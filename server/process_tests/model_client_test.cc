@@ -1,0 +1,201 @@
+#include "server/process_tests/model_client.h"
+
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace vordb::server {
+namespace {
+
+std::string abbreviate_state(const std::set<std::string>& state) {
+  std::string text;
+  for (const std::string& item : state) text += " " + item.substr(0, 20);
+  return "{" + text + " }";
+}
+
+}  // namespace
+
+ModelClient::ModelClient(std::string name, std::vector<NodeProcess*> nodes, uint64_t seed)
+    : name_(std::move(name)), nodes_(std::move(nodes)), connections_(nodes_.size()), random_(seed) {
+  for (const auto& [type, count] :
+       {std::pair(Type::kRegister, 80), {Type::kSet, 20}, {Type::kCounter, 20}}) {
+    for (int i = 0; i < count; ++i)
+      keys_.push_back({type, fmt::format("{}-{}", name_, keys_.size())});
+  }
+  pb::Request request;
+  request.mutable_create_bucket()->mutable_config()->set_name(name_);
+  request.mutable_create_bucket()->mutable_config()->set_type("lww");
+  REQUIRE_MESSAGE(!call(request).has_error(), last_error_);
+}
+
+bool ModelClient::step() {
+  // A listing reads one replica, so it is exact only on a single node.
+  if (nodes_.size() == 1 && random_() % 100 == 0) return list_registers();
+  Key& key = keys_[random_() % keys_.size()];
+  return key.alternative || random_() % 3 == 0 ? read(key, false) : write(key);
+}
+
+void ModelClient::verify_all() {
+  for (std::optional<io::FrameClient>& connection : connections_) connection.reset();
+  for (Key& key : keys_) {
+    if (!poll_until(60'000, [&] { return read(key, true); }))
+      return report(fmt::format("{} is unreadable: {}", key.name, last_error_));
+  }
+  if (nodes_.size() == 1 && !list_registers()) report("the listing failed: " + last_error_);
+}
+
+// Returns connection failures as error responses.
+pb::Response ModelClient::call(const pb::Request& request) {
+  const size_t index = random_() % nodes_.size();
+  std::optional<io::FrameClient>& connection = connections_[index];
+  if (!connection) {
+    auto opened =
+        io::FrameClient::connect(nodes_[index]->host(), nodes_[index]->tcp_port(), 30'000);
+    if (opened.ok()) connection.emplace(*std::move(opened));
+  }
+  pb::Response response;
+  if (!connection || !connection->call(request, &response).ok()) {
+    response.mutable_error()->set_outcome(connection ? pb::UNKNOWN : pb::REJECTED);
+    response.mutable_error()->set_message("connection failed");
+    connection.reset();
+  }
+  if (response.has_error()) last_error_ = response.ShortDebugString();
+  // None of the injected faults changes stored bytes.
+  if (response.error().code() == "CORRUPT") report(last_error_);
+  return response;
+}
+
+pb::Request ModelClient::make_write(const Key& key, State& result) {
+  const auto address = [&](auto* body) {
+    if (key.type == Type::kRegister) body->set_bucket(name_);
+    body->set_key(key.name);
+    body->set_context(key.context);
+    body->set_w(majority());
+    return body;
+  };
+  pb::Request request;
+  const bool removes = random_() % 4 == 0;
+  if (key.type == Type::kCounter) {
+    const auto amount = int64_t(1 + random_() % 1000);
+    address(request.mutable_counter_increment())->set_amount(amount);
+    result = {std::to_string(amount + (key.state.empty() ? 0 : std::stoll(*key.state.begin())))};
+  } else if (key.type == Type::kSet) {
+    const std::string element = fmt::format("{:.<500}", random_() % 30);
+    result = key.state;
+    if (removes) {
+      address(request.mutable_set_remove())->set_element(element);
+      result.erase(element);
+    } else {
+      address(request.mutable_set_add())->set_element(element);
+      result.insert(element);
+    }
+  } else if (removes) {
+    address(request.mutable_delete_());
+    result = {};
+  } else {
+    // Large values cause frequent flushes and compactions, and span several WAL blocks.
+    std::string value = std::to_string(random_());
+    value.append(random_() % 50'000, '.');
+    address(request.mutable_put())->set_value(value);
+    result = {value};
+  }
+  return request;
+}
+
+bool ModelClient::write(Key& key) {
+  State result;
+  const pb::Response response = call(make_write(key, result));
+  if (response.has_ok()) {
+    key.state = std::move(result);
+    key.context = response.ok().context();
+  } else if (response.error().outcome() != pb::REJECTED) {
+    key.alternative = std::move(result);
+  }
+  return response.has_ok();
+}
+
+bool ModelClient::read(Key& key, bool from_all_replicas) {
+  const auto address = [&](auto* body) {
+    if (key.type == Type::kRegister) body->set_bucket(name_);
+    body->set_key(key.name);
+    // The context covers a resolved write that may not have reached a majority yet.
+    if (!from_all_replicas) body->set_context(key.context);
+    body->set_r(from_all_replicas ? uint32_t(nodes_.size()) : majority());
+  };
+  pb::Request request;
+  if (key.type == Type::kRegister) address(request.mutable_get());
+  if (key.type == Type::kSet) address(request.mutable_set_members());
+  if (key.type == Type::kCounter) address(request.mutable_counter_value());
+  const pb::Response response = call(request);
+  if (response.has_error()) return false;
+
+  State found;
+  std::string context = response.not_found().context();
+  if (response.has_value()) {
+    found = {response.value().value()};
+    context = response.value().context();
+  } else if (response.has_set_members()) {
+    found.insert(response.set_members().members().begin(), response.set_members().members().end());
+    context = response.set_members().context();
+  } else if (response.has_counter_value()) {
+    found = {std::to_string(response.counter_value().value())};
+    context = response.counter_value().context();
+  }
+  if (found != key.state && found != key.alternative) {
+    report(fmt::format("{} is {}, expected {}{}", key.name, abbreviate_state(found),
+                       abbreviate_state(key.state),
+                       key.alternative ? " or " + abbreviate_state(*key.alternative) : ""));
+  }
+  if (from_all_replicas) {
+    key.state = std::move(found);
+    key.alternative.reset();
+    key.context = std::move(context);
+  }
+  return true;
+}
+
+bool ModelClient::list_registers() {
+  pb::Request request;
+  request.mutable_list_keys()->set_bucket(name_);
+  State listed;
+  for (bool more = true; more;) {
+    const pb::Response response = call(request);
+    if (response.has_error()) return false;
+    listed.insert(response.keys().keys().begin(), response.keys().keys().end());
+    request.mutable_list_keys()->set_after(response.keys().next());
+    more = response.keys().has_next();
+  }
+  for (const Key& key : keys_) {
+    if (key.type != Type::kRegister) continue;
+    const bool absent = listed.erase(key.name) == 0;
+    if (absent != key.state.empty() && !(key.alternative && absent == key.alternative->empty()))
+      report(fmt::format("the listing {} {}", absent ? "omits" : "includes deleted", key.name));
+  }
+  if (!listed.empty()) report("the listing includes unknown keys " + abbreviate_state(listed));
+  return true;
+}
+
+void ModelClient::report(const std::string& violation) {
+  if (violation_.empty()) violation_ = violation;
+}
+
+TEST_CASE("model client: detects a change that it did not make") {
+  for (const auto& [method, target, body] : {std::tuple("PUT", "/bucket/c/c-0", R"({"value":"v"})"),
+                                             {"PUT", "/bucket/c/unknown", R"({"value":"v"})"},
+                                             {"POST", "/set/c-80/add", R"({"element":"e"})"},
+                                             {"POST", "/counter/c-100/increment", ""}}) {
+    TempDir dir;
+    NodeProcess node(dir.path() + "/data", {"--ring_size", "4"});
+    node.start();
+    ModelClient client("c", {&node}, 1);
+    for (int i = 0; i < 100; ++i) REQUIRE(client.step());
+    client.verify_all();
+    REQUIRE(client.violation() == "");
+    REQUIRE(node.http(method, target, body).status == 200);
+    client.verify_all();
+    CHECK(client.violation() != "");
+  }
+}
+
+}  // namespace vordb::server
