@@ -11,7 +11,8 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
-steps=(asan tsan fuzz headers lto proofs explore canary seeds histories many mutants bugs page compilers bench fresh)
+steps=(asan tsan fuzz disk headers lto proofs properties explore canary seeds histories many
+  mutants bugs page compilers bench fresh)
 out=build/nightly
 
 limited() {
@@ -63,12 +64,33 @@ step_fuzz() {
   return "$failed"
 }
 
+# Real nodes under injected disk faults: three tests that share 15 minutes, or DISK_SECONDS.
+step_disk() {
+  local seconds=${DISK_SECONDS:-900}
+  if ! [[ $seconds =~ ^[1-9][0-9]*$ ]]; then
+    echo "nightly: DISK_SECONDS must be a positive integer, not '$seconds'" >&2
+    return 1
+  fi
+  build release server_test &&
+    VORDB_DISK_FAULT_SECONDS=$((seconds / 3)) limited $((seconds + 600)) \
+      ctest --test-dir build/release -R '^server: disk faults: ' --verbose --no-tests=error
+}
+
 step_headers() { build clang check_headers; }
 
 step_lto() { build release-lto vordb vordb-cli vordb-bench vordb-sim; }
 
 # The laws that take too long for every change, too.
 step_proofs() { build release vordb-proofs && limited 1800 build/release/bin/vordb-proofs --all; }
+
+# The property tests with 50 times the inputs of `make test`, and a new seed for every run.
+step_properties() {
+  build release properties_test &&
+    VORDB_PROPERTY_CASES=${VORDB_PROPERTY_CASES:-50000} \
+      VORDB_PROPERTY_SEED=${VORDB_PROPERTY_SEED:-$(($(first_seed) + $(date +%s)))} \
+      limited 7200 ctest --test-dir build/release -L '^properties$' -j "$jobs" \
+      --output-on-failure --no-tests=error
+}
 
 # Every small set-up to its end. One of them has a violation, which must be found.
 step_explore() {
