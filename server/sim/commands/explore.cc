@@ -37,6 +37,7 @@ struct ExploreArguments {
   std::string record;  // a file
   bool list = false;
   bool no_ends = false;
+  bool allow_partial = false;
 };
 
 std::string list() {
@@ -82,7 +83,8 @@ bool set_bound(const std::string& text, Exploration& exploration) {
 }
 
 int tell(const Exploration& exploration, const ExploreLimits& limits, const Explored& explored,
-         double seconds, const std::string& record) {
+         double seconds, const ExploreArguments& arguments) {
+  const std::string& record = arguments.record;
   const sim::explore::SearchFigures& figures = explored.figures;
   std::string text = absl::StrFormat(
       "%s: %s\n%s\n%d states, %d steps, depth %d, %.1f s, %.0f states a second\n", exploration.name,
@@ -111,8 +113,11 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
     text += "CUT by the violation, which no shorter way leads to\n";
     return print(text, kExitViolation);
   }
-  const std::vector<std::string> missing =
+  std::vector<std::string> missing =
       sim::explore::never_seen(exploration, figures, limits.check_ends);
+  if (!explored.complete && !arguments.allow_partial)
+    missing.emplace_back(
+        "the search is incomplete: raise --states or --memory, or pass --allow-partial");
   for (const std::string& what : missing) absl::StrAppend(&text, "UNDER-TESTED ", what, "\n");
   if (explored.complete) {
     text += "COMPLETE: nothing that may happen within these bounds violates a promise\n";
@@ -153,7 +158,7 @@ int run(const ExploreArguments& arguments) {
                               "\nVIOLATION ", explored.cannot_begin,
                               "\nCUT by it before anything else could happen\n"),
                  kExitViolation);
-  return tell(exploration, limits, explored, since.seconds(), arguments.record);
+  return tell(exploration, limits, explored, since.seconds(), arguments);
 }
 
 }  // namespace
@@ -174,6 +179,8 @@ void add_explore(CommandLine& line) {
                  "Keeps the way to a violation in this file: replay, report and export open it");
   command.option("--states", arguments->states, "The search is cut after so many (10000000)");
   command.option("--memory", arguments->memory, "Or when it takes so many MB (4096)");
+  command.flag("--allow-partial", arguments->allow_partial,
+               "Accept a search that --states or --memory ends early");
   command.option("-j,--jobs", arguments->jobs, "Processes (2)");
 }
 

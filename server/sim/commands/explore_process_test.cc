@@ -80,9 +80,10 @@ TEST_CASE("explore: the way to a violation is a record that other commands open"
 
 TEST_CASE("explore: a search that is cut says so, and one that shows little is no pass") {
   const ProgramResult cut = explore("write-crash --states 500");
-  CHECK(cut.exit_status == 0);
+  CHECK(cut.exit_status == 3);
+  CHECK(explore("write-crash --states 500 --allow-partial").exit_status == 0);
   CHECK_MESSAGE(says(cut, "\nCUT by --states or --memory at depth "), cut.out);
-  const ProgramResult little = explore("write-read --states 3");
+  const ProgramResult little = explore("write-read --states 3 --allow-partial");
   CHECK(little.exit_status == 3);
   CHECK_MESSAGE(says(little, "UNDER-TESTED no step of the kind deliver came\n"), little.out);
 }
