@@ -14,6 +14,7 @@
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/runs/failures.h"
 #include "server/sim/runs/run_report.h"
+#include "server/sim/runs/swarm_result.h"
 #include "sim/replay/replay.h"
 #include "sim/world/world.h"
 
@@ -35,6 +36,14 @@ struct RunJob {
   const RunArguments& arguments;
   uint64_t seed;
 };
+
+bool sent_writes(const sim::RunResult& result) {
+  for (size_t number = 0; number < result.clients.by_operation.size(); ++number) {
+    if (is_workload_write(Operation(number)) && result.clients.by_operation[number] > 0)
+      return true;
+  }
+  return false;
+}
 
 int run_job(const RunJob& job) {
   std::ofstream file;
@@ -61,6 +70,11 @@ int run_job(const RunJob& job) {
   } else {
     result = std::make_unique<sim::World>(job.scenario, job.seed, sink)->run();
     result.seed = job.seed;
+  }
+  if (result.outcome == sim::RunOutcome::kPass && !sent_writes(result) &&
+      job.scenario.minimum.acknowledged > 0) {
+    result.outcome = sim::RunOutcome::kUnderTested;
+    result.untested.emplace_back(kNoWorkloadWrites);
   }
   const uint64_t real_ms = since.ms();
   if (file.is_open() && !file.flush())

@@ -24,6 +24,39 @@ constexpr double kSigmas = 5;
 
 double expected(const sim::FaultPace& pace) { return double(pace.expected_millionths) / 1e6; }
 
+uint64_t count_workload_writes(const Json& by_operation) {
+  uint64_t writes = 0;
+  for (int number = 0; number < kOperations; ++number) {
+    if (is_workload_write(Operation(number)))
+      writes += by_operation[to_string(Operation(number))].get<uint64_t>();
+  }
+  return writes;
+}
+
+// Whether a fault was injected and, if it only arms a disk error, whether a node met that error.
+bool took_effect(const SwarmResult& swarm, sim::FaultKind kind) {
+  if (kind == sim::FaultKind::kReadError)
+    return swarm.disk_seen[size_t(sim::DiskFault::kReadError)] > 0;
+  if (kind == sim::FaultKind::kSyncFailure)
+    return swarm.disk_seen[size_t(sim::DiskFault::kSyncFailure)] > 0;
+  return swarm.faults[size_t(kind)].hits > 0;
+}
+
+void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
+  for (int number = 0; number < sim::kFaultKinds; ++number) {
+    const auto kind = sim::FaultKind(number);
+    const bool configured = kind == sim::FaultKind::kAimedCrash ? plan.aimed_per_million > 0
+                                                                : plan.every_ms[size_t(number)] > 0;
+    if (!configured || took_effect(swarm, kind)) continue;
+    const FaultSum& sum = swarm.faults[size_t(number)];
+    swarm.untested.push_back(absl::StrFormat(
+        "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
+        "or "
+        "longer runs, or change faults.%s",
+        to_string(kind), sum.runs, swarm.runs, sum.pace.came, sim::setting_of(kind)));
+  }
+}
+
 }  // namespace
 
 sim::RunOutcome SwarmResult::outcome() const {
@@ -68,6 +101,7 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   swarm.events += json["events"].get<uint64_t>();
   swarm.simulated_us += json["simulated_us"].get<uint64_t>();
   swarm.acknowledged += json["clients"]["acknowledged"].get<uint64_t>();
+  swarm.workload_writes += count_workload_writes(json["clients"]["by_operation"]);
   swarm.unknown += json["clients"]["unknown"].get<uint64_t>();
   swarm.nodes_lost += json["node_lost"].get<bool>();
   for (int property = 0; property < sim::kProperties; ++property) {
@@ -134,6 +168,13 @@ int exit_code(const SwarmResult& swarm) {
 void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
   std::sort(swarm.seeds.begin(), swarm.seeds.end(),
             [](const SwarmResult::Seed& a, const SwarmResult::Seed& b) { return a.seed < b.seed; });
+  if (swarm.asked == 0) {
+    swarm.untested.emplace_back("this shard has no seeds: use more --seeds or fewer shards");
+    return;
+  }
+  if (swarm.workload_writes == 0 && scenario.minimum.acknowledged > 0)
+    swarm.untested.emplace_back(kNoWorkloadWrites);
+  report_ineffective_faults(scenario.faults, swarm);
   for (const sim::Property property : scenario.minimum.relevant) {
     if (swarm.properties[size_t(property)].relevant == 0)
       swarm.untested.push_back(
@@ -148,9 +189,6 @@ void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
       swarm.untested.push_back(absl::StrFormat(
           "%s came %u times, and %.1f were to be expected of one in %s", fault, sum.pace.came, mean,
           configured_rate(scenario.faults, sim::FaultKind(kind))));
-    if (sum.pace.came > 0 && sum.hits == 0)
-      swarm.untested.push_back(
-          absl::StrCat(fault, " came ", sum.pace.came, " times and could never strike"));
   }
   double crashes_expected = 0;
   for (const sim::FaultKind kind : {sim::FaultKind::kCrash, sim::FaultKind::kPowerLoss})

@@ -7,12 +7,23 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "core/api/operations.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/run_result.h"
 
 namespace vordb::server {
+
+// Whether `operation` is a write of the workload. Every run creates buckets during its setup.
+constexpr bool is_workload_write(Operation operation) {
+  return mutates(operation) && operation != Operation::kCreateBucket;
+}
+
+// Why a run or a swarm without such a write is UNDER-TESTED.
+inline constexpr char kNoWorkloadWrites[] =
+    "the clients sent no writes: add one for the buckets' types to `operations`, or set "
+    "minimum.acknowledged to 0";
 
 // One kind of fault over a swarm.
 struct FaultSum {
@@ -47,6 +58,7 @@ struct SwarmResult {
   uint64_t events = 0;
   uint64_t simulated_us = 0;
   uint64_t acknowledged = 0;
+  uint64_t workload_writes = 0;  // sent
   uint64_t unknown = 0;
   uint64_t nodes_lost = 0;
   uint64_t real_ms = 0;
@@ -78,7 +90,7 @@ int exit_code(const SwarmResult& swarm);
 // Adds the run that json_of() or json_of_abort() described. An error: it is no such line.
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
 // Judges the swarm as a whole, once all runs are added: each property that the scenario names must
-// have been relevant, and faults must have come as often as they say.
+// have been relevant, and each configured fault must have taken effect and come at its rate.
 void judge(const sim::Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::server
