@@ -1,6 +1,7 @@
 // `vordb-sim swarm`: many seeds of some scenarios, what they came to in sum, and one block for each
 // kind of failure.
 
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "server/sim/common/progress.h"
 #include "server/sim/common/write_file.h"
 #include "server/sim/runs/keep_failure.h"
+#include "server/sim/runs/run_report.h"
 #include "server/sim/runs/swarm.h"
 #include "server/sim/runs/swarm_report.h"
 #include "server/sim/runs/swarm_state.h"
@@ -35,6 +37,7 @@ struct SwarmArguments {
   std::string state;  // a file; empty: none
   std::string keep = "vordb-sim-failures";
   std::string shrink_seconds = "20";
+  std::string timeout_seconds = std::to_string(SwarmOptions().timeout_seconds);
   std::string markdown;  // a file; empty: none
   bool json = false;
 };
@@ -44,6 +47,7 @@ struct Order {
   SeedPlan seeds;
   uint64_t jobs = 0;
   uint64_t shrink_seconds = 0;
+  uint64_t timeout_seconds = 0;
   std::vector<SwarmReport> reports;  // of which only what they are about is known
 };
 
@@ -60,6 +64,8 @@ bool parse(const SwarmArguments& arguments, Order& order) {
     return wrong(absl::StrCat("--shard wants i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
                               arguments.shard));
   if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, order.jobs) ||
+      !parse_option("--timeout-seconds", arguments.timeout_seconds, 1, kSecondsMax,
+                    order.timeout_seconds) ||
       !parse_option("--shrink-seconds", arguments.shrink_seconds, 0, kSecondsMax,
                     order.shrink_seconds))
     return false;
@@ -80,6 +86,7 @@ absl::Status run_one(const SwarmArguments& arguments, const Order& order, SwarmS
   SwarmOptions options;
   options.seeds = order.seeds;
   options.jobs = uint32_t(order.jobs);
+  options.timeout_seconds = order.timeout_seconds;
   options.progress = !arguments.json;
   absl::Status kept;
   if (state != nullptr) {
@@ -99,16 +106,25 @@ absl::Status run_one(const SwarmArguments& arguments, const Order& order, SwarmS
   return absl::OkStatus();
 }
 
+// Returns 1 for the first scenario with this name, 2 for the second, and so on.
+size_t occurrence_of_name(const Order& order, const SwarmReport& report) {
+  return size_t(std::count_if(order.reports.data(), &report + 1, [&](const SwarmReport& other) {
+    return other.scenario.name == report.scenario.name;
+  }));
+}
+
 // Keeps the first of its failures, and prints a block for each as soon as that is done.
 void tell_failures(const SwarmArguments& arguments, const Order& order, SwarmReport& report) {
   const bool keeps = !arguments.keep.empty() && !report.swarm.interrupted;
   Progress progress(!arguments.json);
   for (size_t i = 0; i < report.failures.size(); ++i) {
     Failure& failure = report.failures[i];
-    if (keeps && i < kFailuresKept) {
+    // Recording a run that timed out would hang again.
+    if (keeps && i < kFailuresKept && failure.property != kRunTimeout) {
       progress.tell(absl::StrCat("keeping seed ", failure.seed, " of ", failure.signature));
-      const std::string why = keep_failure(report.scenario, arguments.keep,
-                                           {order.shrink_seconds, order.jobs}, failure);
+      const std::string why =
+          keep_failure(report.scenario, occurrence_of_name(order, report), arguments.keep,
+                       {order.shrink_seconds, order.jobs}, failure);
       progress.clear();
       if (!why.empty()) std::cerr << "vordb-sim: not kept: " << why << "\n";
     }
@@ -172,6 +188,8 @@ void add_swarm(CommandLine& line) {
   add_sets(command, arguments->sets);
   command.option("--seeds", arguments->seeds, "A..B, both included");
   command.option("--jobs", arguments->jobs, "Processes");
+  command.option("--timeout-seconds", arguments->timeout_seconds,
+                 "Fail a run that takes longer than this in real time (300)");
   command.option("--shard", arguments->shard,
                  "i/n: the i-th of n equal parts of the seeds, for one of n machines");
   command.option("--state", arguments->state,

@@ -112,6 +112,32 @@ TEST_CASE("swarm processes: ended by a signal, it tells what it has, and its run
   }
 }
 
+TEST_CASE("swarm processes: the time limit and a signal both name the seed of a hung run") {
+  for (const bool interrupt : {false, true}) {
+    TempDir folder;
+    const std::string out = folder.path() + "/out", err = folder.path() + "/err";
+    const pid_t process =
+        launch({"swarm", kScenario, "--keep", folder.path(), "--seeds", "7..8", "--jobs", "1",
+                "--set", "duration_ms=3600000", "--timeout-seconds", interrupt ? "300" : "2"},
+               out, err);
+    std::vector<pid_t> children;
+    REQUIRE(poll_until(20'000, [&] { return (children = children_of(process)).size() == 1; }));
+    kill(children[0], SIGSTOP);
+    if (interrupt) kill(process, SIGTERM);
+    CHECK(poll_until(30'000, [&] { return gone(process) && gone(children[0]); }));
+    kill(process, SIGKILL);
+    int status = 0;
+    waitpid(process, &status, 0);
+    CHECK(WEXITSTATUS(status) == (interrupt ? kNotRun : 1));
+    const std::string output = read_file(out) + read_file(err);
+    const auto printed = [&](const char* text) { return output.find(text) != std::string::npos; };
+    INFO(output);
+    CHECK(printed("running seeds: 7\n") == interrupt);
+    CHECK(printed("seed 7: VIOLATION: the run did not finish") == !interrupt);
+    CHECK(printed("seed 8: VIOLATION: the run did not finish") == !interrupt);
+  }
+}
+
 TEST_CASE("swarm processes: the run of a simulator that is gone ends") {
   TempDir folder;
   for (const int signal : {SIGTERM, SIGINT, SIGKILL}) {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "server/sim/common/arguments.h"
+#include "server/sim/runs/run_report.h"
 #include "sim/checkers/promise_text.h"
 #include "sim/replay/printable.h"
 #include "sim/replay/signature.h"
@@ -20,6 +21,7 @@ constexpr size_t kSeenMax = 300;
 
 std::string promise_named(const std::string& property) {
   if (const auto named = sim::property_named(property)) return promise_of(*named);
+  if (property == kRunTimeout) return "Every run finishes within its time limit.";
   return "A node never breaks an assertion and never crashes by itself.";
 }
 

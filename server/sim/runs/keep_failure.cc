@@ -77,13 +77,14 @@ std::string plain_name(const std::string& scenario) {
 
 }  // namespace
 
-std::string keep_failure(const sim::Scenario& scenario, const std::string& folder,
-                         ShrinkEffort effort, Failure& failure) {
+std::string keep_failure(const sim::Scenario& scenario, size_t occurrence,
+                         const std::string& folder, ShrinkEffort effort, Failure& failure) {
   std::error_code error;
   std::filesystem::create_directories(folder, error);
   if (error) return absl::StrCat(folder, ": cannot be made: ", error.message());
   const std::string base =
-      absl::StrCat(folder, "/", plain_name(scenario.name), "-", failure.signature);
+      absl::StrCat(folder, "/", plain_name(scenario.name),
+                   occurrence > 1 ? absl::StrCat(".", occurrence) : "", "-", failure.signature);
   const Files files = {base + ".rec", base + ".small.rec", base + ".txt"};
   // What an earlier swarm left of this failure would be told as that of this one.
   for (const std::string& file : {files.record, files.small, files.story}) {

@@ -12,8 +12,9 @@
 namespace vordb::server {
 
 // Fills in what was kept. `folder` is made where it is not there. No seconds of effort: the record
-// is not shrunk. Empty: kept; else why not.
-std::string keep_failure(const sim::Scenario& scenario, const std::string& folder,
-                         ShrinkEffort effort, Failure& failure);
+// is not shrunk. Empty: kept; else why not. An `occurrence` above 1 is added to the file names, to
+// separate scenarios with the same name.
+std::string keep_failure(const sim::Scenario& scenario, size_t occurrence,
+                         const std::string& folder, ShrinkEffort effort, Failure& failure);
 
 }  // namespace vordb::server

@@ -98,6 +98,16 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
+std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {
+  const std::string text = absl::StrCat("the run did not finish within ", timeout_seconds,
+                                        " s; if it is only slow, raise --timeout-seconds");
+  Json json = {
+      {"seed", seed}, {"outcome", to_string(sim::RunOutcome::kViolation)}, {"aborted", true}};
+  json["violations"] =
+      Json::array({{{"property", kRunTimeout}, {"text", text}, {"signature", kRunTimeout}}});
+  return json.dump();
+}
+
 std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
                           const std::string& said) {
   const std::string reason = sim::abort_reason(said);

@@ -17,4 +17,8 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
 std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
                           const std::string& said);
 
+// The name that a run which exceeded its time limit reports as its violated property.
+inline constexpr char kRunTimeout[] = "timeout";
+std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds);
+
 }  // namespace vordb::server

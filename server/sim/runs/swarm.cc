@@ -29,6 +29,8 @@ namespace vordb::server {
 
 namespace {
 
+constexpr int kWorkerPollMs = 1000;
+
 volatile std::sig_atomic_t interrupted_by = 0;
 
 void interrupt(int signal) { interrupted_by = signal; }
@@ -62,6 +64,7 @@ struct Worker {
   int pipe = -1;
   CapturedErrors errors;
   std::string partial;
+  uint64_t started_ms = 0;  // when the current seed began, on Swarm::active_ms_
 
   bool idle() const { return pipe < 0; }
 };
@@ -95,6 +98,7 @@ class Swarm {
  public:
   Swarm(const sim::Scenario& scenario, SwarmOptions options)
       : scenario_(scenario),
+        timeout_seconds_(options.timeout_seconds),
         made_(std::move(options.made)),
         result_(std::move(options.before)),
         before_runs_(result_.runs),
@@ -107,18 +111,21 @@ class Swarm {
 
   SwarmResult run(bool wants_progress) {
     Progress progress(wants_progress);
-    const Stopwatch since;
     const Interrupts interrupts;
-    while (interrupted_by == 0 && start_all() && take_some())
+    while (interrupted_by == 0 && start_all() && take_some()) {
+      kill_overdue_workers();
       progress.tell(ProgressFigures{result_.runs, result_.asked, failed_,
-                                    result_.runs - before_runs_, since.ms()});
+                                    result_.runs - before_runs_, stopwatch_.ms()});
+    }
     progress.clear();
     result_.interrupted = interrupted_by != 0;
     if (result_.interrupted)
-      result_.not_run.push_back(absl::StrCat("interrupted by signal ", int(interrupted_by), " (",
-                                             strsignal(interrupted_by), ")"));
+      result_.not_run.insert(
+          result_.not_run.begin(),
+          absl::StrCat("interrupted by signal ", int(interrupted_by), " (",
+                       strsignal(interrupted_by), "); running seeds:", running_seeds()));
     end_all();
-    result_.real_ms = before_ms_ + since.ms();
+    result_.real_ms = before_ms_ + stopwatch_.ms();
     judge(scenario_, result_);
     return std::move(result_);
   }
@@ -135,6 +142,33 @@ class Swarm {
       return false;
     }
     return any_runs();
+  }
+
+  void kill_overdue_workers() {
+    for (Worker& worker : workers_) {
+      if (worker.idle() || active_ms_ - worker.started_ms < timeout_seconds_ * 1000) continue;
+      kill_worker(worker);
+      if (worker.seeds.empty()) continue;
+      // Not passed to made_: a resumed swarm retries the seed, possibly with a higher limit.
+      add_run(json_of_timeout(worker.seeds.next(), timeout_seconds_), result_).IgnoreError();
+      ++failed_;
+      worker.seeds.advance();
+    }
+  }
+
+  static void kill_worker(Worker& worker) {
+    kill(worker.process, SIGKILL);
+    wait_for(worker.process);
+    close(std::exchange(worker.pipe, -1));
+  }
+
+  std::string running_seeds() const {
+    std::string seeds;
+    for (const Worker& worker : workers_) {
+      if (!worker.idle() && !worker.seeds.empty())
+        absl::StrAppend(&seeds, " ", worker.seeds.next());
+    }
+    return seeds.empty() ? " none" : seeds;
   }
 
   bool any_runs() const {
@@ -162,6 +196,7 @@ class Swarm {
       worker.pipe = ends[0];
       worker.errors = std::move(errors);
       worker.partial.clear();
+      worker.started_ms = active_ms_;
       return true;
     }
     close(ends[0]);
@@ -178,11 +213,13 @@ class Swarm {
       waiting.push_back({worker.pipe, POLLIN, 0});
       heard.push_back(&worker);
     }
-    if (poll(waiting.data(), nfds_t(waiting.size()), 1000) < 0) {
+    if (poll(waiting.data(), nfds_t(waiting.size()), kWorkerPollMs) < 0) {
       if (errno == EINTR) return true;
       result_.not_run.push_back(absl::StrCat("no result could be awaited: ", std::strerror(errno)));
       return false;
     }
+    const uint64_t now_ms = stopwatch_.ms();
+    active_ms_ += std::min<uint64_t>(now_ms - std::exchange(polled_ms_, now_ms), kWorkerPollMs);
     for (size_t i = 0; i < waiting.size(); ++i) {
       if (waiting[i].revents != 0) take(*heard[i]);
     }
@@ -209,6 +246,7 @@ class Swarm {
       if (end == std::string::npos) return;
       add(worker, std::string_view(worker.partial).substr(0, end));
       worker.partial.erase(0, end + 1);
+      worker.started_ms = active_ms_;
       worker.seeds.advance();
     }
   }
@@ -243,14 +281,15 @@ class Swarm {
 
   void end_all() {
     for (Worker& worker : workers_) {
-      if (worker.idle()) continue;
-      kill(worker.process, SIGKILL);
-      wait_for(worker.process);
-      close(worker.pipe);
+      if (!worker.idle()) kill_worker(worker);
     }
   }
 
   const sim::Scenario& scenario_;
+  const uint64_t timeout_seconds_;
+  const Stopwatch stopwatch_;
+  uint64_t polled_ms_ = 0;
+  uint64_t active_ms_ = 0;  // real time, without the periods in which the swarm was suspended
   std::function<void(std::string_view)> made_;
   SwarmResult result_;
   uint64_t before_runs_;

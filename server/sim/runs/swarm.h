@@ -16,6 +16,8 @@ namespace vordb::server {
 struct SwarmOptions {
   SeedPlan seeds;
   uint32_t jobs = 1;
+  // A run that takes longer in real time is killed and counts as a failure.
+  uint64_t timeout_seconds = 300;
   bool progress = false;  // on standard error
   SwarmResult before;     // runs that were made earlier: they count, and are not made again
   // Hears of every run that is made, as a line of JSON: see add_run().

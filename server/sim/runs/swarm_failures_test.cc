@@ -6,6 +6,7 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <regex>
 #include <set>
 #include <string>
@@ -91,6 +92,41 @@ TEST_CASE("swarm failures: several scenarios, and the worst of them is the exit 
   REQUIRE(json["swarms"].size() == 2);
   CHECK(json["swarms"][0]["scenario"] == "one-node-crashes");
   CHECK(json["swarms"][1]["runs"] == 2);
+}
+
+TEST_CASE("swarm failures: scenarios with the same name keep separate records") {
+  TempDir folder;
+  const ProgramResult result =
+      run_command(kSim + " swarm " + kScenarios + "one-node-crashes.json " + kScenarios +
+                  "one-node-crashes.json" + kTiny +
+                  "--seeds 1..300 --shrink-seconds 0 --json --keep " + folder.path());
+  const nlohmann::json json = nlohmann::json::parse(result.out);
+  std::set<std::string> records;
+  for (const nlohmann::json& each : json["swarms"])
+    records.insert(each["failures"].at(0)["record"].get<std::string>());
+  CHECK(records.size() == 2);
+  for (const std::string& record : records) CHECK(std::filesystem::exists(record));
+}
+
+TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED") {
+  TempDir folder;
+  const std::string file = folder.path() + "/minimal.json";
+  std::ofstream(file) << R"({"name": "minimal", "duration_ms": 100, "buckets": [{"name": "b"}],
+      "clients": {"count": 2}, "operations": {"put": 1}, "faults": {"swarm": false}})";
+  const std::string command = kSim + " swarm " + file + " --keep '' --seeds 1..2 ";
+  CHECK(run_command(command).exit_status == 0);
+  CHECK(run_command(command + "--set faults.clock_drift_every_ms=10").exit_status == 0);
+  const auto check_under_tested = [](const std::string& line, const std::string& reason) {
+    const ProgramResult result = run_command(line);
+    CHECK_MESSAGE((result.exit_status == 3 && has(result.out, reason)), line, result.out,
+                  result.err);
+  };
+  check_under_tested(command + "--shard 3/4", "no seeds");
+  check_under_tested(command + "--set operations={}", "no writes");
+  check_under_tested(command + "--set operations.put=0 --set operations.get=1", "no writes");
+  check_under_tested(kSim + " run " + file + " --set operations={}", "no writes");
+  check_under_tested(command + "--set faults.crash_every_ms=1000000", "crash never took effect");
+  check_under_tested(command + "--set faults.aimed_per_million=1", "aimed_crash never took effect");
 }
 
 TEST_CASE("swarm state: an interrupted swarm goes on, and reports as one that was not") {
