@@ -48,6 +48,7 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
     if (record->rot != Rot::kNone) {
       // Known to be damaged: what is left of it is no clock.
       found.erase(id);
+      vnodes_[{node, id}].outdated = true;
       continue;
     }
     if (record->key == vnode::vnode_state_key(id)) found.emplace(id, vnode::StoredVnode{});
@@ -111,7 +112,8 @@ void DiskOracle::check_dot(const crdt::Dot& dot, uint32_t node, PlacementId plac
   // What was minted in this life is whole.
   const bool own = vnode != vnodes_.end() && vnode->second.member == dot.replica.node &&
                    vnode->second.life == dot.replica.life;
-  if (vnode == vnodes_.end() || (own && !vnode->second.clock.contains(dot)))
+  if (vnode == vnodes_.end() ||
+      (own && !vnode->second.outdated && !vnode->second.clock.contains(dot)))
     findings_->violated(Property::kClockGrows, text + " is in an entry, but not in the clock");
   const uint64_t owner = digest_of(key) ^ bucket * 0x9e3779b97f4a7c15u;
   const auto [known, is_new] = owners_.try_emplace({placement, dot}, owner);

@@ -47,6 +47,7 @@ class DiskOracle {
     uint64_t life = 0;
     bool synced = false;
     bool dropped = false;
+    bool outdated = false;  // the stored clock is corrupt, so `clock` is an earlier one
   };
 
   void check_states(uint32_t node, const SimDiskImage& disk);

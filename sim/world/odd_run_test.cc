@@ -66,4 +66,13 @@ TEST_CASE("odd runs: once faults are over, all is as usual") {
   CHECK(odd > 0);
 }
 
+TEST_CASE("disk oracle: a corrupt clock record is not reported as a missing dot") {
+  const Scenario scenario = parse_scenario(R"({
+    "name": "rot", "duration_ms": 300, "clients": {"count": 2}, "buckets": [{"name": "b"}],
+    "operations": {"put": 1, "get": 1}, "faults": {"bit_rot_every_ms": 100, "swarm": false}})")
+                                .value();
+  for (uint64_t seed = 1; seed <= 10; ++seed)
+    CHECK(World(scenario, seed).run().findings.count(Property::kClockGrows).violated == 0);
+}
+
 }  // namespace odd_run_test
