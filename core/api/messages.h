@@ -198,9 +198,10 @@ struct MembersFound {
 // Membership -> every shard: the result of comparing the wall clock with those of the peers (C33).
 struct ClockJudged {
   bool ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
-  // The cluster time minus the local monotonic time; nullopt in a cluster of one node.
+  // The cluster time minus the local monotonic time; nullopt: there is only the local clock.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
-  VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms)
+  bool uncompared = false;  // the node started while no peer was reachable
+  VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms, uncompared)
 };
 
 // Membership -> every shard: this node was admitted to another cluster and its store was emptied.

@@ -132,6 +132,7 @@ void Membership::receive_call(const pb::PeerMessage& message, Turn& turn) {
   }
   if (known && message.epoch() < current_->epoch && may_send_news(from, turn))
     send_to(call.address(), news(false), turn);
+  if (clocks_.state() == ClockMonitor::State::kUncompared) judge_clock(turn);
   judge_start(turn);
 }
 

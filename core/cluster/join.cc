@@ -177,6 +177,7 @@ void Membership::reborn(NodeNumber node, Turn& turn) {
   nonce_ = join_->nonce();
   founding_.reset();
   founder_.clear();
+  if (installing_->cluster_id != current_->cluster_id) clocks_.defer_to_peers();
   become(node, turn);
   join_->confirm();
   healing_ = Healing(false);

@@ -34,6 +34,7 @@ Membership::Membership(const StartState& start, const NodeOptions& options)
       nonce_(start.nonce),
       current_(start.configuration),
       changes_(options.shards, start.configuration->epoch),
+      clocks_(start.hlc_upper_bound.ms()),
       lives_(start.lives),
       recognition_(start.life, start.service, start.hlc_upper_bound.ms()),
       contacts_(options),

@@ -59,7 +59,11 @@ void Membership::send(NodeNumber to, pb::ClusterMessage body, Turn& turn) {
 
 void Membership::send_to(const std::string& address, pb::ClusterMessage body, Turn& turn) {
   const uint64_t wall_ms = turn.env.clock.wall_ms();
-  if (body.has_join_reply()) body.mutable_join_reply()->set_wall_ms(wall_ms);
+  if (body.has_join_reply()) {
+    const int64_t own_ms = clock_offset_ms(turn.env.clock.now());
+    const int64_t error_ms = own_ms - clocks_.cluster_offset_ms().value_or(own_ms);
+    body.mutable_join_reply()->set_wall_ms(wall_ms - uint64_t(error_ms));
+  }
   if (body.has_founding_hello()) body.mutable_founding_hello()->set_wall_ms(wall_ms);
   if (!address.empty()) turn.env.network.send_to(address, sealed(std::move(body)));
 }
@@ -342,11 +346,12 @@ void Membership::judge_clock(Turn& turn) {
   const State before = clocks_.state();
   if (!clocks_.update(peers, options_.max_clock_drift_ms, now)) return;
   const State state = clocks_.state();
-  tell_shards(ClockJudged{state == State::kAhead, clocks_.cluster_offset_ms()}, turn);
-  if (state == before) return;
+  tell_shards(
+      ClockJudged{state == State::kAhead, clocks_.cluster_offset_ms(), state == State::kUncompared},
+      turn);
+  if (state == before || state == State::kUncompared) return;
   if (state == State::kInSync)
-    return turn.env.telemetry.log(LogLevel::kInfo,
-                                  "the local clock agrees with the cluster time again");
+    return turn.env.telemetry.log(LogLevel::kInfo, "the local clock agrees with the cluster time");
   const int64_t error_ms = clock_offset_ms(now) - *clocks_.cluster_offset_ms();
   turn.env.telemetry.log(LogLevel::kError,
                          describe_clock_error(state, error_ms, options_.max_clock_drift_ms));

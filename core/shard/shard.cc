@@ -59,9 +59,13 @@ struct Shard::Call final : LocalVnodes {
     if (uint64_t(std::abs(error_ms)) <= s.options->max_clock_drift_ms) return env;
     return corrected.emplace(env, now.wall_ms - uint64_t(error_ms)).env;
   }
-  // Before the node serves, its wall clock has not been compared with any peer's. A wall time of 0
-  // lets the hybrid clocks continue from their stored upper bound.
-  Env& starting_env() { return muted.emplace(corrected.emplace(env, 0).env).env; }
+  // Until the wall clock has been compared with a peer's, vnodes get a wall time of 0, so that
+  // their hybrid clocks continue from the stored upper bound.
+  Env& vnode_env() {
+    if (!is_held(s.service) && !s.clock.uncompared) return checked_env();
+    Env& frozen = corrected.emplace(env, 0).env;
+    return is_held(s.service) ? muted.emplace(frozen).env : frozen;
+  }
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
@@ -71,18 +75,9 @@ struct Shard::Call final : LocalVnodes {
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
-    return {is_held(s.service) ? starting_env() : checked_env(),
-            *s.configuration,
-            *s.options,
-            s.cache,
-            s.index,
-            s.outbox,
-            s.vnodes.unflushed,
-            s.vnodes.hlc_upper_bound,
-            s.vnodes.fetches,
-            s.vnodes.metrics,
-            s.clock.ahead,
-            s.backlog.stalled(),
+    return {vnode_env(),      *s.configuration, *s.options,         s.cache,
+            s.index,          s.outbox,         s.vnodes.unflushed, s.vnodes.hlc_upper_bound,
+            s.vnodes.fetches, s.vnodes.metrics, s.clock.ahead,      s.backlog.stalled(),
             s.peers.blocked};
   }
 
@@ -241,6 +236,7 @@ struct Shard::Call final : LocalVnodes {
 
   template <typename M>
   void step_vnode(PlacementId id, M&& message) {
+    s.clock.uncompared = false;  // a request needs the time, and there is no better clock
     vnode::Turn turn = vnode_turn();
     if (vnode::Vnode* vnode = s.vnodes.serving(id, turn)) {
       vnode->step(std::forward<M>(message), turn);

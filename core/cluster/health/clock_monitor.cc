@@ -45,15 +45,25 @@ std::optional<int64_t> ClockMonitor::lead_ms(std::string_view peer) const {
   return found->second.lead_ms;
 }
 
-// If the clocks split evenly into two groups, the group that has not moved is right. Without that
-// knowledge the earlier time is the safer choice, because it expires no data.
-int64_t ClockMonitor::median(std::span<int64_t> offsets, int64_t drift_ms) const {
+void ClockMonitor::defer_to_peers() {
+  previous_offset_ms_.reset();
+  joining_ = true;
+}
+
+int64_t ClockMonitor::median(std::span<int64_t> offsets, int64_t drift_ms,
+                             const Instant& now) const {
   std::sort(offsets.begin(), offsets.end());
   const int64_t lower = offsets[(offsets.size() - 1) / 2];
   const int64_t upper = offsets[offsets.size() / 2];
-  if (upper - lower <= drift_ms || !compared_) return lower;
-  const int64_t previous = *cluster_offset_ms_;
-  return std::abs(upper - previous) < std::abs(lower - previous) ? upper : lower;
+  if (upper - lower <= drift_ms) return lower;
+  // The clocks split evenly into two groups. The one that continues the cluster's history wins.
+  if (const std::optional<int64_t> previous = previous_offset_ms_)
+    return std::abs(upper - *previous) < std::abs(lower - *previous) ? upper : lower;
+  if (joining_) return lower == clock_offset_ms(now) ? upper : lower;
+  if (lower + drift_ms < clock_offset_ms({stored_ms_, now.monotonic_us})) return upper;
+  // If wrong, the earlier time shortens the TTLs of new writes only; the later one expires stored
+  // keys.
+  return lower;
 }
 
 bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drift_ms_max,
@@ -75,17 +85,19 @@ bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drif
   const bool isolated = offsets.size() == 1;
   if (peers.empty()) {
     cluster_offset_ms_.reset();
-    compared_ = false;
+    previous_offset_ms_ = own;
   } else if (isolated) {
-    cluster_offset_ms_ = cluster_offset_ms_.value_or(own);
+    cluster_offset_ms_ = previous_offset_ms_;
   } else {
-    const int64_t estimate = median(offsets, drift_ms);
+    const int64_t estimate = median(offsets, drift_ms, now);
     if (!cluster_offset_ms_ || std::abs(estimate - *cluster_offset_ms_) > drift_ms / kJitterDivisor)
       cluster_offset_ms_ = estimate;
-    compared_ = true;
+    previous_offset_ms_ = cluster_offset_ms_;
   }
   const int64_t error_ms = own - cluster_offset_ms_.value_or(own);
-  if (std::abs(error_ms) <= drift_ms) {
+  if (!previous_offset_ms_) {
+    state_ = State::kUncompared;
+  } else if (std::abs(error_ms) <= drift_ms) {
     state_ = State::kInSync;
   } else if (isolated) {
     state_ = State::kUnverified;

@@ -26,6 +26,11 @@ inline int64_t clock_offset_ms(const Instant& now) {
 
 class ClockMonitor {
  public:
+  // `stored_ms`: the latest wall time on this node's disk; 0: none.
+  explicit ClockMonitor(uint64_t stored_ms = 0) : stored_ms_(stored_ms) {}
+  // The node is joining an established cluster, so its own clock loses the next tie.
+  void defer_to_peers();
+
   // The clock fields of a peer's message (pb::Heartbeat).
   struct Reading {
     uint64_t wall_ms = 0;
@@ -44,12 +49,14 @@ class ClockMonitor {
     kAhead,       // of the cluster time, by more than the allowed drift
     kBehind,      // likewise
     kUnverified,  // the wall clock has stepped, and no peer is reachable
+    kUncompared,  // no peer has been reachable since the start
   };
   // Recomputes the estimate from recent readings of `peers`, the other members. Returns true if
   // state() or cluster_offset_ms() has changed.
   bool update(std::span<const std::string_view> peers, uint64_t drift_ms_max, const Instant& now);
   State state() const { return state_; }
-  // The cluster time minus the local monotonic time; nullopt in a cluster of one node.
+  // The cluster time minus the local monotonic time; nullopt in a cluster of one node, and while
+  // kUncompared.
   std::optional<int64_t> cluster_offset_ms() const { return cluster_offset_ms_; }
 
  private:
@@ -62,13 +69,16 @@ class ClockMonitor {
     VORDB_FIELDS(Sample, offset_ms, delay_ms_max, lead_ms, sent_us, received_us)
   };
 
-  int64_t median(std::span<int64_t> offsets, int64_t drift_ms) const;
+  int64_t median(std::span<int64_t> offsets, int64_t drift_ms, const Instant& now) const;
 
   std::map<std::string, Sample, std::less<>> samples_;
   std::optional<int64_t> cluster_offset_ms_;
-  bool compared_ = false;  // the estimate does not rest on the local clock alone
+  std::optional<int64_t> previous_offset_ms_;  // the last estimate, or the clock of a single node
+  uint64_t stored_ms_;
+  bool joining_ = false;
   State state_ = State::kInSync;
-  VORDB_FIELDS(ClockMonitor, samples_, cluster_offset_ms_, compared_, state_)
+  VORDB_FIELDS(ClockMonitor, samples_, cluster_offset_ms_, previous_offset_ms_, stored_ms_,
+               joining_, state_)
 };
 
 }  // namespace vordb::cluster

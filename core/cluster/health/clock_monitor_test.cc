@@ -78,5 +78,30 @@ TEST_CASE("clock monitor: an isolated member ignores a step, and a single node f
   CHECK_FALSE(f.monitor.cluster_offset_ms());
 }
 
+TEST_CASE("clock monitor: a joining node does not change the time of a single node") {
+  for (const int64_t error_ms : {50'000, -50'000}) {
+    Fixture seed, joiner;
+    seed.monitor.update({}, 5000, seed.reading(0));
+    seed.receive("a", error_ms);
+    CHECK(seed.update(0) == State::kInSync);
+    joiner.monitor.update({}, 5000, joiner.reading(error_ms));
+    joiner.receive("a", 0);
+    joiner.monitor.defer_to_peers();
+    joiner.update(error_ms);
+    CHECK(joiner.estimate_error_ms() == 0);
+  }
+}
+
+TEST_CASE("clock monitor: after a restart, a clock behind the stored time loses a tie") {
+  for (const int64_t error_ms : {50'000, -50'000}) {
+    Fixture f;
+    f.monitor = ClockMonitor(f.reading(-25'000).wall_ms);
+    CHECK(f.update(error_ms) == State::kUncompared);
+    f.receive("a", 0);
+    f.update(error_ms);
+    CHECK(f.estimate_error_ms() == 0);
+  }
+}
+
 }  // namespace
 }  // namespace vordb::cluster::clock_monitor_test

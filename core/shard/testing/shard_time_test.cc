@@ -192,4 +192,19 @@ TEST_CASE("causal context: a forged one is rejected and expires no key (C32)") {
   CHECK(lab.get("k", "sessions").value == "v");
 }
 
+TEST_CASE("expiry: background work does not use a clock that no peer has confirmed (C33)") {
+  for (const bool uncompared : {true, false}) {
+    ShardLab lab;
+    lab.step_wall_back(kHourMs);
+    lab.create("sessions", BucketType::kLww, 600);
+    lab.put("k", "v", "sessions");
+    lab.shard().on_message(
+        {{ActorKind::kCoordinator, 0, {}}, ClockJudged{.uncompared = uncompared}}, lab.env());
+    lab.step_wall_back(-kHourMs);
+    lab.run_for(61'000);
+    lab.step_wall_back(kHourMs);
+    CHECK(lab.get("k", "sessions").kind == (uncompared ? Kind::kValue : Kind::kNotFound));
+  }
+}
+
 }  // namespace shard_time_test
