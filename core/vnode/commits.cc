@@ -37,7 +37,8 @@ void Commits::flush() {
   }
   const bool again = turn.env.buggify(VnodeSite::kRecordAgain);
   if (group.drops || group.record_changed || !vnode.durable.any || again) {
-    put_record(vnode.id, vnode.record(group.drops), &group.batch);
+    // A batch that follows the drop must not mark the erased replica as live again.
+    put_record(vnode.id, vnode.record(vnode.gone()), &group.batch);
     group.status = vnode.status;
   }
   group.unstripped_contexts = vnode.unstripped.highest();
