@@ -41,8 +41,10 @@ void Membership::answer_founding(const pb::ClusterMessage& message, Turn& turn) 
   }
   if (message.has_founding_hello()) {
     const pb::FoundingHello& hello = message.founding_hello();
-    return send_to(hello.reply_address(),
-                   answer_hello(hello, *current_, founder_, options_.address), turn);
+    pb::ClusterMessage response = answer_hello(hello, *current_, founder_, options_.address);
+    // A member that joined does not know the first member's disk, which an entry must name.
+    if (response.has_founding_entry() && founder_.empty()) return;
+    return send_to(hello.reply_address(), std::move(response), turn);
   }
   const pb::FoundingEntry& entry = message.founding_entry();
   if (!message.has_founding_entry() || founder_.empty() || entry.founder() != founder_) return;

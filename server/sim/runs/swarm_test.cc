@@ -102,6 +102,8 @@ TEST_CASE("swarm: seeds of clusters that were told to fail") {
   check_holds("--seeds 4123541899..4123541899", "membership-churn");
   // A member that left was given the first part of what it lacked, and never the next.
   check_holds("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
+  // A member that had joined sent a malformed bootstrap entry.
+  check_holds("--set clients.think_us_max=20000 --seeds 7400059..7400059", "founding-by-seeds");
   // A batch after a handoff rewrote the record of the dropped vnode.
   check_holds("--set clients.think_us_max=20000 --seeds 7400015..7400015", "membership-churn");
 }
