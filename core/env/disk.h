@@ -34,6 +34,7 @@ struct ReadRequest {
   uint32_t limit_records = 1;
   uint64_t limit_bytes = UINT64_MAX;  // stops after the record that reaches it
   SnapshotId snapshot = 0;
+  bool background = false;  // no client waits for the result: other reads may go first
 
   bool is_point() const { return end.empty(); }
 };
