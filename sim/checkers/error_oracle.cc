@@ -25,7 +25,7 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
     // answer. What a stopped process finds late when it goes on is late.
     case ErrorCode::kUnavailable:
       return needed > context_->shape.nodes || causes.damaged || causes.starting ||
-             causes.stalled || cluster_troubled || ahead || overtaken ||
+             causes.stalled || causes.overloaded || cluster_troubled || ahead || overtaken ||
              context_->may_be_unheard_of(call);
     case ErrorCode::kBadRequest:
       return call.forged || std::max(call.w, call.r) > plan.config.replication_n;

@@ -19,6 +19,7 @@ struct ErrorCauses {
   bool changing = false;       // a node joined, left or was replaced, or partitions were moving
   bool outside = false;        // the node asked was no member (yet, or any more)
   bool elsewhere = false;      // nodes asked other owners rather than themselves, for no reason
+  bool overloaded = false;     // an open-loop load may have exceeded the capacity
 };
 
 class ErrorOracle {

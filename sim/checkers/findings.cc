@@ -64,6 +64,10 @@ const char* to_string(Property property) {
                                                       "forged_context_rejected",
                                                       "quorum_available",
                                                       "queues_bounded",
+                                                      "goodput_recovers",
+                                                      "overload_shed",
+                                                      "log_bounded",
+                                                      "work_bounded",
                                                       "canary"};
   return kNames[int(property)];
 }

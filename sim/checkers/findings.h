@@ -69,6 +69,10 @@ enum class Property : uint8_t {
   kForgedContextRejected,  // C32
   kQuorumAvailable,        // I10: requests with a healthy quorum succeed
   kQueuesBounded,          // I10: a permanent fault lets no queue grow
+  kGoodputRecovers,        // I8: after a trigger, an open-loop load is served again
+  kOverloadShed,           // I8: overload reduces neither goodput nor the certainty of outcomes
+  kLogBounded,             // I8: the dot log is trimmed as fast as it grows
+  kWorkBounded,            // I8: the cost of a write does not grow with the history
   kCanary,  // of a scenario with a canary: fails in one run of a hundred, whatever the node does
 };
 inline constexpr int kProperties = int(Property::kCanary) + 1;

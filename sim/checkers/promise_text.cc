@@ -119,8 +119,16 @@ const char* promise_of(Property property) {
       return "Under permanent faults, a request through a healthy node succeeds if its quorum is "
              "healthy.";
     case Property::kQueuesBounded:
-      return "Under permanent faults, the disk queue and the pending requests of every node stay "
-             "bounded.";
+      return "Under permanent faults and under overload, the queues of every node stay bounded.";
+    case Property::kGoodputRecovers:
+      return "Within recovery_ms after a trigger, 90% of an open-loop load succeeds again.";
+    case Property::kOverloadShed:
+      return "During a load spike, goodput stays at or above the normal rate, and no outcome is "
+             "unknown.";
+    case Property::kLogBounded:
+      return "While all replicas are up, the dot log holds at most four sync intervals of writes.";
+    case Property::kWorkBounded:
+      return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kCanary:
       return "Nothing: of a scenario with a canary one run in a hundred fails, whatever happens.";
   }

@@ -28,8 +28,10 @@ enum class EventKind : uint8_t {
   kFault,         // the fault injector decides
   kCheck,         // oracles look at durable state
   kOperator,      // what a node says to an operator reaches him
+  kCpuFree,       // a busy node takes the next event from its run queue
+  kOpenLoop,      // the open-loop load sends the requests that are due
 };
-inline constexpr int kEventKinds = int(EventKind::kOperator) + 1;
+inline constexpr int kEventKinds = int(EventKind::kOpenLoop) + 1;
 
 const char* to_string(EventKind kind);
 

@@ -170,7 +170,8 @@ void SimNode::crash(SimDiskImage::Crash kind) {
   std::fill(turn_end_planned_.begin(), turn_end_planned_.end(), false);
   std::fill(last_completion_us_.begin(), last_completion_us_.end(), 0);
   disk_planned_us_ = SimDiskImage::kNever;
-  paused_until_us_ = 0;
+  paused_until_us_ = busy_until_ns_ = 0;
+  for (const Event& lost : std::exchange(run_queue_, {})) handle(lost);
   disk_.crash(kind);
 }
 
@@ -236,6 +237,7 @@ void SimNode::sends(const pb::PeerMessage& message) {
 }
 
 void SimNode::deliver_remote(const std::string& address, PeerBytes message) {
+  charge(cost_.byte_ns * message.bytes.size());
   host_->send_to_peer(number_, address, std::move(message));
 }
 
@@ -405,6 +407,31 @@ void SimNode::handle(const Event& event) {
     later.time_us = paused_until_us_;
     return host_->plan(later);
   }
+  if (event.kind == EventKind::kCpuFree) {
+    const Event next = run_queue_.front();
+    run_queue_.pop_front();
+    dispatch(next);
+    if (!run_queue_.empty()) plan_cpu_free();
+    return;
+  }
+  const bool busy = !run_queue_.empty() || host_->now_us() < busy_until_ns_ / 1000;
+  if (!busy || event.kind == EventKind::kDisk) return dispatch(event);
+  run_queue_.push_back(event);
+  if (run_queue_.size() == 1) plan_cpu_free();
+}
+
+void SimNode::charge(uint64_t ns) {
+  if (ns == 0) return;
+  cpu_ns_ += ns;
+  busy_until_ns_ = std::max(busy_until_ns_, host_->now_us() * 1000) + ns;
+}
+
+void SimNode::plan_cpu_free() {
+  const uint64_t now_us = host_->now_us();
+  host_->plan(event(EventKind::kCpuFree, 0, std::max(busy_until_ns_ / 1000, now_us) - now_us));
+}
+
+void SimNode::dispatch(const Event& event) {
   switch (event.kind) {
     case EventKind::kTick:
       tick(event.shard);

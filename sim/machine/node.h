@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,6 +19,7 @@
 #include "core/wire/client_codec.h"
 #include "sim/checkers/access_oracle.h"
 #include "sim/checkers/findings.h"
+#include "sim/machine/cpu_cost.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/machine/sim_clock.h"
@@ -123,6 +125,13 @@ class SimNode : public SimNetworkHost, private Buggify {
   bool idle() const;
   uint64_t keys_purged() const { return purged_before_ + purged_now_; }
   uint64_t paused_until_us() const { return paused_until_us_; }
+  void set_cost(const CpuCost& cost) { cost_ = cost; }
+  // The CPU time of all processes that have run on this machine.
+  uint64_t cpu_us() const { return cpu_ns_ / 1000; }
+  // How long the oldest event in the run queue has waited.
+  uint64_t run_queue_delay_us() const {
+    return run_queue_.empty() ? 0 : now_us() - run_queue_.front().time_us;
+  }
 
  private:
   struct SentRequest {
@@ -176,6 +185,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   template <typename Body>
   void call(uint16_t shard, Body&& body) {
     Env env = this->env(shard);
+    const uint64_t records_read = disk_.records_read();
     if (host_->trace().heard()) {
       const Shard before = shards_[shard];
       body(shards_[shard], env);
@@ -183,8 +193,12 @@ class SimNode : public SimNetworkHost, private Buggify {
     } else {
       body(shards_[shard], env);
     }
+    charge(1000 * (cost_.step_us + cost_.record_us * (disk_.records_read() - records_read)));
     note_configuration(shard);
   }
+  void charge(uint64_t ns);
+  void plan_cpu_free();
+  void dispatch(const Event& event);
   void note_configuration(uint16_t shard);
   void note_changes(uint16_t shard, const Shard& before);
   void brought(const std::string& what) const;
@@ -230,6 +244,10 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::vector<SimDiskEvent> device_events_;
   uint64_t disk_planned_us_ = SimDiskImage::kNever;
   uint64_t paused_until_us_ = 0;
+  CpuCost cost_;
+  std::deque<Event> run_queue_;  // a kCpuFree is planned while it is not empty
+  uint64_t busy_until_ns_ = 0;
+  uint64_t cpu_ns_ = 0;
   uint64_t booted_at_us_ = 0;
   uint64_t purged_before_ = 0;
   uint64_t purged_now_ = 0;

@@ -134,6 +134,7 @@ std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId
                                              const ReadRequest& request) {
   const bool late = chance(Decision::kReadIsLate, knobs_.late_reads);
   ReadResult result = read_records(request);
+  records_read_ += std::max<size_t>(result.records.size(), 1);
   if (!late && result.status.ok()) return result;
   const bool as_of_question = !result.status.ok() || request.snapshot != 0 ||
                               choices_.below(Decision::kReadAsOfQuestion, 2) == 0;

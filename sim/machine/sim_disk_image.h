@@ -130,6 +130,8 @@ class SimDiskImage {
   // ---- Oracles, which look at the disk without the node and without counting as reads.
   const SimRecords& records() const { return records_; }
   DiskBacklog backlog() const;
+  // By the node, in all its lives. A read without a result counts as one.
+  uint64_t records_read() const { return records_read_; }
   size_t pending_operations() const {
     return queue_.size() + in_flight_.size() + late_reads_.size();
   }
@@ -207,6 +209,7 @@ class SimDiskImage {
   SnapshotId last_snapshot_ = 0;
 
   uint64_t life_ = 1;
+  uint64_t records_read_ = 0;
   Space space_ = Space::kPlenty;
   uint64_t stalled_until_us_ = 0;
   bool fail_next_write_ = false;

@@ -12,9 +12,9 @@ namespace vordb::sim {
 namespace {
 
 constexpr const char* kStreamNames[] = {
-    "unnamed", "world",      "machine", "shard", "random", "disk",  "link",
-    "arrival", "connection", "client",  "calls", "behind", "fault", "strike",
-    "moment",  "operator",   "knobs",   "sites", "site",   "users", "permanent"};
+    "unnamed",    "world",  "machine", "shard",  "random",    "disk",     "link",   "arrival",
+    "connection", "client", "calls",   "behind", "fault",     "strike",   "moment", "operator",
+    "knobs",      "sites",  "site",    "users",  "permanent", "open_loop"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "buffered",
                                           "first_start",

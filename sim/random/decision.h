@@ -35,8 +35,9 @@ enum class StreamKind : uint8_t {
   kSite,        // by Site: whether it strikes
   kUsers,       // how operators change users
   kPermanent,   // the permanent faults, and the restarts during them
+  kOpenLoop,    // the open-loop load
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kPermanent) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kOpenLoop) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {

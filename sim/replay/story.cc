@@ -34,6 +34,7 @@ Lane lane_of(const Event& event) {
     case EventKind::kFault:
     case EventKind::kCheck:
     case EventKind::kOperator:
+    case EventKind::kOpenLoop:
       return {};
     default:
       return {is_of_client(event.kind) ? Lane::Kind::kClient : Lane::Kind::kNode, event.actor};

@@ -16,7 +16,7 @@ constexpr size_t kColumn = 4;  // of a lane
 constexpr size_t kWhatMax = 100;
 
 char sign_of(EventKind kind) {
-  static constexpr char kSigns[kEventKinds + 1] = "^.,loDdqaz?F=!";
+  static constexpr char kSigns[kEventKinds + 1] = "^.,loDdqaz?F=!c+";
   return kSigns[int(kind)];
 }
 

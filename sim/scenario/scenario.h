@@ -13,10 +13,28 @@
 #include "core/api/node_options.h"
 #include "core/base/fields.h"
 #include "sim/checkers/findings.h"
+#include "sim/machine/cpu_cost.h"
 #include "sim/random/fault_kinds.h"
 #include "sim/workload/workload.h"
 
 namespace vordb::sim {
+
+// The settings of sim/world/open_loop_load.h.
+struct OpenLoopPlan {
+  enum class Trigger : uint8_t { kPause, kSpike, kOutage };
+  static constexpr const char* kTriggerNames[] = {"pause", "spike", "outage"};
+  static constexpr uint64_t kWarmUpMs = 3'000;  // before the trigger
+
+  uint64_t rate = 0;  // writes per second; 0: no open-loop load
+  uint32_t connections = 64;
+  uint32_t hot_per_million = 0;  // writes to the first key
+  std::vector<Trigger> triggers;
+  uint64_t trigger_ms = 3'000;  // of a spike or an outage
+  uint64_t spike_factor = 5;
+  uint64_t recovery_ms = 3'000;
+  VORDB_FIELDS(OpenLoopPlan, rate, connections, hot_per_million, triggers, trigger_ms, spike_factor,
+               recovery_ms)
+};
 
 struct Scenario {
   enum class Durability : uint8_t { kFsync, kBuffered, kEither };
@@ -41,6 +59,8 @@ struct Scenario {
   } nodes;
   Durability durability = Durability::kFsync;
   WorkloadPlan workload;
+  OpenLoopPlan open_loop;
+  CpuCost cost;
   FaultPlan faults;
   bool canary = false;  // has the property `canary`, whose failures must be reported
 
@@ -55,7 +75,7 @@ struct Scenario {
     VORDB_FIELDS(Minimum, acknowledged, crashes, relevant, run_relevant_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, nodes, durability, workload, faults, canary, minimum)
+               node, nodes, durability, workload, open_loop, cost, faults, canary, minimum)
 };
 
 // `overrides`: JSON pointers to values that replace the file's, such as {"/duration_ms", "2000"}.

@@ -95,6 +95,27 @@ absl::Status check_faults(const Scenario& scenario) {
   return absl::OkStatus();
 }
 
+absl::Status check_open_loop(const Scenario& scenario) {
+  const std::vector<BucketPlan>& buckets = scenario.workload.buckets;
+  const size_t reserved = size_t(std::count_if(
+      buckets.begin(), buckets.end(), [](const BucketPlan& plan) { return plan.open_loop; }));
+  if (reserved == buckets.size())
+    return wrong("/buckets", "clients need a bucket without \"open_loop\": add one");
+  const OpenLoopPlan& plan = scenario.open_loop;
+  if (plan.rate == 0) return absl::OkStatus();
+  if (reserved == 0) return wrong("/open_loop/rate", "needs a bucket with \"open_loop\": true");
+  if (plan.triggers.empty())
+    return wrong("/open_loop/triggers", "is empty: list pause, spike or outage");
+  if (scenario.nodes.count < 3)
+    return wrong("/open_loop/rate", "needs replicas: set /nodes/count to at least 3");
+  const auto& periods = scenario.faults.every_ms;
+  if (scenario.permanent_faults_ms > 0 || scenario.faults.aimed_per_million > 0 ||
+      std::any_of(periods.begin(), periods.end(), [](uint64_t period) { return period > 0; }))
+    return wrong("/open_loop/rate",
+                 "goodput cannot be checked under other faults: remove them, or set the rate to 0");
+  return absl::OkStatus();
+}
+
 // A run must fit into memory, however unlucky its draws.
 absl::Status check_size(const Scenario& scenario) {
   const uint64_t machines = scenario.nodes.count + scenario.nodes.spare;
@@ -129,6 +150,7 @@ absl::Status check_scenario(const Scenario& scenario) {
     if (absl::Status status = check_bucket(scenario, i); !status.ok()) return status;
   }
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
+  if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
   if (scenario.workload.hostile > scenario.workload.clients)
     return wrong("/clients/hostile", "is at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)

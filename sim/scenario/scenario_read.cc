@@ -53,6 +53,7 @@ void read_bucket(const Json& json, const NodeOptions& node, BucketPlan& plan) {
   flag(json, "default", plan.is_default);
   flag(json, "churns", plan.churns);
   flag(json, "huge", plan.huge);
+  flag(json, "open_loop", plan.open_loop);
   if (!plan.is_default) return;
   plan.config.replication_n = node.replication_n;
   plan.config.write_quorum = node.default_write_quorum;
@@ -77,6 +78,26 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
   number(json, "hostile", workload.hostile);
   number(json, "timeout_ms", workload.timeout_ms);
   number(json, "patience_ms", workload.patience_ms);
+}
+
+void read_open_loop(const Json& json, OpenLoopPlan& plan) {
+  number(json, "rate", plan.rate);
+  number(json, "connections", plan.connections);
+  number(json, "hot_per_million", plan.hot_per_million);
+  number(json, "trigger_ms", plan.trigger_ms);
+  number(json, "spike_factor", plan.spike_factor);
+  number(json, "recovery_ms", plan.recovery_ms);
+  for (const Json& name : part(json, "triggers")) {
+    for (size_t i = 0; i < std::size(OpenLoopPlan::kTriggerNames); ++i) {
+      if (name == OpenLoopPlan::kTriggerNames[i]) plan.triggers.push_back(OpenLoopPlan::Trigger(i));
+    }
+  }
+}
+
+void read_cost(const Json& json, CpuCost& cost) {
+  number(json, "step_us", cost.step_us);
+  number(json, "record_us", cost.record_us);
+  number(json, "byte_ns", cost.byte_ns);
 }
 
 void read_node(const Json& json, NodeOptions& node, Scenario::Durability& durability) {
@@ -155,6 +176,8 @@ Scenario read_scenario(const Json& json) {
   for (int operation = 0; operation < kOperations; ++operation)
     number(part(json, "operations"), to_string(Operation(operation)),
            workload.weights[size_t(operation)]);
+  read_open_loop(part(json, "open_loop"), scenario.open_loop);
+  read_cost(part(json, "cost"), scenario.cost);
   read_faults(part(json, "faults"), scenario.faults);
   read_minimum(part(json, "minimum"), scenario.minimum);
   return scenario;

@@ -44,6 +44,9 @@ void pick_elements(bool several, const BucketPlan& plan, const Choices& choices,
 Workload::Workload(const WorkloadPlan& plan, const Catalogue& catalogue)
     : plan_(plan), catalogue_(catalogue) {
   for (const BucketTypeRow& row : kBucketTypes) operations_.push_back(operations_of(row.type));
+  for (uint32_t bucket = 0; bucket < catalogue.buckets().size(); ++bucket) {
+    if (!catalogue.bucket(bucket).open_loop) buckets_.push_back(bucket);
+  }
 }
 
 Operation Workload::pick_operation(const BucketPlan& plan, const Choices& choices) const {
@@ -74,7 +77,7 @@ uint32_t Workload::pick_key(const BucketPlan& plan, const Choices& choices) cons
 
 Call Workload::next(const Choices& choices) const {
   Call call;
-  call.bucket = uint32_t(choices.below(Decision::kBucket, catalogue_.buckets().size()));
+  call.bucket = buckets_[choices.below(Decision::kBucket, buckets_.size())];
   call.key = pick_key(catalogue_.bucket(call.bucket), choices);
   pick_rest(call, choices);
   return call;
@@ -122,7 +125,7 @@ void Workload::pick_rest(Call& call, const Choices& choices) const {
 
 std::vector<Call> Workload::audit(const std::vector<uint32_t>& nodes) const {
   std::vector<Call> calls;
-  for (uint32_t bucket = 0; bucket < catalogue_.buckets().size(); ++bucket) {
+  for (const uint32_t bucket : buckets_) {
     const BucketPlan& plan = catalogue_.bucket(bucket);
     Call call;
     call.bucket = bucket;

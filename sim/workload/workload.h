@@ -64,6 +64,7 @@ class Workload {
   const WorkloadPlan& plan_;
   const Catalogue& catalogue_;
   std::vector<std::vector<Operation>> operations_;  // by BucketType
+  std::vector<uint32_t> buckets_;                   // all but those of the open-loop load
 };
 
 }  // namespace vordb::sim

@@ -43,6 +43,10 @@ void judge(const Scenario& scenario, RunResult& result) {
       result.findings.count(Property::kQuorumAvailable).relevant == 0)
     result.untested.emplace_back(
         "no request was checked under permanent faults: raise permanent_faults_ms");
+  if (scenario.open_loop.rate > 0 &&
+      result.findings.count(Property::kGoodputRecovers).relevant == 0)
+    result.untested.emplace_back(
+        "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
   if (whole && result.findings.count(Property::kAnsweredOnce).evaluated == 0)
     result.untested.push_back("no answer was checked");
   result.outcome = result.untested.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;

@@ -79,6 +79,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       // Of a chooser of its own: the run is the same with and without it.
       canary_dies_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
       permanent_(scenario),
+      open_loop_(scenario, *catalogue_),
       sites_(scenario.faults, chooser_),
       odd_knobs_(has_odd_knobs(scenario.faults, chooser_)) {}
 
@@ -94,6 +95,7 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     machines_[machine].node =
         Box<SimNode>(SimNode(machine, options_of(scenario, machine, buffered_), *this));
+    machines_[machine].node->set_cost(scenario.cost);
   }
   links_ = Box<Links>(Links(nodes(), chooser_, now_us_));
   operators_ = Box<Operators>(Operators(scenario, chooser_, findings_, *this));
@@ -223,6 +225,10 @@ void World::handle(const Event& event) {
                           ((event.payload >> 8) & 1) == 1, now_us_);
     case EventKind::kCheck:
       return check();
+    case EventKind::kOpenLoop:
+      if (phase_ != Phase::kLoad) return;
+      open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
+      return plan_open_loop();
     case EventKind::kOperator: {
       const ClusterChangeReply reply = operator_replies_.take(event.payload);
       if (event.life == machines_[event.actor].node->life())
@@ -323,6 +329,7 @@ bool World::send_request(uint32_t client, uint32_t node, UserId user, std::strin
 }
 
 void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
+  if (client >= clients_.size()) return open_loop_.record_response(client, bytes, findings_);
   if (clients_[client].takes_at_once(bytes)) return clients_[client].answer(bytes, false);
   const uint64_t delay_us =
       5 + chooser_.stream(StreamKind::kConnection, client).below(Decision::kReplyDelay, 100);
@@ -343,6 +350,13 @@ void World::think_later(uint32_t client, uint64_t delay_us) {
   event.kind = EventKind::kThink;
   event.actor = client;
   event.time_us = now_us_ + delay_us;
+  queue_.push(event);
+}
+
+void World::plan_open_loop() {
+  Event event;
+  event.kind = EventKind::kOpenLoop;
+  event.time_us = now_us_ + OpenLoopLoad::kStepUs;
   queue_.push(event);
 }
 
@@ -390,6 +404,7 @@ ErrorCauses World::causes(uint32_t node, uint64_t since_us) const {
   causes.damaged = faults_->damaged_since(since_us);
   causes.clock_stepped = clock_steps() > 0;
   causes.stalled = faults_->stalled_long_since(since_us - std::min(since_us, kStallLagUs));
+  causes.overloaded = open_loop_.overloaded_since(since_us);
   if (alone()) return causes;
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.
   const bool permanent = permanent_.drained_us() > felt_us;

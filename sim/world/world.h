@@ -155,6 +155,7 @@ class World : public ClientHost,
   void count_up(Machine& machine);
   void note_lead(int64_t lead_ms);
   void check();
+  void plan_open_loop();
   bool alone() const { return machines_.size() == 1; }
   // ---- world_users.cc
   void change_users();

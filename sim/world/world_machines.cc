@@ -22,7 +22,9 @@ void World::boot(uint32_t index) {
   Machine& machine = machines_[index];
   SimNode& node = *machine.node;
   const Duty duty = operators_->duty(index);
-  if (node.up() || duty == Duty::kSpare || duty == Duty::kDead || permanent_.is_dead(index)) return;
+  if (node.up() || duty == Duty::kSpare || duty == Duty::kDead || permanent_.is_dead(index) ||
+      open_loop_.keeps_down(index, now_us_))
+    return;
   // A process begins at the time that its disk says.
   note_lead(int64_t(highest_upper_bound_ms(node.disk())) - int64_t(NodeTime::true_ms(now_us_)));
   machine.last_boot_us = now_us_;

@@ -24,8 +24,8 @@ const char* name_of(int phase) {
 }  // namespace
 
 bool World::clients_done() const {
-  return std::all_of(clients_.begin(), clients_.end(),
-                     [](const SimClient& client) { return client.done(); });
+  return open_loop_.idle() && std::all_of(clients_.begin(), clients_.end(),
+                                          [](const SimClient& client) { return client.done(); });
 }
 
 void World::update_horizon() {
@@ -85,6 +85,10 @@ void World::enter(Phase phase) {
   } else if (phase == Phase::kLoad) {
     mode = SimClient::Mode::kLoad;
     faults_->start(now_us_);
+    if (scenario_.open_loop.rate > 0) {
+      open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
+      plan_open_loop();
+    }
   } else if (phase == Phase::kPermanent) {
     mode = SimClient::Mode::kLoad;
     permanent_.start(*this, chooser_.stream(StreamKind::kPermanent), now_us_);
@@ -107,6 +111,7 @@ void World::enter(Phase phase) {
     std::vector<uint32_t> nodes;
     for (const SimNode* node : serving()) nodes.push_back(node->number());
     calls = workload_.audit(nodes);
+    open_loop_.audit(*this, findings_);
   }
   for (SimClient& client : clients_) client.set_mode(mode);
   if (mode == SimClient::Mode::kScript) give_scripts(std::move(calls));

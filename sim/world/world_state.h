@@ -25,6 +25,7 @@
 #include "sim/workload/user_workload.h"
 #include "sim/workload/workload.h"
 #include "sim/world/faults.h"
+#include "sim/world/open_loop_load.h"
 #include "sim/world/operators.h"
 #include "sim/world/permanent_faults.h"
 
@@ -71,6 +72,7 @@ struct WorldState {
   Box<Operators> operators_;
   Box<FaultInjector> faults_;
   PermanentFaults permanent_;
+  OpenLoopLoad open_loop_;
   SiteFaults sites_;
   const bool odd_knobs_;
   Box<Oracles> oracles_;

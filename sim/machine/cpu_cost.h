@@ -1,0 +1,19 @@
+// The CPU time that a simulated node spends. A node has one CPU, and events wait in a run queue
+// while it is busy. With all costs 0, work takes no time.
+#pragma once
+
+#include <cstdint>
+
+#include "core/base/fields.h"
+
+namespace vordb::sim {
+
+struct CpuCost {
+  uint32_t step_us = 0;    // per call of a shard
+  uint32_t record_us = 0;  // per record read; a read without a result counts as one
+  uint32_t byte_ns = 0;    // per byte sent to another node
+
+  VORDB_FIELDS(CpuCost, step_us, record_us, byte_ns)
+};
+
+}  // namespace vordb::sim

@@ -1,0 +1,206 @@
+#include "sim/world/open_loop_load.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/storage/record_keys.h"
+#include "sim/workload/client_wire.h"
+
+namespace vordb::sim {
+
+namespace {
+
+constexpr uint64_t kWindowUs = 1'000'000;
+constexpr uint64_t kReplicaPauseUs = 500'000;
+// A request that finds its connection's pipeline full is dropped, and counts as failed.
+constexpr uint32_t kPipelineDepth = 16;
+constexpr uint64_t kSteadyGoodputPercent = 90;
+constexpr uint64_t kCostGrowthMax = 2;
+constexpr uint64_t kRunQueueDelayUsMax = 1'000'000;
+// A log record needs one interval to be announced and one to be trimmed. Twice that is the bound.
+constexpr uint64_t kLoggedIntervalsMax = 4;
+
+uint64_t count_log_records(const SimNode& node) {
+  const SimRecords& records = node.disk().records();
+  uint64_t count = 0;
+  for (Family family = kMetaFamily + 1; family < records.families(); ++family) {
+    for (const auto& record : records.family(family))
+      count += record->key[vnode::kTablePrefixBytes - 1] == char(vnode::Table::kDots);
+  }
+  return count;
+}
+
+Operation write_operation(BucketType type) {
+  if (type == BucketType::kLww) return Operation::kPut;
+  return type == BucketType::kOrswot ? Operation::kSetAdd : Operation::kCounterIncrement;
+}
+
+}  // namespace
+
+void OpenLoopLoad::start(const Choices& choices, uint64_t now_us) {
+  std::vector<uint32_t> buckets;
+  for (uint32_t bucket = 0; bucket < catalogue_.buckets().size(); ++bucket) {
+    if (catalogue_.bucket(bucket).open_loop) buckets.push_back(bucket);
+  }
+  bucket_ = buckets[choices.below(Decision::kBucket, buckets.size())];
+  trigger_ = plan().triggers[choices.below(Decision::kTarget, plan().triggers.size())];
+  if (choices.chance(Decision::kNode, 500'000))
+    entry_nodes_ = scenario_.nodes.count - (trigger_ == Trigger::kOutage ? 1 : 0);
+  uses_tokens_ = choices.chance(Decision::kHasToken, 300'000);
+  trigger_us_ = now_us + OpenLoopPlan::kWarmUpMs * 1000;
+  window_end_us_ = now_us + kWindowUs;
+  depth_.assign(plan().connections, 0);
+  description_ =
+      absl::StrCat("; bucket ", catalogue_.bucket(bucket_).config.name, ", ", entry_nodes_,
+                   " entry nodes", uses_tokens_ ? ", idempotency keys" : "", ", trigger ",
+                   OpenLoopPlan::kTriggerNames[size_t(trigger_)]);
+}
+
+uint64_t OpenLoopLoad::trigger_end_us() const {
+  return trigger_us_ + (trigger_ == Trigger::kPause ? kReplicaPauseUs : plan().trigger_ms * 1000);
+}
+
+bool OpenLoopLoad::keeps_down(uint32_t machine, uint64_t now_us) const {
+  return triggered_ && trigger_ == Trigger::kOutage && machine == scenario_.nodes.count - 1 &&
+         now_us < trigger_end_us();
+}
+
+bool OpenLoopLoad::overloaded_since(uint64_t time_us) const {
+  return triggered_ && time_us < recovered_us();
+}
+
+void OpenLoopLoad::step(FaultHost& host, const Choices& choices, Findings& findings,
+                        uint64_t now_us) {
+  if (now_us >= window_end_us_) check_window(host, findings, now_us);
+  if (now_us >= trigger_us_ && !std::exchange(triggered_, true)) fire_trigger(host, now_us);
+  const bool spikes = triggered_ && trigger_ == Trigger::kSpike && now_us < trigger_end_us();
+  credit_ += plan().rate * (spikes ? plan().spike_factor : 1) * kStepUs;
+  for (; credit_ >= 1'000'000; credit_ -= 1'000'000) offer(host, choices);
+}
+
+void OpenLoopLoad::fire_trigger(FaultHost& host, uint64_t now_us) {
+  const uint32_t last = scenario_.nodes.count - 1;
+  if (trigger_ == Trigger::kPause) {
+    host.note_fault(FaultKind::kPause, "all nodes but n0 pause", kReplicaPauseUs);
+    for (uint32_t machine = 1; machine <= last; ++machine)
+      host.machine(machine).pause(trigger_end_us());
+  } else if (trigger_ == Trigger::kOutage) {
+    host.crash(last, SimDiskImage::Crash::kKill, "outage");
+    host.plan_boot(last, trigger_end_us() - now_us);
+  }
+}
+
+void OpenLoopLoad::offer(FaultHost& host, const Choices& choices) {
+  const BucketPlan& bucket = catalogue_.bucket(bucket_);
+  const uint32_t connection = ++last_request_ % plan().connections;
+  ++window_.offered;
+  if (depth_[connection] == kPipelineDepth) return;
+  Call call;
+  call.id = last_request_;
+  call.bucket = bucket_;
+  call.operation = write_operation(bucket.config.type);
+  if (!choices.chance(Decision::kKeyIsHot, plan().hot_per_million))
+    call.key = uint32_t(choices.below(Decision::kKey, bucket.keys));
+  call.elements = {last_request_ % bucket.elements};
+  // An outage may take the one replica that deduplicates the key's requests (D17).
+  if (uses_tokens_ && trigger_ != Trigger::kOutage) call.request_token = absl::StrCat(call.id);
+  send(host, connection, call);
+}
+
+void OpenLoopLoad::send(FaultHost& host, uint32_t connection, const Call& call) {
+  if (!host.machine(connection % entry_nodes_)
+           .request(scenario_.workload.clients + connection, kAdminUser,
+                    encode_call(catalogue_, call, last_request_)))
+    return;
+  ++depth_[connection];
+  in_flight_[last_request_] = call.key;
+}
+
+void OpenLoopLoad::record_response(uint32_t client, std::string_view bytes, Findings& findings) {
+  const std::optional<Answer> response = decode_answer(bytes);
+  const auto request = in_flight_.extract(response ? response->request_id : 0);
+  if (!request)
+    return findings.violated(Property::kAnsweredOnce, "a response matches no open-loop request");
+  --depth_[client - scenario_.workload.clients];
+  const ClientReply& reply = response->reply;
+  if (reply.kind == ClientReply::Kind::kCounter || reply.kind == ClientReply::Kind::kNotFound) {
+    const uint64_t value = uint64_t(reply.counter);
+    findings.evaluated(Property::kCounterExplained, true);
+    if (value >= hot_key_.acknowledged && value <= hot_key_.acknowledged + hot_key_.unknown) return;
+    return findings.violated(
+        Property::kCounterExplained,
+        absl::StrCat("the hot counter is ", value, " after ", hot_key_.acknowledged,
+                     " acknowledged and ", hot_key_.unknown, " unknown increments", description_));
+  }
+  const bool failed = reply.kind == ClientReply::Kind::kError;
+  if (failed && reply.error.outcome == Outcome::kRejected) return;
+  ++(failed ? window_.unknown : window_.acknowledged);
+  if (request.mapped() == 0) ++(failed ? hot_key_.unknown : hot_key_.acknowledged);
+}
+
+void OpenLoopLoad::check_window(FaultHost& host, Findings& findings, uint64_t now_us) {
+  const Window window = std::exchange(window_, {});
+  window_end_us_ += kWindowUs;
+  uint64_t cpu_us = 0;
+  uint64_t log_records = 0;
+  uint64_t delay_us = 0;
+  for (const uint32_t index : host.in_service()) {
+    const SimNode& node = host.machine(index);
+    cpu_us += node.cpu_us();
+    log_records = std::max(log_records, count_log_records(node));
+    delay_us = std::max(delay_us, node.run_queue_delay_us());
+  }
+  const uint64_t cost_us =
+      (cpu_us - std::exchange(cpu_us_, cpu_us)) / std::max<uint64_t>(window.acknowledged, 1);
+  const bool recovered = now_us - kWindowUs >= recovered_us();
+  const auto check = [&](Property property, bool relevant, bool holds, const std::string& text) {
+    findings.evaluated(property, relevant);
+    if (!holds) findings.violated(property, text + description_);
+  };
+  const std::string goodput =
+      absl::StrCat(window.acknowledged, " of ", window.offered, " writes in one second succeeded");
+
+  if (triggered_ && trigger_ == Trigger::kSpike) {
+    const bool spikes = now_us <= trigger_end_us();
+    check(Property::kOverloadShed, spikes,
+          window.unknown == 0 && (!spikes || window.acknowledged >= plan().rate),
+          absl::StrCat(goodput, " under overload, and ", window.unknown, " ended as unknown"));
+  }
+  check(Property::kQueuesBounded, triggered_, delay_us <= kRunQueueDelayUsMax,
+        absl::StrCat("an event has waited ", delay_us / 1000, " ms for the CPU"));
+  if (!triggered_) baseline_cost_us_ = cost_us;
+  if (triggered_ && !recovered) return;
+
+  check(Property::kGoodputRecovers, recovered,
+        100 * window.acknowledged >= kSteadyGoodputPercent * window.offered, goodput);
+  check(Property::kWorkBounded, recovered, cost_us <= kCostGrowthMax * baseline_cost_us_,
+        absl::StrCat("a write costs ", cost_us, " us of CPU time, and cost ", baseline_cost_us_,
+                     " us before the trigger"));
+  const uint64_t log_records_max =
+      kLoggedIntervalsMax * plan().rate * scenario_.node.sync_interval_ms / 1000 + 1000;
+  check(Property::kLogBounded, recovered, log_records <= log_records_max,
+        absl::StrCat("a dot log has ", log_records, " records; the bound is ", log_records_max));
+}
+
+void OpenLoopLoad::audit(FaultHost& host, Findings& findings) {
+  if (trigger_us_ == 0) return;
+  for (const uint32_t index : host.in_service()) {
+    // Closed-loop clients have stopped too, and converged replicas may still be trimming.
+    const uint64_t records = count_log_records(host.machine(index));
+    if (records > plan().rate / 10)
+      findings.violated(Property::kLogBounded,
+                        absl::StrCat("the dot log of n", index, " still has ", records,
+                                     " records after the load", description_));
+  }
+  const BucketConfig& config = catalogue_.bucket(bucket_).config;
+  if (config.type != BucketType::kPnCounter || config.ttl_seconds != 0) return;
+  Call call;
+  call.id = ++last_request_;
+  call.bucket = bucket_;
+  call.operation = Operation::kCounterValue;
+  send(host, 0, call);
+}
+
+}  // namespace vordb::sim

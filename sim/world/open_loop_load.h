@@ -1,0 +1,85 @@
+// An open-loop write load, and the properties that expose metastable failures (I8; Bronson et al.,
+// "Metastable Failures in Distributed Systems", HotOS 2021). Requests arrive at a fixed rate,
+// whether or not earlier ones have completed. After a warm-up, a trigger disturbs the cluster; the
+// cluster must then recover while the load continues.
+//
+// The load has its own bucket, because the oracles of the closed-loop clients cannot check
+// thousands of concurrent operations on one key.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/checkers/call.h"
+#include "sim/checkers/catalogue.h"
+#include "sim/checkers/findings.h"
+#include "sim/scenario/scenario.h"
+#include "sim/world/faults.h"
+
+namespace vordb::sim {
+
+class OpenLoopLoad {
+ public:
+  // The interval between two calls of step().
+  static constexpr uint64_t kStepUs = 1'000;
+
+  // `scenario` and `catalogue` must outlive the object.
+  OpenLoopLoad(const Scenario& scenario, const Catalogue& catalogue)
+      : scenario_(scenario), catalogue_(catalogue) {}
+
+  // Chooses the bucket, the entry nodes and the trigger of this run.
+  void start(const Choices& choices, uint64_t now_us);
+  // Sends the requests that are due, runs the trigger, and checks the properties once per second.
+  void step(FaultHost& host, const Choices& choices, Findings& findings, uint64_t now_us);
+  // Reads the hot key if it is a counter. Called once the cluster has converged.
+  void audit(FaultHost& host, Findings& findings);
+  // `client` numbers the load's connections after the closed-loop clients.
+  void record_response(uint32_t client, std::string_view bytes, Findings& findings);
+
+  // True while the trigger keeps this machine from restarting.
+  bool keeps_down(uint32_t machine, uint64_t now_us) const;
+  // True if nodes may have been overloaded at or after this time.
+  bool overloaded_since(uint64_t time_us) const;
+  bool idle() const { return in_flight_.empty(); }
+
+ private:
+  using Trigger = OpenLoopPlan::Trigger;
+  struct Window {
+    uint64_t offered = 0;
+    uint64_t acknowledged = 0;
+    uint64_t unknown = 0;
+  };
+
+  void fire_trigger(FaultHost& host, uint64_t now_us);
+  void offer(FaultHost& host, const Choices& choices);
+  void send(FaultHost& host, uint32_t connection, const Call& call);
+  void check_window(FaultHost& host, Findings& findings, uint64_t now_us);
+  uint64_t trigger_end_us() const;
+  uint64_t recovered_us() const { return trigger_end_us() + plan().recovery_ms * 1000; }
+  const OpenLoopPlan& plan() const { return scenario_.open_loop; }
+
+  const Scenario& scenario_;
+  const Catalogue& catalogue_;
+  std::string description_;
+  uint32_t bucket_ = 0;
+  uint32_t entry_nodes_ = 1;  // requests go to the machines below this number
+  bool uses_tokens_ = false;
+  Trigger trigger_ = Trigger::kPause;
+  uint64_t trigger_us_ = 0;  // 0: the load has not started
+  bool triggered_ = false;
+
+  uint64_t credit_ = 0;  // requests that are due, in millionths
+  uint32_t last_request_ = 0;
+  std::map<uint32_t, uint32_t> in_flight_;  // request ID -> key
+  std::vector<uint32_t> depth_;             // requests in flight, by connection
+  Window window_;
+  Window hot_key_;  // of the whole run
+  uint64_t window_end_us_ = 0;
+  uint64_t cpu_us_ = 0;            // of all nodes, at the start of the window
+  uint64_t baseline_cost_us_ = 0;  // per acknowledged write, in the last window of the warm-up
+};
+
+}  // namespace vordb::sim
