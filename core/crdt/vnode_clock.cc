@@ -28,25 +28,24 @@ VnodeClock::Replica& VnodeClock::find_or_insert(const ReplicaId& id) {
   return *at;
 }
 
-bool VnodeClock::in_above(const Replica* replica, Number counter) {
-  return replica && std::binary_search(replica->above.begin(), replica->above.end(), counter);
+bool VnodeClock::contains(const Replica* replica, const Range& range) {
+  if (!replica) return false;
+  if (range.last <= replica->base) return true;
+  const auto at = std::partition_point(replica->above.begin(), replica->above.end(),
+                                       [&](const Range& held) { return held.last < range.last; });
+  return at != replica->above.end() && at->first <= range.first;
 }
 
-// Moves dots that have become contiguous from `above` into the base.
-bool VnodeClock::absorb(Replica& replica) {
-  auto& above = replica.above;
-  size_t absorbed = 0;
-  while (absorbed < above.size() && above[absorbed] <= replica.base + 1) {
-    replica.base = std::max(replica.base, above[absorbed]);
-    ++absorbed;
-  }
-  above.erase(above.begin(), above.begin() + std::ptrdiff_t(absorbed));
-  return absorbed > 0;
+// Moves ranges that have become contiguous from `above` into the base.
+void VnodeClock::absorb(Replica& replica) {
+  auto end = replica.above.begin();
+  for (; end != replica.above.end() && end->first <= replica.base + 1; ++end)
+    replica.base = std::max(replica.base, end->last);
+  replica.above.erase(replica.above.begin(), end);
 }
 
 bool VnodeClock::contains(const Dot& dot) const {
-  const Replica* r = find(dot.replica);
-  return r && (dot.counter <= r->base || in_above(r, dot.counter));
+  return contains(find(dot.replica), {dot.counter, dot.counter});
 }
 
 bool VnodeClock::contiguous() const {
@@ -62,7 +61,7 @@ Number VnodeClock::base_of(const ReplicaId& id) const {
 Number VnodeClock::highest_of(const ReplicaId& id) const {
   const Replica* r = find(id);
   if (!r) return 0;
-  return r->above.empty() ? r->base : r->above.back();
+  return r->above.empty() ? r->base : r->above.back().last;
 }
 
 VersionVector VnodeClock::base() const {
@@ -78,25 +77,30 @@ bool VnodeClock::covers(const VnodeClock& other) const {
 
 bool VnodeClock::covers(const Replica& theirs) const {
   const Replica* ours = find(theirs.id);
-  const Number base = ours ? ours->base : 0;
-  for (Number counter = base + 1; counter <= theirs.base; ++counter) {
-    if (!in_above(ours, counter)) return false;
-  }
+  if (theirs.base > (ours ? ours->base : 0)) return false;
   return std::all_of(theirs.above.begin(), theirs.above.end(),
-                     [&](Number counter) { return counter <= base || in_above(ours, counter); });
+                     [&](const Range& range) { return contains(ours, range); });
 }
 
-bool VnodeClock::add(const Dot& dot) {
-  VORDB_ASSERT(dot.counter > 0, "counters start at 1");
-  Replica& r = find_or_insert(dot.replica);
-  if (dot.counter <= r.base) return false;
-  if (dot.counter == r.base + 1) {
-    r.base = dot.counter;
+bool VnodeClock::add(const Dot& dot) { return add(dot.replica, {dot.counter, dot.counter}); }
+
+bool VnodeClock::add(const ReplicaId& id, const Range& range) {
+  VORDB_ASSERT(range.first > 0 && range.first <= range.last, "counters start at 1");
+  Replica& r = find_or_insert(id);
+  if (range.last <= r.base) return false;
+  if (range.first <= r.base + 1) {
+    r.base = range.last;
     absorb(r);
     return true;
   }
-  const auto at = std::lower_bound(r.above.begin(), r.above.end(), dot.counter);
-  if (at == r.above.end() || *at != dot.counter) r.above.insert(at, dot.counter);
+  const auto begin = std::partition_point(r.above.begin(), r.above.end(), [&](const Range& held) {
+    return held.last + 1 < range.first;
+  });
+  Range merged = range;
+  auto end = begin;
+  for (; end != r.above.end() && end->first <= range.last + 1; ++end)
+    merged = {std::min(merged.first, end->first), std::max(merged.last, end->last)};
+  r.above.insert(r.above.erase(begin, end), merged);
   return false;
 }
 
@@ -111,10 +115,13 @@ bool VnodeClock::raise_base(const ReplicaId& id, Number counter) {
 
 bool VnodeClock::join(const VnodeClock& other) {
   bool grew = false;
-  for (const Replica& theirs : other.replicas_) {
-    grew |= raise_base(theirs.id, theirs.base);
-    for (const Number counter : theirs.above) grew |= add(Dot{theirs.id, counter});
-  }
+  for (const Replica& theirs : other.replicas_) grew |= join(theirs);
+  return grew;
+}
+
+bool VnodeClock::join(const Replica& theirs) {
+  bool grew = raise_base(theirs.id, theirs.base);
+  for (const Range& range : theirs.above) grew |= add(theirs.id, range);
   return grew;
 }
 
@@ -125,17 +132,28 @@ void VnodeClock::drop_below(const ReplicaId& life) {
 Number VnodeClock::count_missing(const VnodeClock& other) const {
   Number missing = 0;
   for (const Replica& r : replicas_) {
-    const Replica* theirs = other.find(r.id);
-    const Number their_base = theirs ? theirs->base : 0;
-    if (r.base > their_base) {
-      missing += r.base - their_base;
-      if (theirs) {
-        missing -= Number(std::upper_bound(theirs->above.begin(), theirs->above.end(), r.base) -
-                          theirs->above.begin());
-      }
-    }
-    for (const Number c : r.above) missing += c > their_base && !in_above(theirs, c);
+    for (const Range& range : difference(r, other.find(r.id)))
+      missing += range.last - range.first + 1;
   }
+  return missing;
+}
+
+std::vector<VnodeClock::Range> VnodeClock::difference(const Replica& ours, const Replica* theirs) {
+  static const Replica kEmpty;
+  if (!theirs) theirs = &kEmpty;
+  std::vector<Range> missing;
+  auto held = theirs->above.begin();
+  const auto subtract = [&](Range range) {
+    range.first = std::max(range.first, theirs->base + 1);
+    for (; held != theirs->above.end() && held->first <= range.last; ++held) {
+      if (range.first < held->first) missing.push_back({range.first, held->first - 1});
+      range.first = std::max(range.first, held->last + 1);
+      if (held->last > range.last) return;  // it may overlap the next range too
+    }
+    if (range.first <= range.last) missing.push_back(range);
+  };
+  subtract({1, ours.base});
+  for (const Range& range : ours.above) subtract(range);
   return missing;
 }
 

@@ -1,7 +1,7 @@
 // The clock of a vnode: the dots that it has merged, as a contiguous base for each replica and
-// single dots above the base. A dot enters the clock once its effect on all its entries is merged
-// here, and never before (D5). Clocks only grow. (Server-wide dotted version vectors: Goncalves,
-// Almeida, Baquero, Fonte, SRDS 2017.)
+// ranges of dots above the base. A dot enters the clock once its effect on all its entries is
+// merged here, and never before (D5). Clocks only grow. (Server-wide dotted version vectors:
+// Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
 #pragma once
 
 #include <vector>
@@ -15,13 +15,27 @@ namespace vordb::crdt {
 
 class VnodeClock {
  public:
+  // The counters from `first` to `last`, inclusive. A replica that misses a dot keeps receiving
+  // later ones, so the size of a clock must follow the number of gaps and not that of the dots.
+  struct Range {
+    Number first = 0;
+    Number last = 0;
+    bool operator==(const Range&) const = default;
+    VORDB_FIELDS(Range, first, last)
+  };
   struct Replica {
     ReplicaId id;
     Number base = 0;
-    std::vector<Number> above;  // sorted, each > base + 1
+    std::vector<Range> above;  // ascending, with a gap before each
     bool operator==(const Replica&) const = default;
     VORDB_FIELDS(Replica, id, base, above)
   };
+
+  VnodeClock() = default;
+  explicit VnodeClock(const VersionVector& base) {
+    for (const auto& component : base.components())
+      raise_base(component.replica, component.counter);
+  }
 
   const std::vector<Replica>& replicas() const { return replicas_; }
   bool empty() const { return replicas_.empty(); }
@@ -40,10 +54,12 @@ class VnodeClock {
 
   // Returns whether the base of the dot's replica grew.
   bool add(const Dot& dot);
+  bool add(const ReplicaId& id, const Range& range);
   // Covers everything up to `counter`. Returns whether the base grew.
   bool raise_base(const ReplicaId& id, Number counter);
   // Returns whether any base grew.
   bool join(const VnodeClock& other);
+  bool join(const Replica& theirs);
 
   // Removes the lives below `life` of the same node.
   void drop_below(const ReplicaId& life);
@@ -53,25 +69,24 @@ class VnodeClock {
   template <typename Visitor>
   void for_each_missing(const VnodeClock& other, Visitor&& visit) const {
     for (const Replica& r : replicas_) {
-      const Replica* theirs = other.find(r.id);
-      const Number their_base = theirs ? theirs->base : 0;
-      for (Number c = their_base + 1; c <= r.base; ++c) {
-        if (!in_above(theirs, c) && !visit(Dot{r.id, c})) return;
-      }
-      for (const Number c : r.above) {
-        if (c > their_base && !in_above(theirs, c) && !visit(Dot{r.id, c})) return;
+      for (const Range& range : difference(r, other.find(r.id))) {
+        for (Number c = range.first; c <= range.last; ++c) {
+          if (!visit(Dot{r.id, c})) return;
+        }
       }
     }
   }
 
   // How many dots for_each_missing would visit.
   Number count_missing(const VnodeClock& other) const;
+  // The counters of `ours` that `theirs` lacks, ascending. `theirs` may be null.
+  static std::vector<Range> difference(const Replica& ours, const Replica* theirs);
 
   bool operator==(const VnodeClock&) const = default;
 
  private:
-  static bool in_above(const Replica* replica, Number counter);
-  static bool absorb(Replica& replica);
+  static bool contains(const Replica* replica, const Range& range);
+  static void absorb(Replica& replica);
   Replica& find_or_insert(const ReplicaId& id);
 
   std::vector<Replica> replicas_;  // sorted by id

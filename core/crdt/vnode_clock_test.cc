@@ -34,6 +34,16 @@ std::vector<Dot> missing(const VnodeClock& have, const VnodeClock& other) {
 
 }  // namespace
 
+TEST_CASE("vnode clock: its size follows the gaps, not the dots behind them") {
+  VnodeClock clock;
+  for (uint64_t counter = 2; counter <= 1000; ++counter) {
+    if (counter != 500) clock.add({{1, 1, 1}, counter});
+  }
+  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{2, 499}, {501, 1000}});
+  clock.add({{1, 1, 1}, 500});
+  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{2, 1000}});
+}
+
 TEST_CASE("vnode clock: dots in order raise the base") {
   VnodeClock clock;
   CHECK(clock.empty());
@@ -57,7 +67,7 @@ TEST_CASE("vnode clock: a gap keeps later dots above the base until it fills") {
   CHECK(clock.base().empty());
   CHECK(clock.add({kA, 1}));
   CHECK(clock.base_of(kA) == 1);
-  CHECK(clock.replicas()[0].above == std::vector<uint64_t>{3, 4, 5});
+  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{3, 5}});
   CHECK(clock.add({kA, 2}));
   CHECK(clock.base_of(kA) == 5);
   CHECK(clock.contiguous());
@@ -67,7 +77,7 @@ TEST_CASE("vnode clock: a raised base takes in what it reaches") {
   VnodeClock clock = of({{kA, 3}, {kA, 5}, {kA, 8}});
   CHECK(clock.raise_base(kA, 4));
   CHECK(clock.base_of(kA) == 5);
-  CHECK(clock.replicas()[0].above == std::vector<uint64_t>{8});
+  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{8, 8}});
   CHECK_FALSE(clock.raise_base(kA, 5));
   CHECK_FALSE(clock.raise_base(kA, 1));
   CHECK(clock.base_of(kA) == 5);

@@ -41,8 +41,9 @@ TokenTag compute_tag(std::string_view key, std::string_view token) {
 std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
   MessageWriter out(2 * kPartBytesMax);
   const bool first = dot.counter == 1;
+  const crdt::VnodeClock::Range range{dot.counter, dot.counter};
   out.message(4, [&] {
-    write_clock(dot.replica, first ? 1 : 0, absl::MakeConstSpan(&dot.counter, first ? 0 : 1), out);
+    write_clock(dot.replica, first ? 1 : 0, absl::MakeConstSpan(&range, first ? 0 : 1), out);
   });
   write_placement(placement, hlc, out);
   return std::string(out.written());
@@ -51,7 +52,7 @@ std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
 std::string encode_token(const CausalToken& from) {
   const auto& replicas = from.past.clock().replicas();
   const auto& full_below = from.past.full_below();
-  // The newest dots above the base, of the first replicas that have some.
+  // The newest ranges above the base, of the first replicas that have some.
   absl::InlinedVector<size_t, 8> dots;
   size_t left = kTokenDotsMax;
   for (const crdt::VnodeClock::Replica& replica : replicas) {
@@ -59,10 +60,10 @@ std::string encode_token(const CausalToken& from) {
     left -= dots.back();
   }
   MessageWriter out((1 + replicas.size() + full_below.size()) * kPartBytesMax +
-                    (kTokenDotsMax - left) * kNumberBytesMax);
+                    2 * (kTokenDotsMax - left) * kNumberBytesMax);
   for (size_t i = full_below.size(); i-- > 0;) write_id(5, full_below[i], out);
   for (size_t i = replicas.size(); i-- > 0;) {
-    const absl::Span<const uint64_t> above = replicas[i].above;
+    const absl::Span<const crdt::VnodeClock::Range> above = replicas[i].above;
     out.message(4,
                 [&] { write_clock(replicas[i].id, replicas[i].base, above.last(dots[i]), out); });
   }

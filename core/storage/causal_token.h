@@ -29,7 +29,7 @@ struct ReadToken {
   VORDB_FIELDS(ReadToken, seen, bytes)
 };
 
-// At most this many dots above the base travel in a token: the newest of a replica.
+// At most this many ranges of dots above the base travel in a token: the newest of a replica.
 inline constexpr size_t kTokenDotsMax = 64;
 
 // Larger tokens are not given to clients: no request would accept them.

@@ -3,6 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "absl/container/inlined_vector.h"
 #include "core/base/assert.h"
 #include "core/base/big_endian.h"
 #include "core/base/stack_arena.h"
@@ -78,13 +79,21 @@ void to_pb(const Dot& from, pb::Dot* to) {
 
 Dot from_pb(const pb::Dot& from) { return Dot{from_pb(from.replica()), from.counter()}; }
 
-void to_pb(const VnodeClock& from, ReplicaClocks* to) {
-  for (const VnodeClock::Replica& r : from.replicas()) {
-    pb::ReplicaClock* out = to->Add();
-    to_pb(r.id, out->mutable_replica());
-    out->set_base(r.base);
-    for (const uint64_t counter : r.above) out->add_above(counter);
+void to_pb(const VnodeClock::Replica& from, pb::ReplicaClock* to) {
+  to_pb(from.id, to->mutable_replica());
+  to->set_base(from.base);
+  for (const VnodeClock::Range& range : from.above) {
+    if (range.first == range.last) {
+      to->add_above(range.first);
+    } else {
+      to->add_ranges(range.first);
+      to->add_ranges(range.last);
+    }
   }
+}
+
+void to_pb(const VnodeClock& from, ReplicaClocks* to) {
+  for (const VnodeClock::Replica& r : from.replicas()) to_pb(r, to->Add());
 }
 
 void to_pb(const VersionVector& from, ReplicaClocks* to) {
@@ -95,17 +104,21 @@ void to_pb(const VersionVector& from, ReplicaClocks* to) {
   }
 }
 
+void join_from_pb(const pb::ReplicaClock& from, VnodeClock* to) {
+  const ReplicaId id = from_pb(from.replica());
+  // No replica counts so far: such a clock is garbage and is ignored.
+  if (from.base() > crdt::kDotCounterMax) return;
+  to->raise_base(id, from.base());
+  const auto add = [&](uint64_t first, uint64_t last) {
+    if (first > 0 && first <= last && last <= crdt::kDotCounterMax) to->add(id, {first, last});
+  };
+  for (const uint64_t counter : from.above()) add(counter, counter);
+  for (int i = 0; i + 1 < from.ranges_size(); i += 2) add(from.ranges(i), from.ranges(i + 1));
+}
+
 VnodeClock clock_from_pb(const ReplicaClocks& from) {
   VnodeClock clock;
-  for (const pb::ReplicaClock& r : from) {
-    const ReplicaId id = from_pb(r.replica());
-    // No replica counts so far: such a clock is garbage and is ignored.
-    if (r.base() > crdt::kDotCounterMax) continue;
-    clock.raise_base(id, r.base());
-    for (const uint64_t counter : r.above()) {
-      if (counter > 0 && counter <= crdt::kDotCounterMax) clock.add(Dot{id, counter});
-    }
-  }
+  for (const pb::ReplicaClock& r : from) join_from_pb(r, &clock);
   return clock;
 }
 
@@ -177,15 +190,24 @@ void write_id(uint32_t field, const ReplicaId& id, MessageWriter& out) {
   });
 }
 
-void write_clock(const ReplicaId& id, uint64_t base, absl::Span<const uint64_t> above,
+void write_clock(const ReplicaId& id, uint64_t base, absl::Span<const VnodeClock::Range> above,
                  MessageWriter& out) {
-  out.numbers(3, above);
+  absl::InlinedVector<uint64_t, 2> singles, ranges;
+  for (const VnodeClock::Range& range : above) {
+    if (range.first == range.last) {
+      singles.push_back(range.first);
+    } else {
+      ranges.insert(ranges.end(), {range.first, range.last});
+    }
+  }
+  out.numbers(4, ranges);
+  out.numbers(3, singles);
   out.number(2, base);
   write_id(1, id, out);
 }
 
 std::string encode_clock_row(std::string_view record_key, const VnodeClock::Replica& replica) {
-  MessageWriter out(kSmallMessageBytes + replica.above.size() * kNumberBytesMax);
+  MessageWriter out(kSmallMessageBytes + 2 * replica.above.size() * kNumberBytesMax);
   write_clock(replica.id, replica.base, replica.above, out);
   return seal(record_key, out);
 }

@@ -23,6 +23,9 @@ crdt::Dot from_pb(const pb::Dot& from);
 using ReplicaClocks = google::protobuf::RepeatedPtrField<pb::ReplicaClock>;
 void to_pb(const crdt::VnodeClock& from, ReplicaClocks* to);
 void to_pb(const crdt::VersionVector& from, ReplicaClocks* to);
+void to_pb(const crdt::VnodeClock::Replica& from, pb::ReplicaClock* to);
+// Adds the dots of one replica to a clock.
+void join_from_pb(const pb::ReplicaClock& from, crdt::VnodeClock* to);
 crdt::VnodeClock clock_from_pb(const ReplicaClocks& from);
 crdt::VersionVector vector_from_pb(const ReplicaClocks& from);
 
@@ -32,8 +35,8 @@ absl::Status from_pb(const pb::Entry& from, crdt::Entry* to);
 
 // Write a field that is a ReplicaId, and the fields of a ReplicaClock.
 void write_id(uint32_t field, const crdt::ReplicaId& id, MessageWriter& out);
-void write_clock(const crdt::ReplicaId& id, uint64_t base, absl::Span<const uint64_t> above,
-                 MessageWriter& out);
+void write_clock(const crdt::ReplicaId& id, uint64_t base,
+                 absl::Span<const crdt::VnodeClock::Range> above, MessageWriter& out);
 
 // ---- records: a message and an 8-byte checksum over the record's key and the message ----
 // The checksum is end to end: it catches errors that the block checksums of the storage engine

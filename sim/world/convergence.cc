@@ -27,7 +27,8 @@ std::string text_of(const crdt::VnodeClock& clock) {
     text += (text.empty() ? "" : " ") + std::to_string(replica.id.node) + "." +
             std::to_string(replica.id.incarnation) + "." + std::to_string(replica.id.life >> 16) +
             ":" + std::to_string(replica.base);
-    for (const uint64_t above : replica.above) text += "+" + std::to_string(above);
+    for (const auto& [first, last] : replica.above)
+      text += "+" + std::to_string(first) + (first == last ? "" : ".." + std::to_string(last));
   }
   return text.empty() ? "nothing" : text;
 }

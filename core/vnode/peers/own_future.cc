@@ -21,9 +21,10 @@ struct Future {
 
   bool in(const pb::ReplicaClock& replica) const {
     if (!is_self(replica.replica())) return false;
-    return replica.base() > highest ||
-           std::any_of(replica.above().begin(), replica.above().end(),
-                       [&](uint64_t counter) { return counter > highest; });
+    const auto future = [&](uint64_t counter) { return counter > highest; };
+    return future(replica.base()) ||
+           std::any_of(replica.above().begin(), replica.above().end(), future) ||
+           std::any_of(replica.ranges().begin(), replica.ranges().end(), future);
   }
 
   bool in(const pb::Entry& entry) const {

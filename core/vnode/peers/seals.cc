@@ -34,9 +34,7 @@ VnodeClock Seals::known(const VnodeClock& clock) const {
   VnodeClock known;
   for (const VnodeClock::Replica& replica : clock.replicas()) {
     const auto at = before_.find(replica.id);
-    const VnodeClock::Replica& taken = at == before_.end() ? replica : at->second;
-    known.raise_base(taken.id, taken.base);
-    for (const uint64_t counter : taken.above) known.add(crdt::Dot{taken.id, counter});
+    known.join(at == before_.end() ? replica : at->second);
   }
   return known;
 }

@@ -12,12 +12,7 @@ namespace vordb::vnode {
 
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const auto& [node, latest] : from.fence.rows()) to_pb(latest, to->add_fence());
-  for (const auto& [id, known] : from.seals.before()) {
-    pb::ReplicaClock* out = to->add_sealed();
-    to_pb(id, out->mutable_replica());
-    out->set_base(known.base);
-    for (const uint64_t counter : known.above) out->add_above(counter);
-  }
+  for (const auto& [id, known] : from.seals.before()) to_pb(known, to->add_sealed());
   for (const auto& [node, life] : from.seals.below()) to_pb(life, to->add_sealed_below());
   for (const BucketId bucket : from.buckets) to->add_bucket_ids(bucket);
   to->set_fenced(from.fenced);
@@ -30,8 +25,10 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
   ReplicaStatus status;
   for (const pb::ReplicaId& latest : from.fence()) status.fence.raise(from_pb(latest));
   for (const pb::ReplicaClock& row : from.sealed()) {
-    status.seals.add(
-        {from_pb(row.replica()), row.base(), {row.above().begin(), row.above().end()}});
+    crdt::VnodeClock known;
+    join_from_pb(row, &known);
+    status.seals.add(known.empty() ? crdt::VnodeClock::Replica{from_pb(row.replica()), 0, {}}
+                                   : known.replicas()[0]);
   }
   for (const pb::ReplicaId& life : from.sealed_below()) {
     status.seals.set_below(from_pb(life));

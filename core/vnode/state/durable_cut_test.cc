@@ -89,7 +89,7 @@ TEST_CASE("replica status: comes back from its record as it was") {
   ReplicaStatus status;
   status.fence.raise(kSelf);
   status.fence.raise({2, 17, 3});
-  status.seals.add({kDead, 4, {6, 9}});
+  status.seals.add({kDead, 4, {{6, 6}, {9, 9}}});
   status.seals.set_below({2, 17, 3});
   status.fenced = true;
   vordb::pb::VnodeState record;

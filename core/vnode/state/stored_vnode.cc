@@ -38,8 +38,7 @@ absl::Status StoredVnode::take(PlacementId id, const Record& from) {
   if (!any || from.key != clock_row_key(id, replica)) {
     return absl::DataLossError("a row of a vnode's clock lies under a key that none has");
   }
-  clock.raise_base(replica, row.base());
-  for (const uint64_t counter : row.above()) clock.add({replica, counter});
+  join_from_pb(row, &clock);
   return absl::OkStatus();
 }
 

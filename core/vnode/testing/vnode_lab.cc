@@ -19,7 +19,10 @@ std::string to_text(const crdt::VnodeClock& clock) {
   for (const auto& r : clock.replicas()) {
     text += " n" + std::to_string(r.id.node) + "." + std::to_string(r.id.incarnation) + "." +
             std::to_string(r.id.life >> 16) + ":" + std::to_string(r.base);
-    for (const uint64_t counter : r.above) text += "+" + std::to_string(counter);
+    for (const auto& [first, last] : r.above) {
+      for (uint64_t counter = first; counter <= last; ++counter)
+        text += "+" + std::to_string(counter);
+    }
   }
   return text + " }";
 }
