@@ -48,8 +48,10 @@ struct KeyMutation {
   uint64_t now_ms = 0;  // for keys that expire: the vnode's own time does not stay behind it
   std::shared_ptr<const CausalToken> seen;  // null: no token was given
   std::string request_token;
+  uint32_t timeout_ms =
+      0;  // it is rejected unless applied this soon after its arrival; 0: no limit
   VORDB_FIELDS(KeyMutation, op, from, shard, pv, wants_acks, placement, bucket, key_hash, operation,
-               key, value, elements, amount, now_ms, seen, request_token)
+               key, value, elements, amount, now_ms, seen, request_token, timeout_ms)
 };
 
 struct KeyMutationReply {
@@ -96,7 +98,8 @@ struct KeyReadReply {
   NodeNumber node = 0;       // the node of the vnode; 0: this node
   crdt::VersionVector base;  // fills the entries; only where several owners are asked
   bool moved = false;        // another version of the placement: the answer is void (C14)
-  VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, moved)
+  bool stale = false;        // the replica is catching up (D18)
+  VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, moved, stale)
 };
 
 // Coordinator -> vnode: live keys of one bucket after `after` (a raw key), in key order of the

@@ -14,10 +14,12 @@ struct VnodeKnobs {
   uint64_t strips_max = 256;               // entries that are stripped at once
   uint64_t body_bytes_max = 1 << 20;       // a body of updates ends with the key that passes this,
   uint64_t body_dots_max = 1000;           // or this,
-  uint64_t body_asked_max = 256;           // or with so many of the dots that were asked for
+  uint64_t body_asked_max = 128;           // or with so many of the dots that were asked for
+  uint64_t entry_dots_max = 16;            // older dots per entry and replica in a causal delta
   uint64_t gossip_wanted_max = 4096;       // dots that one round of gossip looks for
-  uint64_t gossip_patience_intervals = 3;  // that a peer has for a large round,
-  uint64_t gossip_large = 16;              // which is one of so many dots
+  uint64_t gossip_patience_intervals = 3;  // the timeout of a catch-up request
+  uint64_t gossip_large = 16;              // more missing dots are sent only on request
+  uint64_t catch_ups_max = 4;              // vnodes of one shard that catch up at once
   uint64_t push_entries_max = 2000;        // a larger causal delta is left to gossip
   uint64_t fetches_max = 8;                // snapshots received at once by one shard's vnodes
   uint64_t fetch_again_us = 2'000'000;
@@ -30,6 +32,9 @@ struct VnodeKnobs {
   uint64_t give_patience_us = 30'000'000;
   uint64_t list_page_records = 256;
   uint64_t sweep_page_records = 256;
+  // Garbage collection that is behind reads larger pages without pauses, in a few vnodes per shard.
+  uint64_t fast_page_records = 1024;
+  uint64_t fast_scans_max = 2;
   uint64_t step_entries_max = 1000;  // of one key, removed in one batch
   uint64_t purge_steps_max = 64;     // an expired key that needs more steps is left to the sweep
   // How much later each further owner purges an expired key, so that normally only the first does.

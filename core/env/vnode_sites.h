@@ -26,8 +26,8 @@ enum class VnodeSite : uint8_t {
   kDropsEarlyAck,  // or nothing
   kDeltaTwice,
   kDeltaEndsEarly,
-  kGossipsAgain,  // though a large round is on its way
-  kGossipsForOthers,
+  kGossipsInFlight,  // dots whose deltas are probably still in flight
+  kCatchesUpEarly,
   kGossipsLater,
   kGossipOfOneDot,
   kBodyOfOneKey,

@@ -75,10 +75,21 @@ struct Shard::Call final : LocalVnodes {
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
-    return {vnode_env(),      *s.configuration, *s.options,         s.cache,
-            s.index,          s.outbox,         s.vnodes.unflushed, s.vnodes.hlc_upper_bound,
-            s.vnodes.fetches, s.vnodes.metrics, s.clock.ahead,      s.backlog.stalled(),
-            s.peers.blocked};
+    return {vnode_env(),
+            *s.configuration,
+            *s.options,
+            s.cache,
+            s.index,
+            s.outbox,
+            s.vnodes.unflushed,
+            s.vnodes.hlc_upper_bound,
+            s.vnodes.fetches,
+            s.vnodes.metrics,
+            s.vnodes.background,
+            s.clock.ahead,
+            s.backlog.stalled(),
+            s.peers.blocked,
+            s.peers.nodes};
   }
 
   void tell_network() {

@@ -35,6 +35,11 @@ struct ShardFigures {
   uint64_t corrupt_vnodes = 0;
   bool heals = false;  // the node leaves because its data is damaged, to return empty
   uint64_t waiting_operations = 0;
+  uint64_t queued_requests = 0;   // waiting for admission
+  uint64_t shed_requests = 0;     // rejected because of overload, since the start
+  uint64_t deferred_retries = 0;  // postponed by the retry budget, since the start
+  uint64_t dot_log_records = 0;   // an upper bound
+  uint64_t catching_up_vnodes = 0;
   uint64_t moving_vnodes = 0;     // of placements that move, owned here before or after
   uint64_t receiving_vnodes = 0;  // of those: on new owners
   uint64_t counting_vnodes = 0;   // and of those: hold enough to count for the move

@@ -19,6 +19,7 @@ void VnodeSet::become(const StartState& started) {
   last_lives_.clear();
   digests_ = {};
   fetches = 0;
+  background = {};
   hlc_upper_bound = vnode::HlcUpperBound();
   identity_.node = started.node;
   identity_.incarnation = started.incarnation;
@@ -168,6 +169,12 @@ void VnodeSet::tick(vnode::Turn& turn) {
 }
 
 void VnodeSet::flush(vnode::Turn& turn) {
+  const bool catch_up_ended = background.catch_ups.take_wakeup();
+  if (background.fast_scans.take_wakeup() || catch_up_ended) {
+    vnodes_.for_each([&](VnodeTable::Slot& vnode) {
+      if (vnode->has_backlog()) vnode.edit().resume_backlog(turn);
+    });
+  }
   for (const PlacementId id : unflushed) {
     if (vnode::Vnode* vnode = find(id)) vnode->flush(turn);
   }
@@ -235,6 +242,8 @@ void VnodeSet::add_to(ShardFigures& figures, const Configuration& configuration,
     figures.counting_vnodes += receiving && vnode.counts();
     figures.draining_vnodes += roles.draining && !vnode.dropped();
     figures.fetching_vnodes += vnode.fetching();
+    figures.catching_up_vnodes += vnode.catching_up();
+    figures.dot_log_records += vnode.dot_log_records();
     figures.due_entries += vnode.due_entries();
     figures.scrubbing_vnodes += vnode.scrubbing();
     if (roles.others.empty()) return;

@@ -71,6 +71,7 @@ class VnodeSet {
   vnode::HlcUpperBound hlc_upper_bound;
   uint32_t fetches = 0;
   vnode::VnodeMetrics metrics;
+  vnode::BackgroundLimits background;
 
  private:
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
@@ -90,9 +91,9 @@ class VnodeSet {
   Digests digests_;
   PlacementId tick_cursor_;
   PlacementId sweep_cursor_;
-  VORDB_FIELDS(VnodeSet, unflushed, hlc_upper_bound, fetches, metrics, shard_, identity_, boot_,
-               vnodes_, last_lives_, births_, tick_credit_, sweep_credit_, digest_wait_ms_,
-               digests_, tick_cursor_, sweep_cursor_)
+  VORDB_FIELDS(VnodeSet, unflushed, hlc_upper_bound, fetches, metrics, background, shard_,
+               identity_, boot_, vnodes_, last_lives_, births_, tick_credit_, sweep_credit_,
+               digest_wait_ms_, digests_, tick_cursor_, sweep_cursor_)
 };
 
 }  // namespace vordb

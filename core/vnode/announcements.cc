@@ -5,13 +5,14 @@
 #include "core/env/vnode_sites.h"
 #include "core/storage/codec.h"
 #include "core/vnode/agreement.h"
+#include "core/vnode/catch_up.h"
 #include "core/vnode/gossip.h"
 #include "core/vnode/handover.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {
 
-void Announcements::tell(std::span<const NodeNumber> to, bool ask) {
+void Announcements::tell(std::span<const NodeNumber> to, bool ask, bool catch_up) {
   if (!vnode.durable.any || vnode.lifecycle.dropped() || vnode.superseded() || vnode.owes_answers())
     return;
   const PeerView view = vnode.own_view(turn.configuration);
@@ -25,6 +26,7 @@ void Announcements::tell(std::span<const NodeNumber> to, bool ask) {
   announcement->set_fenced(view.fenced);
   announcement->set_complete(view.complete);
   announcement->set_ask(ask);
+  announcement->set_catch_up(catch_up);
   for (const auto& [node, latest] : view.fence.rows()) to_pb(latest, announcement->add_fence());
   to_pb(view.contexts, announcement->mutable_contexts());
   to_pb(view.sealed, announcement->mutable_sealed());
@@ -42,6 +44,10 @@ void Announcements::tell_if_due() {
   if (turn.env.buggify(VnodeSite::kAnnouncesLater)) return;
   vnode.announced.told_in_a_hurry();
   tell(vnode.roles.others, true);
+}
+
+void Announcements::continue_catch_up() {
+  if (const NodeNumber source = CatchUp(*this).advance()) tell({&source, 1}, false, true);
 }
 
 void Announcements::tick() {
@@ -76,12 +82,17 @@ void Announcements::take_in(const pb::PeerMessage& message, const crdt::ReplicaI
   turn.hlc_upper_bound.want(Hlc{announcement.awaited_hlc()});
   if (announcement.ask()) tell({&from.node, 1}, false);
   const PeerView* known = vnode.peers.find(from.node);
-  const bool news = !known || known->content != view.content;
+  const bool first = vnode.peers.empty();
+  std::vector<crdt::ReplicaId> streaming;
+  for (const crdt::VnodeClock::Replica& replica : view.clock.replicas()) {
+    if (known && view.clock.highest_of(replica.id) > known->clock.highest_of(replica.id))
+      streaming.push_back(replica.id);
+  }
   if (!vnode.peers.hear(view)) return;
-  if (news) vnode.log.note_news();
   Agreement(*this).learn_fence(view.fence);
   if (!vnode.status.fenced) Handover(*this).learn_to_take_part(view);
-  heard_from(from.node);
+  if (announcement.catch_up() && vnode.status.fenced) Gossip(*this).serve(from.node);
+  heard_from(from.node, first, streaming);
 }
 
 void Announcements::on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch) {
@@ -96,16 +107,19 @@ void Announcements::on_idle_digest(NodeNumber from, const IdleDigest& word, uint
   }
   if (retired(peer->replica, vnode.status.fence, turn.configuration)) return;
   vnode.peers.hear_times(from, word.hlc, word.stable, epoch);
-  heard_from(from);
+  heard_from(from, false, {});
 }
 
-void Announcements::heard_from(NodeNumber from) {
+void Announcements::heard_from(NodeNumber from, bool first,
+                               const std::vector<crdt::ReplicaId>& streaming) {
   if (!vnode.status.fenced) return;
   ConvergenceProbe& probe = vnode.progress.probe();
   if (probe.dot() && vnode.peers.all_have(*probe.dot(), vnode.peer_context(turn.configuration)))
     probe.end(turn.env.clock.monotonic_us(), turn.metrics.convergence);
-  Gossip(*this).begin(from);
+  Gossip(*this).repair(from, streaming);
   Agreement(*this).seal();
+  CatchUp(*this).consider(from, first);
+  continue_catch_up();
   Agreement(*this).update_stable();
   Handover(*this).note_progress();
 }

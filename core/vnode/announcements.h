@@ -4,6 +4,7 @@
 #pragma once
 
 #include <span>
+#include <vector>
 
 #include "core/crdt/dot.h"
 #include "core/vnode/part.h"
@@ -18,7 +19,9 @@ class Announcements : Part {
  public:
   explicit Announcements(const Part& part) : Part(part) {}
 
-  void tell(std::span<const NodeNumber> to, bool ask);
+  void tell(std::span<const NodeNumber> to, bool ask, bool catch_up = false);
+  // Requests the next batch of a catch-up, if one is due.
+  void continue_catch_up();
   // Every sync interval: announces what has changed.
   void tick();
   // Announces at once after a start or a change of owners, without waiting for the interval.
@@ -31,7 +34,7 @@ class Announcements : Part {
   void on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch);
 
  private:
-  void heard_from(NodeNumber from);
+  void heard_from(NodeNumber from, bool first, const std::vector<crdt::ReplicaId>& streaming);
 };
 
 }  // namespace vordb::vnode

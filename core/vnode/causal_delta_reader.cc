@@ -6,11 +6,15 @@
 
 namespace vordb::vnode {
 
-CausalDelta::Bounds CausalDeltaReader::begin() const {
+CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) const {
   const BodyLimits body = turn.env.buggify(VnodeSite::kBodyOfOneKey)
-                              ? BodyLimits{1, 1, 1}
+                              ? BodyLimits{1, 1, 1, 1}
                               : BodyLimits::of(turn.env.knobs.vnode);
-  return {vnode.id, turn.env.disk.open_snapshot(), turn.options.max_reply_bytes, body};
+  crdt::VersionVector known = vnode.peers.acknowledged(vnode.durable.clock.base(), to,
+                                                       vnode.peer_context(turn.configuration));
+  known.join(vnode.log.trimmed());
+  return {vnode.id, turn.env.disk.open_snapshot(), turn.options.max_reply_bytes, body,
+          crdt::VnodeClock(known)};
 }
 
 std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* arrived) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 
 #include "absl/status/status.h"
 #include "core/vnode/part.h"
@@ -13,8 +14,8 @@ class CausalDeltaReader : Part {
  public:
   explicit CausalDeltaReader(const Part& part) : Part(part) {}
 
-  // The bounds of a causal delta for another owner, with a view of what is durable now.
-  CausalDelta::Bounds begin() const;
+  // The bounds of a causal delta for these owners, with a view of what is durable now.
+  CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
   // Reads on, after the result that the task has waited for, if any. Returns whether all could be
   // read; nullopt: the disk does not answer at once, and the task was parked.
   std::optional<absl::Status> read(CollectTask& task, ReadResult* arrived);

@@ -13,6 +13,7 @@
 #include "core/vnode/agreement.h"
 #include "core/vnode/announcements.h"
 #include "core/vnode/deltas.h"
+#include "core/vnode/garbage_collector.h"
 #include "core/vnode/handover.h"
 #include "core/vnode/reads.h"
 #include "core/vnode/snapshot_receiver.h"
@@ -127,6 +128,7 @@ std::vector<KeyTask> Commits::take_durable(CommitGroup&& group) {
     return {};
   }
   if (!vnode.sole_owner()) tell_others(group);
+  if (group.resumes_scans) GarbageCollector(*this).continue_fast_scans();
   return std::move(group.resting);
 }
 
@@ -136,6 +138,7 @@ void Commits::tell_others(const CommitGroup& group) {
   Announcements(*this).tell_if_due();
   Deltas(*this).tell(group);
   if (vnode.stable.held_back) Agreement(*this).update_stable();
+  Announcements(*this).continue_catch_up();
   if (const NodeNumber to = vnode.announced.take_owed(); to != 0) {
     Announcements(*this).tell({&to, 1}, false);
   }

@@ -153,13 +153,16 @@ std::optional<Origin> Deltas::waits_for(const Delta& delta) const {
 void Deltas::begin_closed(std::span<const Delta* const> deltas) {
   ClosedDelta delta;
   delta.to = vnode.roles.receivers;
+  // With a replica that is down, the purge would be sent again with every write until it returns.
+  std::erase_if(delta.to, [&](NodeNumber node) { return contains(turn.suspected_peers, node); });
+  if (delta.to.empty()) return;
   std::vector<Dot> dots;
   for (const Delta* each : deltas) {
     dots.push_back(each->logged.dot);
     if (const auto origin = waits_for(*each)) delta.origins.push_back(*origin);
   }
   CausalDelta causal_delta =
-      CausalDelta::of_dots(CausalDeltaReader(*this).begin(), std::move(dots));
+      CausalDelta::of_dots(CausalDeltaReader(*this).begin(delta.to), std::move(dots));
   vnode.tasks.start(CollectTask{std::move(delta), std::move(causal_delta)});
 }
 
@@ -193,7 +196,9 @@ void Deltas::begin_push(KeyPush push) {
   if (by_dot && only_here) {
     return Acknowledgements(*this).send_ack(waiter, !vnode.roles.serves());
   }
-  const CausalDelta::Bounds bounds = CausalDeltaReader(*this).begin();
+  std::vector<NodeNumber> others = push.targets;
+  std::erase(others, vnode.self.node);
+  const CausalDelta::Bounds bounds = CausalDeltaReader(*this).begin(others);
   CausalDelta causal_delta =
       by_dot ? CausalDelta::of_dots(bounds, {push.dot})
              : CausalDelta::of_entries(bounds, push.bucket, push.key, push.subkeys);

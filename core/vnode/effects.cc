@@ -183,7 +183,9 @@ std::optional<Dot> Effects::clear_entries(KeyTask& task, Hlc hlc, const CausalTo
     const bool changed = std::find(touched.begin(), touched.end(), subkey) != touched.end();
     if (!changed) bring_along(task, std::move(subkey), touched);
   }
-  Writes(*this).log_dot(task, dot, std::move(touched), purge);
+  // A step that others follow is indexed like a purge, so that a causal delta never omits it.
+  const bool continued = task.load.more && std::holds_alternative<MutateTask>(task.what);
+  Writes(*this).log_dot(task, dot, std::move(touched), purge || continued);
   return dot;
 }
 

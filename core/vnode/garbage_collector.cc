@@ -1,6 +1,6 @@
 // The garbage collector. Entries are indexed by the time at which they should be examined
-// (Table::kDue). A scan reads one page a tick, so that a turn is not held up when many entries
-// expire at once.
+// (Table::kDue). A scan reads one page per sync interval. If it falls behind, it reads one page
+// per commit, which keeps up with the writes and still bounds the length of a turn.
 #include "core/vnode/garbage_collector.h"
 
 #include <algorithm>
@@ -31,61 +31,105 @@ namespace {
 
 // A retry with a request token that comes later is a new mutation.
 constexpr uint64_t kAnswerLifeMs = 10 * 60 * 1000;
+constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 
 }  // namespace
 
 void GarbageCollector::begin(ScanTask::Kind kind) {
   if (vnode.corrupt() || vnode.scans.under_way(kind)) return;
-  vnode.scans.begin(kind);
-  scan(kind);
+  vnode.scans.begin(kind,
+                    kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
+  scan(kind, turn.env.knobs.vnode.sweep_page_records);
 }
 
 void GarbageCollector::begin_log() {
-  if (may_forget() && !turn.env.buggify(VnodeSite::kForgetsLater) && vnode.log.take_news())
-    begin(ScanTask::Kind::kForget);
+  if (!turn.env.buggify(VnodeSite::kForgetsLater)) begin(ScanTask::Kind::kForget);
 }
 
 void GarbageCollector::go_on() {
   for (const ScanTask::Kind kind : Scans::kKinds) {
-    if (vnode.scans.ready(kind)) scan(kind);
+    if (vnode.scans.ready(kind)) scan(kind, turn.env.knobs.vnode.sweep_page_records);
   }
 }
 
+void GarbageCollector::continue_fast_scans() {
+  const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  for (const ScanTask::Kind kind : Scans::kKinds) {
+    if (!vnode.scans.behind(kind) || !vnode.scans.ready(kind) || vnode.gone()) continue;
+    // The tasks of the last page may still be waiting for the disk.
+    if (kind == ScanTask::Kind::kDue && vnode.tasks.size() > knobs.fast_page_records) continue;
+    if (turn.background.fast_scans.acquire(vnode.id, knobs.fast_scans_max, now_us,
+                                           now_us + kFastScanLeaseUs))
+      scan(kind, knobs.fast_page_records);
+  }
+}
+
+// A dot that the announced clocks of all receivers have will never be requested again (D15).
+// Returns the end of the first range of such dots that is still in the log.
+std::optional<Dot> GarbageCollector::next_trim_target() const {
+  const crdt::VersionVector acknowledged = vnode.peers.acknowledged(
+      vnode.durable.clock.base(), vnode.roles.receivers, vnode.peer_context(turn.configuration));
+  for (const auto& [replica, counter] : acknowledged.components()) {
+    if (!vnode.log.trimmed().covers(Dot{replica, counter})) return Dot{replica, counter};
+  }
+  return std::nullopt;
+}
+
 // Reads the next page of a scan.
-void GarbageCollector::scan(ScanTask::Kind kind) {
+void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
   static constexpr Table kTables[] = {Table::kDue, Table::kAnswers, Table::kDots};
   const Table table = kTables[int(kind)];
   const std::string& seen = vnode.scans.seen(kind);
+  ScanTask task{kind};
   ReadRequest request = whole(table);
   if (!seen.empty()) request.begin = seen + '\0';
   if (kind == ScanTask::Kind::kDue) {
-    const Hlc now = vnode.time.tick(turn.env.clock.now());
-    request.end = record_key(vnode.id, table, due_name(now, {}));
-    if (request.begin >= request.end) return vnode.scans.end(kind);
+    request.end = record_key(vnode.id, table, due_name(vnode.scans.until(kind), {}));
+    if (request.begin >= request.end) return end_scan(kind);
+  } else if (kind == ScanTask::Kind::kForget) {
+    const std::optional<Dot> last = next_trim_target();
+    if (!last) return end_scan(kind);
+    task.last = *last;
+    KeyRange untrimmed = vnode.log.untrimmed(*last);
+    request.begin = std::move(untrimmed.begin);
+    request.end = std::move(untrimmed.end);
   }
-  request.limit_records = uint32_t(turn.env.knobs.vnode.sweep_page_records);
-  if (turn.env.buggify(VnodeSite::kSweepPageOfOne)) request.limit_records = 1;
+  request.limit_records = turn.env.buggify(VnodeSite::kSweepPageOfOne) ? 1 : uint32_t(records);
+  request.limit_bytes = kDotBytesMax;
+  request.background = true;
   std::optional<ReadResult> result = read(request);
   if (!result) {
     vnode.scans.wait(kind);
-    vnode.tasks.park(ScanTask{kind});
+    vnode.tasks.park(task);
     return;
   }
-  take_page(ScanTask{kind}, *std::move(result));
+  take_page(task, *std::move(result));
+}
+
+void GarbageCollector::end_scan(ScanTask::Kind kind) {
+  vnode.scans.end(kind);
+  if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
 }
 
 void GarbageCollector::take_page(const ScanTask& task, ReadResult result) {
   note_damage(result.status);
+  if (!result.status.ok() || vnode.gone()) return end_scan(task.kind);
   vnode.scans.take(task.kind, result);
-  if (!result.status.ok()) return;
   switch (task.kind) {
     case ScanTask::Kind::kDue:
-      return take_due(result);
+      take_due(result);
+      break;
     case ScanTask::Kind::kAnswers:
-      return take_answers(result);
+      take_answers(result);
+      vnode.scans.set_behind(task.kind);
+      break;
     case ScanTask::Kind::kForget:
-      return take_log(result);
+      take_log(task.last, result);
+      break;
   }
+  if (vnode.scans.behind(task.kind)) open().resumes_scans = true;
+  if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
 }
 
 void GarbageCollector::take_due(const ReadResult& result) {
@@ -103,6 +147,11 @@ void GarbageCollector::take_due(const ReadResult& result) {
         SweepTask{std::string(entry.subkey), Hlc{read_big_endian<uint64_t>(name)}, std::nullopt};
     vnode.tasks.start(std::move(task));
   }
+  if (!result.more) return;
+  // Entries beyond the stable time cannot be deleted yet, so there is no reason to hurry.
+  const std::string_view last =
+      std::string_view(result.records.back().key).substr(kTablePrefixBytes);
+  if (last < due_name(vnode.stable.stable, {})) vnode.scans.set_behind(ScanTask::Kind::kDue);
 }
 
 void GarbageCollector::plan(KeyTask& task) {
@@ -209,26 +258,22 @@ void GarbageCollector::take_answers(const ReadResult& result) {
   }
 }
 
-// A dot that the announced clocks of all owners have will never be asked for again (D15).
-void GarbageCollector::take_log(const ReadResult& result) {
+// The page holds records of one replica, up to `last`.
+void GarbageCollector::take_log(const Dot& last, const ReadResult& result) {
+  constexpr ScanTask::Kind kKind = ScanTask::Kind::kForget;
   for (const Record& row : result.records) {
     Dot dot;
     pb::DotRecord record;
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) continue;
-    if (!vnode.peers.all_have(dot, vnode.peer_context(turn.configuration))) continue;
-    if (turn.env.buggify(VnodeSite::kKeepsDot)) continue;
     const absl::Status opened = open_record(row.key, row.value, &record);
     note_damage(opened);
-    if (!opened.ok()) return;
-    CommitGroup& group = open();
-    group.forgets = true;
-    vnode.log.forget(dot, record, family(), group.batch);
+    if (!opened.ok() || turn.env.buggify(VnodeSite::kKeepsDot)) return end_scan(kKind);
+    vnode.log.forget(dot, record, family(), open().batch);
+    vnode.log.set_trimmed(dot);
   }
-}
-
-bool GarbageCollector::may_forget() const {
-  const auto forgets = [](const CommitGroup& group) { return group.forgets; };
-  return !vnode.scans.under_way(ScanTask::Kind::kForget) && !vnode.uncommitted.any(forgets);
+  if (result.more) return vnode.scans.set_behind(kKind);
+  vnode.log.set_trimmed(last);
+  begin(kKind);  // with the next replica
 }
 
 void GarbageCollector::begin_strips() {

@@ -15,10 +15,12 @@ class GarbageCollector : Part {
 
   // Begins a scan, if none of its kind is under way.
   void begin(ScanTask::Kind kind);
-  // Begins the scan of the dot log, if anything has happened that may allow records to be deleted.
+  // Begins the scan of the dot log, if all receivers have acknowledged some of its records.
   void begin_log();
   // Reads the next page of each scan that is under way.
   void go_on();
+  // Reads the next page of each scan that is behind, if the shard's limit allows it.
+  void continue_fast_scans();
   // Examines a page of a scan.
   void take_page(const ScanTask& task, ReadResult result);
   // Plans what a due entry needs, and once that is loaded, deletes or purges the entry. False: it
@@ -35,11 +37,12 @@ class GarbageCollector : Part {
   void strip(KeyTask& task);
 
  private:
-  void scan(ScanTask::Kind kind);
-  bool may_forget() const;
+  void scan(ScanTask::Kind kind, uint64_t records);
+  std::optional<crdt::Dot> next_trim_target() const;
+  void end_scan(ScanTask::Kind kind);
   void take_due(const ReadResult& result);
   void take_answers(const ReadResult& result);
-  void take_log(const ReadResult& result);
+  void take_log(const crdt::Dot& last, const ReadResult& result);
   bool purge(KeyTask& task);
   bool knows_renewals(const Bucket& bucket, Hlc deadline) const;
 };

@@ -13,18 +13,16 @@ class Gossip : Part {
  public:
   explicit Gossip(const Part& part) : Part(part) {}
 
-  // Begins a round to a peer, if it lacks anything and none is under way.
-  void begin(NodeNumber to);
+  // Begins a round if the peer lacks only a few dots. A larger backlog is left to the peer, which
+  // requests it at its own pace (catch_up.h). The peer is known to be receiving the deltas of the
+  // replicas in `streaming`, so their newest dots are not sent again.
+  void repair(NodeNumber to, const std::vector<crdt::ReplicaId>& streaming);
+  // Begins the round that the peer has requested.
+  void serve(NodeNumber to);
   void end(const GossipRound& round, const CausalDelta& causal_delta, bool complete);
 
  private:
-  // At most `most` of the dots after `after` that the peer lacks, in order; without `of_others`
-  // only those that this node has issued.
-  std::vector<crdt::Dot> missing(const PeerView& peer, const std::optional<crdt::Dot>& after,
-                                 bool of_others, uint64_t most) const;
-  void ask_to_fetch(NodeNumber to, const crdt::Dot& unlogged);
-  uint64_t patience_us() const;
-  uint64_t relay_patience_us() const;
+  void begin(NodeNumber to, bool requested, const std::vector<crdt::ReplicaId>& streaming);
 };
 
 }  // namespace vordb::vnode

@@ -7,6 +7,7 @@
 
 #include "core/env/vnode_sites.h"
 #include "core/storage/codec.h"
+#include "core/vnode/writes.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
@@ -26,6 +27,25 @@ Progress Loads::load(KeyTask& task, ReadResult* arrived) {
     arrived = nullptr;
   }
   return load_probes(task, arrived);
+}
+
+// A range read takes a round trip to the disk's threads while the key is latched. Without this, a
+// hot key that is not cached would complete one task per round trip.
+void Loads::inherit(KeyTask& task, Load&& previous) {
+  Load& load = task.load;
+  const bool mutates = std::holds_alternative<MutateTask>(task.what);
+  if (!previous.status.ok() || !(mutates || std::holds_alternative<MergeTask>(task.what))) return;
+  if (previous.complete && load.limit == 0) {
+    load.state = std::move(previous.state);
+    load.complete = true;
+    load.whole_range = false;
+    load.points.clear();
+  }
+  if (previous.purges_probed) {
+    load.found = previous.found || Writes(*this).logs_undurably(task, &LoggedKey::purge);
+    load.purges_probed = true;
+    load.probes.clear();
+  }
 }
 
 Progress Loads::load_token(KeyTask& task, ReadResult* arrived) {
@@ -105,6 +125,7 @@ void Loads::take_range(KeyTask& task, const ReadResult& result) {
     load.state.set(name.subkey, std::move(entry));
   }
   const bool whole = load.status.ok() && !load.more && !load.range_after;
+  load.complete = whole;
   if (whole && load.uncommitted.empty() && !turn.env.buggify(VnodeSite::kKeepsNoLoad)) {
     turn.cache.put(task.hash, task.bucket, task.key, std::make_shared<KeyState>(load.state));
   }

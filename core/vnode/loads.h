@@ -17,6 +17,8 @@ class Loads : Part {
   // Reads all that `task.load` names. `arrived`: the result that the task was parked for, if any.
   // kWaiting: the disk does not answer at once, and the task was parked.
   Progress load(KeyTask& task, ReadResult* arrived);
+  // Replaces planned reads by what the previous task of the key has loaded and kept up to date.
+  void inherit(KeyTask& task, Load&& previous);
 
  private:
   Progress load_token(KeyTask& task, ReadResult* arrived);

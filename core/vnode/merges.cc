@@ -20,8 +20,10 @@ namespace vordb::vnode {
 using crdt::Entry;
 using crdt::ReplicaId;
 
-void Merges::take_in(const pb::Updates& updates, const ReplicaId& from, uint64_t pv) {
+void Merges::take_in(const pb::Updates& updates, const ReplicaId& from, uint64_t pv,
+                     bool background) {
   MergeTask common;
+  common.background = background;
   common.pv = pv;
   common.from = from;
   common.base = vector_from_pb(updates.base());

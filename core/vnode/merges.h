@@ -17,7 +17,8 @@ class Merges : Part {
   explicit Merges(const Part& part) : Part(part) {}
 
   // `pv`: the placement's version at the sender.
-  void take_in(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv);
+  void take_in(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
+               bool background = false);
   // Starts the task of one key; `common` has what all keys of the message share. False: the update
   // cannot be merged.
   bool take_in_key(const pb::KeyUpdate& update, const MergeTask& common);

@@ -63,21 +63,30 @@ void Mutations::begin(KeyMutation&& mutation) {
   task.bucket = mutation.bucket;
   task.hash = mutation.key_hash;
   task.key = mutation.key;
-  task.what.emplace<MutateTask>().mutation = std::move(mutation);
+  MutateTask& mutate = task.what.emplace<MutateTask>();
+  if (mutation.timeout_ms != 0)
+    mutate.deadline_us = turn.env.clock.monotonic_us() + uint64_t{mutation.timeout_ms} * 1000;
+  mutate.mutation = std::move(mutation);
   vnode.tasks.start(std::move(task));
+}
+
+// Once true, it stays true, so a mutation that skipped its reads is never applied.
+bool Mutations::is_overdue(const MutateTask& mutate) const {
+  return mutate.dots.empty() && turn.env.clock.monotonic_us() > mutate.deadline_us;
 }
 
 void Mutations::plan(KeyTask& task) {
   const MutateTask& mutate = std::get<MutateTask>(task.what);
   const KeyMutation& m = mutate.mutation;
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  if (!bucket) return;
+  if (!bucket || is_overdue(mutate)) return;
   Load& load = task.load;
   if (!m.request_token.empty()) load.token = m.request_token;
   const bool deadline = bucket->has_deadlines();
   if (deadline) load.points.push_back(crdt::meta_subkey());
   if (deadline && vnode.log.holds_purges() && !vnode.sole_owner()) {
     load.probes.push_back(vnode.log.purges(task.bucket, task.key));
+    load.purges_probed = true;
   }
   if (mutate.purging || (m.operation == Operation::kDelete && is_collection(*bucket))) {
     load.whole_range = true;
@@ -130,6 +139,10 @@ bool Mutations::apply(KeyTask& task) {
   if (vnode.corrupt()) return refuse(damaged());
   if (!task.load.status.ok()) return refuse(unreadable());
   if (task.load.answer) return answered_before(task);
+  if (is_overdue(mutate)) {
+    return refuse(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
+                           "retry later"));
+  }
   // A coordinator that is ahead may know of owners that answered tokens in between.
   if (!m.request_token.empty() && (!vnode.knows_answers() || m.pv > vnode.roles.pv))
     return refuse(unsure_of_token());

@@ -22,6 +22,7 @@ class Mutations : Part {
 
  private:
   std::optional<ClientError> refusal(const KeyMutation& mutation) const;
+  bool is_overdue(const MutateTask& mutate) const;
   bool answered_before(KeyTask& task);
   bool purge_step(KeyTask& task, Hlc hlc);
 };

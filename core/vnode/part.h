@@ -43,7 +43,9 @@ struct Part {
   std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& arrived,
                                         MakeRequest&& request) {
     if (ReadResult* came = std::exchange(arrived, nullptr)) return std::move(*came);
-    std::optional<ReadResult> result = read(request());
+    ReadRequest next = request();
+    next.background = is_background(task);
+    std::optional<ReadResult> result = read(next);
     if (!result) vnode.tasks.park(std::move(task));
     return result;
   }

@@ -73,7 +73,7 @@ void Reads::begin(KeyRead&& read) {
 std::optional<CachedKey> Reads::find_cached(const CachedRead& read) {
   if (read.now_ms != 0) take_time(read.now_ms);
   if (read.pv != vnode.roles.pv || !vnode.roles.serves() || vnode.gone() || vnode.corrupt() ||
-      !vnode.status.fenced || !vnode.status.synced)
+      !vnode.status.fenced || !vnode.status.synced || vnode.stale())
     return std::nullopt;
   const KeyState* state = turn.cache.look(read.key_hash, read.bucket, read.key);
   if (!state || turn.env.buggify(VnodeSite::kReadsPastCache)) return std::nullopt;
@@ -217,6 +217,7 @@ void Reads::answer_state(const KeyRead& read, std::shared_ptr<const KeyState> st
   reply.context = context_of(*reply.state, judged_ms, token);
   reply.moved = read.pv != vnode.roles.pv;
   reply.base = std::move(base);
+  reply.stale = vnode.stale();
   const bool held = shows_expiry(*reply.state, judged_ms);
   deliver(to_coordinator(vnode.self.node, read, std::move(reply)), read.pv, held);
 }

@@ -16,6 +16,7 @@
 #include "core/vnode/agreement.h"
 #include "core/vnode/garbage_collector.h"
 #include "core/vnode/merges.h"
+#include "core/vnode/state/key_update.h"
 #include "core/vnode/state/session_number.h"
 #include "core/vnode/writes.h"
 #include "proto/peer.pb.h"
@@ -59,6 +60,7 @@ void SnapshotReceiver::take_in(const pb::SnapshotPart& part, const ReplicaId& fr
   common.from = from;
   common.base = reception.rest().base;
   common.hlc = Hlc{part.updates().hlc()};
+  common.background = true;
   common.fetch = part.receiver_session();
   turn.metrics.exchanged.received_bytes += part.ByteSizeLong();
   for (const pb::KeyUpdate& key : part.updates().keys()) {
@@ -69,6 +71,7 @@ void SnapshotReceiver::take_in(const pb::SnapshotPart& part, const ReplicaId& fr
   for (const pb::TokenAnswer& answer : part.answers()) {
     Acknowledgements(*this).remember_answer({answer.token(), from_pb(answer.answer())});
   }
+  for (const pb::KeyUpdate& update : part.log()) settle_merged(update);
   if (!reception.take_log(part, vnode.roles.epoch, vnode.clock)) return end();
   // The rate that the operator allows is shared by the fetches of this shard.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
@@ -79,6 +82,18 @@ void SnapshotReceiver::take_in(const pb::SnapshotPart& part, const ReplicaId& fr
     return advance();
   }
   if (cost_us < kPulseUs) ask();
+}
+
+void SnapshotReceiver::settle_merged(const pb::KeyUpdate& update) {
+  std::vector<LoggedDot> dots;
+  if (!turn.configuration.bucket(update.bucket_id()) || !take_dots(update, &dots)) return;
+  const KeyTask task = KeyTask::of(update.bucket_id(), update.key());
+  for (const LoggedDot& logged : dots) {
+    if (vnode.clock.contains(logged.dot) || !vnode.reception.can_settle(task, logged)) continue;
+    Writes(*this).settle(logged.dot);
+    if (logged.answer) Acknowledgements(*this).remember_answer(*logged.answer);
+    Writes(*this).write_log(task, logged);
+  }
 }
 
 void SnapshotReceiver::pulse() {

@@ -6,8 +6,9 @@
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::pb {
+class KeyUpdate;
 class SnapshotPart;
-}
+}  // namespace vordb::pb
 
 namespace vordb::vnode {
 
@@ -29,6 +30,7 @@ class SnapshotReceiver : Part {
  private:
   void ask();
   void finish();
+  void settle_merged(const pb::KeyUpdate& update);
   void settle_log(const SnapshotRest& rest);
   void end();
 };

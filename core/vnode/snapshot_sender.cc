@@ -90,7 +90,8 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
   }
   if (session.begin.table == Table::kEntries) {
     const CausalDelta::Bounds bounds{vnode.id, session.view, turn.options.max_reply_bytes,
-                                     BodyLimits::of(turn.env.knobs.vnode)};
+                                     BodyLimits::of(turn.env.knobs.vnode),
+                                     crdt::VnodeClock(vnode.log.trimmed())};
     if (!task.page) task.page = SnapshotPage(bounds, part_limits(), session.begin);
     return task.page->next_read(family(), turn.configuration);
   }

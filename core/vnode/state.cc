@@ -77,9 +77,10 @@ void State::take_roles(const Configuration& configuration) {
   roles = roles_of(configuration, id, self.node);
   // Announcements made under another version of the placement do not count for a move.
   if (roles.pv != pv_before) announced.hurry();
-  log.note_news();
   peers.keep_only(roles.others);
   progress.keep_only(roles.others);
+  std::erase_if(catch_up.first_missing,
+                [&](const auto& peer) { return !contains(roles.others, peer.first); });
   lifecycle.keep_move(roles.move);
   if (sole_owner()) status.answers_since = roles.answering_since;
 }

@@ -10,6 +10,7 @@
 #include "core/base/ids.h"
 #include "core/cluster/configuration.h"
 #include "core/crdt/vnode_clock.h"
+#include "core/vnode/peers/catch_up_state.h"
 #include "core/vnode/peers/own_announcements.h"
 #include "core/vnode/peers/peer_progress.h"
 #include "core/vnode/peers/peers.h"
@@ -68,6 +69,7 @@ struct State {
   StableTime stable;
   OwnAnnouncements announced;
   PeerProgress progress;
+  CatchUpState catch_up;
 
   // Moves of the placement, and snapshots.
   SnapshotReception reception;
@@ -99,6 +101,9 @@ struct State {
   // Without unstripped entries and without gaps in the clock, a new mutation can be merged with an
   // entry that was not read.
   bool clean() const { return unstripped.empty() && clock.contiguous(); }
+  // Other owners may hold many writes that this one lacks: it is catching up, or has received no
+  // announcement since its start (D18).
+  bool stale() const { return catch_up.active() || (peers.empty() && !roles.others.empty()); }
   // A newer life of this vnode is known: this one is a clone or a restored backup.
   bool superseded() const { return status.fence.retired(self); }
   size_t waiting() const { return tasks.size() + uncommitted.groups(); }
@@ -127,8 +132,8 @@ struct State {
   // Asserts what holds between two steps.
   void check() const;
   VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped, log, lifecycle, durable,
-               peers, stable, announced, progress, reception, snapshot_sessions, uncommitted, tasks,
-               scans, requests, scrub)
+               peers, stable, announced, progress, catch_up, reception, snapshot_sessions,
+               uncommitted, tasks, scans, requests, scrub)
 };
 
 }  // namespace vordb::vnode

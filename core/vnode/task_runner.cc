@@ -51,10 +51,17 @@ void TaskRunner::resume(Task task, ReadResult result) {
 
 // When the task ends, the next ones of its key run until one waits.
 void TaskRunner::run(KeyTask& task, ReadResult* arrived) {
+  if (!arrived) plan(task);
   while (run_steps(task, arrived)) {
     std::optional<KeyTask> next = vnode.tasks.end(task);
     if (!next) return;
+    // Sweeps and strips do not keep their loaded state up to date.
+    const bool current = std::holds_alternative<MutateTask>(task.what) ||
+                         std::holds_alternative<MergeTask>(task.what);
+    Load previous = current ? std::move(task.load) : Load{};
     task = *std::move(next);
+    plan(task);
+    Loads(*this).inherit(task, std::move(previous));
     arrived = nullptr;
   }
 }
@@ -63,10 +70,12 @@ void TaskRunner::run(KeyTask& task, ReadResult* arrived) {
 // work of a turn and the size of a batch, however large the key is.
 bool TaskRunner::run_steps(KeyTask& task, ReadResult* arrived) {
   for (;; arrived = nullptr) {
-    if (!arrived) plan(task);
     if (Loads(*this).load(task, arrived) == Progress::kWaiting) return false;
     if (apply(task)) return true;
-    if (!task.load.more) continue;
+    if (!task.load.more) {
+      plan(task);
+      continue;
+    }
     vnode.tasks.latch(task);
     open().resting.push_back(std::move(task));
     return false;

@@ -13,6 +13,7 @@
 #include "core/cluster/configuration.h"
 #include "core/env/env.h"
 #include "core/vnode/metrics.h"
+#include "core/vnode/state/background_limits.h"
 #include "core/vnode/state/hlc_upper_bound.h"
 #include "core/vnode/state/key_cache.h"
 
@@ -29,9 +30,11 @@ struct Turn {
   HlcUpperBound& hlc_upper_bound;
   uint32_t& fetches;  // snapshots that vnodes of this shard are receiving
   VnodeMetrics& metrics;
+  BackgroundLimits& background;
   bool clock_ahead = false;   // this node's clock is too far ahead: it takes no mutations
   bool disk_stalled = false;  // requests are rejected
-  std::span<const NodeNumber> blocked_peers = {};  // see PeersSuspected::blocked
+  std::span<const NodeNumber> blocked_peers = {};    // see PeersSuspected::blocked
+  std::span<const NodeNumber> suspected_peers = {};  // and PeersSuspected::nodes
 };
 
 // How often pulse() comes.

@@ -9,6 +9,7 @@
 #include "core/vnode/acknowledgements.h"
 #include "core/vnode/agreement.h"
 #include "core/vnode/announcements.h"
+#include "core/vnode/catch_up.h"
 #include "core/vnode/commits.h"
 #include "core/vnode/deltas.h"
 #include "core/vnode/garbage_collector.h"
@@ -100,8 +101,8 @@ void Vnode::receive(const pb::PeerMessage& message, const Part& part) {
     Merges(part).take_in(message.push(), from, message.pv());
   } else if (message.has_gossip()) {
     const pb::Updates& updates = message.gossip();
-    if (!updates.keys().empty() || !updates.voids().empty()) state_.announced.owe(from.node);
-    Merges(part).take_in(updates, from, message.pv());
+    CatchUp(part).record_batch(from.node, updates);
+    Merges(part).take_in(updates, from, message.pv(), true);
     if (!updates.unlogged()) return;
     TaskRunner(part).run_started();  // what they bring need not be requested
     SnapshotReceiver(part).consider(from.node);
@@ -205,12 +206,25 @@ void Vnode::pulse(Turn& turn) {
     GarbageCollector(part).begin_strips();
     SnapshotReceiver(part).pulse();
   });
+  if (has_backlog()) resume_backlog(turn);
+}
+
+void Vnode::resume_backlog(Turn& turn) {
+  act(turn, [&](const Part& part) {
+    Announcements(part).continue_catch_up();
+    GarbageCollector(part).continue_fast_scans();
+  });
 }
 
 bool Vnode::has_pulse() const {
   const bool announces = state_.announced.in_a_hurry() && !state_.gone() && !state_.sole_owner();
   return announces || !state_.unstripped.empty() || state_.reception.wanted() != 0 || fetching() ||
-         !state_.snapshot_sessions.empty();
+         !state_.snapshot_sessions.empty() || has_backlog();
+}
+
+uint64_t Vnode::dot_log_records() const {
+  if (state_.sole_owner()) return 0;
+  return state_.durable.known().count_missing(crdt::VnodeClock(state_.log.trimmed()));
 }
 
 void Vnode::flush(Turn& turn) { Commits({state_, turn}).flush(); }

@@ -18,6 +18,7 @@
 //   replication  deltas               sends each durable mutation at once, and repairs
 //                gossip               sends what a peer lacks
 //                causal_delta_reader  reads the causal deltas for these two
+//                catch_up             requests a large backlog from one peer
 //                merges               merges what other owners send
 //                announcements        tells the other owners this one's clock and times
 //                agreement            fence, seals and stable time, which follow from announcements
@@ -92,6 +93,9 @@ class Vnode {
   // Every tick of the shard, while has_pulse(): work that does not wait for the sync interval.
   void pulse(Turn& turn);
   bool has_pulse() const;
+  // Continues a catch-up or a garbage collection that may be waiting for the shard's limits.
+  void resume_backlog(Turn& turn);
+  bool has_backlog() const { return catching_up() || state_.scans.any_behind(); }
   // Commits the open commit group.
   void flush(Turn& turn);
 
@@ -120,6 +124,9 @@ class Vnode {
   // As far as this vnode knows, all owners hold the same data, and it waits for no stable time.
   bool settled(const Configuration& configuration) const { return state_.settled(configuration); }
   bool fetching() const { return state_.reception.under_way(); }
+  bool catching_up() const { return state_.catch_up.active(); }
+  // An upper bound: after a start, old dots count until all receivers have announced them.
+  uint64_t dot_log_records() const;
   bool scrubbing() const { return state_.scrub.under_way(); }
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
     return state_.unacknowledged_dots();

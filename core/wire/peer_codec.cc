@@ -102,6 +102,7 @@ void put(const KeyMutation& from, pb::PeerMessage* out) {
   put_token(from.seen.get(), to->mutable_context());
   to->set_request_token(from.request_token);
   to->set_wants_acks(from.wants_acks);
+  to->set_timeout_ms(from.timeout_ms);
 }
 
 void put(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -140,6 +141,7 @@ void put(const KeyReadReply& from, pb::PeerMessage* out) {
     }
   }
   to_pb(from.base, to->mutable_base());
+  to->set_stale(from.stale);
   to->set_more(from.more);
   to->set_context(from.context);
   to->set_now_ms(from.now_ms);
@@ -203,6 +205,7 @@ absl::Status take(const pb::PeerMessage& message, KeyMutation* to) {
   to->now_ms = from.now_ms();
   to->request_token = from.request_token();
   to->wants_acks = from.wants_acks();
+  to->timeout_ms = from.timeout_ms();
   return take_token(from.context(), &to->seen);
 }
 
@@ -244,6 +247,7 @@ absl::Status take(const pb::PeerMessage& message, KeyReadReply* to) {
   to->now_ms = from.now_ms();
   to->node = message.from_node();
   to->base = vector_from_pb(from.base());
+  to->stale = from.stale();
   to->moved = from.moved();
   return take_entries(from.entries(), &to->state);
 }

@@ -19,7 +19,7 @@ constexpr const char* kVnodeSites[] = {
     "keeps_no_write",   "step_of_one",        "list_page_of_one",   "writes_for_nothing",
     "record_again",     "announces_later",    "announces_again",    "announcement_asks",
     "answers_twice",    "acks_twice",         "refuses_ack",        "drops_early_ack",
-    "delta_twice",      "delta_ends_early",   "gossips_again",      "gossips_for_others",
+    "delta_twice",      "delta_ends_early",   "gossips_in_flight",  "catches_up_early",
     "gossips_later",    "gossip_of_one_dot",  "body_of_one_key",    "refuses_push",
     "push_twice",       "fetch_ends",         "fetches_later",      "fetches_anyway",
     "pull_twice",       "pulls_at_once",      "giver_forgets",      "giver_loses_patience",

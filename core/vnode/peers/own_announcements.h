@@ -26,6 +26,9 @@ class OwnAnnouncements {
 
   // The peer has sent gossip and may have more: once that is merged durably, it is told.
   void owe(NodeNumber peer) { owed_ = peer; }
+  void cancel_owed(NodeNumber peer) {
+    if (owed_ == peer) owed_ = 0;
+  }
   // 0: no peer.
   NodeNumber take_owed() { return std::exchange(owed_, 0); }
 

@@ -1,6 +1,7 @@
 // An owner's announcement (D2), as the other owners keep it: its clock, its times and its fence.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "core/base/fields.h"
@@ -30,6 +31,9 @@ struct PeerView {
   // The dots that the owner need not be sent: those that it holds, and those that it counts as seen
   // though no owner holds them.
   crdt::VnodeClock seen() const;
+  uint64_t seen_base(const crdt::ReplicaId& id) const {
+    return std::max(clock.base_of(id), sealed.get(id));
+  }
   bool has_seen(const crdt::Dot& dot) const { return clock.contains(dot) || sealed.covers(dot); }
   VORDB_FIELDS(PeerView, replica, clock, sealed, hlc, stable, fence, contexts, epoch, pv, fenced,
                complete, content)

@@ -41,6 +41,21 @@ bool Peers::all_have(const crdt::Dot& dot, const PeerContext& at) const {
   });
 }
 
+crdt::VersionVector Peers::acknowledged(const crdt::VersionVector& base,
+                                        std::span<const NodeNumber> nodes,
+                                        const PeerContext& at) const {
+  crdt::VersionVector common;
+  for (auto [replica, counter] : base.components()) {
+    for (const NodeNumber node : nodes) {
+      const PeerView* view = counting(node, at);
+      if (!view) return {};
+      counter = std::min(counter, view->seen_base(replica));
+    }
+    common.raise(replica, counter);
+  }
+  return common;
+}
+
 std::optional<std::vector<const PeerView*>> Peers::agreeing(const PeerContext& at) const {
   std::vector<const PeerView*> views;
   for (const NodeNumber node : at.roles.others) {

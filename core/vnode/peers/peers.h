@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "core/base/fields.h"
@@ -25,6 +26,7 @@ struct PeerContext {
 
 class Peers {
  public:
+  bool empty() const { return views_.empty(); }
   // Null: the node has announced nothing.
   const PeerView* find(NodeNumber node) const;
   // Stores an announcement. Announcements may arrive out of order; of one life the later one has
@@ -36,8 +38,11 @@ class Peers {
 
   // The node's announcement; null: there is none that counts.
   const PeerView* counting(NodeNumber node, const PeerContext& at) const;
-  // Every receiver has announced that it has the dot (D15).
+  // Every receiver has announced that it has the dot.
   bool all_have(const crdt::Dot& dot, const PeerContext& at) const;
+  // The part of `base` that each of `nodes` has announced without gaps (D15).
+  crdt::VersionVector acknowledged(const crdt::VersionVector& base,
+                                   std::span<const NodeNumber> nodes, const PeerContext& at) const;
   // The announcements of all other owners, if all of them take part and know the same lives and
   // removals: only then may anything be sealed or become stable (D9 and D10).
   std::optional<std::vector<const PeerView*>> agreeing(const PeerContext& at) const;

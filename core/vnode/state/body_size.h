@@ -19,8 +19,9 @@ struct BodyLimits {
 
   size_t bytes_max = SIZE_MAX;
   size_t dots_max = SIZE_MAX;
-  size_t asked_max = SIZE_MAX;  // requested dots
-  VORDB_FIELDS(BodyLimits, bytes_max, dots_max, asked_max)
+  size_t asked_max = SIZE_MAX;           // requested dots
+  uint32_t entry_dots_max = UINT32_MAX;  // per entry and replica, in addition to the newest
+  VORDB_FIELDS(BodyLimits, bytes_max, dots_max, asked_max, entry_dots_max)
 };
 
 struct BodySize {

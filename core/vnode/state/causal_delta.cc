@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/crdt/set.h"
+#include "core/crdt/entry.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/key_update.h"
@@ -24,6 +24,15 @@ namespace {
 // Approximate size of a dot in a message, without the names of its entries.
 constexpr size_t kDotBytes = 48;
 
+// The dot at the end of a key of the log or of one of its indexes.
+std::optional<Dot> dot_of(const Record& row) {
+  Dot dot;
+  if (row.key.size() < kDotNameBytes ||
+      !parse_dot_name(std::string_view(row.key).substr(row.key.size() - kDotNameBytes), &dot))
+    return std::nullopt;
+  return dot;
+}
+
 }  // namespace
 
 CausalDelta CausalDelta::of_dots(const Bounds& bounds, std::vector<Dot> dots) {
@@ -36,11 +45,10 @@ CausalDelta CausalDelta::of_dots(const Bounds& bounds, std::vector<Dot> dots) {
 CausalDelta CausalDelta::of_entries(const Bounds& bounds, BucketId bucket, std::string key,
                                     const std::vector<std::string>& subkeys) {
   CausalDelta causal_delta(bounds);
-  Work& work = causal_delta.work_.emplace(Work{});
+  Work& work = causal_delta.works_.emplace_back();
   work.key.bucket = bucket;
   work.key.key = std::move(key);
-  work.subkeys.insert(subkeys.begin(), subkeys.end());
-  work.untouched = subkeys;
+  for (const std::string& subkey : subkeys) add_subkey(work, subkey);
   return causal_delta;
 }
 
@@ -52,50 +60,67 @@ ReadRequest CausalDelta::point(Family data, Table table, std::string_view name) 
   return request;
 }
 
+// The records of the requested dots are read first, so that each key is collected only once.
 std::optional<ReadRequest> CausalDelta::next_read(Family data) {
-  if (!base_) {
+  if (!clock_) {
     reading_ = Reading::kBase;
     ReadRequest request = read_stored(bounds_.id);
     request.snapshot = bounds_.view;
     return request;
   }
-  if (work_ && work_->bytes > bounds_.key_bytes_max) give_up_work();
-  if (work_) {
-    if (std::optional<ReadRequest> request = read_of_work(data)) return request;
-    for (const LoggedDot& logged : work_->key.dots) settled_.insert(logged.dot);
-    const bool full = size_.fills(work_->bytes, work_->key.dots.size(), bounds_.body);
-    done_.push_back(std::move(work_->key));
-    work_.reset();
-    if (full) return std::nullopt;  // the peer's next announcement shows what it still lacks
-  }
-  while (!wanted_.empty() && settled_.size() < bounds_.body.asked_max) {
-    dot_ = wanted_.back();
-    wanted_.pop_back();
-    if (settled_.contains(dot_) || given_up_.contains(dot_)) continue;
-    reading_ = Reading::kRecord;
-    return point(data, Table::kDots, dot_name(dot_));
+  if (!wanted_.empty()) return read_requested(data);
+  while (next_work_ < works_.size()) {
+    Work& work = works_[next_work_];
+    if (work.bytes > bounds_.key_bytes_max) {
+      if (!unlogged_ && !work.key.dots.empty()) unlogged_ = work.key.dots.front().dot;
+    } else if (std::optional<ReadRequest> request = read_of_work(data)) {
+      return request;
+    } else {
+      for (const LoggedDot& logged : work.key.dots) settled_.insert(logged.dot);
+      // The peer's next announcement shows what it still lacks.
+      if (size_.fills(work.bytes, work.key.dots.size(), bounds_.body)) next_work_ = works_.size();
+      done_.push_back(std::move(work.key));
+    }
+    ++next_work_;
   }
   return std::nullopt;
 }
 
-// The other dots of the key have the same causal delta, so they are given up too.
-void CausalDelta::give_up_work() {
-  given_up_.insert(work_->found.begin(), work_->found.end());
-  if (!unlogged_ && !work_->key.dots.empty()) unlogged_ = work_->key.dots.front().dot;
-  work_.reset();
+// Consecutive dots are read as one range.
+ReadRequest CausalDelta::read_requested(Family data) {
+  reading_ = Reading::kRequested;
+  const Dot first = wanted_.back();
+  const auto next = [&] { return Dot{first.replica, first.counter + run_}; };
+  run_ = 1;
+  while (run_ < wanted_.size() && wanted_[wanted_.size() - 1 - run_] == next()) ++run_;
+  ReadRequest request = point(data, Table::kDots, dot_name(first));
+  if (run_ == 1) return request;
+  request.end = record_key(bounds_.id, Table::kDots, dot_name(next()));
+  request.limit_records = uint32_t(std::min(run_, bounds_.body.asked_max - requested_.dots));
+  request.limit_bytes = bounds_.body.bytes_max;
+  return request;
 }
 
 // First the dots that touched its entries and the entries that these touched, until there are no
 // more; then the entries, in order.
 std::optional<ReadRequest> CausalDelta::read_of_work(Family data) {
-  Work& work = *work_;
-  if (!work.untouched.empty()) {
+  Work& work = works_[next_work_];
+  while (work.searches.empty() && !work.untouched.empty()) plan_searches(work);
+  if (!work.searches.empty()) {
     reading_ = Reading::kTouches;
+    const TouchSearch& search = work.searches.back();
+    const std::string prefix = touched_prefix(work.key.bucket, work.key.key, search.subkey);
     ReadRequest request =
-        point(data, Table::kTouched,
-              touched_prefix(work.key.bucket, work.key.key, work.untouched.back()));
-    work.untouched.pop_back();
-    request.end = prefix_end(request.begin);
+        point(data, Table::kTouched, prefix + dot_name({search.replica, search.from}));
+    request.end = record_key(bounds_.id, Table::kTouched,
+                             prefix + dot_name({search.replica, search.last + 1}));
+    request.limit_records = bounds_.body.entry_dots_max;
+    return request;
+  }
+  if (work.omits_dots && !work.purges_read) {
+    reading_ = Reading::kPurges;
+    ReadRequest request = point(data, Table::kPurges, key_begin(work.key.bucket, work.key.key));
+    request.end = record_key(bounds_.id, Table::kPurges, key_end(work.key.bucket, work.key.key));
     request.limit_records = UINT32_MAX;
     return request;
   }
@@ -114,16 +139,47 @@ std::optional<ReadRequest> CausalDelta::read_of_work(Family data) {
   return point(data, Table::kEntries, entry_name(work.key.bucket, work.key.key, subkey_));
 }
 
+void CausalDelta::plan_searches(Work& work) const {
+  for (const crdt::VnodeClock::Replica& replica : clock_->replicas()) {
+    if (bounds_.known.covers(replica)) continue;
+    work.searches.push_back({work.untouched.back(), replica.id,
+                             bounds_.known.base_of(replica.id) + 1,
+                             clock_->highest_of(replica.id)});
+  }
+  work.untouched.pop_back();
+}
+
+// The dots of a register are looked up once its entry is known.
+void CausalDelta::add_subkey(Work& work, const std::string& subkey) {
+  if (work.subkeys.insert(subkey).second && subkey != crdt::kRegisterSubkey)
+    work.untouched.push_back(subkey);
+}
+
+void CausalDelta::add_found(const Dot& dot) {
+  Work& work = works_[next_work_];
+  if (!bounds_.known.contains(dot) && work.found.insert(dot).second) work.unread.push_back(dot);
+}
+
 absl::Status CausalDelta::take(const ReadResult& result, const Configuration& configuration) {
   if (!result.status.ok()) return result.status;
   switch (reading_) {
     case Reading::kBase:
       return take_base(result);
+    case Reading::kRequested:
+      return take_requested(result, configuration);
     case Reading::kTouches:
       take_touches(result);
-      return absl::OkStatus();
+      break;
+    case Reading::kPurges:
+      works_[next_work_].purges_read = true;
+      for (const Record& row : result.records) {
+        if (const std::optional<Dot> dot = dot_of(row)) add_found(*dot);
+      }
+      break;
     case Reading::kRecord:
-      return take_record(result, configuration);
+      // A dot that was not requested may have been deleted from the log: every owner has it.
+      if (!result.records.empty()) return take_record(dot_, result.records[0], configuration);
+      break;
     case Reading::kEntry:
       return take_entry(result);
   }
@@ -135,66 +191,103 @@ absl::Status CausalDelta::take_base(const ReadResult& result) {
   const absl::Status decoded = decode_stored(bounds_.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
   if (!stored.any) return absl::NotFoundError("the vnode has no record yet");
-  base_ = stored.clock.base();
+  clock_ = std::move(stored.clock);
   return absl::OkStatus();
 }
 
-void CausalDelta::take_touches(const ReadResult& result) {
-  for (const Record& row : result.records) {
-    Dot dot;
-    if (!parse_dot_name(std::string_view(row.key).substr(row.key.size() - kDotNameBytes), &dot))
+absl::Status CausalDelta::take_requested(const ReadResult& result,
+                                         const Configuration& configuration) {
+  auto row = result.records.begin();
+  for (; run_ > 0 && (row != result.records.end() || !result.more); --run_) {
+    const Dot dot = wanted_.back();
+    wanted_.pop_back();
+    if (row == result.records.end() || dot_of(*row) != dot) {
+      if (!unlogged_) unlogged_ = dot;
       continue;
-    if (work_->found.insert(dot).second) work_->unread.push_back(dot);
+    }
+    requested_.bytes += row->value.size();
+    ++requested_.dots;
+    if (absl::Status taken = take_record(dot, *row++, configuration); !taken.ok()) return taken;
   }
+  if (requested_.dots >= bounds_.body.asked_max || requested_.bytes >= bounds_.body.bytes_max)
+    wanted_.clear();
+  return absl::OkStatus();
 }
 
-absl::Status CausalDelta::take_record(const ReadResult& result,
-                                      const Configuration& configuration) {
-  if (result.records.empty()) {
-    // A dot that was not requested may have been deleted from the log: every owner has it.
-    if (!work_ && !unlogged_) unlogged_ = dot_;
-    return absl::OkStatus();
+// The disk reads only forward, so the newest dot is found by probing from the end with a growing
+// stride, in a logarithmic number of reads.
+void CausalDelta::take_touches(const ReadResult& result) {
+  Work& work = works_[next_work_];
+  TouchSearch& search = work.searches.back();
+  const bool first_page = search.newest == 0;
+  for (const Record& row : result.records) {
+    const std::optional<Dot> dot = dot_of(row);
+    if (!dot) continue;
+    if (first_page) add_found(*dot);
+    search.newest = dot->counter;
   }
+  if (!result.more) search.last = result.records.empty() ? search.from - 1 : search.newest;
+  work.omits_dots |= result.more;
+  if (search.newest == 0 || search.newest == search.last) {
+    if (search.newest != 0) add_found({search.replica, search.newest});
+    work.searches.pop_back();
+    return;
+  }
+  const uint64_t half = (search.last - search.newest + 1) / 2;
+  search.stride = std::min(half, search.stride * 8);
+  search.from = search.last + 1 - search.stride;
+}
+
+absl::Status CausalDelta::take_record(const Dot& dot, const Record& row,
+                                      const Configuration& configuration) {
   pb::DotRecord record;
-  const absl::Status opened = open_record(result.records[0].key, result.records[0].value, &record);
+  const absl::Status opened = open_record(row.key, row.value, &record);
   if (!opened.ok()) return opened;
   const Bucket* bucket = configuration.bucket(record.bucket_id());
   if (record.is_void() || !bucket) {
     // This also happens to dots that were not requested, if the bucket was dropped meanwhile.
-    if (settled_.insert(dot_).second) voids_.push_back(dot_);
+    if (settled_.insert(dot).second) voids_.push_back(dot);
     return absl::OkStatus();
   }
-  if (!work_) {
-    work_ = Work{};
-    work_->key.bucket = record.bucket_id();
-    work_->key.key = record.key();
-    work_->found.insert(dot_);
+  size_t index = next_work_;
+  if (reading_ == Reading::kRequested) {
+    index =
+        work_of_key_.try_emplace({record.bucket_id(), record.key()}, works_.size()).first->second;
+    if (index == works_.size()) works_.push_back({Key{record.bucket_id(), record.key(), {}, {}}});
   }
-  work_->bytes += kDotBytes + record.token().size();
-  work_->key.dots.push_back(logged_dot(dot_, record));
-  const auto touch = [&](const std::string& subkey) {
-    work_->bytes += subkey.size();
-    if (work_->subkeys.insert(subkey).second) work_->untouched.push_back(subkey);
-  };
-  for (const std::string& subkey : record.subkeys()) touch(subkey);
-  if (bucket->has_deadlines()) touch(crdt::meta_subkey());
+  Work& work = works_[index];
+  work.found.insert(dot);
+  work.bytes += kDotBytes + record.token().size();
+  work.key.dots.push_back(logged_dot(dot, record));
+  for (const std::string& subkey : record.subkeys()) {
+    work.bytes += subkey.size();
+    add_subkey(work, subkey);
+  }
+  if (bucket->has_deadlines()) add_subkey(work, crdt::meta_subkey());
   return absl::OkStatus();
 }
 
 absl::Status CausalDelta::take_entry(const ReadResult& result) {
+  Work& work = works_[next_work_];
   auto entry = std::make_shared<Entry>();  // absent: nothing is live, as of the whole base
   if (!result.records.empty()) {
     const Record& record = result.records[0];
     const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
     if (!decoded.ok()) return decoded;
-    work_->bytes += record.value.size();
+    work.bytes += record.value.size();
   }
-  work_->key.entries.push_back(KeyEntry{std::move(subkey_), std::move(entry)});
+  if (subkey_ == crdt::kRegisterSubkey) {
+    // The live dot of a register wins over all others that touched it, so it alone explains the
+    // entry. This saves the range reads of the index.
+    for (const crdt::LiveDot& live : entry->live) add_found(live.dot);
+    if (entry->live.empty()) work.untouched.push_back(subkey_);
+  }
+  work.key.entries.push_back(KeyEntry{std::move(subkey_), std::move(entry)});
   return absl::OkStatus();
 }
 
 void CausalDelta::add_to(pb::Updates* updates) const {
-  to_pb(*base_, updates->mutable_base());
+  to_pb(clock_->base(), updates->mutable_base());
   for (const Dot& dot : voids_) to_pb(dot, updates->add_voids());
   for (const Key& key : done_) key.add_to(updates);
 }

@@ -212,20 +212,46 @@ TEST_CASE("causal delta: of entries, where a coordinator names them") {
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b"}));
 }
 
-TEST_CASE("causal delta: a key is never cut, a body ends behind the key that fills it") {
+TEST_CASE("causal delta: a hot entry brings its oldest dots, its newest and the purges (D3)") {
+  for (const uint64_t newest : {17, 18, 500, 999, 1000}) {
+    Case c;
+    c.see(1000);
+    std::vector<uint64_t> expected;
+    for (uint64_t counter = 1; counter <= newest; ++counter) {
+      const bool purge = counter == 300;
+      c.log(counter, kForever, "k", elements({"a"}), purge);
+      if (counter <= kBounds.body.entry_dots_max || counter == newest || purge)
+        expected.push_back(counter);
+    }
+    const CausalDelta causal_delta = c.of({1});
+    REQUIRE(causal_delta.keys().size() == 1);
+    CHECK(counters_of(causal_delta.keys()[0]) == expected);
+  }
+}
+
+TEST_CASE("causal delta: dots that the receivers have are left out") {
+  Case c;
+  c.see(4);
+  for (uint64_t counter = 1; counter <= 4; ++counter)
+    c.log(counter, kForever, "k", elements({"a"}));
+  CausalDelta::Bounds bounds = kBounds;
+  bounds.known.raise_base(kUs, 2);
+  CausalDelta causal_delta = CausalDelta::of_dots(bounds, {dot(4)});
+  REQUIRE(c.collect(causal_delta).ok());
+  CHECK(counters_of(causal_delta.keys().at(0)) == std::vector<uint64_t>{3, 4});
+}
+
+TEST_CASE("causal delta: a body has a limited number of requested dots, and each key once") {
   Case c;
   c.see(600);
-  for (uint64_t counter = 1; counter <= 300; ++counter) {
-    c.log(counter, kForever, "k", elements({"a"}));
-  }
-  for (uint64_t counter = 301; counter <= 600; ++counter) {
-    c.log(counter, kForever, "k" + std::to_string(counter), elements({"a"}));
-  }
   std::vector<uint64_t> all;
-  for (uint64_t counter = 1; counter <= 600; ++counter) all.push_back(counter);
+  for (uint64_t counter = 1; counter <= 600; ++counter) {
+    c.log(counter, kForever, counter % 2 ? "odd" : "even", elements({"a"}));
+    all.push_back(counter);
+  }
   const CausalDelta causal_delta = c.of(all);
-  REQUIRE(causal_delta.keys().size() == 1);
-  CHECK(causal_delta.keys()[0].dots.size() == 300);
+  CHECK(causal_delta.keys().size() == 2);
+  CHECK(causal_delta.settled().size() == kBounds.body.asked_max + 2);
 }
 
 TEST_CASE(
@@ -233,17 +259,15 @@ TEST_CASE(
   Case c;
   c.see(501);
   for (uint64_t counter = 1; counter <= 500; ++counter) {
-    c.log(counter, kForever, "large", elements({"a", "b" + std::to_string(counter)}));
+    c.log(counter, kForever, "large",
+          elements({std::to_string(counter), std::to_string(counter + 1)}));
   }
   c.log(501, kForever, "small", elements({"a"}));
-  std::vector<uint64_t> all;
-  for (uint64_t counter = 1; counter <= 501; ++counter) all.push_back(counter);
-  const CausalDelta causal_delta = c.of(all);
+  const CausalDelta causal_delta = c.of({1, 501});
   CHECK(causal_delta.unlogged());
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(causal_delta.keys()[0].key == "small");
-  all.pop_back();
-  CHECK(c.of(all).settled().empty());
+  CHECK(c.of({1}).settled().empty());
 }
 
 TEST_CASE("causal delta: a vnode without a record, and one with a damaged one, say which it is") {

@@ -97,12 +97,12 @@ struct CommitGroup {
   Hlc lowest_hlc = Hlc{UINT64_MAX};         // of the mutations inside
   Hlc highest_hlc;                          // of the vnode, when the batch was made
   std::optional<Hlc> hlc_upper_bound;       // the shard's, raised by this batch
-  bool forgets = false;                     // erases records of the dot log
+  bool resumes_scans = false;               // garbage collection continues once this is durable
   bool drops = false;                       // erases everything: the vnode's last batch
   bool record_changed = false;              // the vnode's record goes with it
   VORDB_FIELDS(CommitGroup, op, wanted, batch, dots, unlogged, bases, joined, changes, waiters,
                acks, held, resting, deltas, answers, logged, status, unstripped_contexts,
-               lowest_hlc, highest_hlc, hlc_upper_bound, forgets, drops, record_changed)
+               lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, drops, record_changed)
 };
 
 }  // namespace vordb::vnode

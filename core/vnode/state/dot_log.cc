@@ -64,7 +64,6 @@ void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logge
     ++purges_;
   }
   --group.unlogged;
-  news_ = true;
 }
 
 void DotLog::write_void(const crdt::Dot& dot, Family family, CommitGroup& group) {
@@ -73,7 +72,6 @@ void DotLog::write_void(const crdt::Dot& dot, Family family, CommitGroup& group)
   const std::string at = row(id_, Table::kDots, dot_name(dot));
   group.batch.put(family, at, seal_record(at, record));
   --group.unlogged;
-  news_ = true;
 }
 
 void DotLog::forget(const crdt::Dot& dot, const pb::DotRecord& record, Family family,
@@ -101,6 +99,9 @@ std::vector<KeyRange> DotLog::data(BucketId bucket, std::string_view key) const 
           {prefix_end(deadline), row(id_, Table::kTouched, key_end(bucket, key))}};
 }
 
-bool DotLog::take_news() { return std::exchange(news_, false); }
+KeyRange DotLog::untrimmed(const crdt::Dot& last) const {
+  return {row(id_, Table::kDots, dot_name({last.replica, trimmed_.get(last.replica) + 1})),
+          row(id_, Table::kDots, dot_name({last.replica, last.counter + 1}))};
+}
 
 }  // namespace vordb::vnode

@@ -15,6 +15,7 @@
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/crdt/dot.h"
+#include "core/crdt/version_vector.h"
 #include "core/env/batch.h"
 #include "core/storage/answers.h"
 
@@ -28,7 +29,7 @@ struct LoggedDot {
   crdt::Dot dot;
   std::vector<std::string> subkeys;   // entries that the mutation touched
   std::optional<TokenAnswer> answer;  // to the mutation's request token
-  bool purge = false;                 // the mutation removed expired data
+  bool purge = false;  // it removed expired data, or is a step of a deletion but the last
   VORDB_FIELDS(LoggedDot, dot, subkeys, answer, purge)
 };
 
@@ -66,17 +67,20 @@ class DotLog {
   // The ranges with one row for each dot that touched entries of the key other than the deadline.
   std::vector<KeyRange> data(BucketId bucket, std::string_view key) const;
 
-  // Whether anything has happened since the last call that may allow records to be deleted.
-  bool take_news();
-  void note_news() { news_ = true; }
+  // The records of all dots up to these counters were deleted. Scans start above them, since the
+  // disk would have to skip their tombstones. Not stored: it is empty after a start.
+  const crdt::VersionVector& trimmed() const { return trimmed_; }
+  void set_trimmed(const crdt::Dot& dot) { trimmed_.raise(dot); }
+  // The records after the trimmed ones, up to and including that of `last`.
+  KeyRange untrimmed(const crdt::Dot& last) const;
 
   bool operator==(const DotLog&) const = default;
 
  private:
   PlacementId id_;
   size_t purges_ = 0;
-  bool news_ = true;
-  VORDB_FIELDS(DotLog, id_, purges_, news_)
+  crdt::VersionVector trimmed_;
+  VORDB_FIELDS(DotLog, id_, purges_, trimmed_)
 };
 
 }  // namespace vordb::vnode

@@ -30,8 +30,8 @@ std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry) {
   return std::nullopt;
 }
 
-void Scans::begin(Kind kind) {
-  const bool fresh = walks_.try_emplace(kind).second;
+void Scans::begin(Kind kind, Hlc until) {
+  const bool fresh = walks_.try_emplace(kind, Walk{{}, until}).second;
   if (fresh && kind == Kind::kDue) due_.counted = 0;
 }
 
@@ -40,10 +40,19 @@ bool Scans::ready(Kind kind) const {
   return walk != walks_.end() && !walk->second.waiting;
 }
 
+void Scans::set_behind(Kind kind) {
+  if (under_way(kind)) walks_.at(kind).behind = true;
+}
+
+bool Scans::any_behind() const {
+  return std::any_of(walks_.begin(), walks_.end(),
+                     [](const auto& walk) { return walk.second.behind; });
+}
+
 void Scans::take(Kind kind, const ReadResult& page) {
   const auto walk = walks_.find(kind);
   VORDB_ASSERT(walk != walks_.end(), "a page belongs to a walk");
-  walk->second.waiting = false;
+  walk->second.waiting = walk->second.behind = false;
   if (kind == Kind::kDue && page.status.ok()) {
     due_.counted += page.records.size();
     if (!page.more) due_.entries = due_.counted;
@@ -52,6 +61,7 @@ void Scans::take(Kind kind, const ReadResult& page) {
     walks_.erase(walk);
     return;
   }
+  if (kind == Kind::kForget) return;  // its position is DotLog::trimmed()
   VORDB_ASSERT(walk->second.seen < page.records.back().key, "a walk goes forward");
   walk->second.seen = page.records.back().key;
 }

@@ -25,8 +25,10 @@ class Scans {
   using Kind = ScanTask::Kind;
   static constexpr Kind kKinds[] = {Kind::kDue, Kind::kAnswers, Kind::kForget};
 
-  // Begins a scan of this kind. One that is under way goes on where it is.
-  void begin(Kind kind);
+  // Begins a scan of this kind. One that is under way goes on where it is. A scan of due entries
+  // stops at `until`; with a moving end, a constant load would keep it from ever starting over.
+  void begin(Kind kind, Hlc until = {});
+  Hlc until(Kind kind) const { return walks_.at(kind).until; }
   bool under_way(Kind kind) const { return walks_.contains(kind); }
   // The next page may be read: the scan is under way and does not wait for the disk.
   bool ready(Kind kind) const;
@@ -36,6 +38,10 @@ class Scans {
   void wait(Kind kind) { walks_.at(kind).waiting = true; }
   // The page has come.
   void take(Kind kind, const ReadResult& page);
+  // The scan's last page was full of garbage, so the next one should follow without a pause.
+  void set_behind(Kind kind);
+  bool behind(Kind kind) const { return under_way(kind) && walks_.at(kind).behind; }
+  bool any_behind() const;
   // The number of entries that were due in the last complete scan; a metric.
   uint64_t due_entries() const { return due_.entries; }
   // Ends the scan.
@@ -46,9 +52,11 @@ class Scans {
  private:
   struct Walk {
     std::string seen;
+    Hlc until;
     bool waiting = false;
+    bool behind = false;
     bool operator==(const Walk&) const = default;
-    VORDB_FIELDS(Walk, seen, waiting)
+    VORDB_FIELDS(Walk, seen, until, waiting, behind)
   };
   struct Due {
     uint64_t counted = 0;  // by the scan that is under way

@@ -10,7 +10,7 @@ using vordb::vnode::Scans;
 
 namespace {
 
-constexpr Scans::Kind kKind = Scans::Kind::kForget;
+constexpr Scans::Kind kKind = Scans::Kind::kAnswers;
 
 ReadResult page(const std::string& last, bool more) {
   ReadResult result;

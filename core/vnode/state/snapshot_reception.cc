@@ -3,6 +3,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <algorithm>
+
 #include "core/base/assert.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/key_update.h"
@@ -109,8 +111,18 @@ void SnapshotReception::shorten(const MergeTask& merge, const crdt::VersionVecto
 void SnapshotReception::note_merged(const KeyTask& task) {
   const MergeTask& merge = std::get<MergeTask>(task.what);
   if (!brought(merge)) return;
-  for (const KeyEntry& entry : merge.entries)
-    session_->merged.insert(entry_name(task.bucket, task.key, entry.subkey));
+  for (const KeyEntry& entry : merge.entries) {
+    const std::string name = entry_name(task.bucket, task.key, entry.subkey);
+    session_->merged.insert(name);
+    if (!merge.dots.empty()) session_->with_context.insert(name);
+  }
+}
+
+bool SnapshotReception::can_settle(const KeyTask& key, const LoggedDot& logged) const {
+  return session_->rest.clock.contains(logged.dot) &&
+         std::all_of(logged.subkeys.begin(), logged.subkeys.end(), [&](const std::string& subkey) {
+           return session_->with_context.contains(entry_name(key.bucket, key.key, subkey));
+         });
 }
 
 void SnapshotReception::note_failed(const MergeTask& merge) {

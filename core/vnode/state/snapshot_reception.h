@@ -110,6 +110,9 @@ class SnapshotReception {
   // Removes from a context after the merge what need not be said in it.
   void shorten(const MergeTask& merge, const crdt::VersionVector& before,
                crdt::VersionVector* after) const;
+  // Whether each entry that the dot touched was merged with its context. Such a dot can be settled
+  // before the end (D5), which keeps the log of a hot key out of memory.
+  bool can_settle(const KeyTask& key, const LoggedDot& logged) const;
   void note_merged(const KeyTask& task);
   // Gossip brings the entries again, but not those of a snapshot: it does not count without them.
   void note_failed(const MergeTask& merge);
@@ -145,10 +148,11 @@ class SnapshotReception {
     uint32_t asked = 0;    // number of requests for this part
     uint64_t due_us = 0;   // the next part is not requested before this time
     NameSet merged;        // entries of the snapshot
+    NameSet with_context;  // those of them that came with dots
     bool lacking = false;  // a read failed here, and an entry was not merged
     SnapshotRest rest;
     VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, asked_us, asked,
-                 due_us, merged, lacking, rest)
+                 due_us, merged, with_context, lacking, rest)
   };
 
   bool brought(const MergeTask& merge) const {

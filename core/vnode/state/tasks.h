@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <variant>
 #include <vector>
 
@@ -48,8 +49,10 @@ struct Load {
   // Uncommitted writes in the range, as of when the read began; vacant entries are removals.
   std::vector<KeyEntry> uncommitted;
   absl::Status status;
+  bool complete = false;       // `state` is the whole key
+  bool purges_probed = false;  // `found` tells whether the log has a purge of the key
   VORDB_FIELDS(Load, token, whole_range, range_after, limit, points, probes, state, answer, found,
-               more, last, uncommitted, status)
+               more, last, uncommitted, status, complete, purges_probed)
 };
 
 // A client's mutation.
@@ -60,7 +63,8 @@ struct MutateTask {
   bool purged = false;                     // the clearing is done
   std::optional<std::string> purge_after;  // cleared up to this subkey
   uint32_t purge_steps = 0;
-  VORDB_FIELDS(MutateTask, mutation, dots, purging, purged, purge_after, purge_steps)
+  uint64_t deadline_us = UINT64_MAX;  // for its first effect
+  VORDB_FIELDS(MutateTask, mutation, dots, purging, purged, purge_after, purge_steps, deadline_us)
 };
 
 // A coordinator that waits until data sent by one owner is durable at another.
@@ -81,7 +85,8 @@ struct MergeTask {
   std::vector<Origin> origins;  // coordinators that wait until this is durable here
   uint64_t pv = 0;              // the placement's version at the sender
   uint64_t fetch = 0;           // receiver_session of the snapshot that it came in; 0: none
-  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch)
+  bool background = false;      // a repair or a snapshot, for which no client waits
+  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch, background)
 };
 
 // An entry that is due: delete it, or purge the expired key, unless the entry has changed since.
@@ -135,7 +140,8 @@ struct ListTask {
 // One page of a garbage collection scan: of the due entries, the old answers, or the dot log.
 struct ScanTask {
   enum class Kind : uint8_t { kDue, kAnswers, kForget } kind = Kind::kDue;
-  VORDB_FIELDS(ScanTask, kind)
+  crdt::Dot last = {};  // of kForget: the end of the range that is being trimmed
+  VORDB_FIELDS(ScanTask, kind, last)
 };
 
 // A round of gossip to one peer.
@@ -143,7 +149,8 @@ struct GossipRound {
   NodeNumber to = 0;
   bool to_new = false;            // to a peer that is not complete: one unlogged dot makes it fetch
   std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
-  VORDB_FIELDS(GossipRound, to, to_new, last)
+  bool requested = false;         // by a peer that is catching up
+  VORDB_FIELDS(GossipRound, to, to_new, last, requested)
 };
 
 // A delta that must be sent with its causal delta, such as after a purge of the key.
@@ -176,5 +183,18 @@ struct FetchScanTask {
 
 using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, ServeTask,
                           FetchScanTask, ScrubTask>;
+
+// Whether the task's reads may wait behind those of clients (ReadRequest::background).
+template <typename AnyTask>
+bool is_background(const AnyTask& task) {
+  if constexpr (std::is_same_v<AnyTask, KeyTask>) {
+    const auto* merge = std::get_if<MergeTask>(&task.what);
+    return merge ? merge->background : !std::holds_alternative<MutateTask>(task.what);
+  } else if constexpr (std::is_same_v<AnyTask, CollectTask>) {
+    return std::holds_alternative<GossipRound>(task.why);
+  } else {
+    return !std::is_same_v<AnyTask, ReadTask> && !std::is_same_v<AnyTask, ListTask>;
+  }
+}
 
 }  // namespace vordb::vnode

@@ -56,6 +56,7 @@ TEST_CASE("a batch of more than a megabyte goes out in several deltas") {
 
 TEST_CASE("gossip brings what a peer lacks in bodies of about a megabyte, until it has it all") {
   VnodeLab lab(3);
+  lab.options().handoff_bytes_per_s = 0;
   lab.quiesce();
   for (int i = 0; i < 40; ++i) lab.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
   lab.settle(1);

@@ -57,6 +57,8 @@ class VnodeLab {
               BucketId bucket = kDefaultSet, Seen seen = nullptr);
   OpId count(NodeNumber node, const std::string& key, int64_t by,
              BucketId bucket = kDefaultCounter);
+  // Adds 1, unless that takes longer than `timeout_ms`.
+  OpId count_within(NodeNumber node, const std::string& key, uint32_t timeout_ms);
   // Adds 1, unless this request token was given before.
   OpId count_once(NodeNumber node, const std::string& key, const std::string& token);
   // The timestamp of the operation's answer; 0: there is none, or it is an error.

@@ -71,6 +71,16 @@ OpId VnodeLab::count(NodeNumber node, const std::string& key, int64_t by, Bucket
   return mutate(node, std::move(m));
 }
 
+OpId VnodeLab::count_within(NodeNumber node, const std::string& key, uint32_t timeout_ms) {
+  KeyMutation m;
+  m.bucket = kDefaultCounter;
+  m.operation = Operation::kCounterIncrement;
+  m.key = key;
+  m.amount = 1;
+  m.timeout_ms = timeout_ms;
+  return mutate(node, std::move(m));
+}
+
 OpId VnodeLab::count_once(NodeNumber node, const std::string& key, const std::string& token) {
   KeyMutation m;
   m.bucket = kDefaultCounter;

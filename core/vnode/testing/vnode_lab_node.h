@@ -80,13 +80,14 @@ struct VnodeLab::Node {
   std::vector<PlacementId> unflushed;
   vnode::HlcUpperBound hlc_upper_bound;
   uint32_t fetches = 0;
+  vnode::BackgroundLimits background;
   vnode::VnodeMetrics metrics;  // of this life
   Configuration configuration;  // as far as this node knows
   std::optional<vnode::Vnode> vnode;
 
   vnode::Turn turn(const NodeOptions& options) {
-    return {env,    configuration, options,         cache,   0,
-            outbox, unflushed,     hlc_upper_bound, fetches, metrics};
+    return {env,       configuration,   options, cache,   0,         outbox,
+            unflushed, hlc_upper_bound, fetches, metrics, background};
   }
 };
 

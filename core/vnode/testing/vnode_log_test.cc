@@ -107,17 +107,12 @@ TEST_CASE("dot log: dots that it has lost hold up none behind them") {
     CAPTURE(lost);
     VnodeLab lab(2);
     write_and_lose_dots(lab, lost);
-    // Node 2 announces itself until it is sent the last dot; it gets no snapshot.
+    // Node 2 repeats its request until it is sent the last dot; it gets no snapshot.
     bool told = false;
-    for (int round = 0; round < 4 && !told; ++round) {
-      lab.advance(1000);
-      lab.tick(2);
-      lab.settle(2);
-      while (!lab.packets.empty() && lab.packets[0].to == 1) lab.deliver(0);
-      lab.settle(1);
-      for (const VnodeLab::Packet& packet : lab.packets) told |= tells_of(packet, "kept");
-      lab.lose_all();
-    }
+    lab.rounds(12, [&](const VnodeLab::Packet& packet, const vordb::pb::PeerMessage& message) {
+      told |= tells_of(packet, "kept");
+      return !message.has_gossip();
+    });
     CHECK(told);
   }
 }

@@ -102,9 +102,11 @@ void ends_equal(VnodeLab& lab, size_t members) {
 }  // namespace
 
 // Otherwise each announcement of a new owner would make the others look up all that it lacks.
-TEST_CASE("snapshot: who needs one is told so again when it may have been lost, no sooner") {
+TEST_CASE("snapshot: an owner that receives one is not told again that it needs one") {
   VnodeLab lab(3);
-  fill_and_wipe(lab);
+  forget_everything(lab);
+  lab.wipe(3);
+  lab.settle(3);
   const auto told_in_ten_announcements = [&] {
     int told = 0;
     for (int round = 0; round < 10; ++round) {
@@ -113,7 +115,7 @@ TEST_CASE("snapshot: who needs one is told so again when it may have been lost, 
       lab.tick(3);
       while (!lab.packets.empty()) {
         vordb::pb::PeerMessage message = parsed(lab.packets[0]);
-        told += lab.packets[0].from == 1 && message.gossip().unlogged();
+        told += message.gossip().unlogged();
         if (message.has_snapshot_pull()) {
           lab.packets.erase(lab.packets.begin());
           continue;
@@ -124,8 +126,6 @@ TEST_CASE("snapshot: who needs one is told so again when it may have been lost, 
     }
     return told;
   };
-  CHECK(told_in_ten_announcements() == 1);
-  lab.advance(10'000);
   CHECK(told_in_ten_announcements() == 1);
 }
 
@@ -410,15 +410,14 @@ TEST_CASE("D16: a part that is asked for again is the one that was sent") {
   ends_equal(lab, 2500);
 }
 
-// Every change of a set with a time to live touches its deadline, so all that the log holds of the
-// key must be sent together.
+// Each addition shares an element with the next one, so all of them must be sent together.
 TEST_CASE("snapshot: what one message cannot hold of a key goes in one, and holds up nothing") {
   VnodeLab lab(3);
+  lab.options().handoff_bytes_per_s = 0;
   lab.quiesce();
-  for (int i = 0; i < 300; ++i) {
-    std::string element = std::to_string(i);
-    element.resize(64 << 10, 'e');
-    lab.add(1, "large", {element}, VnodeLab::kTtlSet);
+  const auto element = [](int i) { return std::to_string(i) + std::string(64 << 10, 'e'); };
+  for (int i = 1; i < 300; ++i) {
+    lab.add(1, "large", {element(i - 1), element(i)}, VnodeLab::kTtlSet);
     lab.settle(1);
     lab.lose_all();
   }

@@ -1,0 +1,29 @@
+// Catch-up: a vnode that lacks more than gossip repairs unasked requests the backlog from one peer,
+// one batch at a time (D18). The receiver drives it, because only the receiver can limit the load
+// from all of its peers and keep them from sending the same dots.
+#pragma once
+
+#include "core/vnode/part.h"
+
+namespace vordb::vnode {
+
+class CatchUp : Part {
+ public:
+  explicit CatchUp(const Part& part) : Part(part) {}
+
+  // Queues a catch-up if the peer's latest announcement shows a backlog here.
+  // `first`: it is the first one since this vnode started.
+  void consider(NodeNumber peer, bool first);
+  // Records gossip from a peer, before it is merged.
+  void record_batch(NodeNumber peer, const pb::Updates& updates);
+  // Ends a catch-up that is complete or has timed out. Returns the peer from which the caller must
+  // request the next batch now, or 0.
+  NodeNumber advance();
+
+ private:
+  const PeerView* source_view(NodeNumber peer) const;
+  uint64_t next_deadline_us() const;
+  void stop();
+};
+
+}  // namespace vordb::vnode

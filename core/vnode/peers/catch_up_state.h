@@ -1,0 +1,37 @@
+// The state of a vnode's catch-up (core/vnode/catch_up.h).
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+#include "core/crdt/dot.h"
+#include "core/crdt/vnode_clock.h"
+
+namespace vordb::vnode {
+
+struct CatchUpState {
+  enum class Phase : uint8_t {
+    kIdle,
+    kQueued,     // waits for a slot or for the rate limit
+    kRequested,  // waits for a batch
+    kMerging,    // waits until the batch is durable
+  };
+  struct Session {
+    Phase phase = Phase::kIdle;
+    NodeNumber source = 0;
+    uint64_t deadline_us = 0;
+    crdt::VnodeClock batch;  // the dots of kMerging
+    VORDB_FIELDS(Session, phase, source, deadline_us, batch)
+  };
+
+  bool active() const { return session.phase != Phase::kIdle; }
+
+  Session session;
+  // By peer: the first dot of its last announcement that was missing here.
+  std::map<NodeNumber, crdt::Dot> first_missing;
+  VORDB_FIELDS(CatchUpState, session, first_missing)
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,64 @@
+// Limits on the background work of one shard's vnodes, so that its cost does not grow with the
+// number of vnodes that have a backlog.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+#include "core/base/tick.h"
+
+namespace vordb::vnode {
+
+// A semaphore whose slots expire, so that a vnode that is dropped or stuck cannot leak one.
+class SlotLeases {
+ public:
+  // Takes or renews the vnode's slot until `expiry_us`. False: other vnodes hold all `slots`.
+  bool acquire(PlacementId id, uint64_t slots, uint64_t now_us, uint64_t expiry_us) {
+    std::erase_if(expiry_us_, [&](const auto& lease) { return lease.second <= now_us; });
+    if (!expiry_us_.contains(id) && expiry_us_.size() >= slots) {
+      contended_ = true;
+      return false;
+    }
+    expiry_us_[id] = expiry_us;
+    return true;
+  }
+  void release(PlacementId id) {
+    if (expiry_us_.erase(id) > 0 && std::exchange(contended_, false)) wakes_ = true;
+  }
+  // True once after a slot was released for which a vnode may be waiting.
+  bool take_wakeup() { return std::exchange(wakes_, false); }
+
+ private:
+  std::map<PlacementId, uint64_t> expiry_us_;
+  bool contended_ = false;
+  bool wakes_ = false;
+  VORDB_FIELDS(SlotLeases, expiry_us_, contended_, wakes_)
+};
+
+// Paces a transfer whose size is known only afterwards. It allows a burst of one tick.
+class ByteRateLimit {
+ public:
+  bool allows(uint64_t now_us) const { return paid_until_us_ <= now_us + kTickMs * 1000; }
+  // A `bytes_per_s` of 0 is unlimited.
+  void charge(uint64_t bytes, uint64_t bytes_per_s, uint64_t now_us) {
+    if (bytes_per_s == 0) return;
+    paid_until_us_ = std::max(paid_until_us_, now_us) + bytes * 1'000'000 / bytes_per_s;
+  }
+
+ private:
+  uint64_t paid_until_us_ = 0;
+  VORDB_FIELDS(ByteRateLimit, paid_until_us_)
+};
+
+struct BackgroundLimits {
+  SlotLeases catch_ups;
+  ByteRateLimit catch_up_rate;
+  SlotLeases fast_scans;
+  VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, fast_scans)
+};
+
+}  // namespace vordb::vnode
