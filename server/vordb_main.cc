@@ -93,6 +93,7 @@ NodeOptions node_options(const Settings& settings) {
   node.default_ttl_seconds = settings.default_ttl_seconds;
   node.write_quorum_timeout_ms = settings.write_quorum_timeout_ms;
   node.read_quorum_timeout_ms = settings.read_quorum_timeout_ms;
+  node.max_requests_in_flight = uint32_t(settings.max_requests_in_flight);
   node.sync_interval_ms = settings.sync_interval_ms;
   node.scrub_interval_ms = settings.scrub_interval_ms;
   node.ring_gossip_interval_ms = settings.ring_gossip_interval_ms;

@@ -29,6 +29,7 @@ struct NodeOptions {
   uint64_t default_ttl_seconds = 0;
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;
+  uint32_t max_requests_in_flight = 512;  // of this shard; more wait for admission
   uint64_t sync_interval_ms = 1000;
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t ttl_sweep_interval_ms = 60000;
@@ -43,9 +44,10 @@ struct NodeOptions {
   VORDB_FIELDS(NodeOptions, node_id, address, zone, features, seed_nodes, initial_members,
                ring_size, column_families, shards, replication_n, default_write_quorum,
                default_read_quorum, default_ttl_seconds, write_quorum_timeout_ms,
-               read_quorum_timeout_ms, sync_interval_ms, ring_gossip_interval_ms,
-               ttl_sweep_interval_ms, scrub_interval_ms, handoff_bytes_per_s, max_clock_drift_ms,
-               cache_bytes, max_reply_bytes, durability_buffered)
+               read_quorum_timeout_ms, max_requests_in_flight, sync_interval_ms,
+               ring_gossip_interval_ms, ttl_sweep_interval_ms, scrub_interval_ms,
+               handoff_bytes_per_s, max_clock_drift_ms, cache_bytes, max_reply_bytes,
+               durability_buffered)
 };
 
 }  // namespace vordb

@@ -20,6 +20,47 @@ namespace {
 constexpr int kSlowPenalty = 100;
 constexpr int kSuspectedPenalty = 1000;
 
+// A request that takes longer may be stuck.
+constexpr uint64_t kSlowRequestUs = 250'000;
+// Longer than the gaps between the batches of responses that an overloaded replica sends.
+constexpr uint64_t kSilentReplicaUs = 1'000'000;
+
+uint64_t elapsed_us(const Pending& pending, const Turn& turn) {
+  const uint64_t timeout_ms = mutates(pending.operation) ? turn.options.write_quorum_timeout_ms
+                                                         : turn.options.read_quorum_timeout_ms;
+  return turn.env.clock.monotonic_us() + timeout_ms * 1000 - pending.deadline_us;
+}
+
+OwnerMask awaited_replicas(const Work& work) {
+  switch (work.stage) {
+    case Stage::kWaiting:
+      return 0;
+    case Stage::kMutating:
+    case Stage::kRepairingOwner:
+      return work.sets.bit(work.mutator);
+    case Stage::kAsking:
+    case Stage::kGathering:
+      return work.sets.members & ~work.answered;
+    case Stage::kCollecting:
+    case Stage::kWritingBack:
+      return work.sets.members & ~work.holders;
+  }
+  return 0;
+}
+
+// Pings and operations on buckets are served under overload too.
+bool needs_admission(Operation operation) {
+  return row_of(operation).of_key || operation == Operation::kListKeys;
+}
+
+// Asking another replica is cheap and bounded by their number. These retries are neither.
+bool needs_retry_budget(const Pending& pending) {
+  if (!pending.work) return false;
+  const Stage stage = pending.work->stage;
+  return stage == Stage::kMutating || stage == Stage::kCollecting ||
+         stage == Stage::kRepairingOwner || stage == Stage::kWritingBack;
+}
+
 // 0 for a healthy node that is connected to all replicas in `among`.
 int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, const Turn& turn) {
   if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
@@ -31,6 +72,12 @@ int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, con
 }
 
 }  // namespace
+
+uint32_t apply_timeout_ms(const Pending& pending, const Turn& turn) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const uint64_t left_ms = (std::max(pending.deadline_us, now_us) - now_us) / 1000;
+  return uint32_t(left_ms - left_ms / 4 + 1);
+}
 
 uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
   if (turn.env.buggify(CoordinatorSite::kWaitsForNobody)) return 0;
@@ -81,15 +128,77 @@ std::string_view bucket_named(const ClientRequest& request) {
 }
 
 void Coordinator::submit(ClientRequest&& request, Turn& turn) {
+  window_ = load_.limit.value(turn.options.max_requests_in_flight);
+  if (admission_.holds(request.connection)) return enqueue(std::move(request), turn);
   if (answer_cached(request, turn)) return;
+  if ((admission_.empty() && has_room()) || !needs_admission(request.operation))
+    return start(std::move(request), turn);
+  enqueue(std::move(request), turn);
+}
+
+void Coordinator::start(ClientRequest&& request, Turn& turn) {
+  retry_budget_.record_request();
   const LockRequest locks = locks_for(request, turn);
   Admitted admitted(std::move(request), locks);
   if (admitted.connection == 0 || locks_.acquire(admitted)) run(std::move(admitted), turn);
 }
 
+// A full queue still takes one request of each connection, so that a flood cannot lock others out.
+void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
+  if (admission_.size() >= kQueueWindowsMax * window_ && admission_.holds(request.connection))
+    return shed(request, turn);
+  admission_.push(std::move(request),
+                  turn.env.clock.monotonic_us() + turn.env.knobs.coordinator.queue_timeout_us);
+}
+
+void Coordinator::shed(const ClientRequest& request, Turn& turn) {
+  ++load_.shed_requests;
+  ClientReply reply = ClientReply::failed(
+      {ErrorCode::kUnavailable, Outcome::kRejected,
+       absl::StrCat("the node is overloaded: more than ", window_, " requests are in flight"),
+       "retry after a delay, or send fewer requests"});
+  reply.operation = request.operation;
+  answer(request.client, {}, std::move(reply), turn);
+}
+
+void Coordinator::record_response(NodeNumber from, const Turn& turn) {
+  if (from != 0) load_.last_response_us[from] = turn.env.clock.monotonic_us();
+}
+
+// An overloaded replica responds late but steadily, unlike one that is down or cut off.
+bool Coordinator::is_responsive(NodeNumber node, const Turn& turn) const {
+  if (node == turn.node) return !turn.disk_stalled;
+  const auto last = load_.last_response_us.find(node);
+  return last != load_.last_response_us.end() &&
+         turn.env.clock.monotonic_us() < last->second + kSilentReplicaUs &&
+         !turn.peers.is_suspected(node) && !turn.peers.is_slow(node);
+}
+
+// Requests that wait only for unresponsive replicas use no capacity, and must not keep the others
+// from being admitted (I10).
+void Coordinator::release_stuck(Turn& turn) {
+  std::vector<OpId> stuck;
+  pending_.for_each([&](OpId op, const Pending& pending) {
+    if (!pending.work || pending.released || elapsed_us(pending, turn) < kSlowRequestUs) return;
+    const OwnerSets& sets = pending.work->sets;
+    const OwnerMask awaited = awaited_replicas(*pending.work);
+    const auto may_respond = [&](NodeNumber node) {
+      return (sets.bit(node) & awaited) != 0 && is_responsive(node, turn);
+    };
+    if (std::none_of(sets.nodes.begin(), sets.nodes.end(), may_respond)) stuck.push_back(op);
+  });
+  for (const OpId op : stuck) pending_.find(op)->released = true;
+  released_ += stuck.size();
+}
+
 void Coordinator::run_ready(Turn& turn) {
+  if (next_ready_ == ready_.size()) {
+    ClientRequest request = admission_.pop();
+    if (!answer_cached(request, turn)) start(std::move(request), turn);
+    return;
+  }
   Admitted request = std::move(ready_[next_ready_++]);
-  if (!has_ready()) {
+  if (next_ready_ == ready_.size()) {
     ready_.clear();
     next_ready_ = 0;
   }
@@ -164,6 +273,12 @@ void Coordinator::answer(ClientId client, const LockRequest& locks, ClientReply&
 
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const Pending pending = pending_.take(op);
+  released_ -= pending.released;
+  if (reply.kind != ClientReply::Kind::kError && !pending.released &&
+      row_of(pending.operation).of_key) {
+    load_.limit.record_success(elapsed_us(pending, turn), pending.uncontended,
+                               turn.env.clock.monotonic_us());
+  }
   reply.operation = pending.operation;
   answer(pending.client, pending.locks, std::move(reply), turn);
 }
@@ -258,6 +373,13 @@ ReceiverState Coordinator::state_for(const pb::PeerMessage& answer) const {
 void Coordinator::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   std::erase_if(troubled_until_us_, [&](const auto& row) { return row.second <= now_us; });
+  retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
+  load_.limit.adjust(turn.options.max_requests_in_flight, !admission_.empty(), now_us);
+  window_ = load_.limit.value(turn.options.max_requests_in_flight);
+  if (!admission_.empty()) {
+    for (const ClientRequest& request : admission_.take_expired(now_us)) shed(request, turn);
+    release_stuck(turn);
+  }
   if (pending_.empty()) return;
   std::vector<OpId> late;
   std::vector<OpId> due;
@@ -315,11 +437,15 @@ void Coordinator::wake(OpId op, Turn& turn) {
   Pending* pending = pending_.find(op);
   if (!pending) return;
   if (pending->part) return ask_part(op, turn);
+  if (needs_retry_budget(*pending) && !retry_budget_.take()) {
+    ++load_.deferred_retries;
+    return;
+  }
   Work& work = *pending->work;
   work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(++work.round, turn);
   switch (work.stage) {
     case Stage::kAsking:
-      return ask(op, turn);
+      return work.answers.empty() ? ask(op, turn) : gathered(op, turn);
     case Stage::kGathering:
       // All have answered, and it was not enough. They are asked again, because they may have
       // received more since.
@@ -329,8 +455,8 @@ void Coordinator::wake(OpId op, Turn& turn) {
     case Stage::kWritingBack: {
       // A sender may be gone, and gossip may have brought what it had: now and then the owners are
       // read again.
-      const bool gathered = work.answered != 0;
-      if (!gathered || (work.round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kGathersAgain)))
+      if (work.answered == 0 ||
+          (work.round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kGathersAgain)))
         return push_names(op, turn);
       // Nothing was handed over: another owner may take what this one does not.
       if (work.stage == Stage::kRepairingOwner) work.tried |= work.sets.bit(work.mutator);
@@ -342,6 +468,7 @@ void Coordinator::wake(OpId op, Turn& turn) {
       // A request token makes it safe to ask the same owner again, and nobody else.
       if (!work.mutation->request_token.empty()) {
         work.sent_twice = true;
+        work.mutation->timeout_ms = apply_timeout_ms(*pending, turn);
         turn.outbox.push_back(to_owner(work.mutator, *work.mutation, turn));
       }
       return;
@@ -379,6 +506,7 @@ void Coordinator::adopt(OpId op, Turn& turn) {
   const bool mutating = work.stage == Stage::kMutating;
   work.sets = sets;
   work.tried = work.round = 0;
+  if (work.stage == Stage::kAsking) work.clear_answers();
   if (mutating) {
     work.void_acks = true;
     work.holders = 0;

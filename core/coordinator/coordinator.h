@@ -2,6 +2,7 @@
 // placement and its owners, waits for a quorum, and makes the answer. Each shard has one, for the
 // requests of its own connections.
 //
+//   admission.h     the queue of requests that exceed the concurrency limit
 //   lock_table.h         locks that order the requests of a connection
 //   coordinator.cc  admission, refusals and timeouts; operations on buckets
 //   authorize.cc    whether a request's user may make it
@@ -37,6 +38,7 @@
 #include "core/base/fields.h"
 #include "core/base/op_table.h"
 #include "core/cluster/configuration.h"
+#include "core/coordinator/admission.h"
 #include "core/coordinator/lock_table.h"
 #include "core/coordinator/work.h"
 #include "core/crdt/hlc.h"
@@ -73,9 +75,11 @@ class Coordinator {
   Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_(first_op) {}
 
   void submit(ClientRequest&& request, Turn& turn);
-  // Requests that waited for earlier ones of their connection (lock_table.h) and may go ahead: each
-  // call runs the oldest. Their timeout begins here.
-  bool has_ready() const { return next_ready_ < ready_.size(); }
+  // Whether a request that waited for admission, or for earlier ones of its connection
+  // (lock_table.h), may go ahead. Each call of run_ready() starts one, and its timeout begins then.
+  bool has_ready() const {
+    return next_ready_ < ready_.size() || (!admission_.empty() && has_room());
+  }
   void run_ready(Turn& turn);
   void step(KeyMutationReply&& reply, Turn& turn);
   void step(KeyReadReply&& reply, Turn& turn);
@@ -94,15 +98,43 @@ class Coordinator {
 
   // Requests that were not answered yet.
   size_t waiting() const {
-    return pending_.size() + locks_.waiting() + (ready_.size() - next_ready_);
+    return admission_.size() + pending_.size() + locks_.waiting() + (ready_.size() - next_ready_);
   }
+  // See Shard::saturated().
+  bool saturated() const {
+    return admission_.size() + locks_.waiting() >= kSaturatedWindows * window_;
+  }
+  const AdmissionQueue& admission() const { return admission_; }
+  uint64_t shed_requests() const { return load_.shed_requests; }
+  uint64_t deferred_retries() const { return load_.deferred_retries; }
   // Answers with a causal context that was too large to be given.
   uint64_t contexts_withheld() const { return contexts_withheld_; }
   // Reads that found an owner with older data, and had it repaired.
   uint64_t repairs() const { return repairs_; }
 
  private:
+  // Queue lengths, as multiples of the concurrency limit.
+  static constexpr size_t kSaturatedWindows = 8;
+  static constexpr size_t kQueueWindowsMax = 16;
+
+  // Left out of the fingerprint: it holds times, and has no effect below the concurrency limit.
+  struct LoadStats {
+    std::map<NodeNumber, uint64_t> last_response_us;
+    ConcurrencyLimit limit;
+    uint64_t shed_requests = 0;
+    uint64_t deferred_retries = 0;
+    void add_to(Fingerprint&) const {}
+    VORDB_FIELDS(LoadStats, last_response_us, limit, shed_requests, deferred_retries)
+  };
+
   // ---- coordinator.cc
+  bool has_room() const { return pending_.size() < window_ + released_; }
+  void start(ClientRequest&& request, Turn& turn);
+  void enqueue(ClientRequest&& request, Turn& turn);
+  void shed(const ClientRequest& request, Turn& turn);
+  void record_response(NodeNumber from, const Turn& turn);
+  bool is_responsive(NodeNumber node, const Turn& turn) const;
+  void release_stuck(Turn& turn);
   void run(Admitted&& request, Turn& turn);
   bool refuse_unready(const Admitted& request, Turn& turn);
   void answer(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
@@ -144,6 +176,7 @@ class Coordinator {
   void gather(OpId op, Turn& turn);
   void send_reads(OpId op, OwnerMask to, Turn& turn);
   void take_one(OpId op, KeyReadReply&& reply, Turn& turn);
+  static void record_answer(Work& work, OwnerMask from, KeyReadReply&& reply);
   void take_answer(OpId op, KeyReadReply&& reply, Turn& turn);
   void gathered(OpId op, Turn& turn);
   void answer_read(OpId op, MergedAnswers merged, Turn& turn);
@@ -185,6 +218,11 @@ class Coordinator {
   uint16_t shard_;
   HlcClock hlc_;
   OpTable<Pending> pending_;
+  AdmissionQueue admission_;
+  size_t window_ = NodeOptions().max_requests_in_flight;
+  size_t released_ = 0;  // requests of `pending_` that no longer count toward `window_`
+  RetryBudget retry_budget_;
+  LoadStats load_;
   LockTable locks_;
   std::vector<Admitted> ready_;
   size_t next_ready_ = 0;
@@ -193,8 +231,8 @@ class Coordinator {
   // Placements with a vnode on this node that has refused lately: until this time other owners are
   // asked first.
   std::map<PlacementId, uint64_t> troubled_until_us_;
-  VORDB_FIELDS(Coordinator, shard_, hlc_, pending_, locks_, ready_, next_ready_, contexts_withheld_,
-               repairs_, troubled_until_us_)
+  VORDB_FIELDS(Coordinator, shard_, hlc_, pending_, admission_, window_, released_, retry_budget_,
+               load_, locks_, ready_, next_ready_, contexts_withheld_, repairs_, troubled_until_us_)
 };
 
 // The bucket that an operation on buckets names.
@@ -223,6 +261,10 @@ Envelope to_owner(NodeNumber node, M message, const Turn& turn) {
   const ActorId to{ActorKind::kVnode, 0, message.placement};
   return Envelope{to, std::move(message), node == turn.node ? 0 : node};
 }
+
+// The time that a replica has to apply a mutation. The rest of the request's timeout is left for
+// the response, so that the client of an overdue mutation learns that it was rejected.
+uint32_t apply_timeout_ms(const Pending& pending, const Turn& turn);
 
 // The delay before the retry number `round`, with exponential back-off.
 uint64_t retry_delay_us(uint8_t round, const Turn& turn);

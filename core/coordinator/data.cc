@@ -244,6 +244,7 @@ Pending Coordinator::begin(const Admitted& request, const Bucket& bucket, Placem
   pending.locks = request.use;
   pending.operation = request.operation;
   pending.type = bucket.config.type;
+  pending.uncontended = pending_.size() <= ConcurrencyLimit::kMin + released_;
   pending.placement = placement;
   pending.pv = turn.configuration.partition(placement).pv;
   const uint64_t timeout_ms = mutates(request.operation) ? turn.options.write_quorum_timeout_ms
@@ -325,6 +326,7 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
   const bool anywhere = sole || (!mutation.seen && mutation.request_token.empty());
   if (w == 1 && !reads && anywhere && is_owned_here(mutation.placement, turn) &&
       !troubled(mutation.placement, turn)) {
+    mutation.timeout_ms = apply_timeout_ms(pending, turn);
     send_to_vnode(std::move(mutation), std::move(pending), turn);
     return;
   }

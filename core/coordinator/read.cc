@@ -1,5 +1,6 @@
 // Reads. Where W+R <= N and R is 1, one owner's answer is enough: the owners are asked one after
-// the other. Otherwise all owners are asked at once, and the first R answers of each owner set are
+// the other. If that owner is catching up, another one is asked and both answers are merged (D18).
+// Otherwise all owners are asked at once, and the first R answers of each owner set are
 // merged.
 //
 // Where W+R > N the client is answered once W owners hold every merged entry (C15): at once if W of
@@ -54,6 +55,7 @@ void Coordinator::ask(OpId op, Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const NodeNumber to = first_choice(work.sets, work.sets.owners, work.tried,
                                      troubled(pending.placement, turn), turn);
+  if (!work.answers.empty() && (to == 0 || turn.peers.is_suspected(to))) return gathered(op, turn);
   if (to == 0) {
     if (work.error && work.round >= turn.env.knobs.coordinator.rounds_max)
       return fail(op, *work.error, turn);
@@ -69,13 +71,12 @@ void Coordinator::ask(OpId op, Turn& turn) {
 void Coordinator::gather(OpId op, Turn& turn) {
   Work& work = *pending_.find(op)->work;
   work.stage = Stage::kGathering;
-  work.answered = work.senders = work.holders = 0;
-  work.answers.clear();
+  work.senders = work.holders = 0;
+  work.clear_answers();
   work.names.clear();
   work.taken.clear();
   work.shown.clear();
   work.unsure.clear();
-  work.known = CausalToken{pending_.find(op)->placement, {}, {}};
   work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(work.round, turn);
   send_reads(op, preferred_quorum(work, turn), turn);
 }
@@ -97,6 +98,7 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
     const crdt::Entry& first = *reply.state->entries[0].entry;
     if (!first.live.empty()) prefetch(first.live[0].payload.value.data());
   }
+  record_response(reply.node, turn);
   Pending* pending = pending_.find(reply.op);
   if (!pending) return;
   // Where only this node's vnode was asked, or for keys and no key at all, no other node answers.
@@ -125,11 +127,31 @@ void Coordinator::take_one(OpId op, KeyReadReply&& reply, Turn& turn) {
     return ask(op, turn);
   }
   if (reply.error) return fail(op, *std::move(reply.error), turn);
+  if (pending.work && (reply.stale || !pending.work->answers.empty())) {
+    // A stale answer is kept: it has the replica's own recent writes, and no other may come.
+    Work& work = *pending.work;
+    const OwnerMask from = work.sets.bit(reply.node == 0 ? turn.node : reply.node);
+    if (from == 0 || (work.answered & from) != 0) return;
+    const bool stale = reply.stale;
+    if (work.answers.empty()) work.clear_answers();
+    record_answer(work, from, std::move(reply));
+    return stale ? ask(op, turn) : gathered(op, turn);
+  }
   const KeyState& state = or_absent(reply.state);
   ClientReply out = to_reply(pending.operation, state, pending.now_ms, pending.limit, reply.more,
                              last_subkey(state));
   out.context = std::move(reply.context);
   if (!seek_set(op, out, turn)) finish(op, std::move(out), turn);
+}
+
+void Coordinator::record_answer(Work& work, OwnerMask from, KeyReadReply&& reply) {
+  work.answered |= from;
+  work.answers.push_back(
+      OwnerAnswer{from, std::move(reply.state), std::move(reply.base), reply.more});
+  if (absl::StatusOr<CausalToken> seen = decode_token(reply.context); seen.ok()) {
+    work.known.past.join(seen->past);
+    work.known.hlc = std::max(work.known.hlc, seen->hlc);
+  }
 }
 
 // Takes one of the answers that are merged. Answers under another version of the placement are
@@ -147,13 +169,7 @@ void Coordinator::take_answer(OpId op, KeyReadReply&& reply, Turn& turn) {
     work.tried |= bit;  // it would refuse a mutation too
     return;
   }
-  work.answered |= bit;
-  work.answers.push_back(
-      OwnerAnswer{bit, std::move(reply.state), std::move(reply.base), reply.more});
-  if (absl::StatusOr<CausalToken> seen = decode_token(reply.context); seen.ok()) {
-    work.known.past.join(seen->past);
-    work.known.hlc = std::max(work.known.hlc, seen->hlc);
-  }
+  record_answer(work, bit, std::move(reply));
   if (!work.sets.reached(work.answered, work.needed)) return;
   const CausalToken* seen = work.seen.get();
   if (seen && seen->placement == pending.placement && !work.known.past.covers(seen->past)) {
@@ -231,6 +247,7 @@ bool Coordinator::seek_set(OpId op, ClientReply& reply, Turn& turn) {
     (work.read.alone ? work.read.seen : work.seen) =
         std::make_shared<const CausalToken>(*std::move(shown));
   work.tried = 0;
+  work.clear_answers();
   if (work.read.alone) {
     ask(renew(op), turn);
   } else {

@@ -52,6 +52,32 @@ TEST_CASE("coordinator: a weak read goes on to the next owner") {
   CHECK(lab.reply(client).value == "v");
 }
 
+TEST_CASE("coordinator: a replica that is catching up does not answer a weak read alone (D18)") {
+  Lab lab({1, 2, 3});
+  const ClientId client = lab.submit(Operation::kGet, "lww 1,1");
+  KeyReadReply stale = lab.answer(lab.take<KeyRead>(1), 1, Lab::value("local", d1, 5), {d1});
+  stale.stale = true;
+  std::string expected = "local";
+  SUBCASE("a current replica has a newer value") {
+    lab.deliver(stale);
+    lab.answer_read(2, Lab::value(expected = "newer", d2, 6), {d2});
+  }
+  SUBCASE("the stale replica's own write has not arrived there yet") {
+    lab.deliver(stale);
+    lab.answer_read(2, Lab::value("older", d2, 4), {d2});
+  }
+  SUBCASE("the other replica does not respond") {
+    lab.deliver(stale);
+    CHECK_FALSE(lab.answered(client));
+    lab.advance(350);
+  }
+  SUBCASE("all other replicas are suspected") {
+    lab.suspect({2, 3});
+    lab.deliver(stale);
+  }
+  CHECK(lab.reply(client).value == expected);
+}
+
 TEST_CASE("coordinator: a read that nobody answers is rejected in time") {
   Lab lab({2, 3, 4});
   const ClientId weak = lab.submit(Operation::kGet, "lww 1,1");

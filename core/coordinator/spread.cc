@@ -89,6 +89,7 @@ void Coordinator::push_dot(OpId op, Turn& turn) {
 }
 
 void Coordinator::step(KeyAck ack, Turn& turn) {
+  record_response(ack.node, turn);
   Pending* pending = pending_.find(ack.op);
   if (!pending || !pending->work || ack.refused || turn.env.buggify(CoordinatorSite::kIgnoresAck))
     return;

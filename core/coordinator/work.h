@@ -56,6 +56,11 @@ struct Work {
   std::vector<OwnerAnswer> answers;
   CausalToken known;                 // of all answers
   std::optional<ClientError> error;  // the last one that an owner gave
+  void clear_answers() {
+    answered = 0;
+    answers.clear();
+    known = CausalToken{read.placement, {}, {}};
+  }
 
   // ---- read repair and write-back: `senders` push `names`. An owner holds these if it did before,
   // or has acknowledged the pushes of all senders.
@@ -112,15 +117,17 @@ struct Pending {
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
   PlacementId placement;
-  uint32_t limit = 0;  // of a page
+  uint32_t limit = 0;        // of a page
+  bool uncontended = false;  // see ConcurrencyLimit
+  bool released = false;     // see Coordinator::release_stuck()
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;  // reads: the time by which expiry is judged
   uint64_t pv = 0;      // version of the placement in the message to the vnode
   Box<Work> work;
   Box<Listing> listing;
   Box<ListingPart> part;
-  VORDB_FIELDS(Pending, client, locks, operation, type, placement, limit, deadline_us, now_ms, pv,
-               work, listing, part)
+  VORDB_FIELDS(Pending, client, locks, operation, type, placement, limit, uncontended, released,
+               deadline_us, now_ms, pv, work, listing, part)
 };
 
 }  // namespace vordb::coordinator

@@ -109,6 +109,7 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
   work.holders = 0;
   pending.pv = work.mutation->pv = work.sets.pv;
   work.mutation->op = op;
+  work.mutation->timeout_ms = apply_timeout_ms(pending, turn);
   work.mutation->wants_acks = !work.sets.reached(work.sets.bit(work.mutator), work.w);
   const bool tokened = !work.mutation->request_token.empty();
   work.next_us = tokened ? turn.env.clock.monotonic_us() + retry_delay_us(0, turn) : UINT64_MAX;
@@ -118,6 +119,7 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
 }
 
 void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
+  record_response(reply.node, turn);
   Pending* pending = pending_.find(reply.op);
   if (!pending) return;  // answered as unknown already
   if (!pending->work) {

@@ -68,6 +68,10 @@ class Shard {
   // Whether end_turn() has anything to do: a driver may skip empty turns.
   bool turn_has_work() const;
 
+  // Many requests are waiting. A driver should apply backpressure by not reading from connections
+  // that have a request in flight; otherwise the excess is rejected.
+  bool saturated() const;
+
   // No request or commit is in flight: the node may stop without leaving a client unanswered.
   bool idle() const;
 

@@ -54,6 +54,8 @@ bool Shard::turn_has_work() const {
   return !impl_->vnodes.unflushed.empty() || impl_->committed_in_turn;
 }
 
+bool Shard::saturated() const { return impl_->coordinator->saturated(); }
+
 bool Shard::idle() const {
   const Impl& s = *impl_;
   if (!s.held.empty() || s.coordinator->waiting() > 0 || (s.membership && !(*s.membership)->idle()))
@@ -70,6 +72,9 @@ ShardFigures Shard::figures(uint64_t now_ms) const {
   figures.commits = s.commits;
   figures.service = s.service;
   figures.waiting_operations = s.coordinator->waiting();
+  figures.queued_requests = s.coordinator->admission().size();
+  figures.shed_requests = s.coordinator->shed_requests();
+  figures.deferred_retries = s.coordinator->deferred_retries();
   figures.contexts_withheld = s.coordinator->contexts_withheld();
   figures.repairs = s.coordinator->repairs();
   figures.turned_away = s.turned_away;

@@ -125,6 +125,7 @@ void HttpConnection::on_read(error_code error, size_t bytes) {
 bool HttpConnection::paused() const {
   if (login_.is_restricted())
     return !ring_.empty() || out_.size() + writing_.size() > UnauthenticatedPool::kUnsentBytesMax;
+  if (!ring_.empty() && shared_->backend.saturated()) return true;
   return ring_.size() >= std::min<uint64_t>(ring_.window(kMaxBytesInFlight), kMaxUnanswered) ||
          out_.size() + writing_.size() > kMaxBytesInFlight || requests_bytes_ > kMaxBytesInFlight;
 }

@@ -202,8 +202,25 @@ TEST_CASE("http limits: connections over the limit get a 503") {
   first.send(request("GET", "/healthz"));
   CHECK(read_answer(first).status == 200);
   RawClient second(fixture.port);
-  CHECK(read_answer(second).status == 503);
+  const auto answer = read_answer(second);
+  CHECK(answer.status == 503);
+  CHECK(answer.has("Retry-After: 1"));
   CHECK(second.read_to_end() == "");
+}
+
+TEST_CASE("http limits: a saturated node takes one request of a pipeline at a time") {
+  HttpFixture fixture;
+  fixture.thread.run([&] { fixture.backend.hold = fixture.backend.is_saturated = true; });
+  RawClient client(fixture.port);
+  client.send(request("GET", "/kv/a") + request("GET", "/kv/b"));
+  for (size_t answered = 0; answered < 2; ++answered) {
+    fixture.wait_for_requests(answered + 1);
+    fixture.thread.run([&] {
+      CHECK(fixture.backend.seen.size() == answered + 1);
+      fixture.backend.answer_held(answered);
+    });
+    CHECK(read_answer(client).status == 404);
+  }
 }
 
 TEST_CASE("http limits: a deep body is refused and harmless") {

@@ -27,6 +27,7 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
     add_field("X-Vordb-Context", absl::WebSafeBase64Escape(response.context));
   if (!response.allow.empty()) add_field("Allow", response.allow);
   if (response.status == 401) add_field("WWW-Authenticate", R"(Basic realm="VorDB")");
+  if (response.status == 503) add_field("Retry-After", "1");
   if (!keep_alive) add_field("Connection", "close");
   *out += "\r\n\r\n";
   if (!head_only) *out += response.body;

@@ -20,6 +20,9 @@ class Backend {
   // client sent them.
   virtual void submit(ClientRequest&& request) = 0;
 
+  // True while connections that have a request in flight should not submit another one.
+  virtual bool saturated() const { return false; }
+
   // A request was refused for this constraint of its schema, before it was submitted.
   virtual void violated(std::string_view) {}
 };

@@ -76,6 +76,7 @@ class ShardLoop final : public Backend {
 
   // On the loop's thread only.
   void submit(ClientRequest&& request) override;
+  bool saturated() const override { return shard_.saturated(); }
   void violated(std::string_view constraint) override { telemetry_.violated(constraint); }
   FrameServer& frames() { return *frames_; }
   HttpServer& http() { return *http_; }

@@ -271,6 +271,7 @@ bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
 bool FrameConnection::paused() const {
   if (login_.is_restricted())
     return !ring_.empty() || out_.size() + writing_.size() > UnauthenticatedPool::kUnsentBytesMax;
+  if (!ring_.empty() && shared_->backend.saturated()) return true;
   const FrameServerOptions& options = shared_->options;
   const uint64_t window =
       std::min<uint64_t>(ring_.window(kAnswerBytesInFlight), options.max_unanswered);

@@ -45,15 +45,21 @@ TEST_CASE("frame limits: the largest frame passes whole") {
 TEST_CASE("frame limits: a connection is not read from while too many of its requests wait") {
   FrameFixture fixture({.max_unanswered = 10});
   fixture.backend.hold = true;
+  size_t window = 10;
+  SUBCASE("up to max_unanswered") {}
+  SUBCASE("one while the node is saturated") {
+    fixture.thread.run([&] { fixture.backend.is_saturated = true; });
+    window = 1;
+  }
   RawClient client(fixture.port);
   std::string stream;
   for (uint32_t id = 0; id < 100; ++id) stream += put_frame(id, "k", "v");
   client.send(stream);
-  fixture.wait_for_requests(10);
+  fixture.wait_for_requests(window);
   for (size_t answered = 0; answered < 100; ++answered) {
     fixture.wait_for_requests(answered + 1);
     fixture.thread.run([&] {
-      CHECK(fixture.backend.seen.size() <= answered + 10);
+      CHECK(fixture.backend.seen.size() <= answered + window);
       CHECK(fixture.backend.answer_held(answered));
     });
   }

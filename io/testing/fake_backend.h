@@ -24,6 +24,9 @@ class FakeBackend : public Backend {
     if (!hold) deliver(request.client, answer(request));
   }
 
+  bool is_saturated = false;
+  bool saturated() const override { return is_saturated; }
+
   void violated(std::string_view constraint) override { broken.emplace_back(constraint); }
   std::vector<std::string> broken;  // constraints
 

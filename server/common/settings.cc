@@ -192,6 +192,13 @@ const Setting kTable[] = {
      .min = 10,
      .max = 600000,
      .meaning = "How long a read waits for R replicas, ms."},
+    {.name = "max_requests_in_flight",
+     .group = "Cluster",
+     .member = &S::max_requests_in_flight,
+     .min = 1,
+     .max = 1000000,
+     .meaning = "Most requests that each shard runs at once. Others wait for up to 1 s and are "
+                "then rejected."},
     {.name = "handoff_mb_per_s",
      .group = "Cluster",
      .member = &S::handoff_mb_per_s,

@@ -47,6 +47,7 @@ struct Settings {
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;
+  uint64_t max_requests_in_flight = 512;
   uint64_t handoff_mb_per_s = 32;
   uint64_t max_clock_drift_ms = 5000;
 

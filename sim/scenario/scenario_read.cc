@@ -114,6 +114,7 @@ void read_node(const Json& json, NodeOptions& node, Scenario::Durability& durabi
   number(json, "ring_gossip_interval_ms", node.ring_gossip_interval_ms);
   number(json, "write_quorum_timeout_ms", node.write_quorum_timeout_ms);
   number(json, "read_quorum_timeout_ms", node.read_quorum_timeout_ms);
+  number(json, "max_requests_in_flight", node.max_requests_in_flight);
   number(json, "max_clock_drift_ms", node.max_clock_drift_ms);
   number(json, "handoff_bytes_per_s", node.handoff_bytes_per_s);
   number(json, "replication_n", node.replication_n);

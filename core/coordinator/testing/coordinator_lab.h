@@ -223,6 +223,7 @@ class CoordinatorLab {
     }
   }
   const std::string& cluster_id() const { return configuration_.cluster_id; }
+  NodeOptions& options() { return options_; }
   size_t waiting() const { return coordinator_.waiting(); }
   uint64_t wall_ms() const { return clock_.wall; }
 

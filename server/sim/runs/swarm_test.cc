@@ -137,6 +137,11 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario hold") {
   }
 }
 
+TEST_CASE("swarm: fresh seeds recover from a hot key and from overload") {
+  for (const char* scenario : {"hot-key", "overload"})
+    check_holds("--jobs 2" + fresh_seeds(0, 6), scenario);
+}
+
 TEST_CASE("run: the three chaos scenarios hold at their own seeds, with nothing left unseen") {
   for (const std::string scenario : {"kill", "partition-delay", "combined"}) {
     const ProgramResult result = run_command(std::string(VORDB_BIN_DIR) + "/vordb-sim run " +

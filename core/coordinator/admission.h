@@ -1,0 +1,92 @@
+// Admission control (I8). A coordinator runs a limited number of requests at once, so that their
+// latency stays below the retry delay and the timeouts however high the load is. Further requests
+// wait here, before any work is spent on them.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "core/api/client_api.h"
+#include "core/base/fields.h"
+
+namespace vordb::coordinator {
+
+// A queue per connection, served round-robin, so that one connection cannot starve the others.
+class AdmissionQueue {
+ public:
+  // Consecutive requests of one connection per round. Their responses can share a write.
+  static constexpr uint32_t kQuantum = 8;
+
+  bool empty() const { return size_ == 0; }
+  size_t size() const { return size_; }
+  bool holds(uint64_t connection) const { return !empty() && queues_.contains(connection); }
+
+  void push(ClientRequest&& request, uint64_t deadline_us);
+  // The queue must not be empty.
+  ClientRequest pop();
+  // Removes the requests whose deadline has passed.
+  std::vector<ClientRequest> take_expired(uint64_t now_us);
+
+ private:
+  struct Queued {
+    ClientRequest request;
+    uint64_t deadline_us = 0;
+    VORDB_FIELDS(Queued, request, deadline_us)
+  };
+
+  std::map<uint64_t, std::deque<Queued>> queues_;  // none is empty
+  uint64_t current_ = 0;                           // the connection that is being served
+  uint32_t served_ = 0;                            // of its quantum
+  size_t size_ = 0;
+  VORDB_FIELDS(AdmissionQueue, queues_, current_, served_, size_)
+};
+
+// The number of requests that may be in flight. It shrinks if their latency exceeds a target, and
+// otherwise grows up to max_requests_in_flight. As in TCP Vegas (Brakmo and Peterson, 1995), the
+// target follows the latency at low concurrency, so distant replicas do not count as overload.
+class ConcurrencyLimit {
+ public:
+  static constexpr size_t kMin = 32;
+  static constexpr uint64_t kTargetUsMin = 100'000;
+
+  size_t value(size_t max) const { return std::min(limit_, max); }
+  // `uncontended`: the request was admitted with at most kMin others in flight.
+  void record_success(uint64_t latency_us, bool uncontended, uint64_t now_us);
+  // Called every tick. `limiting`: requests are waiting for admission.
+  void adjust(size_t max, bool limiting, uint64_t now_us);
+
+ private:
+  size_t limit_ = SIZE_MAX;
+  uint64_t base_latency_us_ = 0;  // a moving average
+  uint64_t decreased_us_ = 0;
+  uint64_t latency_sum_us_ = 0;  // since the last tick
+  uint64_t samples_ = 0;
+  VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, decreased_us_, latency_sum_us_, samples_)
+};
+
+// Limits retries that make a replica read and send data to a fraction of the requests, so that
+// they cannot amplify an overload. See "Handling Overload" in Site Reliability Engineering (2016).
+class RetryBudget {
+ public:
+  static constexpr uint64_t kRequestsPerRetry = 10;
+  static constexpr uint64_t kBurst = 256;  // retries
+
+  void record_request() { debt_ -= debt_ > 0; }
+  void refill(uint64_t retries) { debt_ -= std::min(debt_, retries * kRequestsPerRetry); }
+  // False: the retry must wait.
+  bool take() {
+    if (debt_ + kRequestsPerRetry > kBurst * kRequestsPerRetry) return false;
+    debt_ += kRequestsPerRetry;
+    return true;
+  }
+
+ private:
+  uint64_t debt_ = 0;  // in requests
+  VORDB_FIELDS(RetryBudget, debt_)
+};
+
+}  // namespace vordb::coordinator

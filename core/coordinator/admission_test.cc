@@ -1,0 +1,125 @@
+// Admission control and the retry budget.
+#include "core/coordinator/admission.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/coordinator/testing/coordinator_lab.h"
+
+namespace vordb::coordinator::admission_test {
+namespace {
+
+struct Lab : CoordinatorLab {
+  explicit Lab(uint32_t limit) : CoordinatorLab({1, 2, 3}) {
+    options().max_requests_in_flight = limit;
+  }
+  // Each put has a key of its own.
+  ClientId put(uint64_t connection, const std::string& bucket = "lww 1,1") {
+    ClientRequest put = request(Operation::kPut, bucket);
+    put.connection = connection;
+    put.key = std::to_string(++puts);
+    return submit(std::move(put));
+  }
+  KeyMutation complete_next() {
+    const KeyMutation mutation = take<KeyMutation>(1);
+    deliver(done(mutation, 1));
+    return mutation;
+  }
+  int puts = 0;
+};
+
+}  // namespace
+
+TEST_CASE("admission: requests above the limit wait, and run in order as others complete") {
+  Lab lab(2);
+  for (int i = 0; i < 5; ++i) lab.put(1);
+  for (int i = 1; i <= 5; ++i) {
+    CHECK(lab.count<KeyMutation>() == size_t(std::min(2, 6 - i)));
+    CHECK(lab.complete_next().key == std::to_string(i));
+  }
+  CHECK(lab.waiting() == 0);
+}
+
+TEST_CASE("admission: a request that waits too long is rejected and never runs") {
+  Lab lab(1);
+  lab.put(1);
+  const ClientId queued = lab.put(2);
+  lab.advance(950);
+  CHECK_FALSE(lab.answered(queued));
+  lab.advance(50);
+  CHECK(lab.failed(queued, Outcome::kRejected));
+  CHECK(lab.reply(queued).error.code == ErrorCode::kUnavailable);
+  lab.complete_next();
+  CHECK(lab.count<KeyMutation>() == 0);
+}
+
+TEST_CASE("admission: a flood is rejected at once, and starves neither other clients nor pings") {
+  Lab lab(4);
+  ClientId last = 0;
+  for (int i = 0; i < 1000; ++i) last = lab.put(1);
+  CHECK(lab.failed(last, Outcome::kRejected));
+  CHECK(lab.waiting() < 100);
+  CHECK(lab.succeeded(lab.submit(Operation::kPing, "")));
+  CHECK(lab.succeeded(lab.submit(Operation::kListBuckets, "")));
+  const ClientId other = lab.put(2);
+  for (uint32_t i = 0; i < 4 + AdmissionQueue::kQuantum + 1; ++i) lab.complete_next();
+  CHECK(lab.succeeded(other));
+}
+
+TEST_CASE("admission: requests that wait for an unreachable replica do not block others (I10)") {
+  Lab lab(2);
+  for (int i = 0; i < 2; ++i) {
+    lab.submit(Operation::kSetAdd, "orswot 3,1");
+    lab.deliver(lab.ack(lab.complete_next().op, 2, 1));
+  }
+  lab.put(2);
+  bool responds = false;
+  SUBCASE("the replica is silent") {}
+  SUBCASE("the replica is overloaded, but responds") { responds = true; }
+  for (int tick = 0; tick < 10; ++tick) {
+    if (responds) lab.deliver(lab.ack(0, 3, 1));
+    lab.advance(50);
+  }
+  CHECK(lab.count<KeyMutation>() == (responds ? 0 : 1));
+}
+
+TEST_CASE("concurrency limit: it follows the capacity, and not the distance to the replicas") {
+  // Runs a saturated server for 20 s, and returns the final limit.
+  const auto run = [](uint64_t round_trip_us, uint64_t service_us) {
+    constexpr size_t kMax = 512;
+    ConcurrencyLimit limit;
+    for (uint64_t now_us = 1'000'000; now_us < 21'000'000; now_us += 50'000) {
+      const size_t in_flight = limit.value(kMax);
+      for (int i = 0; i < 4; ++i) {
+        limit.record_success(std::max(round_trip_us, in_flight * service_us),
+                             in_flight <= ConcurrencyLimit::kMin, now_us);
+      }
+      limit.adjust(kMax, true, now_us);
+    }
+    return limit.value(kMax);
+  };
+  CHECK(run(1'000, 50) == 512);
+  CHECK(run(1'000, 1'000) < 130);
+  CHECK(run(1'000, 1'000) > 70);
+  CHECK(run(400'000, 50) == 512);
+}
+
+TEST_CASE("retry budget: late acknowledgements cause a bounded number of pushes") {
+  constexpr size_t kWrites = 2000;
+  Lab lab(kWrites);
+  for (size_t i = 0; i < kWrites; ++i) {
+    lab.put(i + 1, "lww 2,1");
+    lab.complete_next();
+  }
+  lab.advance(250);
+  CHECK(lab.count<KeyPush>(1) == RetryBudget::kBurst);
+  lab.lose_all();
+  lab.advance(1000);
+  CHECK(lab.count<KeyPush>(1) > 0);
+  CHECK(lab.count<KeyPush>(1) < kWrites / 2);
+}
+
+}  // namespace vordb::coordinator::admission_test
