@@ -17,8 +17,6 @@
 namespace vordb::io {
 namespace {
 
-constexpr size_t kReadBytes = 64 * 1024;
-
 std::string errno_text(int error) { return std::strerror(error); }
 
 absl::Status wait_for(int fd, short events, int timeout_ms) {
@@ -196,10 +194,7 @@ absl::Status ClientStream::verify(const std::string& host, const Trust& trust) c
 
 absl::Status ClientStream::send(std::string_view bytes, std::string* in) {
   while (!bytes.empty()) {
-    const TlsSession::Progress sent =
-        tls_ ? tls_->write(bytes)
-             : plain_progress(::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL),
-                              TlsSession::Wait::kToWrite);
+    const TlsSession::Progress sent = write_some(bytes);
     if (sent.error) return broken(sent.error);
     bytes.remove_prefix(sent.bytes);
     if (sent.wait == TlsSession::Wait::kNone) continue;
@@ -227,6 +222,12 @@ TlsSession::Progress ClientStream::read_some(std::string* in) {
            : plain_progress(recv(fd_, room, sizeof room, 0), TlsSession::Wait::kToRead);
   in->append(room, got.bytes);
   return got;
+}
+
+TlsSession::Progress ClientStream::write_some(std::string_view bytes) {
+  if (tls_) return tls_->write(bytes);
+  return plain_progress(::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL),
+                        TlsSession::Wait::kToWrite);
 }
 
 absl::Status ClientStream::broken(const boost::system::error_code& error) const {

@@ -55,14 +55,21 @@ class ClientStream {
   // closed.
   absl::Status receive(std::string* in);
 
+  // For callers with their own event loop: these never wait. read_some() appends at most
+  // kReadBytes; after fewer, nothing more can be read until fd() is readable. broken() converts
+  // their errors to Unavailable.
+  static constexpr size_t kReadBytes = 64 * 1024;
+  int fd() const { return fd_; }
+  TlsSession::Progress read_some(std::string* in);
+  TlsSession::Progress write_some(std::string_view bytes);
+  absl::Status broken(const boost::system::error_code& error) const;
+
  private:
   ClientStream(int fd, std::string where, int timeout_ms)
       : fd_(fd), where_(std::move(where)), timeout_ms_(timeout_ms) {}
 
   absl::Status handshake(const std::string& host, const TlsContext& context);
   absl::Status verify(const std::string& host, const Trust& trust) const;
-  TlsSession::Progress read_some(std::string* in);
-  absl::Status broken(const boost::system::error_code& error) const;
 
   const int fd_;
   const std::string where_;  // host:port

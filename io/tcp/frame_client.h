@@ -39,6 +39,9 @@ class FrameClient {
   // One request and its answer. Nothing may be outstanding.
   absl::Status call(const pb::Request& request, pb::Response* response);
 
+  // Gives up the authenticated connection. Nothing may be outstanding.
+  std::unique_ptr<ClientStream> release() && { return std::move(stream_); }
+
  private:
   explicit FrameClient(std::unique_ptr<ClientStream> stream) : stream_(std::move(stream)) {}
 
