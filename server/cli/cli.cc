@@ -167,20 +167,7 @@ bool from_base64(const std::string& text, std::string* bytes) {
   return absl::WebSafeBase64Unescape(text, bytes);
 }
 
-void declare_commands(CLI::App& app, Cli& cli) {
-  declare_data_commands(app, cli);
-  declare_bucket_commands(app, cli);
-  declare_cluster_commands(app, cli);
-  declare_user_commands(app, cli);
-  declare_security_commands(app, cli);
-}
-
-int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
-  CLI::App app("Talks to a VorDB node.", "vordb-cli");
-  app.footer(kFooter);
-  app.require_subcommand(1);
-  app.fallthrough();
-  app.set_version_flag("--version", std::string("vordb-cli ") + kVersion);
+void declare_connection_options(CLI::App& app, Cli& cli) {
   app.add_option("--host", cli.host, "Address of the node")
       ->envname("VORDB_HOST")
       ->capture_default_str();
@@ -191,9 +178,6 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.add_option("--http-port,--http_port", cli.http_port, "Port of HTTP, for status and cluster")
       ->envname(port_variable("VORDB_HTTP_PORT"))
       ->check(CLI::Range(1, 65535))
-      ->capture_default_str();
-  app.add_option("--timeout-ms", cli.timeout_ms, "How long to wait for the node")
-      ->check(CLI::Range(1, 3600000))
       ->capture_default_str();
   app.add_option("--ca-file", cli.ca_file, "Speak TLS, and trust the authorities in this file")
       ->envname("VORDB_CA_FILE")
@@ -209,6 +193,26 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.add_flag("--allow-plaintext", cli.allow_plaintext,
                "Allow sending the secret without TLS beyond loopback")
       ->envname("VORDB_ALLOW_PLAINTEXT");
+}
+
+void declare_commands(CLI::App& app, Cli& cli) {
+  declare_data_commands(app, cli);
+  declare_bucket_commands(app, cli);
+  declare_cluster_commands(app, cli);
+  declare_user_commands(app, cli);
+  declare_security_commands(app, cli);
+}
+
+int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
+  CLI::App app("Talks to a VorDB node.", "vordb-cli");
+  app.footer(kFooter);
+  app.require_subcommand(1);
+  app.fallthrough();
+  app.set_version_flag("--version", std::string("vordb-cli ") + kVersion);
+  declare_connection_options(app, cli);
+  app.add_option("--timeout-ms", cli.timeout_ms, "How long to wait for the node")
+      ->check(CLI::Range(1, 3600000))
+      ->capture_default_str();
   app.add_flag("--json", cli.json, "Answers as JSON, for scripts");
   app.add_flag("--raw", cli.raw, "get: exactly the bytes of the value, without a line break");
   declare_commands(app, cli);

@@ -67,6 +67,9 @@ struct Cli {
 // Parses and runs one command line (without the program's name).
 int run_cli(const std::vector<std::string>& arguments, Cli& cli);
 
+// Declares the flags for address, TLS and credentials, which vordb-bench shares.
+void declare_connection_options(CLI::App& app, Cli& cli);
+
 // All commands, and those of each family.
 void declare_commands(CLI::App& app, Cli& cli);
 void declare_data_commands(CLI::App& app, Cli& cli);
@@ -92,8 +95,10 @@ int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
 int secret_withheld(Cli& cli, const absl::Status& why);
 int tls_failed(Cli& cli, const absl::Status& why);
 
-// Sets `cli.client` as the flags say, or else the settings of a node on this machine. Anything but
-// kCliOk: why it cannot was printed.
+// Sets `cli.client` from the flags, or else from the settings of a node on this machine. Fails if
+// the flags are incomplete or a certificate or secret cannot be read.
+absl::Status resolve_connection(Cli& cli);
+// Calls resolve_connection() once. On failure, prints the error and returns its exit status.
 int prepare_connection(Cli& cli);
 
 // One request over the binary protocol. On anything but an answer without an error it prints why

@@ -66,8 +66,7 @@ int secret_withheld(Cli& cli, const absl::Status& why) {
   return kCliUsage;
 }
 
-int prepare_connection(Cli& cli) {
-  if (cli.client) return kCliOk;
+absl::Status resolve_connection(Cli& cli) {
   const std::optional<Settings> local = local_node(cli);
   if (local && !cli.given.host && !is_every_address(local->host)) cli.host = local->host;
   if (local && !cli.given.tcp_port) cli.tcp_port = uint16_t(local->tcp_port);
@@ -76,10 +75,15 @@ int prepare_connection(Cli& cli) {
   io::ClientOptions options;
   absl::Status chosen = choose_trust(cli, files, &options);
   if (chosen.ok()) chosen = choose_user(cli, files, &options);
-  if (!chosen.ok())
-    return bad_usage(cli, chosen, "--ca-file, --user and --secret-file say how to connect");
-  cli.client = std::move(options);
-  return kCliOk;
+  if (chosen.ok()) cli.client = std::move(options);
+  return chosen;
+}
+
+int prepare_connection(Cli& cli) {
+  if (cli.client) return kCliOk;
+  const absl::Status status = resolve_connection(cli);
+  if (status.ok()) return kCliOk;
+  return bad_usage(cli, status, "--ca-file, --user and --secret-file say how to connect");
 }
 
 }  // namespace vordb::server
