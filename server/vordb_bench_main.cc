@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <iostream>
 #include <map>
 #include <optional>
 #include <system_error>
@@ -11,6 +12,7 @@
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_report.h"
 #include "server/bench/bench_runs.h"
+#include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
 #include "server/node/config.h"
 
@@ -21,6 +23,7 @@ struct Arguments {
   std::vector<std::string> runs = {"load"};
   std::string protocol = "tcp";
   BenchOptions options;
+  Cli connection{std::cin, std::cout, std::cerr};
   bool json = false;
 };
 
@@ -38,26 +41,35 @@ void declare(CLI::App& app, Arguments& arguments) {
                  "tcp, http or both; redis measures a Redis server")
       ->check(CLI::IsMember({"tcp", "http", "both", "redis"}))
       ->capture_default_str();
-  app.add_option("--host", spec.host, "Address of the node")
-      ->envname("VORDB_HOST")
-      ->capture_default_str();
-  app.add_option("--tcp-port,--tcp_port", arguments.options.tcp_port, "Port of the binary protocol")
-      ->envname("VORDB_TCP_PORT")
-      ->capture_default_str();
-  app.add_option("--http-port,--http_port", arguments.options.http_port, "Port of HTTP")
-      ->envname("VORDB_HTTP_PORT")
-      ->capture_default_str();
-  app.add_option("--redis-port", arguments.options.redis_port, "Port of Redis")
-      ->capture_default_str();
+  declare_connection_options(app, arguments.connection);
+  app.add_option("--redis-port", spec.redis_port, "Port of Redis")->capture_default_str();
   app.add_option("--clients", spec.clients, "Connections")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();
-  app.add_option("--depth", spec.depth, "Requests in flight on each")
-      ->check(CLI::Range(1, 1000))
-      ->capture_default_str();
+  app.add_option("--depth", spec.depth,
+                 "Limit the requests in flight per connection; default 1, with --rate 1000")
+      ->check(CLI::Range(1u, kBenchDepthMax));
   app.add_option("--reads", spec.read_percent, "Share of reads, %")
       ->check(CLI::Range(0, 100))
       ->capture_default_str();
+  app.add_flag("--zipfian", spec.zipfian,
+               "Choose keys with YCSB's Zipfian distribution, not uniformly");
+  std::map<std::string, uint32_t> workloads;
+  for (const YcsbWorkload& workload : kYcsbWorkloads)
+    workloads[workload.name] = workload.read_percent;
+  app.add_option_function<std::string>(
+         "--workload",
+         [&spec, workloads](const std::string& name) {
+           spec.read_percent = workloads.at(name);
+           spec.zipfian = true;
+         },
+         "Run a YCSB workload: Zipfian keys with 50% (A), 95% (B) or 100% (C) reads")
+      ->transform(CLI::IsMember(workloads, CLI::ignore_case))
+      ->excludes("--reads");
+  app.add_option(
+         "--rate", spec.rate,
+         "Offer this many requests per second, however fast the server responds (open loop)")
+      ->check(CLI::Range(1, 100000000));
   app.add_option("--keys", spec.keys, "Different keys")
       ->check(CLI::Range(1, 1000000000))
       ->capture_default_str();
@@ -82,6 +94,7 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->capture_default_str();
   app.add_option("--operations", spec.operations,
                  "End each measurement after so many requests if they take less; 0 = no limit")
+      ->excludes("--rate")
       ->capture_default_str();
   app.add_flag("--no-fill", arguments.options.no_fill,
                "Measure at once: an earlier run has written the keys");
@@ -105,8 +118,8 @@ void declare(CLI::App& app, Arguments& arguments) {
            for (const std::string& text : texts)
              arguments.options.nodes.push_back(node("--node", text));
          },
-         "A node of the runs cluster and join, host:tcp_port:http_port; without it the three of "
-         "`make cluster`")
+         "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster "
+         "and join default to the three of `make cluster`")
       ->type_name("NODE");
   app.add_option_function<std::string>(
          "--joiner",
@@ -141,16 +154,78 @@ std::vector<BenchRun> chosen_runs(const std::vector<std::string>& names) {
   return chosen;
 }
 
-// Runs all and prints; true when every answer was good.
-bool measure(const Arguments& arguments) {
+// Rejects combinations of arguments that the parser cannot.
+absl::Status check_arguments(const CLI::App& app, const Arguments& arguments) {
+  for (const std::string& run : arguments.runs) {
+    for (const char* flag : {"--rate", "--workload"}) {
+      if (run != "load" && app.count(flag) > 0)
+        return absl::InvalidArgumentError(fmt::format(
+            "{} does not apply to the run {}; remove it, or use the run load", flag, run));
+    }
+  }
+  for (const char* flag : {"--tls", "--ca-file", "--user", "--secret-file"}) {
+    if (arguments.protocol == "redis" && app.count(flag) > 0)
+      return absl::InvalidArgumentError(
+          fmt::format("{} does not apply to --protocol redis; remove it", flag));
+  }
+  return absl::OkStatus();
+}
+
+// Chooses the target nodes, and TLS and credentials for each of them, by the rules of vordb-cli.
+absl::Status resolve_nodes(const CLI::App& app, Arguments& arguments) {
+  BenchOptions& options = arguments.options;
+  absl::Status status;
+  const auto resolve = [&](BenchNode& node, bool is_complete) {
+    if (arguments.protocol == "redis") return;
+    Cli cli = arguments.connection;
+    cli.host = node.host;
+    cli.tcp_port = node.tcp_port;
+    cli.http_port = node.http_port;
+    const auto given = [&](const char* flag) { return is_complete || app.count(flag) > 0; };
+    cli.given = {given("--host"), given("--tcp-port"), given("--http-port")};
+    status.Update(resolve_connection(cli));
+    if (status.ok()) node = {cli.host, cli.tcp_port, cli.http_port, *cli.client};
+  };
+  for (BenchNode& node : options.nodes) resolve(node, true);
+  if (options.joiner) resolve(*options.joiner, true);
+  if (app.count("--node") > 0) {
+    options.spec.nodes = options.nodes;
+  } else {
+    const Cli& flags = arguments.connection;
+    options.spec.nodes = {{flags.host, flags.tcp_port, flags.http_port}};
+    resolve(options.spec.nodes[0], false);
+  }
+  return status;
+}
+
+// Prints a failure with its remedy, and returns the exit status.
+int fail(const std::string& run, const absl::Status& status) {
+  fmt::print(stderr, "vordb-bench: {}: {}\n", run, std::string(status.message()));
+  if (absl::IsUnavailable(status))
+    std::fputs("Does a node run there? See --host, --tcp-port, --http-port and --redis-port.\n",
+               stderr);
+  if (absl::IsUnauthenticated(status)) std::fputs("Check --user and --secret-file.\n", stderr);
+  if (!absl::IsPermissionDenied(status)) return 1;
+  std::fputs(
+      "The secret was not sent. Pass --secret-file with TLS (--ca-file or --tls), or with "
+      "--allow-plaintext to send it unencrypted.\n",
+      stderr);
+  return 2;
+}
+
+// Executes the chosen runs, prints their results and returns the exit status.
+int measure(const Arguments& arguments) {
+  const bool open_loop = arguments.options.spec.rate > 0;
   uint64_t errors = 0;
+  double goodput = 0;
   std::string first_error;
   for (const BenchRun& run : chosen_runs(arguments.runs)) {
     std::vector<BenchRow> rows;
     std::vector<FigureRow> figures;
     BenchReport report;
     report.row = [&](const BenchRow& row) {
-      errors += row.result.errors;
+      errors += row.result.errors();
+      goodput += row.result.goodput;
       if (first_error.empty()) first_error = row.result.first_error;
       if (arguments.json)
         fmt::print("{}\n", bench_json(row));
@@ -169,26 +244,19 @@ bool measure(const Arguments& arguments) {
       fmt::print("{}\n", arguments.json ? balance_json(row) : balance_table(row));
     };
     const absl::Status status = run.run(arguments.options, report);
-    if (!rows.empty()) fmt::print("{}\n", bench_table(rows));
+    if (!rows.empty()) fmt::print("{}\n", open_loop ? open_loop_table(rows) : bench_table(rows));
     if (!figures.empty()) fmt::print("{}\n", figure_table(figures));
-    if (!status.ok()) {
-      fmt::print(stderr, "vordb-bench: {}: {}\n", run.name, std::string(status.message()));
-      if (absl::IsUnavailable(status)) {
-        fmt::print(
-            stderr,
-            "Does a node run there? See --host, --tcp-port, --http-port and --redis-port.\n");
-      }
-      return false;
-    }
+    if (!status.ok()) return fail(run.name, status);
   }
-  if (errors > 0)
-    fmt::print(stderr, "vordb-bench: {} error answers, the first: {}\n", errors, first_error);
-  return errors == 0;
+  if (errors == 0) return 0;
+  fmt::print(stderr, "vordb-bench: {} requests failed, the first with: {}\n", errors, first_error);
+  // An open loop may overload the server on purpose, so there errors are a result.
+  return open_loop && goodput > 0 ? 0 : 1;
 }
 
 int run(int argc, char** argv) {
   Arguments arguments;
-  CLI::App app("Measures a running VorDB node with a closed-loop load.", "vordb-bench");
+  CLI::App app("Measures the throughput and latency of VorDB nodes.", "vordb-bench");
   declare(app, arguments);
   try {
     app.parse(argc, argv);
@@ -198,9 +266,17 @@ int run(int argc, char** argv) {
   if (arguments.protocol == "http") arguments.options.protocols = {Protocol::kHttp};
   if (arguments.protocol == "both") arguments.options.protocols = {Protocol::kTcp, Protocol::kHttp};
   if (arguments.protocol == "redis") arguments.options.protocols = {Protocol::kRedis};
+  if (app.count("--rate") > 0 && app.count("--depth") == 0)
+    arguments.options.spec.depth = kBenchDepthMax;
+  absl::Status usable = check_arguments(app, arguments);
+  if (usable.ok()) usable = resolve_nodes(app, arguments);
+  if (!usable.ok()) {
+    fmt::print(stderr, "vordb-bench: {}\n", std::string(usable.message()));
+    return 2;
+  }
   try {
-    const bool good = measure(arguments);
-    if (std::fflush(stdout) == 0) return good ? 0 : 1;
+    const int exit_status = measure(arguments);
+    if (std::fflush(stdout) == 0) return exit_status;
   } catch (const std::system_error&) {
     // fmt says so of a full device.
   }

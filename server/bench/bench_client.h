@@ -1,15 +1,15 @@
-// The parts of a load (server/bench/bench_load.h): what to ask next, and one connection that keeps
-// its pipeline full.
+// The parts of the load generator (server/bench/bench_load.h): the request source and a connection.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "server/bench/bench_codec.h"
 #include "server/bench/bench_load.h"
+#include "server/bench/bench_random.h"
 
 namespace vordb::server {
 
@@ -24,62 +24,58 @@ class OperationSource {
 
   // Appends one request; false when there are no more. `is_read` tells which histogram its answer
   // belongs to.
-  bool append_next(std::string& out, bool* is_read);
-  void stop() { stopped_ = true; }
+  bool append_next(RequestWriter& writer, std::string& out, bool* is_read);
 
  private:
-  uint64_t random();
   bool next_in_order(BenchRequest& request);
   void next_random(BenchRequest& request, bool is_read);
 
   const LoadSpec& spec_;
-  RequestWriter writer_;
   std::string value_;
   std::string key_;
-  uint64_t random_state_;
+  BenchRandom random_;
   uint64_t step_;
   uint64_t left_;
-  bool stopped_ = false;
 };
 
+// One non-blocking connection. Unavailable from any method: it cannot be opened, or it broke.
 class BenchClient {
  public:
-  // All three outlive the client; `result` gets its latencies and errors.
-  BenchClient(const LoadSpec& spec, OperationSource& source, LoadResult& result);
-  BenchClient(BenchClient&& other) noexcept;
-  ~BenchClient();
+  // Both outlive the client, which records its latencies and errors in `result`.
+  BenchClient(const LoadSpec& spec, LoadResult& result);
 
-  absl::Status connect();
-  int fd() const { return fd_; }
-  uint32_t in_flight() const { return in_flight_; }
+  // Other errors are those of io::FrameClient::connect().
+  absl::Status connect(const BenchNode& node);
+  int fd() const { return stream_->fd(); }
+  size_t in_flight() const { return pending_.size(); }
+  bool has_output() const { return !out_.empty(); }
+  // False while the pipeline or the output buffer is full.
+  bool has_room() const;
 
-  // Sends requests until `depth` are in flight or there are no more.
-  absl::Status fill(uint64_t now);
-  // The socket may be read or written again: takes the answers that are there and sends as many new
-  // requests.
-  absl::Status on_ready();
+  // Buffers the next request, whose latency counts from `due_ns`. False if the source has ended.
+  bool enqueue(OperationSource& source, uint64_t due_ns);
+  // Sends as much buffered output as the socket accepts.
+  absl::Status flush();
+  // Records the responses that have arrived. DataLoss: a response without a request.
+  absl::Status receive();
+  // Records the requests in flight as unknown.
+  void abandon(uint64_t now);
 
  private:
   struct Pending {
-    uint64_t started_ns = 0;
+    uint64_t due_ns = 0;
     bool is_read = false;
   };
 
-  absl::Status read_all();
   absl::Status take_replies();
-  absl::Status write_some();
 
   const LoadSpec& spec_;
-  OperationSource& source_;
   LoadResult& result_;
-  int fd_ = -1;
+  RequestWriter writer_;
+  std::unique_ptr<io::ClientStream> stream_;
   std::string in_;
-  size_t in_size_ = 0;
   std::string out_;
-  size_t sent_ = 0;
-  std::vector<Pending> pending_;  // a ring of `depth`
-  uint32_t oldest_ = 0;
-  uint32_t in_flight_ = 0;
+  std::deque<Pending> pending_;
 };
 
 }  // namespace vordb::server

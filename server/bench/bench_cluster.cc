@@ -50,8 +50,7 @@ class ClusterBench {
   LoadSpec writes(const std::string& bucket) const {
     LoadSpec spec = options_.spec;
     spec.protocol = Protocol::kTcp;
-    spec.host = nodes_[0].host;
-    spec.port = nodes_[0].tcp_port;
+    spec.nodes = {nodes_[0]};
     spec.bucket = bucket;
     spec.type = BucketType::kLww;
     spec.read_percent = 0;
@@ -61,9 +60,11 @@ class ClusterBench {
 
   // From the answer to a write through the first node until a read of the second shows it.
   absl::Status visible() {
-    auto writer = io::FrameClient::connect(nodes_[0].host, nodes_[0].tcp_port, kBenchTimeoutMs);
+    auto writer = io::FrameClient::connect(nodes_[0].host, nodes_[0].tcp_port, kBenchTimeoutMs,
+                                           nodes_[0].client);
     if (!writer.ok()) return writer.status();
-    auto reader = io::FrameClient::connect(nodes_[1].host, nodes_[1].tcp_port, kBenchTimeoutMs);
+    auto reader = io::FrameClient::connect(nodes_[1].host, nodes_[1].tcp_port, kBenchTimeoutMs,
+                                           nodes_[1].client);
     if (!reader.ok()) return reader.status();
     Histogram delay_ns;
     for (uint64_t i = 0; i < kVisibleWrites; ++i) {
@@ -135,8 +136,8 @@ class ClusterBench {
   absl::Status bytes() {
     const absl::StatusOr<double> before = metric(nodes_, "vordb_peer_bytes_sent_total");
     if (!before.ok()) return before.status();
-    const absl::StatusOr<LoadResult> result = write_each(nodes_[0], kBytesKeys, kBytesWrites);
-    if (!result.ok()) return result.status();
+    if (absl::Status status = write_each(nodes_[0], kBytesKeys, kBytesWrites); !status.ok())
+      return status;
     if (absl::Status status = settle(nodes_); !status.ok()) return status;
     const absl::StatusOr<double> after = metric(nodes_, "vordb_peer_bytes_sent_total");
     if (!after.ok()) return after.status();
@@ -200,11 +201,11 @@ class ClusterBench {
     if (kill(options_.away_pid, SIGSTOP) != 0)
       return absl::InvalidArgumentError(
           fmt::format("process {} cannot be stopped; is it the last node's?", options_.away_pid));
-    absl::StatusOr<LoadResult> result = write_each(nodes_[0], kAwayKeys, writes);
+    absl::Status written = write_each(nodes_[0], kAwayKeys, writes);
     const absl::StatusOr<uint64_t> owed = repair_figure(nodes_[0], "unacknowledged_dots");
     const uint64_t back_ns = now_ns();
     kill(options_.away_pid, SIGCONT);
-    if (!result.ok()) return result.status();
+    if (!written.ok()) return written;
     if (!owed.ok()) return owed.status();
     if (*owed == 0)
       return absl::FailedPreconditionError(fmt::format(

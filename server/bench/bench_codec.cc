@@ -9,6 +9,7 @@
 #include <charconv>
 #include <cstring>
 
+#include "absl/strings/escaping.h"
 #include "proto/client.pb.h"
 
 namespace vordb::server {
@@ -171,6 +172,11 @@ RequestWriter::RequestWriter(Protocol protocol, std::string bucket)
 
 RequestWriter::~RequestWriter() = default;
 
+void RequestWriter::authenticate(const Credentials& credentials) {
+  authorization_ = fmt::format("Authorization: Basic {}\r\n",
+                               absl::Base64Escape(credentials.user + ":" + credentials.secret));
+}
+
 void RequestWriter::append(std::string& out, const BenchRequest& request) {
   switch (protocol_) {
     case Protocol::kTcp:
@@ -236,8 +242,8 @@ void RequestWriter::append_http(std::string& out, const BenchRequest& request) {
     suffix = "/increment";
     body_ = "{\"amount\":1}";
   }
-  fmt::format_to(std::back_inserter(out), "{} {}{} HTTP/1.1\r\nHost: vordb\r\n", method,
-                 path_of(request), suffix);
+  fmt::format_to(std::back_inserter(out), "{} {}{} HTTP/1.1\r\nHost: vordb\r\n{}", method,
+                 path_of(request), suffix, authorization_);
   if (!body_.empty())
     fmt::format_to(std::back_inserter(out), "Content-Length: {}\r\n", body_.size());
   out += "\r\n";
@@ -282,6 +288,15 @@ std::string reply_error(Protocol protocol, std::string_view reply) {
     return "an answer that is no message of the protocol";
   }
   return response.error().code() + ": " + response.error().message();
+}
+
+bool is_rejection(Protocol protocol, std::string_view reply) {
+  if (protocol == Protocol::kRedis) return true;
+  if (protocol == Protocol::kHttp)
+    return reply.find(R"("outcome":"rejected")") != std::string_view::npos;
+  pb::Response response;
+  return response.ParseFromArray(reply.data() + 4, int(reply.size() - 4)) &&
+         response.error().outcome() == pb::REJECTED;
 }
 
 }  // namespace vordb::server

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "core/api/client_api.h"
+#include "core/api/users.h"
 
 namespace vordb::pb {
 class Request;
@@ -39,6 +40,8 @@ class RequestWriter {
   RequestWriter(Protocol protocol, std::string bucket);
   ~RequestWriter();
 
+  // Sends these credentials with every HTTP request.
+  void authenticate(const Credentials& credentials);
   void append(std::string& out, const BenchRequest& request);
 
  private:
@@ -49,6 +52,7 @@ class RequestWriter {
 
   Protocol protocol_;
   std::string bucket_;
+  std::string authorization_;  // the header line, or empty
   uint32_t next_id_ = 0;
   std::unique_ptr<pb::Request> message_;
   std::string body_;
@@ -65,5 +69,7 @@ ScannedReply scan_reply(Protocol protocol, std::string_view in);
 
 // What an answer of kind kError says, for people.
 std::string reply_error(Protocol protocol, std::string_view reply);
+// Whether an error response has the outcome `rejected`, not `unknown`.
+bool is_rejection(Protocol protocol, std::string_view reply);
 
 }  // namespace vordb::server

@@ -25,12 +25,6 @@ absl::StatusOr<std::string> peer_address(const BenchNode& node) {
   return members[first].get<std::string>();
 }
 
-uint64_t slowest_percent_ns(const LoadResult& load) {
-  Histogram all = load.read_ns;
-  all.merge(load.write_ns);
-  return all.quantile(0.99);
-}
-
 }  // namespace
 
 absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
@@ -41,13 +35,11 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   if (absl::Status status = await_rest(nodes); !status.ok()) return status;
   const absl::StatusOr<std::string> seed = peer_address(nodes[0]);
   if (!seed.ok()) return seed.status();
-  if (auto filled = write_each(nodes[0], kJoinKeys, options.spec.keys); !filled.ok())
-    return filled.status();
+  if (auto filled = write_each(nodes[0], kJoinKeys, options.spec.keys); !filled.ok()) return filled;
   if (absl::Status status = settle(nodes); !status.ok()) return status;
 
   LoadSpec spec = options.spec;
-  spec.host = nodes[0].host;
-  spec.port = nodes[0].tcp_port;
+  spec.nodes = {nodes[0]};
   spec.first_key = kJoinKeys;
   const absl::StatusOr<LoadResult> before = without_errors(run_load(spec));
   if (!before.ok()) return before.status();
@@ -81,8 +73,8 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   tell(options.quiet_join ? "keys moved, without load" : "keys moved, beside load",
        *entries / seconds, "/s", options.quiet_join ? "> 50000" : "> 20000");
   if (options.quiet_join) return absl::OkStatus();
-  const double p99 = double(slowest_percent_ns(*before)) / 1000;
-  const double p99_during = double(slowest_percent_ns(during)) / 1000;
+  const double p99 = double(before->latency_ns.quantile(0.99)) / 1000;
+  const double p99_during = double(during.latency_ns.quantile(0.99)) / 1000;
   tell("requests before, p99", p99, "us", "");
   tell("requests meanwhile, p99", p99_during, "us", fmt::format("< {:.0f}", 5 * p99));
   return absl::OkStatus();

@@ -1,10 +1,11 @@
 #include "server/bench/bench_load.h"
 
+#include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
+#include <deque>
 #include <thread>
 #include <vector>
 
@@ -14,18 +15,16 @@
 namespace vordb::server {
 namespace {
 
-// How long answers may stay out after the last request was sent.
-constexpr uint64_t kDrainNs = 30ull * 1000 * 1000 * 1000;
+constexpr uint64_t kSecondNs = 1'000'000'000;
+// How long to wait for responses after the load has ended.
+constexpr uint64_t kDrainNs = 30 * kSecondNs;
 constexpr int kEventsMax = 256;
 
-// One thread's share of a load: its clients and their loop.
+// One thread's share of a load: its connections and their event loop.
 class LoadThread {
  public:
-  LoadThread(const LoadSpec& spec, uint32_t index) : source_(spec, index), spec_(spec) {
-    clients_.reserve(spec.clients / spec.threads + 1);
-    for (uint32_t i = index; i < spec.clients; i += spec.threads)
-      clients_.emplace_back(spec, source_, result_);
-  }
+  LoadThread(const LoadSpec& spec, uint32_t index)
+      : source_(spec, index), spec_(spec), index_(index) {}
   ~LoadThread() {
     if (epoll_ >= 0) close(epoll_);
   }
@@ -34,54 +33,152 @@ class LoadThread {
 
   absl::Status connect() {
     epoll_ = epoll_create1(EPOLL_CLOEXEC);
-    for (size_t i = 0; i < clients_.size(); ++i) {
-      if (absl::Status status = clients_[i].connect(); !status.ok()) return status;
-      epoll_event event{};
-      event.events = EPOLLIN | EPOLLOUT | EPOLLET;
-      event.data.u64 = i;
-      if (epoll_ctl(epoll_, EPOLL_CTL_ADD, clients_[i].fd(), &event) != 0) {
-        return absl::InternalError("epoll_ctl failed");
-      }
+    for (uint32_t i = index_; i < spec_.clients; i += spec_.threads) {
+      Connection& connection = connections_.emplace_back(spec_, result_);
+      if (absl::Status status = connection.connect(spec_.nodes[i % spec_.nodes.size()]);
+          !status.ok())
+        return status;
+      if (absl::Status status = watch(connection, EPOLL_CTL_ADD); !status.ok()) return status;
     }
     return absl::OkStatus();
   }
 
   absl::Status run() {
-    const uint64_t start = now_ns();
-    const uint64_t stop_at = spec_.in_order ? UINT64_MAX : start + uint64_t(spec_.seconds * 1e9);
-    for (BenchClient& client : clients_) {
-      if (absl::Status status = client.fill(start); !status.ok()) return status;
+    start_ns_ = now_ns();
+    const uint64_t stop_ns =
+        spec_.in_order ? UINT64_MAX : start_ns_ + uint64_t(spec_.seconds * 1e9);
+    if (absl::Status status = spec_.rate == 0 ? run_closed(stop_ns) : run_open(stop_ns);
+        !status.ok())
+      return status;
+    const uint64_t stopped_ns = now_ns();
+    result_.goodput =
+        double(result_.operations() - result_.errors()) * 1e9 / double(stopped_ns - start_ns_);
+    while (in_flight() && now_ns() - stopped_ns < kDrainNs) {
+      if (absl::Status status = poll_events(1000, false); !status.ok()) return status;
     }
-    epoll_event events[kEventsMax];
-    while (in_flight() > 0) {
-      const int ready = epoll_wait(epoll_, events, kEventsMax, 1000);
-      const uint64_t now = now_ns();
-      if (now >= stop_at) source_.stop();
-      if (stop_at != UINT64_MAX && now > stop_at + kDrainNs) {
-        return absl::DeadlineExceededError("answers are missing 30 s after the last request");
-      }
-      for (int i = 0; i < ready; ++i) {
-        if (absl::Status status = clients_[events[i].data.u64].on_ready(); !status.ok())
-          return status;
-      }
-    }
-    result_.seconds = double(now_ns() - start) / 1e9;
+    if (in_flight() && spec_.rate == 0)
+      return absl::DeadlineExceededError("responses are missing 30 s after the last request");
+    for (Connection& connection : connections_) connection.abandon(now_ns());
+    result_.seconds = double(now_ns() - start_ns_) / 1e9;
     return absl::OkStatus();
   }
 
   const LoadResult& result() const { return result_; }
 
  private:
-  uint64_t in_flight() const {
-    uint64_t sum = 0;
-    for (const BenchClient& client : clients_) sum += client.in_flight();
-    return sum;
+  struct Connection : BenchClient {
+    using BenchClient::BenchClient;
+    bool blocked = false;  // waits until the socket is writable
+  };
+
+  absl::Status run_closed(uint64_t stop_ns) {
+    for (Connection& connection : connections_) {
+      if (absl::Status status = refill(connection); !status.ok()) return status;
+    }
+    while (in_flight() && now_ns() < stop_ns) {
+      if (absl::Status status = poll_events(1000, true); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status refill(Connection& connection) {
+    const uint64_t now = now_ns();
+    for (bool more = true; more;) {
+      while (more && connection.has_room()) more = connection.enqueue(source_, now);
+      if (absl::Status status = send(connection); !status.ok()) return status;
+      more = more && connection.has_room();
+    }
+    return absl::OkStatus();
+  }
+
+  // The backlog of due requests is only a range of numbers, so it takes no memory.
+  absl::Status run_open(uint64_t stop_ns) {
+    uint64_t next = 0;
+    size_t turn = 0;
+    for (uint64_t now = 0; now < stop_ns;) {
+      now = std::min(now_ns(), stop_ns);
+      size_t full = 0;  // consecutive connections without room
+      while (due_ns(next) < now && full < connections_.size()) {
+        Connection& connection = connections_[turn++ % connections_.size()];
+        full = connection.has_room() ? 0 : full + 1;
+        if (full == 0) connection.enqueue(source_, due_ns(next++));
+      }
+      bool has_room = false;
+      for (Connection& connection : connections_) {
+        if (absl::Status status = connection.blocked ? absl::OkStatus() : send(connection);
+            !status.ok())
+          return status;
+        has_room = has_room || connection.has_room();
+      }
+      sleep_until(has_room ? std::min(due_ns(next), stop_ns) : stop_ns);
+      if (absl::Status status = poll_events(0, false); !status.ok()) return status;
+    }
+    // In at most a few thousand steps, since the backlog can be arbitrarily long.
+    const double backlog = double(stop_ns - std::min(due_ns(next), stop_ns)) / interval_ns();
+    for (const auto step = uint64_t(backlog / 2000) + 1; due_ns(next) < stop_ns;) {
+      const uint64_t count = due_ns(next + step - 1) < stop_ns ? step : 1;
+      result_.latency_ns.record(stop_ns - due_ns(next), count);
+      result_.unsent += count;
+      next += count;
+    }
+    return absl::OkStatus();
+  }
+
+  // The threads take the requests of one schedule in turn.
+  double interval_ns() const { return 1e9 * spec_.threads / double(spec_.rate); }
+  uint64_t due_ns(uint64_t request) const {
+    return start_ns_ +
+           uint64_t(double(request * spec_.threads + index_) * 1e9 / double(spec_.rate));
+  }
+
+  // Also returns at the first event. The timeout of epoll_wait() has only millisecond precision.
+  void sleep_until(uint64_t wake_ns) const {
+    const uint64_t now = now_ns();
+    if (now >= wake_ns) return;
+    const timespec timeout{time_t((wake_ns - now) / kSecondNs), long((wake_ns - now) % kSecondNs)};
+    pollfd events{epoll_, POLLIN, 0};
+    ppoll(&events, 1, &timeout, nullptr);
+  }
+
+  absl::Status poll_events(int timeout_ms, bool refills) {
+    epoll_event events[kEventsMax];
+    const int ready = epoll_wait(epoll_, events, kEventsMax, timeout_ms);
+    for (int i = 0; i < ready; ++i) {
+      Connection& connection = *static_cast<Connection*>(events[i].data.ptr);
+      absl::Status status = connection.receive();
+      if (status.ok()) status = refills ? refill(connection) : send(connection);
+      if (!status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status send(Connection& connection) {
+    if (absl::Status status = connection.flush(); !status.ok()) return status;
+    if (connection.blocked == connection.has_output()) return absl::OkStatus();
+    connection.blocked = connection.has_output();
+    return watch(connection, EPOLL_CTL_MOD);
+  }
+
+  absl::Status watch(Connection& connection, int operation) const {
+    epoll_event event{};
+    event.events = EPOLLIN;
+    if (connection.blocked) event.events |= EPOLLOUT;
+    event.data.ptr = &connection;
+    if (epoll_ctl(epoll_, operation, connection.fd(), &event) == 0) return absl::OkStatus();
+    return absl::InternalError("epoll_ctl failed");
+  }
+
+  bool in_flight() const {
+    return std::any_of(connections_.begin(), connections_.end(),
+                       [](const Connection& connection) { return connection.in_flight() > 0; });
   }
 
   LoadResult result_;
   OperationSource source_;
   const LoadSpec& spec_;
-  std::vector<BenchClient> clients_;
+  const uint32_t index_;
+  std::deque<Connection> connections_;
+  uint64_t start_ns_ = 0;
   int epoll_ = -1;
 };
 
@@ -91,7 +188,11 @@ void LoadResult::merge(const LoadResult& other) {
   read_ns.merge(other.read_ns);
   write_ns.merge(other.write_ns);
   not_found += other.not_found;
-  errors += other.errors;
+  latency_ns.merge(other.latency_ns);
+  rejected += other.rejected;
+  unknown += other.unknown;
+  unsent += other.unsent;
+  goodput += other.goodput;
   if (first_error.empty()) first_error = other.first_error;
   seconds = std::max(seconds, other.seconds);
 }

@@ -1,22 +1,43 @@
-// A closed-loop load: each client keeps `depth` requests in flight and sends the next one when an
-// answer has come. One thread serves all of its clients by epoll, reads many answers and writes
-// many requests a system call, and reuses its buffers, so that the server is what limits the
-// figures.
+// The load generator. In a closed loop, each connection keeps `depth` requests in flight. In an
+// open loop (`rate`), requests are due at fixed times, and latency counts from the due time, which
+// avoids coordinated omission. Each thread serves its connections with epoll and batches system
+// calls, so that the server is the bottleneck.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "core/api/client_api.h"
+#include "io/net/client_stream.h"
 #include "server/bench/bench_codec.h"
 #include "server/bench/histogram.h"
 
 namespace vordb::server {
 
+inline constexpr int kBenchTimeoutMs = 60'000;
+// The largest pipeline depth, and the default of an open loop.
+inline constexpr uint32_t kBenchDepthMax = 1000;
+
+// The address of a node, and how to connect to it.
+struct BenchNode {
+  std::string host;
+  uint16_t tcp_port = 0;
+  uint16_t http_port = 0;
+  io::ClientOptions client = {};
+};
+
+// The core workloads of YCSB (Cooper et al. 2010) that need only reads and updates.
+struct YcsbWorkload {
+  const char* name;
+  uint32_t read_percent;
+};
+inline constexpr YcsbWorkload kYcsbWorkloads[] = {{"A", 50}, {"B", 95}, {"C", 100}};
+
 struct LoadSpec {
-  std::string host = "127.0.0.1";
-  uint16_t port = 5001;
+  std::vector<BenchNode> nodes = {{"127.0.0.1", 5001, 4001}};  // connections are spread over them
+  uint16_t redis_port = 6379;
   Protocol protocol = Protocol::kTcp;
   std::string bucket;  // empty: the default bucket of the type
   BucketType type = BucketType::kLww;
@@ -25,7 +46,9 @@ struct LoadSpec {
   uint32_t threads = 1;
   uint32_t read_percent = 80;
   uint64_t first_key = 0;
-  uint64_t keys = 100000;      // chosen uniformly
+  uint64_t keys = 100000;
+  bool zipfian = false;        // the key distribution; otherwise uniform
+  uint64_t rate = 0;           // requests per second of an open loop; 0 = closed loop
   uint32_t value_bytes = 100;  // registers
   uint64_t elements = 100;     // sets: adds choose among so many elements
   uint32_t batch = 1;          // sets: elements an add
@@ -41,12 +64,19 @@ struct LoadSpec {
 struct LoadResult {
   Histogram read_ns;
   Histogram write_ns;
+  // All requests except rejected ones. A request that was never sent or got no response counts with
+  // the time that it had waited at the end.
+  Histogram latency_ns;
   uint64_t not_found = 0;
-  uint64_t errors = 0;
+  uint64_t rejected = 0;
+  uint64_t unknown = 0;  // includes requests of an open loop that got no response
+  uint64_t unsent = 0;   // open loop: due, but all pipelines were full until the end
+  double goodput = 0;    // successful responses per second while load was offered
   std::string first_error;
   double seconds = 0;      // from the first request to the last answer
   double cpu_seconds = 0;  // of this process meanwhile
 
+  uint64_t errors() const { return rejected + unknown; }
   uint64_t operations() const { return read_ns.count() + write_ns.count(); }
   double operations_per_second() const { return seconds > 0 ? double(operations()) / seconds : 0; }
   void merge(const LoadResult& other);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <nlohmann/json.hpp>
@@ -38,7 +39,7 @@ double seconds_since(uint64_t began_ns) { return double(now_ns() - began_ns) / 1
 absl::StatusOr<std::string> ask_node(const BenchNode& node, const std::string& method,
                                      const std::string& target, const std::string& body) {
   absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(node.host, node.http_port, method, target, body, kBenchTimeoutMs);
+      io::http_call(node.host, node.http_port, method, target, body, kBenchTimeoutMs, node.client);
   if (!answer.ok()) return answer.status();
   if (answer->status / 100 == 2) return std::move(answer->body);
   return absl::InternalError(fmt::format("{} {} of {}:{} answers {}: {}", method, target, node.host,
@@ -131,22 +132,25 @@ absl::Status settle(const std::vector<BenchNode>& nodes) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<LoadResult> write_each(const BenchNode& node, uint64_t first_key, uint64_t keys) {
-  LoadSpec spec;
-  spec.host = node.host;
-  spec.port = node.tcp_port;
-  spec.read_percent = 0;
+absl::Status preload(LoadSpec spec) {
+  if (spec.protocol == Protocol::kHttp) spec.protocol = Protocol::kTcp;  // the faster one
   spec.in_order = true;
-  spec.first_key = first_key;
-  spec.keys = keys;
-  spec.value_bytes = kValueBytes;
+  spec.operations = spec.rate = 0;
   spec.clients = 8;
-  spec.depth = 16;
-  return without_errors(run_load(spec));
+  spec.depth = std::clamp<uint32_t>((4u << 20) / (spec.value_bytes + 1), 1, 16);
+  spec.batch = uint32_t(std::min<uint64_t>(spec.elements, 1000));
+  const absl::StatusOr<LoadResult> result = run_load(spec);
+  if (!result.ok() || result->errors() == 0) return result.status();
+  return absl::InternalError("the load phase failed: " + result->first_error);
+}
+
+absl::Status write_each(const BenchNode& node, uint64_t first_key, uint64_t keys) {
+  return preload(
+      {.nodes = {node}, .first_key = first_key, .keys = keys, .value_bytes = kValueBytes});
 }
 
 absl::StatusOr<LoadResult> without_errors(absl::StatusOr<LoadResult> result) {
-  if (result.ok() && result->errors > 0) return absl::InternalError(result->first_error);
+  if (result.ok() && result->errors() > 0) return absl::InternalError(result->first_error);
   return result;
 }
 

@@ -13,15 +13,6 @@
 
 namespace vordb::server {
 
-// A node of a cluster, as clients reach it.
-struct BenchNode {
-  std::string host;
-  uint16_t tcp_port = 0;
-  uint16_t http_port = 0;
-};
-
-inline constexpr int kBenchTimeoutMs = 60'000;
-
 // "host:tcp_port:http_port"; an IPv6 address in brackets. InvalidArgument says what is wrong.
 absl::StatusOr<BenchNode> parse_bench_node(std::string_view text);
 
@@ -48,8 +39,10 @@ absl::Status await_rest(const std::vector<BenchNode>& nodes);
 // Until no node has anything that another is not known to hold.
 absl::Status settle(const std::vector<BenchNode>& nodes);
 
-// Writes every key once through this node, as fast as they are taken. An error answer is an error.
-absl::StatusOr<LoadResult> write_each(const BenchNode& node, uint64_t first_key, uint64_t keys);
+// The load phase: writes every key of `spec` once. An error response fails it with Internal.
+absl::Status preload(LoadSpec spec);
+// Preloads registers of 100 bytes through this node.
+absl::Status write_each(const BenchNode& node, uint64_t first_key, uint64_t keys);
 absl::StatusOr<LoadResult> without_errors(absl::StatusOr<LoadResult> result);
 
 }  // namespace vordb::server

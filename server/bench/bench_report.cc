@@ -47,7 +47,42 @@ std::string bench_table(const std::vector<BenchRow>& rows) {
                std::to_string(spec.read_percent),
                fmt::format("{:.0f}", result.operations_per_second()), micros(result.read_ns, 0.5),
                micros(result.read_ns, 0.99), micros(result.write_ns, 0.5),
-               micros(result.write_ns, 0.99), std::to_string(result.errors)});
+               micros(result.write_ns, 0.99), std::to_string(result.errors())});
+  }
+  return table.to_string();
+}
+
+std::string quantile_ms(const Histogram& ns, double share) {
+  const double ms = double(ns.quantile(share)) / 1e6;
+  return ns.count() == 0 ? "" : fmt::format("{:.{}f}", ms, ms < 10 ? 2 : ms < 100 ? 1 : 0);
+}
+
+std::vector<std::string> open_loop_titles() {
+  return {">offered/s", ">goodput/s", ">rejected", ">unknown", ">unsent",
+          ">p50 ms",    ">p99 ms",    ">p99.9 ms", ">max ms"};
+}
+
+std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult& result) {
+  std::vector<std::string> cells = {std::to_string(spec.rate),
+                                    fmt::format("{:.0f}", result.goodput)};
+  const uint64_t offered = result.latency_ns.count() + result.rejected;
+  for (const uint64_t count : {result.rejected, result.unknown, result.unsent}) {
+    const double percent = count == 0 ? 0 : 100 * double(count) / double(offered);
+    cells.push_back(count > 0 && percent < 0.1 ? "<0.1%" : fmt::format("{:.3g}%", percent));
+  }
+  for (const double share : {0.5, 0.99, 0.999, 1.0})
+    cells.push_back(quantile_ms(result.latency_ns, share));
+  return cells;
+}
+
+std::string open_loop_table(const std::vector<BenchRow>& rows) {
+  std::vector<std::string> titles = open_loop_titles();
+  titles.insert(titles.begin(), "protocol");
+  TextTable table(titles);
+  for (const BenchRow& row : rows) {
+    std::vector<std::string> cells = open_loop_cells(row.spec, row.result);
+    cells.insert(cells.begin(), to_string(row.spec.protocol));
+    table.add(cells);
   }
   return table.to_string();
 }
@@ -79,6 +114,9 @@ std::string bench_json(const BenchRow& row) {
                              {"threads", spec.threads},
                              {"read_percent", spec.read_percent},
                              {"keys", spec.keys},
+                             {"zipfian", spec.zipfian},
+                             {"nodes", spec.nodes.size()},
+                             {"offered_per_s", spec.rate},
                              {"value_bytes", spec.value_bytes},
                              {"elements", spec.elements},
                              {"operations", result.operations()},
@@ -86,7 +124,12 @@ std::string bench_json(const BenchRow& row) {
                              {"ops_per_s", result.operations_per_second()},
                              {"client_cpu_seconds", result.cpu_seconds},
                              {"not_found", result.not_found},
-                             {"errors", result.errors},
+                             {"errors", result.errors()},
+                             {"rejected", result.rejected},
+                             {"unknown", result.unknown},
+                             {"unsent", result.unsent},
+                             {"goodput_per_s", result.goodput},
+                             {"latency_us", latency_json(result.latency_ns)},
                              {"first_error", result.first_error},
                              {"read_us", latency_json(result.read_ns)},
                              {"write_us", latency_json(result.write_ns)}};

@@ -10,8 +10,16 @@ namespace vordb::server {
 
 // Latencies in microseconds, "" where nothing was measured.
 std::string bench_table(const std::vector<BenchRow>& rows);
+std::string open_loop_table(const std::vector<BenchRow>& rows);
 std::string balance_table(const BalanceRow& row);
 std::string figure_table(const std::vector<FigureRow>& rows);
+
+// Column titles for TextTable, and their cells, of one open-loop measurement. `rejected`, `unknown`
+// and `unsent` are shares of the offered load.
+std::vector<std::string> open_loop_titles();
+std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult& result);
+// A quantile in milliseconds; "" for an empty histogram.
+std::string quantile_ms(const Histogram& ns, double share);
 
 // One line without a line break.
 std::string bench_json(const BenchRow& row);

@@ -6,54 +6,28 @@
 #include <nlohmann/json.hpp>
 #include "core/cluster/configuration.h"
 #include "core/cluster/ring.h"
-#include "io/http/http_client.h"
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_join.h"
 
 namespace vordb::server {
 namespace {
 
-constexpr uint32_t kFillClients = 8;
-constexpr uint32_t kFillDepth = 16;
 // Keys apart, so that no run meets what another left behind.
 constexpr uint64_t kSetKeys = 1'000'000'000;
 constexpr uint64_t kSizeKeys = 2'000'000'000;
 
-uint16_t port_of(const BenchOptions& options, Protocol protocol) {
-  switch (protocol) {
-    case Protocol::kTcp:
-      return options.tcp_port;
-    case Protocol::kHttp:
-      return options.http_port;
-    case Protocol::kRedis:
-      return options.redis_port;
-  }
-  return 0;
-}
-
 LoadSpec with_protocol(const BenchOptions& options, Protocol protocol) {
   LoadSpec spec = options.spec;
   spec.protocol = protocol;
-  spec.port = port_of(options, protocol);
   return spec;
 }
 
-// Writes every key once, to a node always over the faster protocol. Error answers end the run: what
-// follows would measure them.
+// Also waits for replication, so that reads through the other nodes find the keys.
 absl::Status fill(const BenchOptions& options, LoadSpec spec) {
   if (options.no_fill) return absl::OkStatus();
-  const bool redis = options.protocols.front() == Protocol::kRedis;
-  spec.protocol = redis ? Protocol::kRedis : Protocol::kTcp;
-  spec.port = port_of(options, spec.protocol);
-  spec.in_order = true;
-  spec.operations = 0;
-  spec.clients = kFillClients;
-  spec.depth = std::clamp<uint32_t>(uint32_t((4u << 20) / (spec.value_bytes + 1)), 1, kFillDepth);
-  spec.batch = uint32_t(std::min<uint64_t>(spec.elements, 1000));
-  const absl::StatusOr<LoadResult> result = run_load(spec);
-  if (!result.ok()) return result.status();
-  if (result->errors > 0) return absl::InternalError("filling failed: " + result->first_error);
-  return absl::OkStatus();
+  spec.protocol = options.protocols.front();
+  if (absl::Status status = preload(spec); !status.ok()) return status;
+  return spec.nodes.size() > 1 ? settle(spec.nodes) : absl::OkStatus();
 }
 
 absl::Status measure(const std::string& run, const LoadSpec& spec, const BenchReport& report) {
@@ -69,36 +43,6 @@ absl::Status run_load_once(const BenchOptions& options, const BenchReport& repor
     if (absl::Status status = measure("load", with_protocol(options, protocol), report);
         !status.ok())
       return status;
-  }
-  return absl::OkStatus();
-}
-
-// One client, one request at a time: what a request costs when nothing else goes on.
-absl::Status run_latency(const BenchOptions& options, const BenchReport& report) {
-  if (absl::Status status = fill(options, options.spec); !status.ok()) return status;
-  for (const Protocol protocol : options.protocols) {
-    LoadSpec spec = with_protocol(options, protocol);
-    spec.clients = spec.depth = 1;
-    for (const uint32_t reads : {100u, 0u}) {
-      spec.read_percent = reads;
-      if (absl::Status status = measure("latency", spec, report); !status.ok()) return status;
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status run_throughput(const BenchOptions& options, const BenchReport& report) {
-  if (absl::Status status = fill(options, options.spec); !status.ok()) return status;
-  for (const Protocol protocol : options.protocols) {
-    LoadSpec spec = with_protocol(options, protocol);
-    for (const uint32_t clients : {1u, 10u, 50u, 100u, 200u}) {
-      spec.clients = clients;
-      spec.depth = 1;
-      if (absl::Status status = measure("throughput", spec, report); !status.ok()) return status;
-    }
-    spec.clients = 50;
-    spec.depth = 16;
-    if (absl::Status status = measure("throughput", spec, report); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -171,12 +115,11 @@ absl::Status run_sizes(const BenchOptions& options, const BenchReport& report) {
 }
 
 absl::StatusOr<uint32_t> asked_ring_size(const BenchOptions& options) {
-  const absl::StatusOr<io::HttpAnswer> answer =
-      io::http_call(options.spec.host, options.http_port, "GET", "/admin/ring", "", 5000);
+  const absl::StatusOr<std::string> answer = ask_node(options.spec.nodes[0], "GET", "/admin/ring");
   if (!answer.ok()) return answer.status();
-  const nlohmann::json ring = nlohmann::json::parse(answer->body, nullptr, false);
+  const nlohmann::json ring = nlohmann::json::parse(*answer, nullptr, false);
   const auto size = ring.is_object() ? ring.find("ring_size") : ring.end();
-  if (answer->status != 200 || size == ring.end() || !size->is_number_unsigned() || *size == 0) {
+  if (size == ring.end() || !size->is_number_unsigned() || *size == 0) {
     return absl::InternalError("GET /admin/ring does not tell ring_size; give it with --ring-size");
   }
   return size->get<uint32_t>();
@@ -215,8 +158,6 @@ BalanceRow key_balance(uint64_t keys, uint32_t partitions) {
 const std::vector<BenchRun>& bench_runs() {
   static const std::vector<BenchRun> runs = {
       {"load", "one load as the flags describe it", run_load_once, false},
-      {"latency", "one client, one request at a time", run_latency},
-      {"throughput", "1, 10, 50, 100 and 200 clients, then 50 clients 16 deep", run_throughput},
       {"crdt", "registers, sets of 100 elements and counters, half reads", run_crdt},
       {"sets", "the cost of an add to a set of 10 to 1,000,000 elements", run_sets},
       {"sizes", "values of 100 bytes to 1 MB, half reads", run_sizes},

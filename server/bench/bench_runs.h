@@ -15,10 +15,7 @@
 namespace vordb::server {
 
 struct BenchOptions {
-  LoadSpec spec;  // host, keys, value size, duration, threads, seed; of the run `load` everything
-  uint16_t tcp_port = 5001;
-  uint16_t http_port = 4001;
-  uint16_t redis_port = 6379;
+  LoadSpec spec;  // nodes, keys, value size, duration, threads, seed; of the run `load` everything
   std::vector<Protocol> protocols = {Protocol::kTcp};
   bool no_fill = false;             // an earlier run has written the keys
   uint64_t elements_max = 1000000;  // the largest set of the run `sets`

@@ -3,14 +3,17 @@
 #include <arpa/inet.h>
 
 #include <doctest/doctest.h>
+#include <algorithm>
 #include <cstring>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "core/wire/sanitized_test.h"
+#include "io/access/secret_file.h"
 #include "proto/client.pb.h"
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_codec.h"
+#include "server/bench/bench_random.h"
 #include "server/bench/bench_report.h"
 #include "server/process_tests/cluster_harness.h"
 #include "server/process_tests/process_harness.h"
@@ -148,6 +151,26 @@ TEST_CASE("the scanner finds whole answers of Redis and their kind") {
   CHECK(reply_error(Protocol::kRedis, "-ERR why\r\n") == "ERR why");
 }
 
+TEST_CASE("bench: error responses are classified by their outcome") {
+  pb::Response response;
+  response.mutable_error()->set_outcome(pb::REJECTED);
+  CHECK(is_rejection(Protocol::kTcp, frame(response)));
+  response.mutable_error()->set_outcome(pb::UNKNOWN);
+  CHECK_FALSE(is_rejection(Protocol::kTcp, frame(response)));
+  CHECK(is_rejection(Protocol::kHttp, R"(HTTP/1.1 503 {"outcome":"rejected"})"));
+  CHECK_FALSE(is_rejection(Protocol::kHttp, R"(HTTP/1.1 503 {"outcome":"unknown"})"));
+}
+
+TEST_CASE("bench: Zipfian keys have YCSB's skew and a long tail") {
+  BenchRandom random(1);
+  std::vector<double> shares(10'000);
+  for (int i = 0; i < 200'000; ++i) shares.at(random.zipfian(shares.size())) += 1 / 200'000.0;
+  std::sort(shares.rbegin(), shares.rend());
+  CHECK(std::abs(shares[0] - 0.038) < 0.003);
+  CHECK(std::abs(shares[1] - 0.019) < 0.003);
+  CHECK(shares[9'900] > 0);
+}
+
 TEST_CASE("the balance of keys counts each of them once") {
   const BalanceRow row = key_balance(100000, 64);
   CHECK(row.mean == doctest::Approx(100000.0 / 64));
@@ -181,13 +204,8 @@ TEST_CASE("all named runs measure a real node without an error") {
     CHECK(row["not_found"] == 0);
     CHECK(row["ops_per_s"].get<double>() > 0);
   }
-  CHECK(rows == std::map<std::string, int>{{"load", 2},
-                                           {"latency", 4},
-                                           {"throughput", 12},
-                                           {"crdt", 6},
-                                           {"sets", 4},
-                                           {"sizes", 10},
-                                           {"balance", 1}});
+  CHECK(rows == std::map<std::string, int>{
+                    {"load", 2}, {"crdt", 6}, {"sets", 4}, {"sizes", 10}, {"balance", 1}});
 }
 
 TEST_CASE("a load ends after the requests it is given, and fills nothing when told so") {
@@ -208,7 +226,7 @@ TEST_CASE("an ordered load writes every key and every element once") {
   NodeProcess node(dir.path() + "/data");
   node.start();
   LoadSpec spec;
-  spec.port = node.tcp_port();
+  spec.nodes = {{node.host(), node.tcp_port()}};
   spec.type = BucketType::kOrswot;
   spec.in_order = true;
   spec.keys = 7;
@@ -219,7 +237,7 @@ TEST_CASE("an ordered load writes every key and every element once") {
   spec.depth = 4;
   const absl::StatusOr<LoadResult> result = run_load(spec);
   REQUIRE(result.ok());
-  CHECK(result->errors == 0);
+  CHECK(result->errors() == 0);
   CHECK(result->write_ns.count() == 7 * 3);
   io::FrameClient client = node.client();
   for (uint64_t key = 0; key < 8; ++key) {
@@ -234,6 +252,68 @@ TEST_CASE("an ordered load writes every key and every element once") {
 std::string argument_of(const NodeProcess& node) {
   return node.host() + ":" + std::to_string(node.tcp_port()) + ":" +
          std::to_string(node.http_port());
+}
+
+TEST_CASE("bench: an open loop counts every due request, and latency from its due time") {
+  TempDir dir;
+  NodeProcess node(dir.path() + "/data");
+  node.start();
+  const auto result = run_load({.nodes = {{node.host(), node.tcp_port()}},
+                                .clients = 2,
+                                .depth = 5,
+                                .threads = 2,
+                                .rate = 1'000'000,
+                                .seconds = 0.2});
+  REQUIRE(result.ok());
+  CHECK(result->latency_ns.count() + result->rejected == 200'000);
+  CHECK(result->operations() + result->unsent == 200'000);
+  // No node serves this rate, so the last requests are sent long after they were due.
+  CHECK(result->unsent > 100'000);
+  CHECK(result->read_ns.max() > 50'000'000);
+}
+
+TEST_CASE("bench: a YCSB workload at a fixed rate is spread over all nodes") {
+  Cluster cluster(2);
+  const ProgramResult result =
+      run_program("vordb-bench", {"--json", "--workload", "c", "--rate", "1000", "--seconds", "0.2",
+                                  "--keys", "100", "--node", argument_of(cluster.node(1)), "--node",
+                                  argument_of(cluster.node(2))});
+  REQUIRE_MESSAGE(result.exit_status == 0, result.err);
+  const nlohmann::json row = nlohmann::json::parse(result.out);
+  CHECK(row["zipfian"] == true);
+  CHECK(row["read_us"]["count"] == 200);
+  CHECK(row["not_found"] == 0);
+  cluster.node(2).kill_hard();
+  CHECK(run_program("vordb-bench", {"--no-fill", "--node", argument_of(cluster.node(1)), "--node",
+                                    argument_of(cluster.node(2))})
+            .exit_status == 1);
+}
+
+TEST_CASE("bench: TLS and credentials follow the rules of vordb-cli") {
+  TempDir dir;
+  const std::string tls = dir.path() + "/tls", secret = dir.path() + "/secret";
+  NodeProcess node(dir.path() + "/data", {"--tls_cert_file", tls + "/node.crt", "--tls_key_file",
+                                          tls + "/node.key", "--admin_secret_file", secret});
+  REQUIRE(node.cli({"cert", "create", tls, "127.0.0.1"}).exit_status == 0);
+  REQUIRE(node.cli({"secret", secret}).exit_status == 0);
+  node.connect_with({.tls = io::Trust{.ca_file = tls + "/ca.crt"},
+                     .credentials = Credentials{"admin", io::read_secrets(secret)->front()}});
+  node.start();
+  const auto bench = [&](std::vector<std::string> flags) {
+    flags.insert(flags.end(),
+                 {"--protocol", "both", "--seconds", "0.1", "--keys", "10", "--clients", "2",
+                  "--depth", "4", "--value-bytes", "200000", "--node", argument_of(node)});
+    return run_program("vordb-bench", flags);
+  };
+  const ProgramResult good = bench({"--ca-file", tls + "/ca.crt", "--secret-file", secret});
+  CHECK_MESSAGE(good.exit_status == 0, good.err);
+  CHECK(has(bench({"--ca-file", tls + "/ca.crt", "--no-fill", "--reads", "100"}).err,
+            "UNAUTHENTICATED"));
+  CHECK(has(bench({"--tls", "--secret-file", secret}).err, "you trust the system's authorities"));
+  const ProgramResult remote =
+      run_program("vordb-bench", {"--host", "192.0.2.1", "--secret-file", secret});
+  CHECK(remote.exit_status == 2);
+  CHECK(has(remote.err, "--allow-plaintext"));
 }
 
 // What a run told of the first three nodes of a cluster.
@@ -280,6 +360,7 @@ TEST_CASE("a load on a port without a server says so") {
   CHECK(result.exit_status == 1);
   CHECK(result.err.find("Does a node run there?") != std::string::npos);
   CHECK(run_program("vordb-bench", {"--clients", "0"}).exit_status == 2);
+  CHECK(has(run_program("vordb-bench", {"sets", "--rate", "5"}).err, "--rate does not apply"));
 }
 
 }  // namespace

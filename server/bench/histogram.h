@@ -12,10 +12,10 @@ namespace vordb::server {
 
 class Histogram {
  public:
-  void record(uint64_t value) {
-    ++cells_[cell_of(value)];
-    ++count_;
-    sum_ += double(value);
+  void record(uint64_t value, uint64_t times = 1) {
+    cells_[cell_of(value)] += times;
+    count_ += times;
+    sum_ += double(value) * double(times);
     min_ = std::min(min_, value);
     max_ = std::max(max_, value);
   }
