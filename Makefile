@@ -60,9 +60,9 @@ test: build ## every test; from nothing most of the time goes into compiling
 	  ctest --test-dir build/release -j $(TEST_JOBS) --timeout 300 --output-on-failure --no-tests=error
 
 .PHONY: bench
-bench: deps ## the measurements behind the README's figures, and Redis beside them
+bench: deps ## YCSB and overload on one and three nodes, then a comparison with Redis
 	$(call build_preset,release-lto,vordb vordb-bench vordb-cli)
-	cmake/bench.sh build/release-lto/bin
+	build/release-lto/bin/vordb-bench report
 	cmake/compare_redis.sh build/release-lto/bin
 
 .PHONY: format

@@ -192,7 +192,8 @@ step_compilers() {
 
 step_bench() {
   build release-lto vordb vordb-bench vordb-cli &&
-    limited 3600 cmake/bench.sh build/release-lto/bin --seconds 1 &&
+    limited 3600 build/release-lto/bin/vordb-bench report --seconds 1 &&
+    limited 3600 build/release-lto/bin/vordb-bench all --start-nodes 1 --seconds 1 &&
     limited 3600 cmake/compare_redis.sh build/release-lto/bin
 }
 

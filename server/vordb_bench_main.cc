@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <filesystem>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -12,6 +13,7 @@
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_report.h"
 #include "server/bench/bench_runs.h"
+#include "server/bench/local_cluster.h"
 #include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
 #include "server/node/config.h"
@@ -24,6 +26,8 @@ struct Arguments {
   std::string protocol = "tcp";
   BenchOptions options;
   Cli connection{std::cin, std::cout, std::cerr};
+  size_t start_nodes = 0;
+  bool seconds_given = false;
   bool json = false;
 };
 
@@ -35,7 +39,7 @@ void declare(CLI::App& app, Arguments& arguments) {
     runs += fmt::format("\n  {}: {}", run.name, run.meaning);
     names.emplace_back(run.name);
   }
-  runs += "\n  all: every one of them but load, cluster and join\n";
+  runs += "\n  all: crdt, sets, sizes and balance\n";
   app.add_option("run", arguments.runs, runs)->check(CLI::IsMember(names))->type_name("");
   app.add_option("--protocol", arguments.protocol,
                  "tcp, http or both; redis measures a Redis server")
@@ -89,9 +93,9 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->transform(CLI::CheckedTransformer(types_by_name))
       ->type_name("");
   app.add_option("--bucket", spec.bucket, "Bucket of that type instead of the default one");
-  app.add_option("--seconds", spec.seconds, "Duration of each measurement")
-      ->check(CLI::Range(0.01, 86400.0))
-      ->capture_default_str();
+  app.add_option("--seconds", spec.seconds,
+                 "Set the duration of each measurement; default 5, report 8")
+      ->check(CLI::Range(0.01, 86400.0));
   app.add_option("--operations", spec.operations,
                  "End each measurement after so many requests if they take less; 0 = no limit")
       ->excludes("--rate")
@@ -121,6 +125,15 @@ void declare(CLI::App& app, Arguments& arguments) {
          "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster "
          "and join default to the three of `make cluster`")
       ->type_name("NODE");
+  app.add_option("--start-nodes", arguments.start_nodes,
+                 "Start this many temporary nodes and measure them")
+      ->check(CLI::Range(1, 9))
+      ->excludes("--node");
+  std::error_code ignored;
+  arguments.options.server =
+      std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("vordb");
+  app.add_option("--server", arguments.options.server,
+                 "Start nodes with this program; default: vordb beside vordb-bench");
   app.add_option_function<std::string>(
          "--joiner",
          [&arguments, node](const std::string& text) {
@@ -156,11 +169,16 @@ std::vector<BenchRun> chosen_runs(const std::vector<std::string>& names) {
 
 // Rejects combinations of arguments that the parser cannot.
 absl::Status check_arguments(const CLI::App& app, const Arguments& arguments) {
-  for (const std::string& run : arguments.runs) {
-    for (const char* flag : {"--rate", "--workload"}) {
-      if (run != "load" && app.count(flag) > 0)
+  for (const BenchRun& run : chosen_runs(arguments.runs)) {
+    std::vector<const char*> flags;
+    if (run.name != std::string("load")) flags = {"--rate", "--workload"};
+    if (run.starts_nodes)
+      flags.insert(flags.end(), {"--node", "--start-nodes", "--json", "--protocol", "--type",
+                                 "--bucket", "--reads", "--operations"});
+    for (const char* flag : flags) {
+      if (app.count(flag) > 0)
         return absl::InvalidArgumentError(fmt::format(
-            "{} does not apply to the run {}; remove it, or use the run load", flag, run));
+            "{} does not apply to the run {}; remove it, or use the run load", flag, run.name));
     }
   }
   for (const char* flag : {"--tls", "--ca-file", "--user", "--secret-file"}) {
@@ -215,6 +233,13 @@ int fail(const std::string& run, const absl::Status& status) {
 
 // Executes the chosen runs, prints their results and returns the exit status.
 int measure(const Arguments& arguments) {
+  BenchOptions options = arguments.options;
+  LocalCluster cluster(options.server, {});
+  if (arguments.start_nodes > 0) {
+    const absl::Status status = cluster.start(arguments.start_nodes);
+    if (!status.ok()) return fail("--start-nodes", cluster.keep_on_error(status));
+    options.spec.nodes = options.nodes = cluster.nodes();
+  }
   const bool open_loop = arguments.options.spec.rate > 0;
   uint64_t errors = 0;
   double goodput = 0;
@@ -243,10 +268,15 @@ int measure(const Arguments& arguments) {
     report.balance = [&](const BalanceRow& row) {
       fmt::print("{}\n", arguments.json ? balance_json(row) : balance_table(row));
     };
-    const absl::Status status = run.run(arguments.options, report);
+    report.text = [](const std::string& text) {
+      fmt::print("{}", text);
+      std::fflush(stdout);
+    };
+    if (!arguments.seconds_given) options.spec.seconds = run.seconds;
+    const absl::Status status = run.run(options, report);
     if (!rows.empty()) fmt::print("{}\n", open_loop ? open_loop_table(rows) : bench_table(rows));
     if (!figures.empty()) fmt::print("{}\n", figure_table(figures));
-    if (!status.ok()) return fail(run.name, status);
+    if (!status.ok()) return fail(run.name, cluster.keep_on_error(status));
   }
   if (errors == 0) return 0;
   fmt::print(stderr, "vordb-bench: {} requests failed, the first with: {}\n", errors, first_error);
@@ -268,6 +298,7 @@ int run(int argc, char** argv) {
   if (arguments.protocol == "redis") arguments.options.protocols = {Protocol::kRedis};
   if (app.count("--rate") > 0 && app.count("--depth") == 0)
     arguments.options.spec.depth = kBenchDepthMax;
+  arguments.seconds_given = app.count("--seconds") > 0;
   absl::Status usable = check_arguments(app, arguments);
   if (usable.ok()) usable = resolve_nodes(app, arguments);
   if (!usable.ok()) {

@@ -8,6 +8,7 @@
 #include "core/cluster/ring.h"
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_join.h"
+#include "server/bench/bench_ycsb.h"
 
 namespace vordb::server {
 namespace {
@@ -165,6 +166,8 @@ const std::vector<BenchRun>& bench_runs() {
       {"cluster", "what replication costs and how soon it shows, on three nodes", run_cluster,
        false},
       {"join", "how fast a node that joins a cluster is handed its share", run_join, false},
+      {"report", "start one and three nodes; YCSB and an overload sweep as Markdown", run_report,
+       false, 8, true},
   };
   return runs;
 }

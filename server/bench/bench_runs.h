@@ -27,6 +27,7 @@ struct BenchOptions {
   uint64_t away_writes = 100'000;
   std::optional<BenchNode> joiner;  // of the run `join`
   bool quiet_join = false;          // nobody asks anything meanwhile
+  std::string server;               // the path of vordb, for runs that start nodes
 };
 
 struct BenchRow {
@@ -57,6 +58,7 @@ struct BenchReport {
   std::function<void(const BenchRow&)> row;
   std::function<void(const BalanceRow&)> balance;
   std::function<void(const FigureRow&)> figure;
+  std::function<void(const std::string&)> text;  // output that the run has formatted itself
 };
 
 struct BenchRun {
@@ -64,6 +66,8 @@ struct BenchRun {
   const char* meaning;
   absl::Status (*run)(const BenchOptions& options, const BenchReport& report);
   bool in_all = true;
+  double seconds = 5;  // the default of --seconds
+  bool starts_nodes = false;
 };
 
 // In the order in which `all` runs them.

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 #include <algorithm>
 #include <cstring>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
@@ -352,6 +353,35 @@ TEST_CASE("a join is measured, beside load") {
   CHECK(figures["the joiner has its share after"] > 0);
   CHECK(figures["entries handed to it"] > 0);
   CHECK(figures["requests meanwhile, p99"] > 0);
+}
+
+TEST_CASE("bench: the report has tables and a chart for one and for three nodes") {
+  const ProgramResult result =
+      run_program("vordb-bench", {"report", "--seconds", "0.02", "--keys", "100", "--clients", "3"},
+                  {{"VORDB_RING_SIZE", "16"}, {"VORDB_SYNC_INTERVAL_MS", "20"}});
+  REQUIRE_MESSAGE(result.exit_status == 0, result.err);
+  CHECK(has(result.out, "`VORDB_RING_SIZE=16`"));
+  const size_t three = result.out.find("### Three nodes");
+  REQUIRE(three != std::string::npos);
+  for (const std::string& section : {result.out.substr(0, three), result.out.substr(three)}) {
+    for (const char* part :
+         {"| A | 50% |", "| B | 95% |", "| C | 100% |", "| offered/s |", "xychart-beta"})
+      CHECK_MESSAGE(has(section, part), section);
+  }
+}
+
+TEST_CASE("bench: temporary nodes are removed, unless they fail") {
+  TempDir dir;
+  const auto bench = [&](const char* server) {
+    return run_program("vordb-bench", {"balance", "--start-nodes", "1", "--server", server},
+                       {{"TMPDIR", dir.path()}});
+  };
+  CHECK(bench(VORDB_BIN_DIR "/vordb").exit_status == 0);
+  CHECK(has(bench("/missing").err, "cannot run /missing"));
+  CHECK(std::filesystem::is_empty(dir.path()));
+  CHECK(
+      has(bench("/bin/false").err, "node1 exited with status 1; the nodes' logs and data are in"));
+  CHECK_FALSE(std::filesystem::is_empty(dir.path()));
 }
 
 TEST_CASE("a load on a port without a server says so") {

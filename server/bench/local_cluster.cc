@@ -1,0 +1,158 @@
+#include "server/bench/local_cluster.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <netinet/in.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <utility>
+
+#include "server/bench/bench_client.h"
+#include "server/bench/bench_nodes.h"
+
+namespace vordb::server {
+namespace {
+
+// Returns at most `count` ports. Concurrent runs begin their search at different ones.
+std::vector<uint16_t> find_free_ports(size_t count) {
+  std::vector<uint16_t> ports;
+  for (int i = 0; i < 1000 && ports.size() < count; ++i) {
+    const auto port = uint16_t(24000 + (getpid() * 37 + i) % 1000);
+    const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}};
+    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
+      ports.push_back(port);
+    close(fd);
+  }
+  return ports;
+}
+
+}  // namespace
+
+LocalCluster::LocalCluster(std::string server, std::vector<std::string> flags)
+    : server_(std::move(server)), flags_(std::move(flags)) {}
+
+LocalCluster::~LocalCluster() {
+  for (size_t i = 0; i < pids_.size(); ++i) kill(i);
+  std::error_code ignored;
+  if (!directory_.empty() && !keep_directory_) std::filesystem::remove_all(directory_, ignored);
+}
+
+absl::Status LocalCluster::start(size_t count) {
+  if (access(server_.c_str(), X_OK) != 0)
+    return absl::InvalidArgumentError(fmt::format(
+        "cannot run {}: {}; build vordb, or pass --server", server_, std::strerror(errno)));
+  const std::vector<uint16_t> ports = find_free_ports(3 * count);
+  if (ports.size() < 3 * count)
+    return absl::InternalError("too few ports from 24000 to 24999 are free; stop other runs");
+  const char* const parent = std::getenv("TMPDIR");
+  std::string directory = fmt::format("{}/vordb-bench.XXXXXX", parent && *parent ? parent : "/tmp");
+  if (mkdtemp(directory.data()) == nullptr)
+    return absl::InternalError(
+        fmt::format("cannot create {}: {}; set TMPDIR to a writable directory", directory,
+                    std::strerror(errno)));
+  directory_ = directory;
+  std::string members;
+  for (size_t i = 0; i < count; ++i) {
+    nodes_.push_back({"127.0.0.1", ports[3 * i], ports[3 * i + 1]});
+    cluster_ports_.push_back(ports[3 * i + 2]);
+    members += fmt::format("{}node{}=127.0.0.1:{}", i == 0 ? "" : ",", i + 1, cluster_ports_[i]);
+  }
+  if (count > 1) flags_.insert(flags_.end(), {"--initial-members", members});
+  pids_.resize(count);
+  absl::Status status;
+  for (size_t i = 0; i < count && status.ok(); ++i) status = launch(i);
+  for (size_t i = 0; i < count && status.ok(); ++i) status = await_ready(i);
+  return status.ok() ? await_rest(nodes_) : status;
+}
+
+absl::Status LocalCluster::restart(size_t index) {
+  const absl::Status status = launch(index);
+  return status.ok() ? await_ready(index) : status;
+}
+
+absl::Status LocalCluster::launch(size_t index) {
+  const std::string name = fmt::format("node{}", index + 1), log = name + ".log";
+  std::vector<std::string> words = {std::filesystem::absolute(server_).string(),
+                                    "--node-id=" + name,
+                                    "--data-dir=" + name,
+                                    "--host=127.0.0.1",
+                                    fmt::format("--tcp-port={}", nodes_[index].tcp_port),
+                                    fmt::format("--http-port={}", nodes_[index].http_port),
+                                    fmt::format("--cluster-port={}", cluster_ports_[index])};
+  words.insert(words.end(), flags_.begin(), flags_.end());
+  std::vector<char*> argv;
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  const pid_t pid = fork();
+  if (pid < 0) return absl::InternalError(fmt::format("fork failed: {}", std::strerror(errno)));
+  if (pid == 0) {
+    // Changing the directory also keeps the node from reading the caller's vordb.toml.
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || chdir(directory_.c_str()) != 0) _exit(127);
+    const int fd = open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (dup2(fd, STDOUT_FILENO) >= 0 && dup2(fd, STDERR_FILENO) >= 0) execv(argv[0], argv.data());
+    _exit(127);
+  }
+  pids_[index] = pid;
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::await_ready(size_t index) {
+  const std::vector<BenchNode> node = {nodes_[index]};
+  for (const uint64_t began_ns = now_ns(); seconds_since(began_ns) < 60; sleep_ms(50)) {
+    if (absl::Status status = check_running(); !status.ok()) return status;
+    if (ask_node(node[0], "GET", "/readyz").ok() &&
+        metric(node, "vordb_cluster_connected").value_or(0) + 1 >= double(nodes_.size()))
+      return absl::OkStatus();
+  }
+  return absl::DeadlineExceededError(fmt::format("node{} is not ready after 60 s", index + 1));
+}
+
+void LocalCluster::kill(size_t index) {
+  signal(index, SIGKILL);
+  if (pids_[index] != 0) waitpid(std::exchange(pids_[index], 0), nullptr, 0);
+}
+
+void LocalCluster::signal(size_t index, int number) const {
+  if (pids_[index] != 0) ::kill(pids_[index], number);
+}
+
+absl::Status LocalCluster::check_running() {
+  for (size_t i = 0; i < pids_.size(); ++i) {
+    int end = 0;
+    if (pids_[i] == 0 || waitpid(pids_[i], &end, WNOHANG) == 0) continue;
+    pids_[i] = 0;
+    return absl::InternalError(fmt::format("node{} exited with {} {}", i + 1,
+                                           WIFSIGNALED(end) ? "signal" : "status",
+                                           WIFSIGNALED(end) ? WTERMSIG(end) : WEXITSTATUS(end)));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<double> LocalCluster::peak_rss_mb(size_t index) const {
+  std::ifstream status(fmt::format("/proc/{}/status", pids_[index]));
+  double kb = 0;
+  for (std::string word; status >> word;) {
+    if (word == "VmHWM:" && status >> kb) return kb / 1024;
+  }
+  return absl::InternalError(fmt::format("node{} has exited", index + 1));
+}
+
+absl::Status LocalCluster::keep_on_error(const absl::Status& status) {
+  if (status.ok() || directory_.empty()) return status;
+  keep_directory_ = true;
+  return absl::InternalError(fmt::format("{}; the nodes' logs and data are in {}",
+                                         std::string(status.message()), directory_));
+}
+
+}  // namespace vordb::server
