@@ -12,7 +12,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.."
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers lto proofs properties explore canary seeds histories many
-  mutants bugs page compilers bench fresh)
+  mutants bugs page compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -195,6 +195,18 @@ step_bench() {
     limited 3600 build/release-lto/bin/vordb-bench report --seconds 1 &&
     limited 3600 build/release-lto/bin/vordb-bench all --start-nodes 1 --seconds 1 &&
     limited 3600 cmake/compare_redis.sh build/release-lto/bin
+}
+
+# Three nodes under load, kills and pauses for 20 minutes, or SOAK_SECONDS.
+step_soak() {
+  local seconds=${SOAK_SECONDS:-1200}
+  if ! [[ $seconds =~ ^[1-9][0-9]*$ ]]; then
+    echo "nightly: SOAK_SECONDS must be a positive integer, not '$seconds'" >&2
+    return 1
+  fi
+  build release vordb vordb-bench &&
+    limited $((seconds + 1800)) build/release/bin/vordb-bench soak --seconds "$seconds" \
+      --seed "$(first_seed)"
 }
 
 # The README's two commands, and a first write between them.

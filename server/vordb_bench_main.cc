@@ -94,7 +94,7 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->type_name("");
   app.add_option("--bucket", spec.bucket, "Bucket of that type instead of the default one");
   app.add_option("--seconds", spec.seconds,
-                 "Set the duration of each measurement; default 5, report 8")
+                 "Set the duration of each measurement; default 5, report 8, soak 1200")
       ->check(CLI::Range(0.01, 86400.0));
   app.add_option("--operations", spec.operations,
                  "End each measurement after so many requests if they take less; 0 = no limit")
@@ -149,6 +149,10 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->check(CLI::Range(1, 1 << 30));
   app.add_option("--away-writes", arguments.options.away_writes, "How many")
       ->check(CLI::Range(1, 100000000))
+      ->capture_default_str();
+  app.add_option("--cache-mb", arguments.options.cache_mb,
+                 "Set each node's caches in the run soak, in MiB; it preloads ten times as much")
+      ->check(CLI::Range(1, 1024))
       ->capture_default_str();
   app.add_flag("--json", arguments.json, "One JSON object a line instead of tables");
   app.set_version_flag("--version", std::string("vordb-bench ") + kVersion);

@@ -8,6 +8,7 @@
 #include "core/cluster/ring.h"
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_join.h"
+#include "server/bench/bench_soak.h"
 #include "server/bench/bench_ycsb.h"
 
 namespace vordb::server {
@@ -168,6 +169,8 @@ const std::vector<BenchRun>& bench_runs() {
       {"join", "how fast a node that joins a cluster is handed its share", run_join, false},
       {"report", "start one and three nodes; YCSB and an overload sweep as Markdown", run_report,
        false, 8, true},
+      {"soak", "start three nodes; check data, memory and throughput under faults", run_soak, false,
+       1200, true},
   };
   return runs;
 }

@@ -28,6 +28,7 @@ struct BenchOptions {
   std::optional<BenchNode> joiner;  // of the run `join`
   bool quiet_join = false;          // nobody asks anything meanwhile
   std::string server;               // the path of vordb, for runs that start nodes
+  uint64_t cache_mb = 8;            // of the run `soak`: block cache plus key cache of a node
 };
 
 struct BenchRow {

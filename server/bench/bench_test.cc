@@ -384,6 +384,20 @@ TEST_CASE("bench: temporary nodes are removed, unless they fail") {
   CHECK_FALSE(std::filesystem::is_empty(dir.path()));
 }
 
+TEST_CASE("bench: a short soak loses no write over kills and pauses") {
+  TempDir dir;
+  const ProgramResult result =
+      run_program("vordb-bench", {"soak", "--seconds", "1", "--cache-mb", "1"},
+                  {{"TMPDIR", dir.path()},
+                   {"VORDB_RING_SIZE", "16"},
+                   {"VORDB_DURABILITY", "buffered"},
+                   {"VORDB_SYNC_INTERVAL_MS", "100"}});
+  // The other two checks depend on the machine and the build.
+  for (const char* part :
+       {"killed node3", "paused node1", "data: passed", "memory: ", "throughput: "})
+    CHECK_MESSAGE(has(result.out, part), result.out, result.err);
+}
+
 TEST_CASE("a load on a port without a server says so") {
   const std::string port = std::to_string(free_port());
   const ProgramResult result = run_program("vordb-bench", {"--tcp-port", port});

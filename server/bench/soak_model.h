@@ -1,0 +1,75 @@
+// The client-side model of the soak test: given the outcomes of all writes, which values may a key
+// have after convergence? Any number of writes to one key may be in flight. Not thread-safe.
+//
+// - A register has the acknowledged value with the highest timestamp, or that of an unknown write.
+// - A counter is the sum of the acknowledged amounts and of a subset of the unknown ones. Amounts
+// are
+//   random, so an applied unknown write cannot hide a lost one.
+// - A set element is added once and removed once, with the causal context of its addition. It must
+// be
+//   present in between, and may be present only if one of the two outcomes is unknown.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/api/client_api.h"
+#include "proto/client.pb.h"
+#include "server/bench/bench_random.h"
+
+namespace vordb::server {
+
+struct SoakKey {
+  BucketType type = BucketType::kLww;
+  uint64_t number = 0;
+  auto operator<=>(const SoakKey&) const = default;
+};
+
+struct SoakWrite {
+  SoakKey key;
+  uint64_t id = 0;  // determines the register value, the set element or the amount
+  pb::Request request;
+};
+
+class SoakModel {
+ public:
+  static constexpr size_t kValueBytes = 1000;
+  // A write adds an element to a set with fewer than this many, and otherwise removes the oldest.
+  static constexpr size_t kSetSize = 4;
+
+  explicit SoakModel(uint64_t seed) : ids_(seed) {}
+
+  static pb::Request read_request(SoakKey key);
+  // Returns nothing for a counter with so many undecided writes that one more would make check()
+  // too slow. Every write must be passed to end_write().
+  std::optional<SoakWrite> begin_write(SoakKey key);
+  // An error without an outcome counts as unknown.
+  void end_write(const SoakWrite& write, const pb::Response& response);
+
+  // Describes how the response to read_request() contradicts the model; empty if it does not. No
+  // write may be in flight.
+  std::string check(SoakKey key, const pb::Response& response);
+
+ private:
+  struct Acknowledged {
+    uint64_t id = 0;
+    std::string context;  // sets only
+  };
+  struct KeyState {
+    // Register: the writes with the highest timestamp. Set: the elements, oldest first.
+    std::vector<Acknowledged> acknowledged;
+    std::vector<uint64_t> unknown;
+    int64_t timestamp_ms = 0;  // register
+    int64_t sum = 0;           // counter
+    size_t adding = 0;         // writes in flight, except removals
+  };
+
+  BenchRandom ids_;
+  std::map<SoakKey, KeyState> keys_;
+};
+
+}  // namespace vordb::server
