@@ -100,7 +100,8 @@ ScannedReply scan_http(std::string_view in) {
   if (end == 0 || in.size() < end) return {};
   const std::string_view status = head.substr(std::min<size_t>(9, head.size()), 3);
   if (status.starts_with('2')) return {ScannedReply::Kind::kOk, end};
-  if (status == "404") return {ScannedReply::Kind::kNotFound, end};
+  if (status == "404" && !is_rejection(Protocol::kHttp, in.substr(0, end)))
+    return {ScannedReply::Kind::kNotFound, end};
   return {ScannedReply::Kind::kError, end};
 }
 

@@ -133,6 +133,9 @@ TEST_CASE("the scanner finds whole HTTP answers and their kind") {
              Kind::kOk);
   check_scan(Protocol::kHttp, "HTTP/1.1 404 Not Found\r\ncontent-length:2\r\n\r\n{}",
              Kind::kNotFound);
+  check_scan(Protocol::kHttp,
+             "HTTP/1.1 404 Not Found\r\nContent-Length: 22\r\n\r\n{\"outcome\":\"rejected\"}",
+             Kind::kError);
   check_scan(Protocol::kHttp, "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n",
              Kind::kError);
   check_scan(Protocol::kHttp,
