@@ -108,6 +108,10 @@ void Reads::release(HeldReply held) {
 // one, or their range.
 ReadRequest Reads::next_read(const ReadTask& task) const {
   const KeyRead& read = task.read;
+  // A register is a single entry, and only a point read can use the bloom filters.
+  const Bucket* bucket = turn.configuration.bucket(read.bucket);
+  if (bucket && bucket->config.type == BucketType::kLww && !read.after && read.subkeys.empty())
+    return point(Table::kEntries, entry_name(read.bucket, read.key, crdt::kRegisterSubkey));
   if (task.reading_meta || !read.subkeys.empty()) {
     const std::string& subkey =
         task.reading_meta ? crdt::meta_subkey() : read.subkeys[task.next_subkey];

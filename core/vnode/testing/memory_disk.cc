@@ -6,6 +6,7 @@
 namespace vordb::sim {
 
 std::optional<ReadResult> MemoryDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
+  ++(request.is_point() ? point_reads : range_reads);
   if (!reads_wait) return read_or_fail(request);
   waiting_.push_back({actor, op, request});
   return std::nullopt;

@@ -26,6 +26,8 @@ class MemoryDisk : public Disk {
   // The number of next reads that end with an I/O error, not counting those at the start.
   uint32_t fail_reads = 0;
   FreeSpace space = FreeSpace::kEnough;
+  // Counts the calls of read().
+  uint64_t point_reads = 0, range_reads = 0;
 
   void commit(ActorId actor, OpId op, Batch batch) override {
     pending_.push_back({actor, op, std::move(batch)});
