@@ -1,19 +1,65 @@
 #include "io/rocks/read_pool.h"
 
+#include <pthread.h>
+
 #include <utility>
 
-#include "io/net/asio.h"
+#include "core/base/assert.h"
 
 namespace vordb::io {
+namespace {
 
-struct ReadPool::Impl {
-  boost::asio::thread_pool pool;
-};
+constexpr size_t kMaxOvertakes = 7;
 
-ReadPool::ReadPool(size_t threads) : impl_(new Impl{boost::asio::thread_pool(threads)}) {}
+}  // namespace
 
-ReadPool::~ReadPool() { impl_->pool.join(); }
+ReadPool::ReadPool(size_t threads) : max_background_(threads / 2) {
+  VORDB_ASSERT(threads >= 2, "one read thread is reserved for clients");
+  while (threads_.size() < threads)
+    pthread_setname_np(threads_.emplace_back([this] { run(); }).native_handle(), "read");
+}
 
-void ReadPool::post(std::function<void()> read) { boost::asio::post(impl_->pool, std::move(read)); }
+ReadPool::~ReadPool() {
+  {
+    const std::lock_guard lock(mutex_);
+    stop_ = true;
+  }
+  wake_.notify_all();
+  for (std::thread& thread : threads_) thread.join();
+}
+
+void ReadPool::post(Read read, bool background) {
+  {
+    const std::lock_guard lock(mutex_);
+    (background ? background_queue_ : client_queue_).push_back(std::move(read));
+  }
+  wake_.notify_one();
+}
+
+bool ReadPool::can_start_background() const {
+  return !background_queue_.empty() && running_background_ < max_background_;
+}
+
+void ReadPool::run() {
+  const auto has_work = [this] { return !client_queue_.empty() || can_start_background(); };
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    wake_.wait(lock, [&] { return stop_ || has_work(); });
+    // Any background reads that remain are left to the threads that are running one.
+    if (!has_work()) return;
+    const bool background =
+        can_start_background() && (client_queue_.empty() || ++overtakes_ > kMaxOvertakes);
+    if (background) overtakes_ = 0;
+    std::deque<Read>& queue = background ? background_queue_ : client_queue_;
+    Read read = std::move(queue.front());
+    queue.pop_front();
+    running_background_ += background;
+    lock.unlock();
+    read();
+    read = nullptr;
+    lock.lock();
+    running_background_ -= background;
+  }
+}
 
 }  // namespace vordb::io

@@ -1,24 +1,45 @@
 // The threads on which reads wait for the device, so that shards never do.
+//
+// Client reads go first. Background reads use at most half of the threads, and get one turn in
+// eight while client reads are waiting. The callers bound the queues: each read belongs to a task
+// that waits for it.
 #pragma once
 
+#include <condition_variable>
 #include <cstddef>
+#include <deque>
 #include <functional>
-#include <memory>
+#include <mutex>
+#include <thread>
+#include <vector>
 
 namespace vordb::io {
 
 class ReadPool {
  public:
+  using Read = std::function<void()>;
+
+  // `threads` must be at least 2.
   explicit ReadPool(size_t threads);
-  // Runs what was posted, then ends.
+  // Runs the queued reads, then ends the threads.
   ~ReadPool();
 
-  // `read` runs on one of the threads, in any order, and throws nothing. Any thread may post.
-  void post(std::function<void()> read);
+  // Runs `read`, which must not throw, on one of the threads. Any thread may post.
+  void post(Read read, bool background);
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  bool can_start_background() const;
+  void run();
+
+  const size_t max_background_;
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  std::deque<Read> client_queue_;
+  std::deque<Read> background_queue_;
+  size_t running_background_ = 0;
+  size_t overtakes_ = 0;  // client reads started while a background read could have been
+  bool stop_ = false;
+  std::vector<std::thread> threads_;
 };
 
 }  // namespace vordb::io

@@ -121,13 +121,17 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
         read_store(store_, request, view.get(), rocksdb::ReadTier::kBlockCacheTier);
     if (result) return result;
   }
-  store_.read_pool().post([&store = store_, channel = channel_, actor, op, request,
-                           view = std::move(view),
-                           watched = store_.watchdog().track(DiskWatchdog::Kind::kRead)] {
+  // The time that a background read waits for its turn says nothing about the device.
+  std::optional<DiskWatchdog::Operation> watched;
+  if (!request.background) watched = store_.watchdog().track(DiskWatchdog::Kind::kRead);
+  ReadPool::Read run = [&store = store_, channel = channel_, actor, op, request,
+                        view = std::move(view), watched = std::move(watched)]() mutable {
+    if (!watched) watched = store.watchdog().track(DiskWatchdog::Kind::kRead);
     std::vector<DiskEvent> events;
     events.push_back({DiskEvent::Kind::kRead, actor, op, read_device(store, request, view.get())});
     channel->deliver(std::move(events));
-  });
+  };
+  store_.read_pool().post(std::move(run), request.background);
   return std::nullopt;
 }
 

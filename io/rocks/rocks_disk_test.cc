@@ -10,12 +10,14 @@
 #include <condition_variable>
 #include <filesystem>
 #include <fstream>
+#include <latch>
 #include <mutex>
 #include <set>
 #include <thread>
 
 #include <doctest/doctest.h>
 
+#include "io/rocks/read_pool.h"
 #include "io/testing/files.h"
 #include "io/testing/small_store.h"
 #include "rocksdb/db.h"
@@ -282,6 +284,25 @@ void check_ranges_whole(uint64_t seed) {
 // where it may not fetch a block, has been seen to end early and call that the end.
 TEST_CASE("rocks: a range is read whole, whatever is in the cache") {
   for (const uint64_t seed : {13, 28, 53}) check_ranges_whole(seed);
+}
+
+TEST_CASE("rocks: a waiting background read neither delays clients nor counts as disk backlog") {
+  TempDir temp;
+  const auto store = open_store(small_store(temp.path(), 1));
+  std::latch release(1);
+  store->read_pool().post([&] { release.wait(); }, true);
+  Inbox inbox;
+  RocksDisk disk(*store, inbox.deliver());
+  ReadRequest scan{1, "a", "z"};
+  scan.background = true;
+  disk.read({}, 1, scan);
+  scan.background = false;
+  disk.read({}, 2, scan);
+  CHECK(inbox.wait(1)[0][0].op == 2);
+  std::this_thread::sleep_for(std::chrono::milliseconds(300));  // three ticks of the watchdog
+  CHECK(disk.backlog().age_us == 0);
+  release.count_down();
+  CHECK(inbox.wait(2)[1][0].op == 1);
 }
 
 TEST_CASE("rocks: a disk that is gone hears nothing, but what it committed is written") {
