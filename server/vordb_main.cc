@@ -119,6 +119,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.min_free_mb = settings.min_free_mb;
   options.disk_stall_timeout_ms = settings.disk_stall_timeout_ms;
   options.descriptors = descriptors;
+  options.cpus = process_limits().cpus;
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);
   // An eighth of the memory, but enough for the largest frame on every shard.
   options.max_held_bytes =

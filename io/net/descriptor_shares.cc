@@ -7,7 +7,9 @@
 namespace vordb::io {
 namespace {
 
-constexpr uint64_t kStoreFilesMax = 512;
+// The store gets more than kStoreFilesShare only from descriptors that no connection can use.
+constexpr uint64_t kStoreFilesMax = 65536;
+constexpr uint64_t kStoreFilesShare = 512;
 constexpr uint64_t kStoreFilesMin = 48;
 constexpr uint64_t kPeersMax = 256;
 // Below this many connections a node is of no use.
@@ -29,7 +31,7 @@ absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish) {
   const uint64_t least = reserved + kStoreFilesMin + with_closing(kConnectionsMin);
   const uint64_t clients = uint64_t{wish.tcp_connections} + wish.http_connections;
   DescriptorShares shares;
-  shares.limit_for_all = reserved + kStoreFilesMax + with_closing(kPeersMax + clients);
+  shares.limit_for_all = reserved + kStoreFilesShare + with_closing(kPeersMax + clients);
   if (wish.limit < least) {
     return absl::FailedPreconditionError(
         absl::StrCat("the limit of open files is ", wish.limit, ", of which a node with ",
@@ -37,7 +39,7 @@ absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish) {
                      " for all its connections: raise it (ulimit -n, LimitNOFILE= of systemd)"));
   }
   const uint64_t left = wish.limit - reserved;
-  const uint64_t store = std::clamp(left / 3, kStoreFilesMin, kStoreFilesMax);
+  const uint64_t store = std::clamp(left / 3, kStoreFilesMin, kStoreFilesShare);
   const uint64_t connections = (left - store) * 8 / 9;
   const uint64_t peers = std::min(connections / 4, kPeersMax);
   // Both protocols get what they wish, or a half and what the other does not wish.
@@ -45,7 +47,8 @@ absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish) {
   const uint64_t tcp_least = std::min<uint64_t>(wish.tcp_connections, half);
   const uint64_t http = std::min<uint64_t>(wish.http_connections, connections - peers - tcp_least);
   const uint64_t tcp = std::min<uint64_t>(wish.tcp_connections, connections - peers - http);
-  shares.store_files = uint32_t(store);
+  const uint64_t surplus = wish.limit - std::min(wish.limit, shares.limit_for_all);
+  shares.store_files = uint32_t(std::min(store + surplus, kStoreFilesMax));
   shares.peer_connections = uint32_t(peers);
   shares.tcp_connections = uint32_t(tcp);
   shares.http_connections = uint32_t(http);

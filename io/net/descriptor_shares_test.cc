@@ -44,6 +44,12 @@ TEST_CASE("descriptors: all shares and a reserve fit into every limit that is ac
   }
 }
 
+TEST_CASE("descriptors: the store gets those that no connection can use, up to a maximum") {
+  const uint64_t enough = share_descriptors(wish(1 << 20))->limit_for_all;
+  CHECK(share_descriptors(wish(enough + 1000))->store_files == 1512);
+  CHECK(share_descriptors(wish(UINT64_MAX))->store_files == 65536);
+}
+
 TEST_CASE("descriptors: what one protocol does not wish the other gets") {
   const DescriptorShares shares = *share_descriptors({1024, 1, 10, 4096});
   CHECK(shares.tcp_connections == 10);

@@ -106,6 +106,7 @@ absl::Status Runtime::Impl::open_store() {
   store_options.cf_write_buffer_size_mb = options.write_buffer_mb;
   store_options.block_cache_size_mb = options.block_cache_mb;
   store_options.max_open_files = options.descriptors.store_files;
+  store_options.cpus = options.cpus;
   store_options.min_free_mb = options.min_free_mb;
   store_options.stall_timeout_ms = options.disk_stall_timeout_ms;
   store_options.buffered = options.node.durability_buffered;

@@ -34,6 +34,7 @@ struct RuntimeOptions {
   uint64_t write_buffer_mb = 4;  // of each column family
   uint64_t block_cache_mb = 512;
   uint64_t min_free_mb = 192;
+  uint64_t cpus = 1;  // available to the process
   uint64_t disk_stall_timeout_ms = 0;
   bool accept_log_loss = false;  // see RocksStoreOptions
 

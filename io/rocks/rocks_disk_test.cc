@@ -18,6 +18,7 @@
 #include <doctest/doctest.h>
 
 #include "io/rocks/read_pool.h"
+#include "io/rocks/rocks_options.h"
 #include "io/testing/files.h"
 #include "io/testing/small_store.h"
 #include "rocksdb/db.h"
@@ -72,6 +73,23 @@ TEST_CASE("rocks: the number of families is fixed at the first open, more than a
   CHECK(text.find(directory) != std::string::npos);
   CHECK(text.find("column_families = 3, not 4") != std::string::npos);
   CHECK(open_store(small_store(directory, 3))->column_families() == 3);
+}
+
+TEST_CASE("rocks: thread counts follow the CPUs and descriptors, with one flush at a time") {
+  struct Case {
+    uint64_t cpus;
+    uint32_t files;
+    size_t reads;
+    int compactions;
+  };
+  for (const Case& c : {Case{1, 512, 2, 1}, {8, 512, 16, 4}, {256, 65536, 32, 8}, {64, 48, 3, 1}}) {
+    RocksStoreOptions options;
+    options.cpus = c.cpus;
+    options.max_open_files = c.files;
+    CHECK(read_threads(options) == c.reads);
+    CHECK(database_options(options).max_background_compactions == c.compactions);
+    CHECK(database_options(options).max_background_flushes == 1);
+  }
 }
 
 TEST_CASE("rocks: a first open that was interrupted is finished by the next") {

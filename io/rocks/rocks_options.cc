@@ -43,7 +43,17 @@ class ForwardingLogger : public rocksdb::Logger {
   const std::function<void(std::string_view)> log_;
 };
 
+// Each thread can hold files open beyond max_open_files, so few descriptors mean few threads.
+uint64_t thread_count(uint64_t wanted, uint64_t affordable, uint64_t min, uint64_t max) {
+  return std::clamp(std::min(wanted, affordable), min, max);
+}
+
 }  // namespace
+
+// These threads mostly wait for the device.
+size_t read_threads(const RocksStoreOptions& options) {
+  return thread_count(2 * options.cpus, options.max_open_files / 16, 2, 32);
+}
 
 rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   rocksdb::DBOptions db;
@@ -71,7 +81,10 @@ rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   // The log holds it already; it is synced when the store closes.
   db.avoid_flush_during_shutdown = true;
   db.skip_stats_update_on_db_open = true;
-  db.max_background_jobs = 2;
+  // Concurrent flushes have several bugs before RocksDB 8.7 (docs/rocksdb.md).
+  db.max_background_flushes = 1;
+  db.max_background_compactions =
+      int(thread_count(options.cpus / 2, options.max_open_files / 128, 1, 8));
   db.max_open_files = int(options.max_open_files);
   db.bytes_per_sync = kMiB;
   // A small manifest shortens the next start, but in older versions a rollover can leave a store

@@ -17,6 +17,7 @@ constexpr bool rocksdb_older_than(int major, int minor) {
   return ROCKSDB_MAJOR < major || (ROCKSDB_MAJOR == major && ROCKSDB_MINOR < minor);
 }
 
+size_t read_threads(const RocksStoreOptions& options);
 rocksdb::DBOptions database_options(const RocksStoreOptions& options);
 rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options);
 

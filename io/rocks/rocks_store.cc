@@ -27,7 +27,6 @@ namespace vordb::io {
 namespace {
 
 constexpr uint64_t kSpaceCheckUs = 100'000;
-constexpr size_t kReadThreads = 2;
 
 // The store's own family is RocksDB's default one. Its records, in decimal:
 constexpr char kFormatKey[] = "format";
@@ -59,7 +58,7 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
   const DiskWatchdog::Operation opening = store->watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   if (absl::Status status = store->open_database(); !status.ok()) return status;
   if (absl::Status status = store->complete_families(); !status.ok()) return status;
-  store->read_pool_ = std::make_unique<ReadPool>(kReadThreads);
+  store->read_pool_ = std::make_unique<ReadPool>(read_threads(options));
   store->log_marker_ = std::make_unique<LogMarker>(*store->db_, store->watchdog_, options.directory,
                                                    options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(

@@ -42,6 +42,7 @@ struct RocksStoreOptions {
   uint64_t block_cache_size_mb = 512;
   uint64_t min_free_mb = 72;
   uint32_t max_open_files = 512;  // table files that stay open; others are opened when needed
+  uint64_t cpus = 1;              // determines the numbers of read and compaction threads
   bool buffered = false;
   uint64_t sync_interval_ms = 1000;  // `buffered` only
   // The process exits if a disk operation makes no progress for this long; 0: never.
