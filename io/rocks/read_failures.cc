@@ -15,6 +15,9 @@ class ReadFailureStatistics : public rocksdb::Statistics {
     if (ticker == rocksdb::BLOCK_CACHE_MISS || ticker == rocksdb::NO_FILE_ERRORS)
       unfinished_reads += count;
     if (ticker == rocksdb::BLOCK_CACHE_ADD) unfinished_reads -= count;
+    // Scans do not use filters, and a table can open without its filter.
+    if (ticker == rocksdb::BLOCK_CACHE_FILTER_MISS) unfinished_reads -= count;
+    if (ticker == rocksdb::BLOCK_CACHE_FILTER_ADD) unfinished_reads += count;
   }
 
   uint64_t getTickerCount(uint32_t) const override { return 0; }

@@ -1,6 +1,7 @@
 // A read returns exactly the stored records or fails, whichever block of a table is unreadable.
 #include <doctest/doctest.h>
 
+#include <filesystem>
 #include <future>
 #include <map>
 #include <mutex>
@@ -52,11 +53,19 @@ class LayeredStore {
     store_.reset();
     store_ = open_store(options_);
   }
+  // Replaces all files with those in `copy`. The first call makes that copy.
+  void save_or_restore(const std::string& copy) {
+    store_.reset();
+    if (!std::filesystem::exists(copy)) std::filesystem::copy(temp_.path(), copy);
+    std::filesystem::remove_all(temp_.path());
+    std::filesystem::copy(copy, temp_.path());
+    reopen();
+  }
   RocksStore& store() { return *store_; }
   const std::map<std::string, std::string>& model() const { return model_; }
 
-  // All blocks that opening and scanning the store reads: data, index, filter, range deletions,
-  // properties, metaindex and footer.
+  // All blocks that opening and scanning the store reads: data, both levels of the index and
+  // filter, range deletions, properties, metaindex and footer.
   std::set<Block> blocks() {
     const std::lock_guard lock(mutex_);
     return blocks_;
@@ -87,6 +96,24 @@ class LayeredStore {
       if (!page.more) return absl::OkStatus();
       request.begin = expected.back().key + '\0';
     }
+  }
+
+  // Reads every `step`th key, first from the cache alone. Returns the first error.
+  absl::Status check_points(int step) {
+    absl::Status status;
+    for (int number = 0; number < kKeys; number += step) {
+      const std::string key = key_of(number);
+      std::promise<ReadResult> late;
+      RocksDisk disk(*store_,
+                     [&](std::vector<DiskEvent> events) { late.set_value(events[0].result); });
+      const std::optional<ReadResult> now = disk.read({}, 1, {kFamily, key});
+      const ReadResult result = now ? *now : late.get_future().get();
+      std::vector<Record> expected;
+      if (result.status.ok() && model_.contains(key)) expected.push_back({key, model_.at(key)});
+      REQUIRE_MESSAGE((result.records == expected), key);
+      status.Update(result.status);
+    }
+    return status;
   }
 
  private:
@@ -182,7 +209,24 @@ TEST_CASE("rocks: a scan is complete or fails, with a single failed read of any 
   check_every_block(Fault::kCorruption, 1);
 }
 
-TEST_CASE("rocks: a compaction that cannot read the first block of a table loses nothing") {
+TEST_CASE("rocks: a point read is correct or fails, with corruption or EIO in any block") {
+  LayeredStore store(true);
+  REQUIRE(store.check_points(1).ok());
+  int failures = 0;
+  for (const Block& block : store.blocks()) {
+    INFO(block.path, " at ", block.offset);
+    for (const Fault fault : {Fault::kCorruption, Fault::kIoError}) {
+      store.inject(block, fault, kPermanent);
+      const absl::Status status = store.check_points(5);
+      if (status.ok()) continue;
+      ++failures;
+      CHECK_MESSAGE(absl::IsDataLoss(status) == (fault == Fault::kCorruption), status);
+    }
+  }
+  CHECK(failures >= 40);
+}
+
+TEST_CASE("rocks: a compaction loses nothing, with corruption or EIO in any block") {
   LayeredStore store(true);
   std::vector<std::string> tables;
   rocksdb::ColumnFamilyMetaData files;
@@ -192,33 +236,26 @@ TEST_CASE("rocks: a compaction that cannot read the first block of a table loses
       tables.push_back(file.db_path + file.name);
   }
   REQUIRE(tables.size() == 3 * kTablesPerLevel);
-  for (const std::string& table : tables) {
+  TempDir backup;
+  int failures = 0;
+  for (const Block& block : store.blocks()) {
+    INFO(block.path, " at ", block.offset);
     for (const Fault fault : {Fault::kCorruption, Fault::kIoError}) {
-      store.inject({table, 0, 20}, fault, kPermanent);
-      CHECK_FALSE(
-          store.store().db().CompactFiles({}, store.store().family(kFamily), tables, 3).ok());
+      store.save_or_restore(backup.path() + "/copy");
+      store.inject(block, fault, kPermanent);
+      failures +=
+          !store.store().db().CompactFiles({}, store.store().family(kFamily), tables, 3).ok();
       store.heal();
-      store.reopen();
       REQUIRE(store.check_scan(0, kKeys).ok());
     }
   }
+  CHECK(failures >= 80);
 }
 
 TEST_CASE("rocks: a point read is correct when its table is not open") {
   LayeredStore store(false);
   store.reopen();
-  for (int number = 0; number < kKeys; ++number) {
-    const std::string key = key_of(number);
-    std::promise<ReadResult> late;
-    RocksDisk disk(store.store(),
-                   [&](std::vector<DiskEvent> events) { late.set_value(events[0].result); });
-    const std::optional<ReadResult> now = disk.read({}, 1, {kFamily, key});
-    const ReadResult result = now ? *now : late.get_future().get();
-    std::vector<Record> expected;
-    if (store.model().contains(key)) expected.push_back({key, store.model().at(key)});
-    CHECK(result.status.ok());
-    CHECK_MESSAGE((result.records == expected), key);
-  }
+  CHECK(store.check_points(1).ok());
 }
 
 }  // namespace

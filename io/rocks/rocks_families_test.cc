@@ -119,6 +119,19 @@ TEST_CASE("rocks: a family that a crash left missing while it was made anew is m
   }
 }
 
+TEST_CASE("rocks: indexes and filters use no memory outside the block cache") {
+  TempDir temp;
+  const auto store = open_store(small_store(temp.path()));
+  Batch batch;
+  for (int key = 0; key < 50'000; ++key) batch.put(kSound, std::to_string(key), "v");
+  commit(*store, std::move(batch));
+  REQUIRE(store->db().Flush({}, store->family(kSound)).ok());
+  uint64_t bytes = 0;
+  REQUIRE(store->db().GetIntProperty(store->family(kSound),
+                                     rocksdb::DB::Properties::kEstimateTableReadersMem, &bytes));
+  CHECK(bytes < 10'000);  // the filter alone has 62,500
+}
+
 TEST_CASE("rocks: all families of a new store share one block cache") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path()));

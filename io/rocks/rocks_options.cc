@@ -104,6 +104,11 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.checksum = rocksdb::kXXH3;
   table.format_version = 5;
+  // Indexes and filters count against the block cache, where they take precedence over data. They
+  // are partitioned, so that a cache miss reads 4 KiB instead of megabytes.
+  table.cache_index_and_filter_blocks = true;
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
 
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -112,6 +117,10 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   // In proportion to the small write buffers: level 1 is what four flushes make, times four.
   family.max_bytes_for_level_base = std::max<uint64_t>(16 * kMiB, 16 * family.write_buffer_size);
   family.target_file_size_base = std::max<uint64_t>(4 * kMiB, 4 * family.write_buffer_size);
+  family.target_file_size_multiplier = 2;
+  // A compaction needs free space for its output, which should fit into the reserve.
+  family.max_compaction_bytes =
+      std::max(8 * family.target_file_size_base, options.min_free_mb * kMiB / 2);
   // What is young is rewritten soon: not worth the CPU.
   const auto lz4 = rocksdb::kLZ4Compression;
   const auto none = rocksdb::kNoCompression;
