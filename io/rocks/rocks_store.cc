@@ -19,6 +19,7 @@
 #include "io/rocks/rocks_log_check.h"
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_options.h"
+#include "io/rocks/space_guard.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
 
@@ -71,10 +72,15 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
 RocksStore::RocksStore(RocksStoreOptions options, Fatal fatal)
     : options_(std::move(options)),
       fatal_(std::move(fatal)),
-      watchdog_(options_.stall_timeout_ms, [this](std::string_view reason) {
-        if (fatal_) fatal_(reason);
-        std::_Exit(kExitCode);
-      }) {}
+      watchdog_(options_.stall_timeout_ms,
+                [this](std::string_view reason) {
+                  if (fatal_) fatal_(reason);
+                  std::_Exit(kExitCode);
+                }),
+      space_guard_(std::make_shared<SpaceGuard>(
+          (options_.env ? options_.env : rocksdb::Env::Default())->GetFileSystem(),
+          options_.directory, (options_.min_free_mb << 20) / 4)),
+      env_(rocksdb::NewCompositeEnv(space_guard_)) {}
 
 RocksStore::~RocksStore() {
   const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
@@ -159,7 +165,8 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   rocksdb::DB* db = nullptr;
   const auto damage = std::make_shared<DamageWatch>(kDataFamilies);
   rocksdb::DBOptions database = database_options(options_);
-  database.listeners = {damage, watchdog_.new_progress_listener()};
+  database.env = env_.get();
+  database.listeners = {damage, watchdog_.new_progress_listener(), space_guard_->new_listener()};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return explain(opened);

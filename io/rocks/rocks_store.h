@@ -34,6 +34,7 @@ class GroupCommit;
 class LogMarker;
 class ReadPool;
 class RocksFamilies;
+class SpaceGuard;
 
 struct RocksStoreOptions {
   std::string directory;          // created when absent
@@ -110,6 +111,8 @@ class RocksStore {
   RocksStoreOptions options_;
   Fatal fatal_;
   DiskWatchdog watchdog_;
+  const std::shared_ptr<SpaceGuard> space_guard_;
+  const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilies> families_;
   std::atomic<uint64_t> space_checked_us_{0};

@@ -18,6 +18,8 @@ struct FileHooks {
   // May change the bytes that were read. Returning false fails the read with an I/O error.
   std::function<bool(const std::string& path, uint64_t offset, std::span<char> bytes)> after_read;
   std::function<void()> before_wal_sync;
+  // Replaces the free space that the device reports to RocksDB.
+  std::function<uint64_t()> free_bytes;
 };
 
 class HookedFileSystem : public rocksdb::FileSystemWrapper {
@@ -43,6 +45,13 @@ class HookedFileSystem : public rocksdb::FileSystemWrapper {
     if (status.ok() && hooks_.before_wal_sync && path.ends_with(".log"))
       *file = std::make_unique<Wal>(std::move(*file), hooks_);
     return status;
+  }
+
+  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options,
+                                 uint64_t* bytes, rocksdb::IODebugContext* debug) override {
+    if (!hooks_.free_bytes) return target()->GetFreeSpace(path, options, bytes, debug);
+    *bytes = hooks_.free_bytes();
+    return rocksdb::IOStatus::OK();
   }
 
  private:

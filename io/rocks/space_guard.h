@@ -1,0 +1,49 @@
+// A RocksDB file system that keeps compactions from filling the device.
+//
+// A compaction frees its input only after it has written all of its output, and ENOSPC in any
+// thread ends the process. So a compaction is aborted when free space falls to a floor. RocksDB
+// deletes the partial output, accepts further writes, and tries again after the family's next
+// flush. Its own check (SstFileManager) goes by the size of the input, and would therefore reject
+// the compactions of deleted data that a full disk needs most.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "rocksdb/file_system.h"
+#include "rocksdb/listener.h"
+
+namespace vordb::io {
+
+class SpaceGuard : public rocksdb::FileSystemWrapper {
+ public:
+  // The floor is `floor_bytes` or half of the space that is free when a compaction starts,
+  // whichever is lower.
+  SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::string directory,
+             uint64_t floor_bytes);
+
+  // The guard works only with this listener, which identifies the threads that compact. The
+  // database must be closed before the guard is destroyed.
+  std::shared_ptr<rocksdb::EventListener> new_listener();
+
+  // UINT64_MAX if unknown. Any thread.
+  uint64_t free_bytes() const;
+  uint64_t aborted_compactions() const { return aborted_.load(std::memory_order_relaxed); }
+
+  const char* Name() const override { return "SpaceGuard"; }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override;
+
+ private:
+  class Listener;
+  class Output;
+
+  const std::string directory_;
+  const uint64_t floor_bytes_;
+  std::atomic<uint64_t> aborted_{0};
+};
+
+}  // namespace vordb::io
