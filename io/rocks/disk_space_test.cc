@@ -1,12 +1,16 @@
 // Deleted data gives its space back, and compactions do not fill the device.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <future>
 #include <random>
+#include <set>
+#include <thread>
 
 #include "io/rocks/rocks_disk.h"
+#include "io/rocks/space_reclaimer.h"
 #include "io/testing/files.h"
 #include "io/testing/hooked_file_system.h"
 #include "io/testing/small_store.h"
@@ -72,6 +76,32 @@ class Device {
     REQUIRE(compact().ok());
   }
 
+  void erase(int first, int end, int step = 1) {
+    Batch batch;
+    for (int number = first; number < end; number += step) batch.erase(kFamily, key_of(number));
+    commit(std::move(batch));
+  }
+
+  void erase_range(int first, int end) {
+    Batch batch;
+    batch.erase_range(kFamily, key_of(first), key_of(end));
+    commit(std::move(batch));
+  }
+
+  // Returns whether any of the family's tables was rewritten.
+  bool reclaim() {
+    const std::set<std::string> before = tables();
+    for (int round = 0; round < 3; ++round) store->reclaimer().run_round();
+    return !std::ranges::includes(tables(), before);
+  }
+
+  // Files are deleted in the background.
+  bool shrinks_to(uint64_t bytes) const {
+    for (int tries = 0; tries < 1000 && used() > bytes; ++tries)
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    return used() <= bytes;
+  }
+
   rocksdb::Status compact() {
     rocksdb::CompactRangeOptions all;
     all.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
@@ -92,6 +122,16 @@ class Device {
   std::unique_ptr<RocksStore> store;
 
  private:
+  std::set<std::string> tables() const {
+    rocksdb::ColumnFamilyMetaData files;
+    store->db().GetColumnFamilyMetaData(store->family(kFamily), &files);
+    std::set<std::string> names;
+    for (const rocksdb::LevelMetaData& level : files.levels) {
+      for (const rocksdb::SstFileMetaData& file : level.files) names.insert(file.name);
+    }
+    return names;
+  }
+
   std::unique_ptr<rocksdb::Env> env_;
   std::minstd_rand random_;
 };
@@ -109,6 +149,110 @@ TEST_CASE("disk space: a compaction that does not fit is aborted, and the store 
   CHECK(device.count() == 10'001);
   device.store.reset();
   CHECK(device.used(".sst") < 11 * kMb);
+}
+
+TEST_CASE("disk space: deleted keys and ranges are reclaimed, also after a restart") {
+  for (const bool range : {false, true}) {
+    for (const bool restart : {false, true}) {
+      INFO("range: ", range, ", restart: ", restart);
+      Device device;
+      device.fill(0, 5000, kSmall);
+      CHECK_FALSE(device.reclaim());
+      range ? device.erase_range(500, 5000) : device.erase(500, 5000);
+      if (restart) device.reopen();
+      CHECK(device.reclaim());
+      CHECK(device.shrinks_to(kMb));
+      CHECK(device.count() == 500);
+      CHECK_FALSE(device.reclaim());
+    }
+  }
+}
+
+TEST_CASE("disk space: the reclaimer's thread needs no further writes, and stops at any time") {
+  Device device;
+  device.options.reclaim_interval_ms = 1;
+  for (int delay_ms = 0; delay_ms < 20; delay_ms += 4) {
+    device.reopen();
+    device.fill(0, 2000, kSmall);
+    device.erase_range(500, 2000);
+    std::this_thread::sleep_for(std::chrono::milliseconds(delay_ms));
+  }
+  CHECK(device.shrinks_to(kMb));
+  CHECK(device.count() == 500);
+}
+
+TEST_CASE("disk space: a little garbage is reclaimed only when the device is nearly full") {
+  Device device;
+  device.fill(0, 10'000, kSmall);
+  device.erase(0, 10'000, 10);
+  device.erase_range(1, 3);
+  device.erase_range(9001, 9003);
+  CHECK_FALSE(device.reclaim());
+  device.options.min_free_mb = 2000;
+  device.reopen();
+  CHECK(device.reclaim());
+  CHECK(device.count() == 8996);
+}
+
+TEST_CASE("disk space: short-lived records do not cause live data to be rewritten") {
+  Device device;
+  device.fill(0, 10'000, kSmall);
+  for (int first = 10'000; first < 12'000; first += 200) {
+    Batch batch;
+    for (int number = first; number < first + 200; ++number) batch.put(kFamily, key_of(number), "");
+    device.commit(std::move(batch));
+    device.erase(first, first + 200);
+    CHECK_FALSE(device.reclaim());
+  }
+}
+
+TEST_CASE("disk space: a range is reclaimed with far less free space than it occupies") {
+  Device device;
+  device.fill(0, 10'000, kSmall);
+  device.reopen();
+  device.capacity = device.used() + kMb / 2;
+  device.erase_range(100, 10'000);
+  CHECK(device.reclaim());
+  CHECK(device.shrinks_to(kMb));
+}
+
+TEST_CASE("disk space: a snapshot keeps its records, which are reclaimed when it is closed") {
+  Device device;
+  device.fill(0, 3000, kSmall);
+  RocksDisk disk(*device.store, nullptr);
+  const SnapshotId snapshot = disk.open_snapshot();
+  device.erase_range(0, 3000);
+  device.reclaim();
+  CHECK(device.count(snapshot, &disk) == 3000);
+  disk.close_snapshot(snapshot);
+  device.reclaim();
+  CHECK(device.shrinks_to(kMb));
+}
+
+TEST_CASE("disk space: tombstones that scans keep skipping are compacted away") {
+  Device device;
+  device.fill(0, 50'000, 10);
+  device.erase(0, 10'000);
+  CHECK_FALSE(device.reclaim());
+  RocksDisk disk(*device.store, nullptr);
+  for (int scan = 0; scan < 101; ++scan) disk.read_at_start({kFamily, "0", "9"});
+  CHECK(device.reclaim());
+}
+
+TEST_CASE("disk space: reclaiming stops at corruption, and writes continue") {
+  Device device;
+  device.fill(0, 3000, kSmall);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  device.store->db().GetLiveFilesMetaData(&files);
+  flip_bit(files.at(0).db_path + files.at(0).name, files.at(0).size / 2, 0);
+  device.erase(0, 3000, 2);
+  device.store->reclaimer().run_round();
+  CHECK(device.store->damaged());
+  device.erase(0, 3000);
+  device.reclaim();
+  uint64_t errors = 0;
+  device.store->db().GetIntProperty(rocksdb::DB::Properties::kBackgroundErrors, &errors);
+  CHECK(errors == 1);
 }
 
 }  // namespace

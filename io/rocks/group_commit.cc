@@ -14,6 +14,7 @@
 #include "io/rocks/rocks_families.h"
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_store.h"
+#include "io/rocks/space_reclaimer.h"
 #include "io/rocks/wal_syncer.h"
 #include "rocksdb/db.h"
 #include "rocksdb/perf_level.h"
@@ -29,9 +30,14 @@ constexpr size_t kKeptBufferBytes = 4 << 20;
 // How far the log's mark may stay behind: it takes two syncs, which share the device with ours.
 constexpr uint64_t kMarkIntervalUs = 1'000'000;
 
-// Adds to `erased` what is to be made anew once this is durable.
+// The families that need more work once a write has completed.
+struct RangeDeletions {
+  std::vector<Family> whole;  // to be recreated
+  std::vector<Family> partial;
+};
+
 void append(const Batch& batch, const RocksFamilies& families, rocksdb::WriteBatch& to,
-            std::vector<Family>& erased) {
+            RangeDeletions& erased) {
   const auto slice = [](std::string_view bytes) {
     return rocksdb::Slice(bytes.data(), bytes.size());
   };
@@ -48,7 +54,7 @@ void append(const Batch& batch, const RocksFamilies& families, rocksdb::WriteBat
       case Batch::Kind::kDeleteRange:
         // RocksDB takes a range whose end comes first and is confused by it.
         if (write.key >= write.value) break;
-        if (write.erases_family()) erased.push_back(write.family);
+        (write.erases_family() ? erased.whole : erased.partial).push_back(write.family);
         status = to.DeleteRange(family, slice(write.key), slice(write.value));
         break;
     }
@@ -70,10 +76,11 @@ void DiskChannel::close() {
   deliver_ = nullptr;
 }
 
-GroupCommit::GroupCommit(rocksdb::DB& db, RocksFamilies& families, Options options,
-                         LogMarker& marker, Fatal fatal)
+GroupCommit::GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaimer& reclaimer,
+                         Options options, LogMarker& marker, Fatal fatal)
     : db_(db),
       families_(families),
+      reclaimer_(reclaimer),
       options_(options),
       marker_(marker),
       fatal_(std::move(fatal)),
@@ -107,14 +114,15 @@ void GroupCommit::enqueue(std::vector<Commit>& turn) {
 
 absl::Status GroupCommit::write_now(const Batch& batch) {
   rocksdb::WriteBatch write;
-  std::vector<Family> erased;
+  RangeDeletions erased;
   append(batch, families_, write, erased);
-  VORDB_ASSERT(erased.empty(), "a start erases no family");
+  VORDB_ASSERT(erased.whole.empty(), "a start erases no family");
   rocksdb::WriteOptions options;
   options.sync = true;
   const std::lock_guard lock(write_now_mutex_);
   const rocksdb::Status status = db_.Write(options, &write);
   if (!status.ok()) write_now_failed_ = true;
+  for (const Family family : erased.partial) reclaimer_.note_range_deletion(family);
   return status.ok() ? absl::OkStatus() : absl::UnavailableError(status.ToString());
 }
 
@@ -149,7 +157,7 @@ bool GroupCommit::wait() {
 
 void GroupCommit::write(const std::vector<Commit>& group) {
   write_->Clear();
-  std::vector<Family> erased;
+  RangeDeletions erased;
   for (const Commit& commit : group) append(commit.batch, families_, *write_, erased);
   rocksdb::WriteOptions options;
   options.sync = !options_.buffered;
@@ -162,7 +170,8 @@ void GroupCommit::write(const std::vector<Commit>& group) {
   }
   unmarked_ = true;
   // renew() starts with a synced write, so this group is durable before a family is dropped.
-  if (!erased.empty()) check(families_.renew(erased), "make a family anew");
+  if (!erased.whole.empty()) check(families_.renew(erased.whole), "make a family anew");
+  for (const Family family : erased.partial) reclaimer_.note_range_deletion(family);
   if (write_->GetDataSize() > kKeptBufferBytes) write_ = std::make_unique<rocksdb::WriteBatch>();
 
   // One delivery a shard; a node has few.

@@ -30,6 +30,7 @@ namespace vordb::io {
 
 class LogMarker;
 class RocksFamilies;
+class SpaceReclaimer;
 class WalSyncer;
 
 // Where a shard's completions go. Kept alive by the operations that are under way; closed when the
@@ -64,9 +65,9 @@ class GroupCommit {
   };
   using Fatal = std::function<void(std::string_view)>;
 
-  // `db`, the families and `marker` outlive it. See RocksStore::Fatal.
-  GroupCommit(rocksdb::DB& db, RocksFamilies& families, Options options, LogMarker& marker,
-              Fatal fatal);
+  // `db`, the families, `reclaimer` and `marker` outlive it. See RocksStore::Fatal.
+  GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaimer& reclaimer, Options options,
+              LogMarker& marker, Fatal fatal);
   // Writes what is queued, syncs, ends the thread.
   ~GroupCommit();
 
@@ -90,6 +91,7 @@ class GroupCommit {
 
   rocksdb::DB& db_;
   RocksFamilies& families_;
+  SpaceReclaimer& reclaimer_;
   const Options options_;
   LogMarker& marker_;
   const Fatal fatal_;

@@ -7,7 +7,9 @@
 #include "io/rocks/read_failures.h"
 #include "io/rocks/read_pool.h"
 #include "io/rocks/rocks_options.h"
+#include "io/rocks/space_reclaimer.h"
 #include "rocksdb/db.h"
+#include "rocksdb/perf_context.h"
 #include "rocksdb/snapshot.h"
 
 namespace vordb::io {
@@ -83,8 +85,11 @@ std::optional<ReadResult> read_store(RocksStore& store, const ReadRequest& reque
 
 ReadResult read_device(RocksStore& store, const ReadRequest& request,
                        const rocksdb::Snapshot* snapshot) {
+  uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  skipped = 0;
   std::optional<ReadResult> result =
       read_store(store, request, snapshot, rocksdb::ReadTier::kReadAllTier);
+  store.reclaimer().note_skipped_tombstones(request.family, skipped);
   VORDB_ASSERT(result.has_value(), "a read that may wait comes to an end");
   return std::move(*result);
 }

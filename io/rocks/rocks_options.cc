@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "io/rocks/family_usage.h"
 #include "io/rocks/read_failures.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/env.h"
@@ -121,6 +122,7 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   // A compaction needs free space for its output, which should fit into the reserve.
   family.max_compaction_bytes =
       std::max(8 * family.target_file_size_base, options.min_free_mb * kMiB / 2);
+  family.table_properties_collector_factories = {new_deleted_range_collector()};
   // What is young is rewritten soon: not worth the CPU.
   const auto lz4 = rocksdb::kLZ4Compression;
   const auto none = rocksdb::kNoCompression;

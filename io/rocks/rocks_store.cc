@@ -20,6 +20,7 @@
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_options.h"
 #include "io/rocks/space_guard.h"
+#include "io/rocks/space_reclaimer.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
 
@@ -59,11 +60,14 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
   const DiskWatchdog::Operation opening = store->watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   if (absl::Status status = store->open_database(); !status.ok()) return status;
   if (absl::Status status = store->complete_families(); !status.ok()) return status;
+  store->reclaimer_ = std::make_unique<SpaceReclaimer>(
+      *store->db_, *store->families_, *store->space_guard_,
+      SpaceReclaimer::Options{options.reclaim_interval_ms, options.min_free_mb << 20});
   store->read_pool_ = std::make_unique<ReadPool>(read_threads(options));
   store->log_marker_ = std::make_unique<LogMarker>(*store->db_, store->watchdog_, options.directory,
                                                    options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(
-      *store->db_, *store->families_,
+      *store->db_, *store->families_, *store->reclaimer_,
       GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_marker_,
       store->fatal_);
   return store;
@@ -87,6 +91,7 @@ RocksStore::~RocksStore() {
   group_commit_.reset();
   log_marker_.reset();
   read_pool_.reset();
+  reclaimer_.reset();
   families_.reset();
   if (!db_) return;
   // All that was acknowledged is in the log: nothing is lost when closing fails.

@@ -35,6 +35,7 @@ class LogMarker;
 class ReadPool;
 class RocksFamilies;
 class SpaceGuard;
+class SpaceReclaimer;
 
 struct RocksStoreOptions {
   std::string directory;          // created when absent
@@ -46,6 +47,8 @@ struct RocksStoreOptions {
   uint64_t cpus = 1;              // determines the numbers of read and compaction threads
   bool buffered = false;
   uint64_t sync_interval_ms = 1000;  // `buffered` only
+  // How often families are checked for garbage (io/rocks/space_reclaimer.h); 0: never.
+  uint64_t reclaim_interval_ms = 2000;
   // The process exits if a disk operation makes no progress for this long; 0: never.
   uint64_t stall_timeout_ms = 0;
   // Opens even when the logs have lost what they promised (io/rocks/rocks_log_check.h), without it.
@@ -95,6 +98,7 @@ class RocksStore {
   rocksdb::ColumnFamilyHandle* family(Family family) const;
   GroupCommit& group_commit() { return *group_commit_; }
   ReadPool& read_pool() { return *read_pool_; }
+  SpaceReclaimer& reclaimer() { return *reclaimer_; }
   DiskWatchdog& watchdog() { return watchdog_; }
 
  private:
@@ -118,6 +122,7 @@ class RocksStore {
   std::atomic<uint64_t> space_checked_us_{0};
   std::atomic<uint64_t> committed_since_look_{0};  // bytes
   std::atomic<FreeSpace> free_space_{FreeSpace::kEnough};
+  std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReadPool> read_pool_;
   std::unique_ptr<LogMarker> log_marker_;
   std::unique_ptr<GroupCommit> group_commit_;

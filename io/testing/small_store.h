@@ -18,6 +18,7 @@ inline RocksStoreOptions small_store(const std::string& directory, uint16_t fami
   options.cf_write_buffer_size_mb = 1;
   options.block_cache_size_mb = 4;
   options.min_free_mb = 1;
+  options.reclaim_interval_ms = 0;
   return options;
 }
 

@@ -105,6 +105,45 @@ TEST_CASE("a full disk refuses writes with a clear error, goes on reading, and r
   CHECK(node.wait(5000) == 0);
 }
 
+TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket is dropped") {
+  for (const bool drop : {false, true}) {
+    CAPTURE(drop);
+    SmallDisk disk(96);
+    if (!disk.mounted()) {
+      MESSAGE("SKIPPED: mounting a tmpfs needs root");
+      return;
+    }
+    NodeProcess node(disk.path() + "/data",
+                     {"--min_free_mb", "32", "--column_families", "2", "--cf_write_buffer_size_mb",
+                      "2", "--ttl_sweep_interval_seconds", "1"});
+    node.start();
+    REQUIRE(node.http("POST", "/buckets", R"({"name":"b","type":"lww"})").status == 201);
+    io::FrameClient client = node.client();
+    pb::Request request;
+    request.mutable_put()->set_bucket("b");
+    // Tables in one run, blob files in the other.
+    request.mutable_put()->set_value(noise(1, drop ? 20'000 : 100'000));
+    uint32_t written = 0;
+    do {
+      request.mutable_put()->set_key(std::to_string(written++));
+    } while (call(client, request).has_ok());
+    REQUIRE(call(client, request).error().code() == "DISK_FULL");
+
+    if (drop) REQUIRE(node.http("DELETE", "/buckets/b").status == 200);
+    for (uint32_t key = 0; !drop && key < written; ++key) {
+      if (key % 10 == 0) continue;
+      REQUIRE(node.http("DELETE", fmt::format("/bucket/b/{}", key)).status == 200);
+    }
+    const auto mostly_free = [&] {
+      return std::filesystem::space(disk.path()).available > 72u << 20;
+    };
+    CHECK_MESSAGE(poll_until(120'000, mostly_free), node.log());
+    CHECK(poll_until(30'000, [&] { return put(client, "after", "v").has_ok(); }));
+    node.signal(SIGTERM);
+    CHECK(node.wait(5000) == 0);
+  }
+}
+
 TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
   namespace fs = std::filesystem;
   const auto is_private = [](const fs::path& path) {

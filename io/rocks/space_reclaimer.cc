@@ -1,0 +1,192 @@
+#include "io/rocks/space_reclaimer.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "io/net/steady_time.h"
+#include "io/rocks/family_usage.h"
+#include "io/rocks/rocks_families.h"
+#include "io/rocks/space_guard.h"
+#include "rocksdb/convenience.h"
+#include "rocksdb/db.h"
+
+namespace vordb::io {
+namespace {
+
+// A family that is written continuously is examined once in this many intervals.
+constexpr uint64_t kBusyIntervals = 10;
+// Work that frees nothing is followed by a pause of this many times its duration.
+constexpr uint64_t kPauseFactor = 100;
+constexpr uint64_t kMinGarbageBytes = 256 << 10;
+constexpr uint64_t kBlobPassBytes = 256 << 20;
+
+// Whether `garbage` is at least `percent` of `total`. With little free space, 2% is enough.
+bool is_worthwhile(double garbage, uint64_t total, int percent, bool low_space) {
+  return garbage >= kMinGarbageBytes && garbage * 100 >= double(total) * (low_space ? 2 : percent);
+}
+
+// Assumes that each tombstone hides one record of average size.
+double hidden_bytes(const FamilyUsage& usage) {
+  if (usage.records == 0) return 0;
+  return 2 * double(usage.table_bytes) * double(usage.tombstones) / double(usage.records);
+}
+
+// Only a compaction reveals whether tombstones hide blobs. It rewrites the tables alone, so it is
+// worth trying where these are the smaller part.
+bool may_hide_blobs(const FamilyUsage& usage, bool low_space) {
+  return usage.tombstones > 0 &&
+         is_worthwhile(double(usage.live_blob_bytes), usage.total_bytes(), 50, low_space);
+}
+
+// The fraction of the blob files, oldest first, whose live blobs fit into one pass.
+double blob_age_cutoff(const FamilyUsage& usage, uint64_t free_bytes) {
+  const uint64_t budget = std::min(free_bytes / 2, std::max(kBlobPassBytes, 4 * usage.table_bytes));
+  const std::vector<uint64_t>& files = usage.live_bytes_by_blob_file;
+  size_t count = 1;
+  for (uint64_t bytes = files[0]; count < files.size(); ++count) {
+    if ((bytes += files[count]) > budget) break;
+  }
+  // RocksDB rounds down.
+  return std::min(1.0, (double(count) + 0.5) / double(files.size()));
+}
+
+}  // namespace
+
+SpaceReclaimer::SpaceReclaimer(rocksdb::DB& db, RocksFamilies& families, const SpaceGuard& guard,
+                               Options options)
+    : db_(db), families_(families), guard_(guard), options_(options), states_(families.size()) {
+  if (options_.interval_ms == 0) return;
+  thread_ = std::thread([this] { run(); });
+  pthread_setname_np(thread_.native_handle(), "reclaim");
+}
+
+SpaceReclaimer::~SpaceReclaimer() {
+  {
+    const std::lock_guard lock(mutex_);
+    stop_ = true;
+  }
+  wake_.notify_one();
+  // Before RocksDB 9.2, cancelling only the manual compaction can wait for an automatic one.
+  rocksdb::CancelAllBackgroundWork(&db_, false);
+  if (thread_.joinable()) thread_.join();
+}
+
+void SpaceReclaimer::note_range_deletion(Family family) { states_[family].range_deleted = true; }
+
+void SpaceReclaimer::note_skipped_tombstones(Family family, uint64_t count) {
+  if (count == 0) return;
+  FamilyState& state = states_[family];
+  const uint64_t before = state.skipped.fetch_add(count), limit = state.skip_limit;
+  // A missed notification delays the compaction by one interval.
+  if (before < limit && before + count >= limit) wake_.notify_one();
+}
+
+void SpaceReclaimer::run() {
+  std::unique_lock lock(mutex_);
+  while (!stop_) {
+    wake_.wait_for(lock, std::chrono::milliseconds(options_.interval_ms));
+    lock.unlock();
+    run_round();
+    lock.lock();
+  }
+}
+
+void SpaceReclaimer::run_round() {
+  bool reclaimed = false;
+  for (Family family = kMetaFamily + 1; family < states_.size(); ++family) {
+    // After corruption, compactions would fail until the node has erased its data.
+    if (stop_ || families_.damaged()) return;
+    FamilyState& state = states_[family];
+    const uint64_t start_us = steady_us();
+    const bool paused = options_.interval_ms > 0 && start_us < state.paused_until_us;
+    if (!is_due(family, start_us) || (paused && !state.range_deleted)) continue;
+    const Outcome outcome = reclaim(family, paused);
+    const uint64_t end_us = steady_us();
+    reclaimed |= outcome == Outcome::kReclaimed;
+    state.deadline_us = outcome == Outcome::kNoGarbage && !paused ? UINT64_MAX : end_us;
+    if (outcome != Outcome::kReclaimed) {
+      state.paused_until_us =
+          std::max(state.paused_until_us, end_us + kPauseFactor * (end_us - start_us));
+    }
+  }
+  if (!reclaimed) return;
+  // The write-ahead logs hold the deleted data too, until every family in them is flushed.
+  rocksdb::FlushOptions flush;
+  flush.allow_write_stall = true;
+  db_.Flush(flush, {families_.own(), families_.at(kMetaFamily)}).PermitUncheckedError();
+}
+
+// A changed family is due once it has been idle for an interval, or at its deadline.
+bool SpaceReclaimer::is_due(Family family, uint64_t now_us) {
+  using Properties = rocksdb::DB::Properties;
+  FamilyState& state = states_[family];
+  const uint64_t interval_us = options_.interval_ms * 1000;
+  uint64_t files = 0, writes = 0;
+  db_.GetIntProperty(families_.at(family), Properties::kCurrentSuperVersionNumber, &files);
+  db_.GetIntProperty(families_.at(family), Properties::kNumEntriesActiveMemTable, &writes);
+  const uint64_t version = (files << 32) + writes;
+  const bool changed = std::exchange(state.version, version) != version;
+  if (changed) state.changed_us = now_us;
+  // Garbage that was not worth a compaction may be worth it when space has become low.
+  if (changed || state.range_deleted || guard_.free_bytes() < options_.min_free_bytes)
+    state.deadline_us = std::min(state.deadline_us, now_us + kBusyIntervals * interval_us);
+  if (state.skipped >= state.skip_limit) return true;
+  return state.deadline_us != UINT64_MAX &&
+         now_us >= std::min(state.deadline_us, state.changed_us + interval_us);
+}
+
+SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only) {
+  FamilyState& state = states_[family];
+  rocksdb::ColumnFamilyHandle* const handle = families_.at(family);
+  const uint64_t free_bytes = guard_.free_bytes();
+  const bool low_space = free_bytes < options_.min_free_bytes;
+  // Waiting for a stall to pass could take indefinitely while compactions lack space.
+  rocksdb::FlushOptions flush;
+  flush.allow_write_stall = low_space;
+  if (state.range_deleted.exchange(false) && !db_.Flush(flush, handle).ok())
+    return Outcome::kNoGain;
+  const std::optional<FamilyUsage> usage = measure_family(db_, handle);
+  if (!usage) return Outcome::kNoGain;
+  // Skipping this many tombstones costs about as much CPU time as compacting the family.
+  state.skip_limit = std::max({kMinSkipLimit, 8 * usage->records, usage->table_bytes / 16});
+
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.allow_write_stall = low_space;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  rocksdb::Status status;
+  if (is_worthwhile(double(usage->deleted_range_bytes), usage->span_bytes, 5, low_space)) {
+    const rocksdb::Slice begin(usage->span_begin), end(usage->span_end);
+    status = db_.CompactRange(options, handle, &begin, &end);
+  } else if (ranges_only) {
+    return Outcome::kNoGarbage;
+  } else if (is_worthwhile(double(usage->dead_blob_bytes), usage->total_bytes(), 33, low_space)) {
+    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+    options.blob_garbage_collection_age_cutoff = blob_age_cutoff(*usage, free_bytes);
+    // A pass that only moves live blobs is progress too: the next one reaches newer files.
+    status = db_.CompactRange(options, handle, nullptr, nullptr);
+    return status.ok() ? Outcome::kReclaimed : Outcome::kNoGain;
+  } else if (is_worthwhile(hidden_bytes(*usage), usage->table_bytes, 50, low_space) ||
+             may_hide_blobs(*usage, low_space) || state.skipped >= state.skip_limit) {
+    status = db_.CompactRange(options, handle, nullptr, nullptr);
+    state.skipped = 0;
+  } else {
+    return Outcome::kNoGarbage;
+  }
+  const std::optional<FamilyUsage> after = status.ok() ? measure_family(db_, handle) : std::nullopt;
+  if (!after) return Outcome::kNoGain;
+  // An open snapshot keeps deleted records alive, and the estimates can be wrong.
+  const uint64_t live_before = usage->table_bytes + usage->live_blob_bytes;
+  const uint64_t live_after = after->table_bytes + after->live_blob_bytes;
+  const double freed = double(live_before) - double(live_after);
+  const bool ranges_gone = after->deleted_range_bytes < usage->deleted_range_bytes / 2;
+  return ranges_gone || is_worthwhile(freed, after->table_bytes, 25, low_space)
+             ? Outcome::kReclaimed
+             : Outcome::kNoGain;
+}
+
+}  // namespace vordb::io

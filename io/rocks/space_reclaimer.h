@@ -1,0 +1,79 @@
+// Compacts data families that hold much garbage. RocksDB compacts only in response to writes, so
+// by itself it keeps deleted data indefinitely. docs/rocksdb.md lists the rules.
+//
+// There is no queue: one thread examines each family that has changed, and runs one compaction at a
+// time. Each rule weighs the garbage against the data to be rewritten, so steady deletions, such as
+// those of the dot log, cause a bounded amount of extra work per deleted record.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "core/env/batch.h"
+
+namespace rocksdb {
+class DB;
+}
+
+namespace vordb::io {
+
+class RocksFamilies;
+class SpaceGuard;
+
+class SpaceReclaimer {
+ public:
+  struct Options {
+    uint64_t interval_ms = 0;     // 0: no thread is started; the owner calls run_round()
+    uint64_t min_free_bytes = 0;  // below this, less garbage justifies a compaction
+  };
+
+  // `db`, `families` and `guard` must outlive the reclaimer.
+  SpaceReclaimer(rocksdb::DB& db, RocksFamilies& families, const SpaceGuard& guard,
+                 Options options);
+  // Cancels all flushes and compactions of the database permanently. No writes may follow.
+  ~SpaceReclaimer();
+
+  // Reports a range deletion after it was written. Any thread.
+  void note_range_deletion(Family family);
+  // Reports that a scan has stepped over `count` tombstones. Any thread.
+  void note_skipped_tombstones(Family family, uint64_t count);
+
+  // Examines the families that are due, and compacts those that need it. Blocks meanwhile.
+  void run_round();
+
+ private:
+  enum class Outcome : uint8_t { kNoGarbage, kReclaimed, kNoGain };
+  static constexpr uint64_t kMinSkipLimit = 1'000'000;
+
+  struct FamilyState {
+    std::atomic<bool> range_deleted{false};
+    std::atomic<uint64_t> skipped{0};  // tombstones, since the last full compaction
+    std::atomic<uint64_t> skip_limit{kMinSkipLimit};
+
+    uint64_t version = 0;  // changes with every write, flush and compaction
+    uint64_t changed_us = 0;
+    uint64_t deadline_us = 0;  // of the next examination; UINT64_MAX: none is needed
+    uint64_t paused_until_us = 0;
+  };
+
+  bool is_due(Family family, uint64_t now_us);
+  Outcome reclaim(Family family, bool ranges_only);
+  void run();
+
+  rocksdb::DB& db_;
+  RocksFamilies& families_;
+  const SpaceGuard& guard_;
+  const Options options_;
+  std::vector<FamilyState> states_;
+
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  std::atomic<bool> stop_{false};
+  std::thread thread_;
+};
+
+}  // namespace vordb::io
