@@ -21,7 +21,7 @@ namespace {
 
 constexpr Family kFamily = 1;
 constexpr uint64_t kMb = 1'000'000;
-constexpr size_t kSmall = 1000;
+constexpr size_t kSmall = 1000, kLarge = 100'000;
 
 std::string key_of(int number) { return std::to_string(1'000'000 + number); }
 
@@ -53,6 +53,14 @@ class Device {
       if (!deleted && file.path().string().ends_with(suffix)) bytes += size;
     }
     return bytes;
+  }
+
+  std::filesystem::path a_blob_file() const {
+    for (const auto& file : std::filesystem::directory_iterator(options.directory)) {
+      if (file.path().extension() == ".blob") return file.path();
+    }
+    FAIL("there is no blob file");
+    return {};
   }
 
   void commit(Batch batch) {
@@ -253,6 +261,62 @@ TEST_CASE("disk space: reclaiming stops at corruption, and writes continue") {
   uint64_t errors = 0;
   device.store->db().GetIntProperty(rocksdb::DB::Properties::kBackgroundErrors, &errors);
   CHECK(errors == 1);
+}
+
+TEST_CASE("disk space: large values are written once, to blob files") {
+  Device device;
+  device.fill(0, 30, kLarge);
+  const std::filesystem::path blob = device.a_blob_file();
+  for (int first = 30; first < 80; first += 10) device.fill(first, first + 10, kLarge);
+  CHECK_FALSE(device.reclaim());
+  CHECK(device.used(".blob") >= 8 * kMb);
+  CHECK(device.used(".sst") < kMb / 10);
+  CHECK(std::filesystem::exists(blob));
+}
+
+TEST_CASE("disk space: deleted blobs are reclaimed, even if they share files with live ones") {
+  for (const bool nearly_full : {false, true}) {
+    CAPTURE(nearly_full);
+    Device device;
+    for (int first = 0; first < 100; first += 10) device.fill(first, first + 10, kLarge);
+    device.fill(100, 2100, 10);
+    device.reopen();
+    if (nearly_full) device.capacity = device.used() + 3 * kMb;
+    device.erase(0, 100, 2);
+    for (int pass = 0; pass < 3; ++pass) device.reclaim();
+    CHECK(device.shrinks_to(nearly_full ? 8 * kMb : 6 * kMb));
+    CHECK(device.count() == 2050);
+    device.erase_range(0, 100);
+    device.reclaim();
+    CHECK(device.shrinks_to(kMb));
+  }
+}
+
+TEST_CASE(
+    "disk space: a deleted blob file that is still open takes no space, unless it is linked") {
+  for (const bool linked : {false, true}) {
+    Device device;
+    TempDir backup;
+    device.fill(0, 10, kLarge);
+    const std::filesystem::path blob = device.a_blob_file();
+    if (linked) std::filesystem::create_hard_link(blob, backup.path() + "/link");
+    std::ifstream open_file(blob);
+    device.erase(0, 10);
+    device.reclaim();
+    device.store.reset();
+    CHECK_FALSE(std::filesystem::exists(blob));
+    CHECK((open_file.get() == EOF) == !linked);
+  }
+}
+
+TEST_CASE("disk space: a corrupt blob that is to be moved is reported, and writes continue") {
+  Device device;
+  device.fill(0, 20, kLarge);
+  flip_bit(device.a_blob_file(), kLarge / 2, 0);
+  device.erase(1, 20);
+  device.reclaim();
+  CHECK(device.store->damaged());
+  device.erase(0, 1);
 }
 
 }  // namespace

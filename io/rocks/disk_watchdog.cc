@@ -30,7 +30,7 @@ class DiskWatchdog::ProgressListener : public rocksdb::EventListener {
 
   bool ShouldBeNotifiedOnFileIO() override { return true; }
   void OnFileWriteFinish(const rocksdb::FileOperationInfo& info) override {
-    if (info.path.ends_with(".sst")) watchdog_.record_progress();
+    if (info.path.ends_with(".sst") || info.path.ends_with(".blob")) watchdog_.record_progress();
   }
   void OnFileSyncFinish(const rocksdb::FileOperationInfo&) override { watchdog_.record_progress(); }
   // A compaction of deleted data reads for a long time without writing.

@@ -18,7 +18,9 @@ TEST_CASE("disk watchdog: a commit times out only after flushes and compactions 
   std::future<std::string> reason = timeout.get_future();
   DiskWatchdog watchdog(1000, [&](std::string_view text) { timeout.set_value(std::string(text)); });
   const auto listener = watchdog.new_progress_listener();
-  const std::string table = "000012.sst";
+  std::string table;
+  SUBCASE("table") { table = "000012.sst"; }
+  SUBCASE("blob file") { table = "000012.blob"; }
   const rocksdb::FileOperationInfo write(rocksdb::FileOperationType::kWrite, table, {}, {}, {});
 
   DiskWatchdog::Operation commit = watchdog.track(DiskWatchdog::Kind::kCommit, 42);

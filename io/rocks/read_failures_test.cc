@@ -1,6 +1,7 @@
 // A read returns exactly the stored records or fails, whichever block of a table is unreadable.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <future>
 #include <map>
@@ -8,6 +9,7 @@
 #include <set>
 
 #include "io/rocks/rocks_disk.h"
+#include "io/rocks/rocks_options.h"
 #include "io/testing/files.h"
 #include "io/testing/hooked_file_system.h"
 #include "io/testing/small_store.h"
@@ -31,7 +33,7 @@ struct Block {
 enum class Fault { kCorruption, kIoError };
 
 // Three levels of three tables each, with overwrites, deletions and range deletions in the upper
-// two. Nothing is cached, so every read reaches the file system.
+// two, and a blob file for each table. Nothing is cached, so every read reaches the file system.
 class LayeredStore {
  public:
   explicit LayeredStore(bool keep_tables_open) {
@@ -65,7 +67,8 @@ class LayeredStore {
   const std::map<std::string, std::string>& model() const { return model_; }
 
   // All blocks that opening and scanning the store reads: data, both levels of the index and
-  // filter, range deletions, properties, metaindex and footer.
+  // filter, range deletions, properties, metaindex and footer; blobs, and their files' headers and
+  // footers.
   std::set<Block> blocks() {
     const std::lock_guard lock(mutex_);
     return blocks_;
@@ -121,7 +124,8 @@ class LayeredStore {
     const int first = table * kKeys / kTablesPerLevel, end = first + kKeys / kTablesPerLevel;
     Batch batch;
     for (int number = first; number < end; number += 4 - level) {
-      model_[key_of(number)] = key_of(number) + std::string(700, char('a' + level));
+      const size_t bytes = number % 30 == 0 ? kMinBlobBytes : 700;
+      model_[key_of(number)] = key_of(number) + std::string(bytes, char('a' + level));
       batch.put(kFamily, key_of(number), model_[key_of(number)]);
     }
     if (level < 3) {
@@ -250,6 +254,29 @@ TEST_CASE("rocks: a compaction loses nothing, with corruption or EIO in any bloc
     }
   }
   CHECK(failures >= 80);
+}
+
+TEST_CASE("rocks: blob garbage collection loses nothing, with corruption or EIO in a blob") {
+  LayeredStore store(true);
+  const std::set<Block> blocks = store.blocks();
+  const auto blob = std::ranges::find_if(
+      blocks, [](const Block& block) { return block.path.ends_with(".blob") && block.size > 100; });
+  REQUIRE((blob != blocks.end()));
+  rocksdb::CompactRangeOptions collect;
+  collect.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  collect.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+  collect.blob_garbage_collection_age_cutoff = 1;
+  TempDir backup;
+  for (const Fault fault : {Fault::kCorruption, Fault::kIoError}) {
+    store.save_or_restore(backup.path() + "/copy");
+    store.inject(*blob, fault, kPermanent);
+    rocksdb::ColumnFamilyHandle* family = store.store().family(kFamily);
+    CHECK_FALSE(store.store().db().CompactRange(collect, family, nullptr, nullptr).ok());
+    CHECK(store.store().damaged() == (fault == Fault::kCorruption));
+    store.heal();
+    store.reopen();
+    CHECK(store.check_scan(0, kKeys).ok());
+  }
 }
 
 TEST_CASE("rocks: a point read is correct when its table is not open") {

@@ -127,6 +127,14 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   const auto lz4 = rocksdb::kLZ4Compression;
   const auto none = rocksdb::kNoCompression;
   family.compression_per_level = {none, none, lz4, lz4, lz4, lz4, lz4};
+  // Large values are written once, to blob files, instead of by every compaction.
+  family.enable_blob_files = true;
+  family.min_blob_size = kMinBlobBytes;
+  family.blob_file_size = family.target_file_size_base;
+  family.blob_compression_type = lz4;
+  family.blob_cache = table.block_cache;
+  // Not set: enable_blob_garbage_collection. It moves the oldest blobs in every compaction, even if
+  // none is garbage. SpaceReclaimer requests it when needed.
   // Not set: memtable_insert_with_hint_prefix_extractor. Writes would be 3 % faster, but with it
   // RocksDB 7 loses records that are put after a DeleteRange (its issue 5118).
   return family;

@@ -17,6 +17,9 @@ constexpr bool rocksdb_older_than(int major, int minor) {
   return ROCKSDB_MAJOR < major || (ROCKSDB_MAJOR == major && ROCKSDB_MINOR < minor);
 }
 
+// Records of at least this size are stored in blob files.
+inline constexpr size_t kMinBlobBytes = 32 << 10;
+
 size_t read_threads(const RocksStoreOptions& options);
 rocksdb::DBOptions database_options(const RocksStoreOptions& options);
 rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options);

@@ -1,7 +1,12 @@
 #include "io/rocks/space_guard.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 namespace vordb::io {
@@ -74,6 +79,18 @@ rocksdb::IOStatus SpaceGuard::NewWritableFile(const std::string& path,
   rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
   if (status.ok() && compaction_floor_bytes)
     *file = std::make_unique<Output>(std::move(*file), *this, *compaction_floor_bytes);
+  return status;
+}
+
+rocksdb::IOStatus SpaceGuard::DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                                         rocksdb::IODebugContext* debug) {
+  const int fd = path.ends_with(".blob") ? ::open(path.c_str(), O_WRONLY | O_CLOEXEC) : -1;
+  rocksdb::IOStatus status = target()->DeleteFile(path, options, debug);
+  if (fd < 0) return status;
+  // A remaining hard link may belong to a backup.
+  struct stat file {};
+  if (::fstat(fd, &file) == 0 && file.st_nlink == 0) std::ignore = ::ftruncate(fd, 0);
+  ::close(fd);
   return status;
 }
 

@@ -70,7 +70,7 @@ bool is_targeted(int fd) {
     case DiskFaultTarget::kWal:
       return path.ends_with(".log");
     case DiskFaultTarget::kTables:
-      return path.ends_with(".sst");
+      return path.ends_with(".sst") || path.ends_with(".blob");
     case DiskFaultTarget::kManifest:
       return path.find("/MANIFEST-") != std::string::npos;
     case DiskFaultTarget::kAllFiles:
