@@ -17,6 +17,7 @@
 #include "io/metrics/log_telemetry.h"
 #include "io/net/backend.h"
 #include "io/peer/peer_shared.h"
+#include "io/rocks/store_stats.h"
 
 namespace vordb::io {
 
@@ -97,6 +98,7 @@ struct NodeFigures {
   bool insecure = false;
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null: there is no transport
+  StoreStats store;
 };
 
 struct ShardSample {

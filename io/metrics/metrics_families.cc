@@ -282,6 +282,14 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
                              "Age of the oldest incomplete disk operation; 5 or more is a stall.",
                              kGauge, double(disk.age_us) / 1e6));
   append("vordb_disk_pending_bytes", "Size of the commits that wait for the disk.", disk.bytes);
+  families->push_back(single("vordb_store_write_stall_seconds_total",
+                             "Time during which RocksDB delayed or stopped writes, in seconds.",
+                             MetricType::Counter, double(node.store.write_stall_us) / 1e6));
+  append("vordb_store_compaction_debt_bytes", "Estimated size of the pending compactions.",
+         node.store.compaction_debt_bytes);
+  families->push_back(single("vordb_store_compactions_aborted_total",
+                             "Compactions aborted for lack of free space.", MetricType::Counter,
+                             double(node.store.aborted_compactions)));
   append("vordb_moving_partitions", "Partitions that get new owners.", node.moving_partitions);
   append("vordb_draining_partitions", "Partitions that earlier owners still hand over.",
          node.draining_partitions);

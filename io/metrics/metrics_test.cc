@@ -116,6 +116,13 @@ TEST_CASE("metrics: a scrape visits each shard by its own way") {
   CHECK(has_line(text, "vordb_constraints_violated_total 3"));
 }
 
+TEST_CASE("metrics: write stalls and compactions of the store") {
+  const std::string text = render_metrics({sample()}, {.store = {1'500'000, 4096, 3}});
+  CHECK(has_line(text, "vordb_store_write_stall_seconds_total 1.5"));
+  CHECK(has_line(text, "vordb_store_compaction_debt_bytes 4096"));
+  CHECK(has_line(text, "vordb_store_compactions_aborted_total 3"));
+}
+
 TEST_CASE("metrics: what the process uses") {
   const std::string text = render_metrics({sample()}, {});
   for (const char* name :

@@ -11,6 +11,7 @@
 #include "io/node/cluster_plan.h"
 #include "io/node/shard_loop.h"
 #include "io/peer/peer_links.h"
+#include "io/rocks/rocks_store.h"
 
 namespace vordb::io {
 namespace {
@@ -56,8 +57,9 @@ ClientError unreachable(const std::string& address, const std::string& why) {
 
 }  // namespace
 
-void NodeView::attach(std::vector<ShardLoop*> shards) {
+void NodeView::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
   shards_ = std::move(shards);
+  store_ = &store;
   std::vector<MetricsCollector::Source> sources;
   // Shard 0 comes last: the collector ends, and asks for the node's figures, on the last source's
   // thread.
@@ -97,6 +99,7 @@ NodeFigures NodeView::figures() {
     figures.certificate_seconds_left = certificate->seconds_left();
   figures.insecure = !insecure_.empty();
   figures.peers = &peers_.shared().counters;
+  figures.store = store_->stats();
   return figures;
 }
 

@@ -18,6 +18,7 @@
 namespace vordb::io {
 
 class PeerLinks;
+class RocksStore;
 class ShardLoop;
 
 class NodeView final : public NodeAdmin {
@@ -25,8 +26,8 @@ class NodeView final : public NodeAdmin {
   NodeView(NodeOptions options, std::vector<std::string> insecure, PeerLinks& peers)
       : options_(std::move(options)), insecure_(std::move(insecure)), peers_(peers) {}
 
-  // Before the first call. The shards outlive what was asked.
-  void attach(std::vector<ShardLoop*> shards);
+  // Before the first call. The shards and the store outlive all requests.
+  void attach(std::vector<ShardLoop*> shards, const RocksStore& store);
 
   // Before the shards go: whoever still waits is not told any more.
   void detach() { waiting_.clear(); }
@@ -72,6 +73,7 @@ class NodeView final : public NodeAdmin {
   const std::vector<std::string> insecure_;
   PeerLinks& peers_;
   std::vector<ShardLoop*> shards_;
+  const RocksStore* store_ = nullptr;
   std::unique_ptr<MetricsCollector> collector_;
   // On shard 0's thread.
   std::map<uint64_t, Waiting> waiting_;

@@ -140,7 +140,7 @@ void Runtime::Impl::make_shards() {
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
   }
-  view.attach(std::move(loops));
+  view.attach(std::move(loops), *store);
   peers.attach(std::move(contexts));
 }
 

@@ -150,6 +150,7 @@ TEST_CASE("disk space: a compaction that does not fit is aborted, and the store 
   device.reopen();
   device.capacity = device.used() + 5 * kMb;
   CHECK(device.compact().IsCompactionTooLarge());
+  CHECK(device.store->stats().aborted_compactions == 1);
   CHECK(device.least_free >= kMb);
   CHECK_FALSE(device.store->damaged());
   device.capacity = 1000 * kMb;

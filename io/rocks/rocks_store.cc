@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "io/net/steady_time.h"
+#include "io/rocks/compaction_monitor.h"
 #include "io/rocks/data_dir.h"
 #include "io/rocks/group_commit.h"
 #include "io/rocks/read_pool.h"
@@ -84,7 +85,8 @@ RocksStore::RocksStore(RocksStoreOptions options, Fatal fatal)
       space_guard_(std::make_shared<SpaceGuard>(
           (options_.env ? options_.env : rocksdb::Env::Default())->GetFileSystem(),
           options_.directory, (options_.min_free_mb << 20) / 4)),
-      env_(rocksdb::NewCompositeEnv(space_guard_)) {}
+      env_(rocksdb::NewCompositeEnv(space_guard_)),
+      monitor_(std::make_shared<CompactionMonitor>()) {}
 
 RocksStore::~RocksStore() {
   const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
@@ -105,6 +107,10 @@ rocksdb::ColumnFamilyHandle* RocksStore::family(Family family) const {
 uint16_t RocksStore::column_families() const { return uint16_t(families_->size() - 1); }
 
 bool RocksStore::damaged() { return families_->damaged(); }
+
+StoreStats RocksStore::stats() const {
+  return {monitor_->stalled_us(), monitor_->debt_bytes(), space_guard_->aborted_compactions()};
+}
 
 absl::Status RocksStore::open_database() {
   std::error_code error = create_private_directories(options_.directory);
@@ -171,11 +177,13 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   const auto damage = std::make_shared<DamageWatch>(kDataFamilies);
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
-  database.listeners = {damage, watchdog_.new_progress_listener(), space_guard_->new_listener()};
+  database.listeners = {damage, watchdog_.new_progress_listener(), space_guard_->new_listener(),
+                        monitor_};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return explain(opened);
   db_.reset(db);
+  monitor_->update_debt(*db);
   families_ =
       std::make_unique<RocksFamilies>(*db, handles, options_.column_families, family, damage);
   if (!families_->strange()) return absl::OkStatus();

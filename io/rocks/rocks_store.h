@@ -20,6 +20,7 @@
 #include "core/env/batch.h"
 #include "core/env/disk.h"
 #include "io/rocks/disk_watchdog.h"
+#include "io/rocks/store_stats.h"
 
 namespace rocksdb {
 class ColumnFamilyHandle;
@@ -30,6 +31,7 @@ class Status;
 
 namespace vordb::io {
 
+class CompactionMonitor;
 class GroupCommit;
 class LogMarker;
 class ReadPool;
@@ -94,6 +96,9 @@ class RocksStore {
     committed_since_look_.fetch_add(bytes, std::memory_order_relaxed);
   }
 
+  // Never waits for the device. Any thread.
+  StoreStats stats() const;
+
   rocksdb::DB& db() { return *db_; }
   rocksdb::ColumnFamilyHandle* family(Family family) const;
   GroupCommit& group_commit() { return *group_commit_; }
@@ -117,6 +122,7 @@ class RocksStore {
   DiskWatchdog watchdog_;
   const std::shared_ptr<SpaceGuard> space_guard_;
   const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
+  const std::shared_ptr<CompactionMonitor> monitor_;
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilies> families_;
   std::atomic<uint64_t> space_checked_us_{0};

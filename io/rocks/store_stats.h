@@ -1,0 +1,14 @@
+// What /metrics shows of the store.
+#pragma once
+
+#include <cstdint>
+
+namespace vordb::io {
+
+struct StoreStats {
+  uint64_t write_stall_us = 0;  // since the start
+  uint64_t compaction_debt_bytes = 0;
+  uint64_t aborted_compactions = 0;  // for lack of free space
+};
+
+}  // namespace vordb::io
