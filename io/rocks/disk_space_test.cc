@@ -215,6 +215,15 @@ TEST_CASE("disk space: short-lived records do not cause live data to be rewritte
   }
 }
 
+TEST_CASE("disk space: a family that is being written is not flushed early for its tombstones") {
+  Device device;
+  device.options.reclaim_interval_ms = 3'600'000;
+  device.reopen();
+  device.fill(0, 1000, kSmall);
+  device.erase(0, 1000);
+  CHECK_FALSE(device.reclaim());
+}
+
 TEST_CASE("disk space: a range is reclaimed with far less free space than it occupies") {
   Device device;
   device.fill(0, 10'000, kSmall);

@@ -82,6 +82,7 @@ std::optional<FamilyUsage> measure_family(rocksdb::DB& db, rocksdb::ColumnFamily
                   property(Properties::kNumEntriesImmMemTables);
   usage.tombstones = property(Properties::kNumDeletesActiveMemTable) +
                      property(Properties::kNumDeletesImmMemTables);
+  usage.unflushed_tombstones = usage.tombstones;
 
   // ColumnFamilyMetaData has record counts too, but RocksDB fills them in for some tables only.
   rocksdb::TablePropertiesCollection tables;

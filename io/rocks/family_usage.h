@@ -20,6 +20,7 @@ struct FamilyUsage {
   uint64_t table_bytes = 0;  // including memtables
   uint64_t records = 0;      // including tombstones and overwritten records
   uint64_t tombstones = 0;
+  uint64_t unflushed_tombstones = 0;
 
   // Range deletions that have been flushed but not yet compacted away.
   std::string span_begin;  // the smallest range that contains them all

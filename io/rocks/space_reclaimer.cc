@@ -96,18 +96,22 @@ void SpaceReclaimer::run() {
 }
 
 void SpaceReclaimer::run_round() {
+  const uint64_t interval_us = options_.interval_ms * 1000;
   bool reclaimed = false;
   for (Family family = kMetaFamily + 1; family < states_.size(); ++family) {
     // After corruption, compactions would fail until the node has erased its data.
     if (stop_ || families_.damaged()) return;
     FamilyState& state = states_[family];
     const uint64_t start_us = steady_us();
-    const bool paused = options_.interval_ms > 0 && start_us < state.paused_until_us;
+    const bool paused = interval_us > 0 && start_us < state.paused_until_us;
     if (!is_due(family, start_us) || (paused && !state.range_deleted)) continue;
-    const Outcome outcome = reclaim(family, paused);
+    const bool busy = start_us < state.changed_us + interval_us;
+    const Outcome outcome = reclaim(family, paused, busy);
     const uint64_t end_us = steady_us();
     reclaimed |= outcome == Outcome::kReclaimed;
-    state.deadline_us = outcome == Outcome::kNoGarbage && !paused ? UINT64_MAX : end_us;
+    state.deadline_us = end_us;
+    if (outcome == Outcome::kNoGarbage && !paused)
+      state.deadline_us = busy ? end_us + kBusyIntervals * interval_us : UINT64_MAX;
     if (outcome != Outcome::kReclaimed) {
       state.paused_until_us =
           std::max(state.paused_until_us, end_us + kPauseFactor * (end_us - start_us));
@@ -139,7 +143,7 @@ bool SpaceReclaimer::is_due(Family family, uint64_t now_us) {
          now_us >= std::min(state.deadline_us, state.changed_us + interval_us);
 }
 
-SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only) {
+SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only, bool busy) {
   FamilyState& state = states_[family];
   rocksdb::ColumnFamilyHandle* const handle = families_.at(family);
   const uint64_t free_bytes = guard_.free_bytes();
@@ -149,8 +153,10 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only)
   flush.allow_write_stall = low_space;
   if (state.range_deleted.exchange(false) && !db_.Flush(flush, handle).ok())
     return Outcome::kNoGain;
-  const std::optional<FamilyUsage> usage = measure_family(db_, handle);
+  std::optional<FamilyUsage> usage = measure_family(db_, handle);
   if (!usage) return Outcome::kNoGain;
+  // Further writes will flush the memtable anyway, and most of its tombstones are the dot log's.
+  if (busy && !low_space) usage->tombstones -= usage->unflushed_tombstones;
   // Skipping this many tombstones costs about as much CPU time as compacting the family.
   state.skip_limit = std::max({kMinSkipLimit, 8 * usage->records, usage->table_bytes / 16});
 

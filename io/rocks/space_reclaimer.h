@@ -61,7 +61,7 @@ class SpaceReclaimer {
   };
 
   bool is_due(Family family, uint64_t now_us);
-  Outcome reclaim(Family family, bool ranges_only);
+  Outcome reclaim(Family family, bool ranges_only, bool busy);
   void run();
 
   rocksdb::DB& db_;
