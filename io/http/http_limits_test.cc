@@ -138,9 +138,9 @@ TEST_CASE("http limits: unused bodies are read off") {
   client.send(request("GET", "/kv/k", kSmuggled) + request("POST", "/nothing", kSmuggled) +
               request("DELETE", "/kv/k", kSmuggled) + request("OPTIONS", "/kv/k", kSmuggled) +
               request("GET", "/healthz"));
+  CHECK(read_answer(client).status == 400);
   CHECK(read_answer(client).status == 404);
-  CHECK(read_answer(client).status == 404);
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_answer(client).status == 400);
   CHECK(read_answer(client).has("Allow: GET, PUT, DELETE"));
   CHECK(read_answer(client).body == R"({"status":"alive"})");
   fixture.thread.run([&] {

@@ -111,13 +111,13 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   if (first == "bucket" && path.size() >= 2) return route_bucket(request, codec);
   if (first == "buckets") return route_buckets(request, codec);
   HttpRoute made = route_admin(request);
-  // Probes and scrapers add parameters of their own, so only commands are checked.
-  if (made.admin && request.method == "POST") {
-    std::string problem = check_parameters(request.target, {});
-    if (problem.empty() && made.admin == AdminCall::kFullSync)
-      problem = check_no_fields(request.body);
-    if (!problem.empty()) return refused(http_error(400, "bad_request", problem));
-  }
+  if (made.answer && made.answer->status != 200) return made;
+  const bool is_command = request.method == "POST";
+  // Probes and scrapers add parameters of their own, so only those of commands are checked.
+  std::string problem = is_command ? check_parameters(request.target, {}) : "";
+  if (problem.empty() && (!is_command || made.admin == AdminCall::kFullSync))
+    problem = check_no_fields(request.body);
+  if (!problem.empty()) return refused(http_error(400, "bad_request", problem));
   if (made.admin) made.action = absl::StrJoin(path, "/");
   return made;
 }

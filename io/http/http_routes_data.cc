@@ -247,9 +247,9 @@ std::string check_parameters(const HttpTarget& target,
 }
 
 std::string check_no_fields(const std::string& body) {
-  JsonFields none(std::vector<std::string_view>{});
-  if (body.empty() || none.parse(body).has_value()) return {};
-  return none.parse_strict(body).value_or("");
+  if (body.empty()) return {};
+  const auto problem = JsonFields(std::vector<std::string_view>{}).parse_strict(body);
+  return problem ? *problem + "; send this request without a body" : "";
 }
 
 HttpRoute refused(HttpResponse answer) {

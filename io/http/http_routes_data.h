@@ -25,7 +25,7 @@ HttpRoute refused(HttpResponse answer);
 std::string check_parameters(const HttpTarget& target,
                              const std::vector<std::string_view>& accepted);
 
-// Returns an error message if the body is a JSON object with fields. Any other body is ignored.
+// Returns an error message unless the body is empty or a JSON object without fields.
 std::string check_no_fields(const std::string& body);
 
 }  // namespace vordb::io

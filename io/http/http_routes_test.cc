@@ -305,4 +305,23 @@ TEST_CASE("http routes: fields and parameters that would be ignored are rejected
   CHECK(refusal("GET", "/readyz?verbose") == 0);
 }
 
+TEST_CASE("http routes: a route that takes no body rejects one") {
+  for (const auto& [method, target] :
+       std::vector<std::pair<std::string, std::string>>{{"DELETE", "/set/k"},
+                                                        {"DELETE", "/bucket/b/k"},
+                                                        {"DELETE", "/buckets/b"},
+                                                        {"GET", "/kv/k"},
+                                                        {"GET", "/set/k/contains?element=a"},
+                                                        {"GET", "/buckets"},
+                                                        {"GET", "/status"},
+                                                        {"GET", "/healthz"},
+                                                        {"POST", "/admin/full-sync"}}) {
+    const std::string route = method + " " + target;
+    CAPTURE(route);
+    for (const char* body : {"element=a", R"({"element":"a")", R"(["a"])", "null"})
+      CHECK(refusal(method, target, body) == 400);
+    CHECK(refusal(method, target, "{}") != 400);
+  }
+}
+
 }  // namespace vordb::io::http_routes_test
