@@ -115,6 +115,8 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   const bool is_command = request.method == "POST";
   // Probes and scrapers add parameters of their own, so only those of commands are checked.
   std::string problem = is_command ? check_parameters(request.target, {}) : "";
+  if (problem.empty() && is_command && made.admin != AdminCall::kPlan)
+    problem = check_no_idempotency_key(request);
   if (problem.empty() && (!is_command || made.admin == AdminCall::kFullSync))
     problem = check_no_fields(request.body);
   if (!problem.empty()) return refused(http_error(400, "bad_request", problem));

@@ -141,6 +141,8 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   if constexpr (requires { body->set_request_token(""); }) {
     if (!request.idempotency_key.empty())
       body->set_request_token(std::move(request.idempotency_key));
+  } else if (row_of(target.operation).mutates) {
+    if (Problem problem = check_no_idempotency_key(request); !problem.empty()) return problem;
   }
   if constexpr (requires { body->set_w(0); }) body->set_w(parameters.w);
   if constexpr (requires { body->set_r(0); }) body->set_r(parameters.r);
@@ -246,6 +248,12 @@ std::string check_parameters(const HttpTarget& target,
   return {};
 }
 
+std::string check_no_idempotency_key(const HttpRequest& request) {
+  if (request.idempotency_key.empty()) return {};
+  return "unsupported header Idempotency-Key: only writes to a key are deduplicated; omit the "
+         "header, and check the result before you retry this request";
+}
+
 std::string check_no_fields(const std::string& body) {
   if (body.empty()) return {};
   const auto problem = JsonFields(std::vector<std::string_view>{}).parse_strict(body);
@@ -289,6 +297,7 @@ HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec) {
   pb::BucketConfig* config = message->mutable_create_bucket()->mutable_config();
   Problem problem = read_bucket(request, config);
   if (problem.empty()) problem = check_parameters(request.target, {});
+  if (problem.empty()) problem = check_no_idempotency_key(request);
   HttpEcho echo{Operation::kCreateBucket, false, {}, config->name()};
   return converted(std::move(echo), std::move(problem), message, codec);
 }

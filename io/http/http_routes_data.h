@@ -25,6 +25,10 @@ HttpRoute refused(HttpResponse answer);
 std::string check_parameters(const HttpTarget& target,
                              const std::vector<std::string_view>& accepted);
 
+// For mutating routes that do not deduplicate retries: returns an error message if the request has
+// an idempotency key.
+std::string check_no_idempotency_key(const HttpRequest& request);
+
 // Returns an error message unless the body is empty or a JSON object without fields.
 std::string check_no_fields(const std::string& body);
 

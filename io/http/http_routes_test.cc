@@ -324,4 +324,24 @@ TEST_CASE("http routes: a route that takes no body rejects one") {
   }
 }
 
+TEST_CASE("http routes: a mutation that ignores Idempotency-Key rejects it") {
+  struct Row {
+    std::string method, target, body;
+  };
+  for (const Row& row : std::vector<Row>{{"POST", "/buckets", R"({"name":"b"})"},
+                                         {"DELETE", "/buckets/b", ""},
+                                         {"POST", "/admin/leave", ""},
+                                         {"POST", "/admin/full-sync", ""},
+                                         {"POST", "/admin/users/delete", R"({"name":"u"})"}}) {
+    CAPTURE(row.target);
+    CHECK(refusal(row.method, row.target, row.body) == 0);
+    const HttpResponse response =
+        ask(row.method, row.target, row.body, "tok").answer.value_or(HttpResponse{});
+    CHECK(response.status == 400);
+    CHECK(response.body.find("Idempotency-Key") != std::string::npos);
+  }
+  CHECK(data(ask("DELETE", "/bucket/b/k", "", "tok")).request_token == "tok");
+  CHECK(ask("GET", "/buckets/b", "", "tok").data);
+}
+
 }  // namespace vordb::io::http_routes_test
