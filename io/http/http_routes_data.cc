@@ -242,8 +242,10 @@ Problem read_bucket(const HttpRequest& request, pb::BucketConfig* config) {
 std::string check_parameters(const HttpTarget& target,
                              const std::vector<std::string_view>& accepted) {
   for (const auto& [name, value] : target.parameters) {
-    if (name != "_" && std::find(accepted.begin(), accepted.end(), name) == accepted.end())
+    if (name == "_") continue;
+    if (std::find(accepted.begin(), accepted.end(), name) == accepted.end())
       return unsupported_name("query parameter", name, accepted);
+    if (target.parameter(name) != &value) return repeated_name("query parameter", name);
   }
   return {};
 }

@@ -20,8 +20,8 @@ HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec);
 
 HttpRoute refused(HttpResponse answer);
 
-// Returns an error message if the target has a query parameter that is not in `accepted`, else an
-// empty string. The conventional cache buster `_` is always accepted.
+// Returns an error message if the target has a query parameter that is repeated or not in
+// `accepted`, else an empty string. The conventional cache buster `_` is always accepted.
 std::string check_parameters(const HttpTarget& target,
                              const std::vector<std::string_view>& accepted);
 

@@ -45,10 +45,7 @@ struct FieldReader {
     return true;
   }
 
-  bool key(std::string& name) {
-    if (depth == 1) begin_field(name);
-    return true;
-  }
+  bool key(std::string& name) { return depth != 1 || begin_field(name); }
 
   bool start_object(size_t) { return open(false); }
   bool end_object() { return close(); }
@@ -105,20 +102,19 @@ struct FieldReader {
     return false;
   }
 
-  void begin_field(const std::string& name) {
+  bool begin_field(const std::string& name) {
     current = nullptr;
     if (std::find(out->names_.begin(), out->names_.end(), name) == out->names_.end()) {
       if (!out->first_unknown_) out->first_unknown_ = name;
-      return;
+      return true;
     }
-    if (JsonFields::Field* earlier = out->find(name)) {
-      *earlier = {};
-      current = earlier;
-    } else {
-      out->fields_.emplace_back();
-      current = &out->fields_.back();
+    if (out->find(name) != nullptr) {
+      problem = repeated_name("field", name);
+      return false;
     }
+    current = &out->fields_.emplace_back();
     current->name = name;
+    return true;
   }
 
   JsonFields* out;
@@ -188,6 +184,10 @@ std::string unsupported_name(const char* kind, std::string_view name,
                              const std::vector<std::string_view>& accepted) {
   return fmt::format("unsupported {} '{}'; this request accepts {}{}", kind, name.substr(0, 64),
                      accepted.empty() ? "none" : "", fmt::join(accepted, ", "));
+}
+
+std::string repeated_name(const char* kind, std::string_view name) {
+  return fmt::format("the {} '{}' is given more than once; send it once", kind, name);
 }
 
 JsonFields::Field* JsonFields::find(std::string_view name) {

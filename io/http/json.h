@@ -27,7 +27,7 @@ class JsonFields {
     std::vector<std::string> strings;
   };
 
-  // Keeps the fields with these names; of a name used twice, the last.
+  // Keeps the fields with these names. Each may occur only once.
   explicit JsonFields(std::vector<std::string_view> names) : names_(std::move(names)) {}
 
   // Nothing when `text` is an object; else what is wrong with it, without its contents.
@@ -49,5 +49,7 @@ class JsonFields {
 // The error message for a field or query parameter (`kind`) that is not among `accepted`.
 std::string unsupported_name(const char* kind, std::string_view name,
                              const std::vector<std::string_view>& accepted);
+// The error message for one that occurs more than once.
+std::string repeated_name(const char* kind, std::string_view name);
 
 }  // namespace vordb::io

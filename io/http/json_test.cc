@@ -53,10 +53,10 @@ TEST_CASE("json: values") {
   CHECK(text_of_a(R"({"a":"\u0000\ud834\udd1e\n"})") == std::string("\0\xf0\x9d\x84\x9e\n", 6));
 }
 
-TEST_CASE("json: of a name used twice the last counts, whole") {
-  CHECK(text_of_a(R"({"a":["old"],"a":"new"})") == "new");
-  CHECK(kind_of_a(R"({"a":"old","a":null})") == Kind::kOther);
-  CHECK(kind_of_a(R"({"a":"old","b":{"a":"inner"},"a":["x"]})") == Kind::kStrings);
+TEST_CASE("json: a repeated field is rejected") {
+  CHECK(refused(R"({"a":["old"],"a":"new"})"));
+  CHECK(refused(R"({"a":"old","\u0061":null})"));
+  CHECK(text_of_a(R"({"a":"outer","b":{"a":"inner"}})") == "outer");
 }
 
 TEST_CASE("json: what is no valid object is refused") {
