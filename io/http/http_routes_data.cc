@@ -50,9 +50,17 @@ struct Parameters {
   }
 };
 
+// Accepts either alphabet, with or without padding. Abseil also accepts white space and nonzero
+// trailing bits, so the result is encoded again and compared.
 bool decode_base64(const JsonFields::Field& field, std::string* out) {
-  return field.kind == JsonFields::Kind::kString &&
-         (absl::Base64Unescape(field.text, out) || absl::WebSafeBase64Unescape(field.text, out));
+  if (field.kind != JsonFields::Kind::kString) return false;
+  const auto unpadded = [](std::string_view text) {
+    return text.substr(0, text.find_last_not_of('=') + 1);
+  };
+  if (absl::Base64Unescape(field.text, out))
+    return unpadded(field.text) == unpadded(absl::Base64Escape(*out));
+  return absl::WebSafeBase64Unescape(field.text, out) &&
+         unpadded(field.text) == absl::WebSafeBase64Escape(*out);
 }
 
 // Accepts the response to a GET, and the output of `vordb-cli --json get`.
@@ -72,7 +80,9 @@ Problem read_value(const HttpRequest& request, pb::PutRequest* put) {
     put->set_value(std::move(value->text));
     return {};
   }
-  if (!decode_base64(*encoded, put->mutable_value())) return "value_base64 must be a base64 string";
+  if (!decode_base64(*encoded, put->mutable_value()))
+    return "value_base64 must be a base64 string (RFC 4648) without white space or nonzero "
+           "trailing bits";
   // Otherwise a client that edits only one of the two fields could lose its edit.
   if (value != nullptr && to_text(value->text) != to_text(put->value()))
     return "value and value_base64 differ; send only one of them";

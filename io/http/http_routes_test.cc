@@ -348,4 +348,15 @@ TEST_CASE("http routes: a mutation that ignores Idempotency-Key rejects it") {
   CHECK(ask("GET", "/buckets/b", "", "tok").data);
 }
 
+TEST_CASE("http routes: value_base64 must be canonical") {
+  const auto put = [](const std::string& text) {
+    return refusal("PUT", "/kv/k", R"({"value_base64":")" + text + R"("})");
+  };
+  for (const char* text : {"", "YQ==", "YQ", "+/8=", "-_8=", "-_8"}) CHECK(put(text) == 0);
+  for (const char* text : {"Y Q==", "YR==", "YQ==\\n", "YQ..", "YQ=", "-_9", "+_8=", "="}) {
+    CAPTURE(text);
+    CHECK(put(text) == 400);
+  }
+}
+
 }  // namespace vordb::io::http_routes_test
