@@ -16,6 +16,7 @@
 #include "server/bench/local_cluster.h"
 #include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
+#include "server/common/printable.h"
 #include "server/node/config.h"
 
 namespace vordb::server {
@@ -295,7 +296,9 @@ int run(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 2;
+    if (error.get_exit_code() == 0) return app.exit(error);
+    app.exit(CLI::ParseError(printable(error.what()), error.get_exit_code()));
+    return 2;
   }
   if (arguments.protocol == "http") arguments.options.protocols = {Protocol::kHttp};
   if (arguments.protocol == "both") arguments.options.protocols = {Protocol::kTcp, Protocol::kHttp};

@@ -20,6 +20,7 @@
 #include "io/metrics/logging.h"
 #include "io/node/runtime.h"
 #include "io/rocks/data_dir.h"
+#include "server/common/printable.h"
 #include "server/common/standard_files.h"
 #include "server/node/config.h"
 #include "server/node/exposure.h"
@@ -276,13 +277,14 @@ int run(int argc, char** argv) {
   const Config config = load_config(arguments, process_environment());
   if (!config.errors.empty()) {
     std::string text;
-    for (const std::string& error : config.errors) text += fmt::format("vordb: {}\n", error);
+    for (const std::string& error : config.errors)
+      text += fmt::format("vordb: {}\n", printable(error));
     io::write_to_standard_error(text);
     return 2;
   }
   if (config.action == Config::Action::kPrint) {
     for (const std::string& warning : config.warnings)
-      io::write_to_standard_error(fmt::format("vordb: warning: {}\n", warning));
+      io::write_to_standard_error(fmt::format("vordb: warning: {}\n", printable(warning)));
     return print(config.text);
   }
   // Before the first thread, so that every one of them leaves the signals to sigwait.
@@ -291,7 +293,7 @@ int run(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   const std::shared_ptr<spdlog::logger> log =
       io::make_logger(config.settings.log_level, config.settings.log_format == "json");
-  for (const std::string& warning : config.warnings) log->warn("{}", warning);
+  for (const std::string& warning : config.warnings) log->warn("{}", printable(warning));
   const int status = serve(config, arguments, log);
   if (status == 0) log->info("stopped");
   if (!io::finish_logging()) _exit(status);

@@ -14,6 +14,7 @@
 #include "server/cli/cli_json.h"
 #include "server/cli/text_table.h"
 #include "server/common/decimal_options.h"
+#include "server/common/printable.h"
 #include "server/common/unknown_command.h"
 #include "server/node/config.h"
 
@@ -92,7 +93,7 @@ int wrong_usage(Cli& cli, const CLI::App& app, const CLI::ParseError& parsed) {
   const CLI::ParseError error =
       unknown.empty() ? parsed : CLI::ParseError(unknown, CLI::ExitCodes::RequiredError);
   if (!cli.json) {
-    app.exit(error, cli.out, cli.err);
+    app.exit(CLI::ParseError(printable(error.what()), error.get_exit_code()), cli.out, cli.err);
   } else {
     print_error(cli, "BAD_USAGE", error.what(), "vordb-cli --help lists the commands", "rejected");
   }

@@ -88,6 +88,8 @@ TEST_CASE("an unknown command is named, with the one that was meant") {
   told({"--hots", "h", "get", "k"}, "--hots");
   told({"incomprehensible"}, "there is no command `incomprehensible`\n");
   told({"--hots", "h"}, "there is no option `--hots`; did you mean --host?");
+  told({"\x1b[2Jwipe"}, "there is no command `\\x1b[2Jwipe`");
+  told({"get", "k", "\x1b[2J"}, "\\x1b[2J");
   told({"bucket"}, "A subcommand is required");
   const CliResult json = run({"--json", "bucket", "lits"});
   CHECK(nlohmann::json::parse(json.out)["message"] ==

@@ -101,6 +101,15 @@ TEST_CASE("unknown variables and service links are warnings") {
   CHECK(run_program("vordb-cli", {"secret"}, environment).exit_status == 0);
 }
 
+TEST_CASE("warnings and errors about settings escape control characters") {
+  for (const ProgramResult& result :
+       {run_program("vordb", {"--print-config"}, {{"VORDB_\x1b[2J", "x"}}),
+        run_program("vordb", {"--print-config"}, {{"VORDB_SHARDS", "\x1b[2J"}})}) {
+    CHECK(result.err.find("\\x1b[2J") != std::string::npos);
+    CHECK(result.err.find('\x1b') == std::string::npos);
+  }
+}
+
 TEST_CASE("options that discard data are accepted only as flags") {
   TempDir dir;
   const std::string file = dir.path() + "/vordb.toml";

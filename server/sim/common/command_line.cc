@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <utility>
 
+#include "server/common/printable.h"
 #include "server/common/unknown_command.h"
 #include "server/sim/common/exit_code.h"
 
@@ -53,10 +54,14 @@ int CommandLine::run(int argc, const char* const* argv) {
     app_->parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     // Somebody may ask for help, which is no error.
-    const std::string unknown = error.get_exit_code() == 0 ? "" : unknown_command(*app_);
-    const int code = app_->exit(
-        unknown.empty() ? error : CLI::ParseError(unknown, CLI::ExitCodes::RequiredError));
-    return code == 0 ? kExitPass : kExitUsage;
+    if (error.get_exit_code() == 0) {
+      app_->exit(error);
+      return kExitPass;
+    }
+    const std::string unknown = unknown_command(*app_);
+    app_->exit(CLI::ParseError(server::printable(unknown.empty() ? error.what() : unknown),
+                               error.get_exit_code()));
+    return kExitUsage;
   }
   return chosen_();
 }
