@@ -135,6 +135,7 @@ TEST_CASE("rocks: a store that has lost its CURRENT is reported, not made anew")
   std::filesystem::remove(temp.path() + "/CURRENT");
   const auto store = RocksStore::open(small_store(temp.path(), 1), nullptr);
   CHECK(absl::IsDataLoss(store.status()));
+  CHECK(store.status().message().find("--fresh-start") != absl::string_view::npos);
   CHECK(store.status().message().find(temp.path()) != absl::string_view::npos);
 }
 

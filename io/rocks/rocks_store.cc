@@ -242,7 +242,12 @@ absl::Status RocksStore::check_format(const std::string& format) {
 absl::Status RocksStore::explain(const rocksdb::Status& status) const {
   const std::string text =
       absl::StrCat("the data directory ", options_.directory, ": ", status.ToString());
-  if (status.IsCorruption()) return absl::DataLossError(text);
+  if (status.IsCorruption()) {
+    return absl::DataLossError(
+        text +
+        ". In a cluster, start this node once with --fresh-start and seed_nodes: it discards its "
+        "data and copies the other replicas. Otherwise restore a backup");
+  }
   if (!db_ && locked(options_.directory)) return in_use();
   return absl::UnavailableError(text);
 }
