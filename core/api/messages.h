@@ -204,7 +204,8 @@ struct ClockJudged {
   // The cluster time minus the local monotonic time; nullopt: there is only the local clock.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
   bool uncompared = false;  // the node started while no peer was reachable
-  VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms, uncompared)
+  bool muted = false;       // no peer has confirmed the hybrid time: only membership may send (C35)
+  VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms, uncompared, muted)
 };
 
 // Membership -> every shard: this node was admitted to another cluster and its store was emptied.

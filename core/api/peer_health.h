@@ -16,8 +16,8 @@ struct PeersSuspected {
 
   // Not expected to respond: silent, marked down, or among `blocked`.
   std::vector<NodeNumber> nodes;
-  // Running, but unable to store data from this node: its messages do not reach them, or their disk
-  // is stalled.
+  // Running, but unable to store data from this node: its messages do not reach them, their disk is
+  // stalled, or they are quarantined.
   std::vector<NodeNumber> blocked;
   // Expected to respond late: they are starting, or their disk was slow recently.
   std::vector<NodeNumber> slow;

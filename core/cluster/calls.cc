@@ -132,7 +132,8 @@ void Membership::receive_call(const pb::PeerMessage& message, Turn& turn) {
   }
   if (known && message.epoch() < current_->epoch && may_send_news(from, turn))
     send_to(call.address(), news(false), turn);
-  if (clocks_.state() == ClockMonitor::State::kUncompared) judge_clock(turn);
+  if (!is_held(recognition_.service()) && clocks_.verdict() != ClockMonitor::Verdict::kConfirmed)
+    judge_clock(turn);
   judge_start(turn);
 }
 

@@ -77,7 +77,8 @@ bool Heartbeats::update_suspects(const Configuration& current, NodeNumber self,
     if (m.node == self || m.status == MemberStatus::kRemoved) continue;
     const HealthReport& report = peers_[m.node].health;
     const bool is_silent = contains(silent, m.node);
-    const bool is_blocked = !is_silent && (report.disk_stalled || contains(report.silent, self));
+    const bool drops_data = report.disk_stalled || report.quarantined;
+    const bool is_blocked = !is_silent && (drops_data || contains(report.silent, self));
     if (is_blocked) found.blocked.push_back(m.node);
     if (is_silent || is_blocked || m.status == MemberStatus::kDown) found.nodes.push_back(m.node);
     if (!is_silent && report.slow) found.slow.push_back(m.node);

@@ -21,10 +21,11 @@ namespace vordb::cluster {
 struct HealthReport {
   bool disk_stalled = false;
   bool slow = false;
-  std::vector<NodeNumber> silent;
+  std::vector<NodeNumber> silent = {};
+  bool quarantined = false;
 
   bool operator==(const HealthReport&) const = default;
-  VORDB_FIELDS(HealthReport, disk_stalled, slow, silent)
+  VORDB_FIELDS(HealthReport, disk_stalled, slow, silent, quarantined)
 };
 
 class Heartbeats {

@@ -161,6 +161,7 @@ void Membership::store_rebirth(std::shared_ptr<const Configuration> admission, N
     batch.erase_family(family);
   }
   batch.erase_range(kMetaFamily, vnode::vnode_states_begin(), vnode::vnode_states_end());
+  batch.erase_range(kMetaFamily, vnode::hlc_upper_bounds_begin(), vnode::hlc_upper_bounds_end());
   batch.erase(kMetaFamily, vnode::acceptor_record_key());
   batch.erase(kMetaFamily, vnode::damage_record_key());
   pb::NodeRecord record = node_record(options_, recognition_.life().now.boot, join_->nonce());
@@ -198,6 +199,7 @@ void Membership::become(NodeNumber node, Turn& turn) {
   removal_told_ = false;
   moves_.become(self_);
   changes_ = ChangeQueue(options_.shards, 0);
+  clocks_.forget_history();
   judge_clock(turn);
   tell_shards(NodeReborn{current_, node}, turn);
   tell_shards(PeersSuspected{}, turn);

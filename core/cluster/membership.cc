@@ -34,7 +34,9 @@ Membership::Membership(const StartState& start, const NodeOptions& options)
       nonce_(start.nonce),
       current_(start.configuration),
       changes_(options.shards, start.configuration->epoch),
-      clocks_(start.hlc_upper_bound.ms()),
+      clocks_(start.hlc_upper_bound.ms(), start.service == Service::kFull
+                                              ? ClockMonitor::Verdict::kConfirmed
+                                              : ClockMonitor::Verdict::kUnconfirmed),
       lives_(start.lives),
       recognition_(start.life, start.service, start.hlc_upper_bound.ms()),
       contacts_(options),
@@ -49,6 +51,7 @@ Membership::Membership(const StartState& start, const NodeOptions& options)
 }
 
 void Membership::greet(Turn& turn) {
+  clocks_.start(turn.env.clock.monotonic_us());
   notice_pause(turn);
   send_heartbeats(turn);
 }
@@ -277,6 +280,7 @@ void Membership::tell_shards(const Message& message, Turn& turn) {
 
 void Membership::change_service(Service service, Turn& turn) {
   recognition_.change(service);
+  if (service == Service::kFull && is_quarantined()) service = Service::kQuarantined;
   tell_shards(ServiceChanged{service}, turn);
 }
 

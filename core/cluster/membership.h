@@ -171,6 +171,8 @@ class Membership {
   void record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
   void judge_clock(Turn& turn);
+  void report_quarantine(Turn& turn);
+  bool is_quarantined() const { return clocks_.verdict() == ClockMonitor::Verdict::kQuarantined; }
   bool silent(NodeNumber node, const Turn& turn) const;
 
   // ---- calls.cc

@@ -228,7 +228,8 @@ void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbe
   record_clock(from, heartbeat, turn);
   heartbeats_.record_health(from, {heartbeat.disk_stalled(),
                                    heartbeat.slow(),
-                                   {heartbeat.silent().begin(), heartbeat.silent().end()}});
+                                   {heartbeat.silent().begin(), heartbeat.silent().end()},
+                                   heartbeat.quarantined()});
 }
 
 pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
@@ -241,6 +242,9 @@ pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
   heartbeat.set_sent_us(now_us);
   if (const Member* receiver = current_->member(to))
     heartbeat.set_echo_us(clocks_.echo_us(receiver->node_id, now_us));
+  heartbeat.set_hybrid_ms(clocks_.hybrid_ms(now_us));
+  heartbeat.set_hybrid_confirmed(clocks_.verdict() == ClockMonitor::Verdict::kConfirmed);
+  heartbeat.set_quarantined(is_quarantined());
   heartbeat.set_disk_stalled(health_.disk_stalled);
   heartbeat.set_slow(health_.slow || is_held(recognition_.service()));
   heartbeat.mutable_silent()->Assign(health_.silent.begin(), health_.silent.end());
@@ -311,7 +315,8 @@ void Membership::find_suspects(Turn& turn) {
 void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   if (!current_->is_member(from)) return;
   clocks_.record(current_->member(from)->node_id,
-                 {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us()},
+                 {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(),
+                  heartbeat.hybrid_ms(), heartbeat.hybrid_confirmed()},
                  turn.env.clock.now());
 }
 
@@ -344,17 +349,46 @@ void Membership::judge_clock(Turn& turn) {
   }
   const Instant now = turn.env.clock.now();
   const State before = clocks_.state();
+  const bool was_quarantined = is_quarantined();
   if (!clocks_.update(peers, options_.max_clock_drift_ms, now)) return;
   const State state = clocks_.state();
   tell_shards(
-      ClockJudged{state == State::kAhead, clocks_.cluster_offset_ms(), state == State::kUncompared},
+      ClockJudged{state == State::kAhead, clocks_.cluster_offset_ms(), state == State::kUncompared,
+                  clocks_.verdict() != ClockMonitor::Verdict::kConfirmed},
       turn);
+  if (is_quarantined() != was_quarantined) report_quarantine(turn);
   if (state == before || state == State::kUncompared) return;
   if (state == State::kInSync)
     return turn.env.telemetry.log(LogLevel::kInfo, "the local clock agrees with the cluster time");
   const int64_t error_ms = clock_offset_ms(now) - *clocks_.cluster_offset_ms();
   turn.env.telemetry.log(LogLevel::kError,
                          describe_clock_error(state, error_ms, options_.max_clock_drift_ms));
+}
+
+void Membership::report_quarantine(Turn& turn) {
+  if (is_without_vnodes(recognition_.service())) return;
+  if (recognition_.service() == Service::kFull) change_service(Service::kFull, turn);
+  heartbeats_.hurry();
+  if (!is_quarantined()) {
+    const bool confirmed = clocks_.verdict() == ClockMonitor::Verdict::kConfirmed;
+    return turn.env.telemetry.log(
+        LogLevel::kWarning,
+        confirmed
+            ? "the quarantine has ended: a member has confirmed the node's time"
+            : "the quarantine is suspended: no member is reachable, so the node serves alone");
+  }
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const int64_t lead_ms =
+      clock_offset_ms({clocks_.hybrid_ms(now_us), now_us}) - *clocks_.cluster_offset_ms();
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      absl::StrCat("the node is quarantined: its timestamps (", clocks_.hybrid_ms(now_us),
+                   " ms since 1970, ", lead_ms,
+                   " ms ahead of its cluster time) are later than those of all reachable members "
+                   "and would expire their keys. It rejects requests and replicates nothing until "
+                   "their time catches up. Correct the clock and restart the node; if the error "
+                   "remains, start it once with --fresh-start and seed_nodes, which discards the "
+                   "writes that only it holds"));
 }
 
 }  // namespace vordb::cluster

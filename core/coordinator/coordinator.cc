@@ -243,6 +243,9 @@ bool Coordinator::refuse_unready(const Admitted& request, Turn& turn) {
   } else if (turn.service == Service::kWaiting) {
     refuse(request, ErrorCode::kNotReady, "the node has started and waits for other members",
            "retry at another node", turn);
+  } else if (turn.service == Service::kQuarantined) {
+    refuse(request, ErrorCode::kNotReady, "the node is quarantined: its time is too far ahead",
+           "retry at another node; this node's log names the remedy", turn);
   } else if (is_without_vnodes(turn.service)) {
     refuse(request, ErrorCode::kNotReady, "this node's disk is an older copy and is not served",
            "retry at another node", turn);

@@ -1,6 +1,6 @@
 // The network interface of vnodes while the node may not serve yet: it drops all messages to other
 // nodes. If the disk is a copy of a member's disk, such messages would retire the vnodes of that
-// member.
+// member. If the node's hybrid time is wrong, they would expire keys on other nodes (C35).
 #pragma once
 
 #include <string_view>

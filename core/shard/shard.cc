@@ -62,9 +62,9 @@ struct Shard::Call final : LocalVnodes {
   // Until the wall clock has been compared with a peer's, vnodes get a wall time of 0, so that
   // their hybrid clocks continue from the stored upper bound.
   Env& vnode_env() {
-    if (!is_held(s.service) && !s.clock.uncompared) return checked_env();
-    Env& frozen = corrected.emplace(env, 0).env;
-    return is_held(s.service) ? muted.emplace(frozen).env : frozen;
+    const bool held = is_held(s.service);
+    Env& timed = held || s.clock.uncompared ? corrected.emplace(env, 0).env : checked_env();
+    return held || s.clock.muted ? muted.emplace(timed).env : timed;
   }
 
   // ---- actors
@@ -165,7 +165,7 @@ struct Shard::Call final : LocalVnodes {
 
   void send_remote(const ActorId& to, const Message& message, NodeNumber node) {
     pb::PeerMessage out;
-    if (!to_peer(message, to, &out)) return;
+    if (s.clock.muted || !to_peer(message, to, &out)) return;
     out.set_from_node(s.started.node);
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
@@ -224,9 +224,7 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, NodeReborn&& m) {
     s.cache.clear();
     s.found.clear();
-    // The times of a node on its own were never compared with those of a peer.
-    if (m.configuration->cluster_id != s.configuration->cluster_id)
-      s.coordinator.edit().reset_clock();
+    s.coordinator.edit().reset_clock();  // its time may never have been confirmed (C35)
     s.started.node = m.node;
     s.started.incarnation = m.configuration->member(m.node)->admitted;
     s.vnodes.become(s.started);

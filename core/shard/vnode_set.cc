@@ -21,6 +21,7 @@ void VnodeSet::become(const StartState& started) {
   fetches = 0;
   background = {};
   hlc_upper_bound = vnode::HlcUpperBound();
+  identity_.above = {};
   identity_.node = started.node;
   identity_.incarnation = started.incarnation;
   boot_ = started.life.now.boot;

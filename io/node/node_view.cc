@@ -137,6 +137,8 @@ std::string NodeView::why_not_serving(const std::string& state, const Configurat
                          : "it waits for other members to follow its start: " + names;
   }
   if (state == "founding") return "it waits for the other members of initial_members";
+  if (state == "quarantined")
+    return "its time is too far ahead of the other members'; its log names the remedy";
   if (state == "copy")
     return "its disk is a copy of one that has served elsewhere since; nothing on it is erased";
   if (state == "left") {
@@ -159,6 +161,7 @@ void NodeView::status(Answer<NodeStatus> done) {
       vnodes += sample.figures.vnodes;
       const Service service = sample.figures.service;
       if (is_held(service)) status.state = "starting";
+      if (service == Service::kQuarantined) status.state = "quarantined";
       if (service == Service::kNothing) status.state = "joining";
       if (service == Service::kCopy) status.state = "copy";
       if (is_held(service) || is_without_vnodes(service)) status.serving = false;

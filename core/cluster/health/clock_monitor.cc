@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 namespace vordb::cluster {
@@ -16,6 +16,8 @@ constexpr int64_t kAssumedDelayMs = 10'000;
 constexpr size_t kSamplesMax = 1024;
 // Changes of the estimate below this fraction of the allowed drift are ignored as jitter.
 constexpr int64_t kJitterDivisor = 50;
+// The stored time is an upper bound that runs ahead of the hybrid clocks by less than this (D2).
+constexpr int64_t kStoredLeadMs = 1000;
 
 }  // namespace
 
@@ -23,12 +25,23 @@ void ClockMonitor::record(const std::string& peer, const Reading& reading, const
   if (samples_.size() >= kSamplesMax && !samples_.contains(peer)) samples_.clear();
   const bool has_round_trip = reading.echo_us != 0 && reading.echo_us <= now.monotonic_us;
   samples_[peer] = {.offset_ms = clock_offset_ms({reading.wall_ms, now.monotonic_us}),
+                    .hybrid_offset_ms = clock_offset_ms({reading.hybrid_ms, now.monotonic_us}),
                     .delay_ms_max = has_round_trip
                                         ? int64_t((now.monotonic_us - reading.echo_us) / 1000)
                                         : kAssumedDelayMs,
                     .lead_ms = int64_t(now.wall_ms) - int64_t(reading.wall_ms),
                     .sent_us = reading.sent_us,
                     .received_us = now.monotonic_us};
+  // The data of a confirmed peer advances the local hybrid clocks (D4).
+  if (reading.hybrid_confirmed) observe(reading.hybrid_ms, now.monotonic_us);
+}
+
+const ClockMonitor::Sample* ClockMonitor::find_recent(std::string_view peer,
+                                                      uint64_t now_us) const {
+  const auto found = samples_.find(peer);
+  if (found == samples_.end() || now_us >= found->second.received_us + kSampleLifetimeUs)
+    return nullptr;
+  return &found->second;
 }
 
 uint64_t ClockMonitor::echo_us(std::string_view peer, uint64_t now_us) const {
@@ -50,6 +63,36 @@ void ClockMonitor::defer_to_peers() {
   joining_ = true;
 }
 
+void ClockMonitor::forget_history() {
+  stored_ms_ = 0;
+  hybrid_ = HlcClock();
+  verdict_ = Verdict::kUnconfirmed;
+}
+
+// One confirmation suffices: if only this node's time is wrong, no peer gives one.
+ClockMonitor::Verdict ClockMonitor::compare_hybrid_time(std::span<const std::string_view> peers,
+                                                        int64_t drift_ms, uint64_t now_us) const {
+  if (peers.empty()) return Verdict::kConfirmed;
+  // Two clocks that are each within the allowed drift of the cluster time differ by twice as much.
+  const int64_t tolerance_ms = 2 * drift_ms + kStoredLeadMs;
+  const int64_t own = clock_offset_ms({hybrid_ms(now_us), now_us});
+  const int64_t cluster = *cluster_offset_ms_;
+  Verdict verdict = Verdict::kUnconfirmed;
+  for (const std::string_view peer : peers) {
+    const Sample* sample = find_recent(peer, now_us);
+    if (!sample) continue;
+    // The stored time of a peer that has just started may be old, so its wall clock counts too.
+    const int64_t theirs = std::max(sample->hybrid_offset_ms, std::min(sample->offset_ms, cluster));
+    // If the cluster's clocks were ahead and have been corrected, the remaining leads differ,
+    // because hybrid time does not pass on a stopped node.
+    const bool is_ahead_too =
+        sample->hybrid_offset_ms > std::max(sample->offset_ms, cluster) + tolerance_ms;
+    if (own <= theirs + tolerance_ms || is_ahead_too) return Verdict::kConfirmed;
+    if (own > theirs + tolerance_ms + sample->delay_ms_max) verdict = Verdict::kQuarantined;
+  }
+  return verdict;
+}
+
 int64_t ClockMonitor::median(std::span<int64_t> offsets, int64_t drift_ms,
                              const Instant& now) const {
   std::sort(offsets.begin(), offsets.end());
@@ -68,31 +111,29 @@ int64_t ClockMonitor::median(std::span<int64_t> offsets, int64_t drift_ms,
 
 bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drift_ms_max,
                           const Instant& now) {
-  const std::pair before(state_, cluster_offset_ms_);
+  const std::tuple before(state_, cluster_offset_ms_, verdict_);
   const int64_t drift_ms = int64_t(drift_ms_max);
   const int64_t own = clock_offset_ms(now);
   std::vector<int64_t> offsets = {own};
   for (const std::string_view peer : peers) {
-    const auto found = samples_.find(peer);
-    if (found == samples_.end()) continue;
-    const Sample& sample = found->second;
-    if (now.monotonic_us >= sample.received_us + kSampleLifetimeUs) continue;
+    const Sample* sample = find_recent(peer, now.monotonic_us);
+    if (!sample) continue;
     // A delayed message is no evidence against the local clock.
-    const int64_t latest = sample.offset_ms + sample.delay_ms_max;
-    offsets.push_back(own > latest + drift_ms ? sample.offset_ms
-                                              : std::clamp(own, sample.offset_ms, latest));
+    const int64_t latest = sample->offset_ms + sample->delay_ms_max;
+    offsets.push_back(own > latest + drift_ms ? sample->offset_ms
+                                              : std::clamp(own, sample->offset_ms, latest));
   }
   const bool isolated = offsets.size() == 1;
   if (peers.empty()) {
     cluster_offset_ms_.reset();
     previous_offset_ms_ = own;
-  } else if (isolated) {
+  } else if (isolated && previous_offset_ms_) {
     cluster_offset_ms_ = previous_offset_ms_;
   } else {
-    const int64_t estimate = median(offsets, drift_ms, now);
+    const int64_t estimate = isolated ? own : median(offsets, drift_ms, now);
     if (!cluster_offset_ms_ || std::abs(estimate - *cluster_offset_ms_) > drift_ms / kJitterDivisor)
       cluster_offset_ms_ = estimate;
-    previous_offset_ms_ = cluster_offset_ms_;
+    if (!isolated) previous_offset_ms_ = cluster_offset_ms_;
   }
   const int64_t error_ms = own - cluster_offset_ms_.value_or(own);
   if (!previous_offset_ms_) {
@@ -104,7 +145,10 @@ bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drif
   } else {
     state_ = error_ms > 0 ? State::kAhead : State::kBehind;
   }
-  return before != std::pair(state_, cluster_offset_ms_);
+  observe(now.wall_ms - uint64_t(error_ms), now.monotonic_us);
+  if (verdict_ != Verdict::kConfirmed)
+    verdict_ = compare_hybrid_time(peers, drift_ms, now.monotonic_us);
+  return before != std::tuple(state_, cluster_offset_ms_, verdict_);
 }
 
 }  // namespace vordb::cluster

@@ -5,6 +5,10 @@
 // Every clock is kept as an offset: its wall time minus this node's monotonic time. A step of the
 // local wall clock therefore does not change the estimate. The error of a peer's offset is bounded
 // by a measured round trip (Cristian, "Probabilistic clock synchronization", 1989).
+//
+// A node without a reachable peer has to use its wall clock unchecked, and stores the resulting
+// times. The monitor therefore also tracks the node's hybrid time, which a peer must confirm after
+// each start before the node may send data (C35).
 #pragma once
 
 #include <cstdint>
@@ -26,16 +30,30 @@ inline int64_t clock_offset_ms(const Instant& now) {
 
 class ClockMonitor {
  public:
+  // The result of comparing this node's hybrid time with those of its peers.
+  enum class Verdict : uint8_t {
+    kUnconfirmed,  // no reachable peer confirms or contradicts it
+    kQuarantined,  // it is ahead of all reachable peers
+    kConfirmed,    // final until the next start or forget_history()
+  };
+
   // `stored_ms`: the latest wall time on this node's disk; 0: none.
-  explicit ClockMonitor(uint64_t stored_ms = 0) : stored_ms_(stored_ms) {}
+  explicit ClockMonitor(uint64_t stored_ms = 0, Verdict verdict = Verdict::kUnconfirmed)
+      : stored_ms_(stored_ms), hybrid_(Hlc::from_ms(stored_ms)), verdict_(verdict) {}
+  // The hybrid clocks of the vnodes start to run.
+  void start(uint64_t now_us) { observe(stored_ms_, now_us); }
+  // The node has become a member with an empty store.
+  void forget_history();
   // The node is joining an established cluster, so its own clock loses the next tie.
   void defer_to_peers();
 
   // The clock fields of a peer's message (pb::Heartbeat).
   struct Reading {
     uint64_t wall_ms = 0;
-    uint64_t sent_us = 0;  // the peer's monotonic time; 0: unknown
-    uint64_t echo_us = 0;  // see echo_us(); 0: unknown
+    uint64_t sent_us = 0;    // the peer's monotonic time; 0: unknown
+    uint64_t echo_us = 0;    // see echo_us(); 0: unknown
+    uint64_t hybrid_ms = 0;  // 0: unknown
+    bool hybrid_confirmed = false;
   };
   // Peers are identified by name, because a joining node has no member numbers yet.
   void record(const std::string& peer, const Reading& reading, const Instant& now);
@@ -52,23 +70,36 @@ class ClockMonitor {
     kUncompared,  // no peer has been reachable since the start
   };
   // Recomputes the estimate from recent readings of `peers`, the other members. Returns true if
-  // state() or cluster_offset_ms() has changed.
+  // state(), cluster_offset_ms() or verdict() has changed.
   bool update(std::span<const std::string_view> peers, uint64_t drift_ms_max, const Instant& now);
   State state() const { return state_; }
-  // The cluster time minus the local monotonic time; nullopt in a cluster of one node, and while
-  // kUncompared.
+  // The cluster time minus the local monotonic time; nullopt in a cluster of one node. While
+  // kUncompared, the cluster time follows the local wall clock.
   std::optional<int64_t> cluster_offset_ms() const { return cluster_offset_ms_; }
+
+  // An upper bound of the node's hybrid clocks, to within the allowed drift: it covers the stored
+  // time, every estimate of the cluster time, and the hybrid times of confirmed peers.
+  uint64_t hybrid_ms(uint64_t now_us) const { return hybrid_.at({0, now_us}).ms(); }
+  Verdict verdict() const { return verdict_; }
 
  private:
   struct Sample {
-    int64_t offset_ms = 0;  // a lower bound: the message may have been delayed
+    int64_t offset_ms = 0;         // a lower bound: the message may have been delayed
+    int64_t hybrid_offset_ms = 0;  // likewise
     int64_t delay_ms_max = 0;
     int64_t lead_ms = 0;
     uint64_t sent_us = 0;
     uint64_t received_us = 0;
-    VORDB_FIELDS(Sample, offset_ms, delay_ms_max, lead_ms, sent_us, received_us)
+    VORDB_FIELDS(Sample, offset_ms, hybrid_offset_ms, delay_ms_max, lead_ms, sent_us, received_us)
   };
 
+  void observe(uint64_t time_ms, uint64_t now_us) {
+    hybrid_.observe(Hlc::from_ms(time_ms), {0, now_us});
+  }
+  // Null if there is no recent sample of the peer.
+  const Sample* find_recent(std::string_view peer, uint64_t now_us) const;
+  Verdict compare_hybrid_time(std::span<const std::string_view> peers, int64_t drift_ms,
+                              uint64_t now_us) const;
   int64_t median(std::span<int64_t> offsets, int64_t drift_ms, const Instant& now) const;
 
   std::map<std::string, Sample, std::less<>> samples_;
@@ -77,8 +108,10 @@ class ClockMonitor {
   uint64_t stored_ms_;
   bool joining_ = false;
   State state_ = State::kInSync;
+  HlcClock hybrid_;
+  Verdict verdict_;
   VORDB_FIELDS(ClockMonitor, samples_, cluster_offset_ms_, previous_offset_ms_, stored_ms_,
-               joining_, state_)
+               joining_, state_, hybrid_, verdict_)
 };
 
 }  // namespace vordb::cluster

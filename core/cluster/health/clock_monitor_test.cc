@@ -103,5 +103,34 @@ TEST_CASE("clock monitor: after a restart, a clock behind the stored time loses 
   }
 }
 
+TEST_CASE("clock monitor: only a peer's hybrid time confirms a hybrid time that is ahead (C35)") {
+  using Verdict = ClockMonitor::Verdict;
+  const auto verdict = [](int64_t peer_wall_error_ms, int64_t peer_hybrid_error_ms) {
+    Fixture f;
+    f.monitor = ClockMonitor(f.reading(600'000).wall_ms);
+    f.receive("a", 0);
+    f.monitor.record("b",
+                     {f.reading(peer_wall_error_ms).wall_ms, 1, f.now_us,
+                      f.reading(peer_hybrid_error_ms).wall_ms},
+                     f.reading(0));
+    f.update(0);
+    return f.monitor.verdict();
+  };
+  CHECK(verdict(0, 0) == Verdict::kQuarantined);
+  CHECK(verdict(600'000, 0) == Verdict::kQuarantined);
+  CHECK(verdict(-600'000, 0) == Verdict::kQuarantined);
+  CHECK(verdict(0, 60'000) == Verdict::kConfirmed);
+}
+
+TEST_CASE("clock monitor: a delayed heartbeat neither confirms nor quarantines a node") {
+  Fixture f;
+  f.receive("a", 0, 30'000);
+  f.update(0);
+  CHECK(f.monitor.verdict() == ClockMonitor::Verdict::kUnconfirmed);
+  f.receive("a", 0);
+  f.update(0);
+  CHECK(f.monitor.verdict() == ClockMonitor::Verdict::kConfirmed);
+}
+
 }  // namespace
 }  // namespace vordb::cluster::clock_monitor_test

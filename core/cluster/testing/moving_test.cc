@@ -174,7 +174,7 @@ TEST_CASE("membership: what was sent to a member that had this address before do
 
 // Otherwise later writes through other members would lose against this member's earlier ones.
 TEST_CASE("membership: a start serves once its clock has passed every time that it gave") {
-  for (const uint64_t ahead_ms : {400, 3'600'000}) {  // the clock was set back meanwhile
+  for (const uint64_t ahead_ms : {400, 8'000}) {  // the clock was set back meanwhile
     CAPTURE(ahead_ms);
     const auto lab = cluster_of_three(1);
     lab->crash(0);
