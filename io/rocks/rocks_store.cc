@@ -24,6 +24,7 @@
 #include "io/rocks/space_reclaimer.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
+#include "rocksdb/listener.h"
 
 namespace vordb::io {
 
@@ -35,6 +36,29 @@ constexpr uint64_t kSpaceCheckUs = 100'000;
 constexpr char kFormatKey[] = "format";
 constexpr char kFamiliesKey[] = "column_families";
 constexpr uint32_t kFormat = 1;
+
+// Ends the process in the thread whose WAL operation failed. Once that operation has returned, a
+// sync or flush in another thread would hit an assertion in RocksDB and abort without a message.
+class WalFailureListener : public rocksdb::EventListener {
+ public:
+  WalFailureListener(const std::atomic<bool>& armed, const RocksStore::Fatal& fatal)
+      : armed_(armed), fatal_(fatal) {}
+
+  bool ShouldBeNotifiedOnFileIO() override { return true; }
+  void OnIOError(const rocksdb::IOErrorInfo& error) override {
+    if (!armed_ || !error.file_path.ends_with(".log")) return;
+    const bool writes = error.operation == rocksdb::FileOperationType::kAppend ||
+                        error.operation == rocksdb::FileOperationType::kFlush;
+    if (fatal_)
+      fatal_(absl::StrCat("the disk failed to ",
+                          writes ? "write: " : "sync: ", error.io_status.ToString()));
+    std::_Exit(RocksStore::kExitCode);
+  }
+
+ private:
+  const std::atomic<bool>& armed_;
+  const RocksStore::Fatal& fatal_;
+};
 
 // True when someone else holds RocksDB's lock: how to tell that from other I/O errors without
 // reading texts.
@@ -90,6 +114,7 @@ RocksStore::RocksStore(RocksStoreOptions options, Fatal fatal)
 
 RocksStore::~RocksStore() {
   const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
+  has_committed_ = false;
   group_commit_.reset();
   log_marker_.reset();
   read_pool_.reset();
@@ -178,7 +203,7 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
   database.listeners = {damage, watchdog_.new_progress_listener(), space_guard_->new_listener(),
-                        monitor_};
+                        monitor_, std::make_shared<WalFailureListener>(has_committed_, fatal_)};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return explain(opened);

@@ -93,6 +93,7 @@ class RocksStore {
   // sixteenth of that was committed since. Any thread.
   FreeSpace free_space();
   void note_committed(uint64_t bytes) {
+    has_committed_.store(true, std::memory_order_relaxed);
     committed_since_look_.fetch_add(bytes, std::memory_order_relaxed);
   }
 
@@ -119,6 +120,7 @@ class RocksStore {
 
   RocksStoreOptions options_;
   Fatal fatal_;
+  std::atomic<bool> has_committed_{false};  // until then, a failed write is returned as a status
   DiskWatchdog watchdog_;
   const std::shared_ptr<SpaceGuard> space_guard_;
   const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
