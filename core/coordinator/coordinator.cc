@@ -16,7 +16,10 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Routing penalties. A broken link to another replica costs 1.
+// Routing penalties. A replica that only mutates can do without one of its links. Within a read
+// quorum, a broken link prevents the write-back, which is worse than a slow member.
+constexpr int kBrokenLinkPenalty = 1;
+constexpr int kBrokenQuorumLinkPenalty = 101;
 constexpr int kSlowPenalty = 100;
 constexpr int kSuspectedPenalty = 1000;
 
@@ -62,11 +65,13 @@ bool needs_retry_budget(const Pending& pending) {
 }
 
 // 0 for a healthy node that is connected to all replicas in `among`.
-int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, const Turn& turn) {
+int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, int link_penalty,
+                    const Turn& turn) {
   if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
   int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
   for (const NodeNumber other : sets.nodes) {
-    if (turn.peers.is_broken(node, other) && (sets.bit(other) & among) != 0) ++penalty;
+    if (turn.peers.is_broken(node, other) && (sets.bit(other) & among) != 0)
+      penalty += link_penalty;
   }
   return penalty;
 }
@@ -93,7 +98,9 @@ NodeNumber first_choice(const OwnerSets& sets, OwnerMask among, OwnerMask withou
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & left) == 0) continue;
     const int own_rank = self_last ? kSuspectedPenalty : -1;
-    const int rank = node == turn.node ? own_rank : routing_penalty(node, sets, sets.members, turn);
+    const int rank = node == turn.node
+                         ? own_rank
+                         : routing_penalty(node, sets, sets.members, kBrokenLinkPenalty, turn);
     if (rank < best_rank) {
       best = node;
       best_rank = rank;
@@ -112,7 +119,7 @@ OwnerMask preferred_quorum(const Work& work, const Turn& turn) {
     int worst_penalty = 0;
     for (const NodeNumber node : sets.nodes) {
       if (node == work.mutator) continue;  // the others must be able to repair it
-      const int penalty = routing_penalty(node, sets, preferred, turn);
+      const int penalty = routing_penalty(node, sets, preferred, kBrokenQuorumLinkPenalty, turn);
       if (penalty <= worst_penalty || (sets.bit(node) & preferred) == 0) continue;
       worst = sets.bit(node);
       worst_penalty = penalty;

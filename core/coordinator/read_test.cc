@@ -377,4 +377,12 @@ TEST_CASE("coordinator: slow and partly connected replicas are asked last (C34)"
   }
 }
 
+TEST_CASE("coordinator: a read quorum includes a slow replica rather than a broken link (C34)") {
+  CoordinatorLab lab({2, 3, 4});
+  lab.peers() = {.slow = {3}, .broken_links = {{2, 3}, {2, 4}}};
+  lab.submit(Operation::kGet, "lww 2,2");
+  CHECK(lab.count<KeyRead>(2) == 0);
+  CHECK(lab.count<KeyRead>() == 2);
+}
+
 }  // namespace read_test
