@@ -94,11 +94,11 @@ bool VnodeClock::add(const ReplicaId& id, const Range& range) {
     return true;
   }
   const auto begin = std::partition_point(r.above.begin(), r.above.end(), [&](const Range& held) {
-    return held.last + 1 < range.first;
+    return held.last < range.first - 1;
   });
   Range merged = range;
   auto end = begin;
-  for (; end != r.above.end() && end->first <= range.last + 1; ++end)
+  for (; end != r.above.end() && end->first - 1 <= range.last; ++end)
     merged = {std::min(merged.first, end->first), std::max(merged.last, end->last)};
   r.above.insert(r.above.erase(begin, end), merged);
   return false;

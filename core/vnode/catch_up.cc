@@ -46,7 +46,7 @@ void CatchUp::consider(NodeNumber peer, bool first) {
   });
   crdt::VnodeClock lost;
   for (const crdt::VnodeClock::Replica& replica : view->clock.replicas()) {
-    if (first || replica.id.node == peer) lost.join(replica);
+    if (first || !vnode.status.complete || replica.id.node == peer) lost.join(replica);
   }
   const bool due = overdue || lost.count_missing(vnode.clock) > turn.env.knobs.vnode.gossip_large ||
                    turn.env.buggify(VnodeSite::kCatchesUpEarly);
@@ -87,7 +87,9 @@ NodeNumber CatchUp::advance() {
     return 0;
   }
   const uint64_t deadline_us = next_deadline_us();
-  if (session.phase != Phase::kQueued || !turn.background.catch_up_rate.allows(now_us) ||
+  // A peer serves only a replica that announces itself as fenced.
+  if (session.phase != Phase::kQueued || !vnode.durable.status.fenced ||
+      !turn.background.catch_up_rate.allows(now_us) ||
       turn.env.disk.free_space() == FreeSpace::kLittle ||
       !turn.background.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.catch_ups_max, now_us,
                                          deadline_us))

@@ -31,12 +31,18 @@ namespace {
 
 // A retry with a request token that comes later is a new mutation.
 constexpr uint64_t kAnswerLifeMs = 10 * 60 * 1000;
+// Answers have no index by time. This bounds how often each is read, whatever the sweep interval.
+constexpr uint64_t kAnswerScanIntervalMs = kAnswerLifeMs / 4;
 constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 
 }  // namespace
 
 void GarbageCollector::begin(ScanTask::Kind kind) {
   if (vnode.corrupt() || vnode.scans.under_way(kind)) return;
+  if (kind == ScanTask::Kind::kAnswers &&
+      !vnode.scans.take_answers_turn(vnode.time.at(turn.env.clock.now()).ms() /
+                                     kAnswerScanIntervalMs))
+    return;
   vnode.scans.begin(kind,
                     kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
   scan(kind, turn.env.knobs.vnode.sweep_page_records);
@@ -181,7 +187,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
   crdt::parse_kind(sweep.subkey, &kind);
   if (kind == crdt::EntryKind::kMeta) return purge(task);
   const bool spent = kind == crdt::EntryKind::kRegister
-                         ? crdt::register_spent(entry, vnode.stable.stable)
+                         ? crdt::register_spent(entry, vnode.stable.stable) && !has_unsealed_gaps()
                          : crdt::counter_spent(entry, vnode.stable.global);
   if (!spent || turn.env.buggify(VnodeSite::kKeepsSpent)) {
     vnode.stable.await(sweep.when);
@@ -192,6 +198,15 @@ bool GarbageCollector::sweep(KeyTask& task) {
   Writes(*this).write_entry(task, sweep.subkey, &entry, std::move(after));
   ++turn.metrics.keys_purged;
   return true;
+}
+
+// Once a register is deleted, only the base keeps its older values away. The stable time shows that
+// the base covers them, unless they lie behind a gap that waits for its seal (D9).
+bool GarbageCollector::has_unsealed_gaps() const {
+  const auto& replicas = vnode.clock.replicas();
+  return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
+    return !replica.above.empty() && retired(replica.id, vnode.status.fence, turn.configuration);
+  });
 }
 
 // One step of purging an expired key (D12). The owners take turns, and the first one removes the

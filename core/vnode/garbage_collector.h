@@ -43,6 +43,7 @@ class GarbageCollector : Part {
   void take_due(const ReadResult& result);
   void take_answers(const ReadResult& result);
   void take_log(const crdt::Dot& last, const ReadResult& result);
+  bool has_unsealed_gaps() const;
   bool purge(KeyTask& task);
   bool knows_renewals(const Bucket& bucket, Hlc deadline) const;
 };

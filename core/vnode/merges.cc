@@ -91,6 +91,14 @@ void Merges::apply(KeyTask& task) {
       Entry after =
           crdt::merge(kind, {before, seen.by(task, theirs.subkey)}, {*theirs.entry, merge.base});
       vnode.reception.shorten(merge, before.context, &after.context);
+      if (kind == crdt::EntryKind::kRegister && !theirs.entry->live.empty() && merge.fetch == 0) {
+        // A live value wins over all that its sender had seen, so it needs no context to keep those
+        // away (D6). This saves stripping, and so rewriting, every register of a catch-up.
+        after.context = before.context;
+        for (const crdt::LiveDot& live : after.live) {
+          if (!vnode.clock.contains(live.dot)) after.context.raise(live.dot);
+        }
+      }
       after.context.strip(base_after);
       if (after != before) {
         task.load.state.set(theirs.subkey, Writes(*this).write_entry(task, theirs.subkey, &before,

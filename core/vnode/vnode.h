@@ -1,5 +1,5 @@
 // A vnode: one placement's state machine on one node. It mutates, merges, replicates, purges and
-// answers reads for the keys of its partition by the rules D1 to D17 of docs/protocol.md.
+// answers reads for the keys of its partition by the rules D1 to D18 of docs/protocol.md.
 //
 // An actor is a value: copyable, comparable by fingerprint, changed only in its step functions.
 // Only durable data leaves a vnode (D1). Until then a mutation is in a commit group, where only

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "core/base/fields.h"
 #include "core/crdt/entry.h"
@@ -44,6 +45,10 @@ class Scans {
   bool any_behind() const;
   // The number of entries that were due in the last complete scan; a metric.
   uint64_t due_entries() const { return due_.entries; }
+  // True once for each period, in which the answers may then be scanned.
+  bool take_answers_turn(uint64_t period) {
+    return std::exchange(answers_period_, period) != period;
+  }
   // Ends the scan.
   void end(Kind kind) { walks_.erase(kind); }
 
@@ -67,7 +72,8 @@ class Scans {
   };
   std::map<Kind, Walk> walks_;
   Due due_;
-  VORDB_FIELDS(Scans, walks_, due_)
+  uint64_t answers_period_ = UINT64_MAX;
+  VORDB_FIELDS(Scans, walks_, due_, answers_period_)
 };
 
 }  // namespace vordb::vnode

@@ -68,6 +68,22 @@ TEST_CASE("D18: a backlog comes once, in bounded batches, also of one hot key") 
   CHECK_FALSE(lab.vnode(3).catching_up());
 }
 
+TEST_CASE("D6: a register that arrives behind a gap needs no context, and still wins") {
+  VnodeLab lab(2);
+  lab.quiesce();
+  lab.lose_all();
+  for (const char* value : {"old", "new"}) {
+    lab.put(1, "k", value);
+    lab.settle(1);
+  }
+  lab.deliver(lab.packets.size() - 1);
+  lab.settle(2);
+  CHECK(lab.vnode(2).unstripped_entries() == 0);
+  lab.deliver_all();
+  CHECK(lab.value(2, "k") == "new");
+  CHECK(lab.difference() == "");
+}
+
 TEST_CASE("D18: the backlog of a node that is down comes from another, while writes continue") {
   VnodeLab lab(3);
   lab.quiesce();
