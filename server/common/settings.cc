@@ -204,8 +204,8 @@ const Setting kTable[] = {
      .member = &S::handoff_mb_per_s,
      .min = 0,
      .max = 100000,
-     .meaning =
-         "Bytes that this node sends for moves of partitions, MiB/s; 0 = as fast as it can."},
+     .meaning = "Rate at which each shard fetches moved partitions and missed writes, MiB/s; 0 = "
+                "unlimited."},
     {.name = "max_clock_drift_ms",
      .group = "Cluster",
      .member = &S::max_clock_drift_ms,
