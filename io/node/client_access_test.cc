@@ -70,7 +70,8 @@ TEST_CASE("access: every route to the node takes its right, and no other") {
                           std::vector<int> statuses) {
     std::vector<int> got;
     for (const std::string& headers : {std::string(), as("shop"), as("watcher"), as("admin")}) {
-      client.send(request(method, target, body_for(target), headers));
+      const bool takes_body = std::string_view(method) != "GET";
+      client.send(request(method, target, takes_body ? body_for(target) : "", headers));
       got.push_back(read_answer(client).status);
     }
     CHECK_MESSAGE(got == statuses, target);

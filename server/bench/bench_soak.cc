@@ -17,6 +17,7 @@
 #include "server/bench/local_cluster.h"
 #include "server/bench/soak_model.h"
 #include "server/cli/text_table.h"
+#include "server/common/printable.h"
 
 namespace vordb::server {
 namespace {

@@ -18,7 +18,7 @@ using vordb::sim::ClusterLab;
 namespace {
 
 constexpr size_t kFew = 10;
-constexpr uint64_t kSignOfLifeBytes = 75;  // to each other member, every second
+constexpr uint64_t kSignOfLifeBytes = 85;  // to each other member, every second
 
 size_t many() { return vordb::sim::number_from_environment("VORDB_NODES", 30, kFew + 1); }
 

@@ -31,11 +31,13 @@ bool violates(const RunResult& result, Property property) {
   return !result.findings.clean() && result.findings.violations()[0].property == property;
 }
 
-// The first seed whose run fails so, after so many faults.
-Attempt failing(const Scenario& scenario, Property property, uint64_t faults_least = 0) {
+// The first seed whose run fails so, after so many faults and events.
+Attempt failing(const Scenario& scenario, Property property, uint64_t faults_least = 0,
+                uint64_t events_least = 0) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
     Attempt attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
-    if (violates(attempt.result, property) && size_of(attempt).faults >= faults_least)
+    if (violates(attempt.result, property) && size_of(attempt).faults >= faults_least &&
+        size_of(attempt).events >= events_least)
       return recorded(scenario, seed);
   }
   FAIL("no seed fails");
@@ -79,7 +81,7 @@ Scenario impatient() {
 
 TEST_CASE("shrink: a run that fails keeps its failure and hardly anything else") {
   constexpr Property kProperty = Property::kAnsweredInTime;
-  const Attempt first = failing(impatient(), kProperty, 40);
+  const Attempt first = failing(impatient(), kProperty, 40, 30'000);
   const ShrinkSize before = size_of(first);
   REQUIRE(before.operations > 100);
   const ShrinkOptions options = options_for(kProperty);

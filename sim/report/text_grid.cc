@@ -16,7 +16,7 @@ constexpr size_t kColumn = 4;  // of a lane
 constexpr size_t kWhatMax = 100;
 
 char sign_of(EventKind kind) {
-  static constexpr char kSigns[kEventKinds + 1] = "^.,loDdqaz?F=!c+";
+  static constexpr char kSigns[kEventKinds + 1] = "^.,loDdqaz?F=!c*";
   return kSigns[int(kind)];
 }
 
@@ -124,7 +124,8 @@ std::string text_grid(const Story& story) {
   std::string text = absl::StrCat(story.scenario, " seed ", story.seed, "\n");
   for (int kind = 0; kind < kEventKinds; ++kind)
     absl::StrAppend(&text, kind % 7 == 0 ? "" : "  ", std::string(1, sign_of(EventKind(kind))), " ",
-                    to_string(EventKind(kind)), kind % 7 == 6 ? "\n" : "");
+                    to_string(EventKind(kind)),
+                    kind % 7 == 6 || kind == kEventKinds - 1 ? "\n" : "");
   absl::StrAppend(&text, "| is up  + sender  --> arrives  --x is lost\n\n");
   const Grid grid(story);
   text += grid.head();

@@ -91,13 +91,17 @@ TEST_CASE("schema: each default is what a scenario gets that leaves the setting 
 
 TEST_CASE("schema: each setting is read, up to its highest value, and into a place of its own") {
   const Json base = {
-      {"name", "x"}, {"nodes", {{"count", 4}, {"spare", 1}}}, {"buckets", {{{"name", "b"}}}}};
+      {"name", "x"},
+      {"nodes", {{"count", 4}, {"spare", 1}}},
+      {"open_loop", {{"triggers", {"pause"}}}},
+      {"buckets", {{{"name", "b"}}, {{"name", "c"}}, {{"name", "d"}, {"open_loop", true}}}}};
   const auto before = parsed(base, {});
   REQUIRE(before.ok());
   std::vector<std::pair<std::string, Scenario>> changed;
   for (const Setting& setting : settings()) {
     if (setting.pointer == "/$schema" || setting.pointer == "/description") continue;
-    std::vector<std::string> values = {"true", "false", "changed", "2", "[\"converged\"]"};
+    std::vector<std::string> values = {"true", "false",           "changed",
+                                       "2",    "[\"converged\"]", "[\"spike\"]"};
     for (const char* bound : {"maximum", "minimum"}) {
       if (setting.schema->contains(bound)) values.push_back((*setting.schema)[bound].dump());
     }
