@@ -160,10 +160,9 @@ void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
 
 void Coordinator::shed(const ClientRequest& request, Turn& turn) {
   ++load_.shed_requests;
-  ClientReply reply = ClientReply::failed(
-      {ErrorCode::kUnavailable, Outcome::kRejected,
-       absl::StrCat("the node is overloaded: more than ", window_, " requests are in flight"),
-       "retry after a delay, or send fewer requests"});
+  ClientReply reply =
+      ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
+                           "retry after a delay, or send fewer requests"});
   reply.operation = request.operation;
   answer(request.client, {}, std::move(reply), turn);
 }

@@ -160,38 +160,6 @@ TEST_CASE("search: a violation is found on a shortest way, which can be gone aga
   CHECK(report.violation == found.what);
 }
 
-// Found by `move-write`: n1 would else keep its snapshot open for 30 s, in case that n4 asks again.
-TEST_CASE("search: an old owner lets go of a receiver that crashed and got all from another") {
-  const Exploration exploration = named(explorations(), "move-write");
-  SearchState state(exploration);
-  WalkReport report;
-  size_t ticks = 0;
-  const auto go_until = [&](auto reached) {
-    while (!reached()) {
-      const std::optional<Step> step = state.plain_step();
-      REQUIRE(step);
-      ticks += step->kind == Step::Kind::kTick;
-      state.take(*step, report);
-    }
-  };
-  const SmallCluster& cluster = state.now().cluster();
-  go_until([&] {
-    return !state.now().chain().newest().partitions[0].draining.empty() && cluster.pending(1) > 0;
-  });
-  state.take({Step::Kind::kWrite, 1}, report);
-  go_until([&] {
-    const auto& letters = cluster.letters();
-    return std::any_of(letters.begin(), letters.end(), [](const auto& letter) {
-      return letter.from == 1 && letter.message->has_snapshot_part();
-    });
-  });
-  state.take({Step::Kind::kCrash, 4, Crash(cluster.pending(4), true).what()}, report);
-  ticks = 0;
-  go_until([&] { return !state.plain_step(); });
-  CHECK(report.violation == "");
-  CHECK(ticks < 100);  // of 50 ms
-}
-
 TEST_CASE("search: a way is recorded with its plain end, and gone again") {
   const Exploration move = exploration("move-write");
   Violation way;  // of nothing: the way ends well

@@ -159,6 +159,16 @@ TEST_CASE("I8: the writes that queue behind the read of a hot key share that rea
   CHECK(lab.total(1, "k") == 100);
 }
 
+TEST_CASE("I8: frequent sweeps do not read the idempotency keys again") {
+  VnodeLab lab(1);
+  for (int i = 0; i < 1000; ++i) lab.count_once(1, "k", std::to_string(i));
+  lab.settle(1);
+  lab.sweep_all();
+  lab.disk(1).reads_wait = true;
+  lab.sweep(1);
+  CHECK_FALSE(lab.vnode(1).state().scans.under_way(vnode::ScanTask::Kind::kAnswers));
+}
+
 TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is not applied") {
   VnodeLab lab(1, 0);
   lab.disk(1).reads_wait = true;

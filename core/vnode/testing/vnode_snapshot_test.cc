@@ -129,6 +129,41 @@ TEST_CASE("snapshot: an owner that receives one is not told again that it needs 
   CHECK(told_in_ten_announcements() == 1);
 }
 
+// An open session would keep an old owner from dropping its data for 30 s.
+TEST_CASE("snapshot: the sender ends the session of a receiver that got all from another owner") {
+  VnodeLab lab(3);
+  fill_and_wipe(lab);
+  const auto sending = [&] { return !lab.vnode(1).state().snapshot_sessions.empty(); };
+  lab.rounds(4, [](const VnodeLab::Packet& packet, const auto&) {
+    return packet.from != 2 && !is_part(packet);
+  });
+  REQUIRE(sending());
+  lab.restart(3);
+  lab.rounds(4, [](const VnodeLab::Packet& packet, const auto&) { return packet.from != 1; });
+  CHECK(lab.snapshots_received(3) == 1);
+  lab.quiesce(3);
+  CHECK_FALSE(sending());
+}
+
+TEST_CASE("snapshot: the log of a hot key is settled as it arrives, and not kept in memory") {
+  VnodeLab lab(3);
+  forget_everything(lab);
+  lab.wipe(3);
+  lab.settle(3);
+  for (int i = 0; i < 1000; ++i) lab.count(1, "hot", 1);
+  lab.settle(1);
+  lab.deliver_all_but_to(3);
+  size_t kept = 0;
+  lab.rounds(6, [&](const auto&, const auto&) {
+    const auto& reception = lab.vnode(3).state().reception;
+    if (reception.under_way()) kept = std::max(kept, reception.rest().log.size());
+    return true;
+  });
+  CHECK(lab.snapshots_received(3) == 1);
+  CHECK(kept < 100);
+  CHECK(lab.total(3, "hot") == 1000);
+}
+
 TEST_CASE("snapshot: what changes while it is under way is neither lost nor undone") {
   VnodeLab lab(3);
   fill_and_wipe(lab);
