@@ -19,7 +19,7 @@ struct VnodeKnobs {
   uint64_t gossip_wanted_max = 4096;       // dots that one round of gossip looks for
   uint64_t gossip_patience_intervals = 3;  // the timeout of a catch-up request
   uint64_t gossip_large = 16;              // more missing dots are sent only on request
-  uint64_t catch_ups_max = 4;              // vnodes of one shard that catch up at once
+  uint64_t catch_ups_max = 3;              // vnodes of one shard that catch up at once
   uint64_t push_entries_max = 2000;        // a larger causal delta is left to gossip
   uint64_t fetches_max = 8;                // snapshots received at once by one shard's vnodes
   uint64_t fetch_again_us = 2'000'000;
@@ -33,7 +33,7 @@ struct VnodeKnobs {
   uint64_t list_page_records = 256;
   uint64_t sweep_page_records = 256;
   // Garbage collection that is behind reads larger pages without pauses, in a few vnodes per shard.
-  uint64_t fast_page_records = 1024;
+  uint64_t fast_page_records = 512;
   uint64_t fast_scans_max = 2;
   uint64_t step_entries_max = 1000;  // of one key, removed in one batch
   uint64_t purge_steps_max = 64;     // an expired key that needs more steps is left to the sweep

@@ -77,7 +77,14 @@ void Merges::apply(KeyTask& task) {
     }
     Writes(*this).settle(logged.dot);
     if (logged.answer) Acknowledgements(*this).remember_answer(*logged.answer);
-    Writes(*this).write_log(task, logged);
+    // In a catch-up, this owner is usually the last to get the dot, so no other will request it
+    // (D15).
+    if (merge.background &&
+        vnode.peers.all_have(logged.dot, vnode.peer_context(turn.configuration))) {
+      --open().unlogged;
+    } else {
+      Writes(*this).write_log(task, logged);
+    }
   }
   if (!dropped) {
     const crdt::VersionVector base_after = vnode.clock.base();

@@ -98,6 +98,17 @@ TEST_CASE("D18: the backlog of a node that is down comes from another, while wri
   CHECK(lab.total(3, "missed") == 100);
 }
 
+TEST_CASE("D15: the last owner to get a dot writes no log record") {
+  VnodeLab lab(2);
+  lab.quiesce();
+  for (int i = 0; i < 100; ++i) lab.count(1, "k", 1);
+  lab.settle(1);
+  lab.lose_all();
+  run_round(lab);
+  CHECK(lab.total(2, "k") == 100);
+  CHECK(lab.logged_dots(2) == 0);
+}
+
 TEST_CASE("D18: catch-up keeps to handoff_bytes_per_s") {
   VnodeLab lab(2);
   lab.options().handoff_bytes_per_s = 1'000'000;
