@@ -86,9 +86,17 @@ bool Effects::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   // The client is told that these are gone, and this owner may be the only one that has removed
   // them.
   for (std::string& subkey : absent) bring_along(task, std::move(subkey), touched);
-  renew_deadline(task, bucket, hlc, dot, touched);
+  // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
+  // It counts as a partial purge, and does not renew the deadline (D12).
+  const Entry* meta = task.load.state.find(crdt::meta_subkey());
+  const bool purge = !adds && meta && crdt::meta_expired(*meta, hlc.ms());
+  if (purge) {
+    bring_along(task, crdt::meta_subkey(), touched);
+  } else {
+    renew_deadline(task, bucket, hlc, dot, touched);
+  }
   Acknowledgements(*this).acknowledge(task, dot, hlc);
-  Writes(*this).log_dot(task, dot, std::move(touched), false);
+  Writes(*this).log_dot(task, dot, std::move(touched), purge);
   return true;
 }
 

@@ -149,11 +149,7 @@ bool Mutations::apply(KeyTask& task) {
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
   const bool expired = meta && !mutate.purged && crdt::meta_expired(*meta, hlc.ms());
-  if (expired && m.operation == Operation::kSetRemove) {
-    Acknowledgements(*this).acknowledge_unchanged(task, hlc);
-    return true;
-  }
-  if (mutate.purging || (expired && m.operation != Operation::kDelete)) {
+  if (mutate.purging || (expired && adds(m.operation))) {
     return purge_step(task, hlc);
   }
   return Effects(*this).apply(task, *bucket, hlc);

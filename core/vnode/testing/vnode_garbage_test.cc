@@ -131,6 +131,24 @@ TEST_CASE("D12: where W+R > N a purge waits for those who may know of a renewal"
 
 // Node 2 has purged the set, and no other owner knows of it. Then node 2, or another owner that it
 // has told, renews the deadline, and only the renewal arrives.
+TEST_CASE("D12: a removal from an expired set holds if a renewal was in flight") {
+  VnodeLab lab(2);
+  lab.quiesce();
+  lab.add(1, "s", {"removed", "kept"}, VnodeLab::kTtlSet);
+  lab.settle(1);
+  lab.deliver_all();
+  lab.advance(VnodeLab::kTtlMs - 1000);
+  lab.add(1, "s", {"renewal"}, VnodeLab::kTtlSet);
+  lab.advance(2000);
+  lab.remove(2, "s", {"removed"}, VnodeLab::kTtlSet);
+  lab.settle(2);
+  CHECK(lab.expired(2, "s", VnodeLab::kTtlSet));
+  lab.settle(1);
+  lab.quiesce();
+  CHECK(lab.members(2, "s", VnodeLab::kTtlSet) == std::vector<std::string>{"kept", "renewal"});
+  CHECK(lab.difference() == "");
+}
+
 TEST_CASE("D12: a renewed deadline takes the purge before it along") {
   for (const uint32_t renews : {2, 3}) {
     CAPTURE(renews);
