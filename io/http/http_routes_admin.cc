@@ -1,8 +1,8 @@
 #include "io/http/http_routes_admin.h"
 
+#include <boost/algorithm/hex.hpp>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "core/base/host_port.h"
 #include "io/http/http_routes_data.h"
 #include "io/http/json.h"
@@ -114,7 +114,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
     if (!hex || hex->size() != 2 * kSecretHashBytes ||
         hex->find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
       return bad_request("secret_sha256 must be 64 hex digits");
-    change.secret_hash = absl::HexStringToBytes(*hex);
+    change.secret_hash = boost::algorithm::unhex(*hex);
   }
   const JsonFields::Field* grants = fields.find("grants");
   if (!grants) return made;

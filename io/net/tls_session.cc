@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
+#include <cerrno>
 #include <utility>
 
 #include "core/base/assert.h"
@@ -12,22 +13,38 @@
 namespace vordb::io {
 namespace {
 
-int send_without_signal(BIO* bio, const char* bytes, int size) {
-  const int sent = int(::send(int(BIO_get_fd(bio, nullptr)), bytes, size_t(size), MSG_NOSIGNAL));
+// The socket of a BIO. OpenSSL's own socket BIO is not used because it raises SIGPIPE when the peer
+// has closed the connection.
+int socket_of(BIO* bio) { return *static_cast<const int*>(BIO_get_data(bio)); }
+
+int socket_write(BIO* bio, const char* bytes, int size) {
+  const int sent = int(::send(socket_of(bio), bytes, size_t(size), MSG_NOSIGNAL));
   BIO_clear_retry_flags(bio);
-  if (sent <= 0 && BIO_sock_should_retry(sent) != 0) BIO_set_retry_write(bio);
+  if (sent < 0 && BIO_sock_should_retry(sent) != 0) BIO_set_retry_write(bio);
   return sent;
 }
 
-// OpenSSL's own sockets raise SIGPIPE when the other side has closed.
+int socket_read(BIO* bio, char* bytes, int size) {
+  errno = 0;  // at the end of the stream, callers must not see an earlier error
+  const int received = int(::recv(socket_of(bio), bytes, size_t(size), 0));
+  BIO_clear_retry_flags(bio);
+  if (received < 0 && BIO_sock_should_retry(received) != 0) BIO_set_retry_read(bio);
+  if (received == 0) BIO_set_flags(bio, BIO_FLAGS_IN_EOF);
+  return received;
+}
+
+long socket_control(BIO* bio, int command, long /*number*/, void* /*pointer*/) {
+  if (command == BIO_CTRL_EOF) return BIO_test_flags(bio, BIO_FLAGS_IN_EOF) != 0 ? 1 : 0;
+  return command == BIO_CTRL_FLUSH ? 1 : 0;
+}
+
 const BIO_METHOD* socket_method() {
   static const BIO_METHOD* const method = [] {
-    BIO_METHOD* const made = BIO_meth_new(BIO_TYPE_SOCKET, "socket without SIGPIPE");
-    BIO_meth_set_create(made, BIO_meth_get_create(BIO_s_socket()));
-    BIO_meth_set_destroy(made, BIO_meth_get_destroy(BIO_s_socket()));
-    BIO_meth_set_ctrl(made, BIO_meth_get_ctrl(BIO_s_socket()));
-    BIO_meth_set_read(made, BIO_meth_get_read(BIO_s_socket()));
-    BIO_meth_set_write(made, send_without_signal);
+    BIO_METHOD* const made =
+        BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "socket without SIGPIPE");
+    BIO_meth_set_ctrl(made, socket_control);
+    BIO_meth_set_read(made, socket_read);
+    BIO_meth_set_write(made, socket_write);
     return made;
   }();
   return method;
@@ -69,10 +86,11 @@ std::string last_tls_error() {
 }
 
 TlsSession::TlsSession(const TlsContext& context, TlsRole role, int descriptor)
-    : ssl_(SSL_new(context.get())) {
+    : ssl_(SSL_new(context.get())), descriptor_(descriptor) {
   BIO* const bio = BIO_new(socket_method());
   VORDB_ASSERT(ssl_ != nullptr && bio != nullptr, "there is memory for a connection");
-  BIO_set_fd(bio, descriptor, BIO_NOCLOSE);
+  BIO_set_data(bio, &descriptor_);
+  BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
   SSL_set_app_data(ssl_, this);
   if (role == TlsRole::kClient) {

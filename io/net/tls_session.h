@@ -65,6 +65,7 @@ class TlsSession {
   Progress no_progress(int result);
 
   SSL* const ssl_;
+  int descriptor_;  // read by the BIO of ssl_
   bool drained_ = false;
   std::string key_name_;
   std::string failure_;
