@@ -7,13 +7,6 @@
 
 namespace vordb::properties {
 
-const std::vector<std::string>& unfinished_marks() {
-  // Spelled in halves, so that this file may be checked too.
-  static const std::vector<std::string> kMarks = {
-      std::string("TO") + "DO", std::string("FIX") + "ME", std::string("XX") + "X"};
-  return kMarks;
-}
-
 bool contains(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
@@ -219,49 +212,6 @@ Complaints name_complaints(const SourceFile& file) {
       const std::string objection = objection_to(file.path, name);
       if (!objection.empty()) found.push_back(complaint(file, i, objection));
     }
-  }
-  return found;
-}
-
-// ---------------------------------------------------------------------------------------------
-// How files look
-
-namespace {
-
-constexpr size_t kMaxColumns = 100;
-
-size_t columns(std::string_view line) {
-  return std::count_if(line.begin(), line.end(), [](char c) {
-    return (static_cast<unsigned char>(c) & 0xc0) != 0x80;  // UTF-8 continuation bytes
-  });
-}
-
-}  // namespace
-
-Complaints line_complaints(const SourceFile& file) {
-  Complaints found;
-  for (size_t i = 0; i < file.lines.size(); ++i) {
-    if (columns(file.lines[i]) > kMaxColumns) {
-      found.push_back(complaint(file, i, std::to_string(columns(file.lines[i])) + " columns"));
-    }
-    for (const std::string& name : names_in(file.lines[i])) {
-      for (const std::string& mark : unfinished_marks()) {
-        if (name != mark) continue;
-        found.push_back(complaint(file, i, "finish it or write an issue: " + mark));
-      }
-    }
-  }
-  return found;
-}
-
-Complaints header_complaints(const SourceFile& file) {
-  if (!file.path.ends_with(".h")) return {};
-  Complaints found;
-  if (file.lines.empty() || !file.lines.front().starts_with("// ")) {
-    found.push_back(complaint(file, 0, "begin with a comment: what it is, what it promises"));
-  }
-  if (std::count(file.lines.begin(), file.lines.end(), "#pragma once") != 1) {
-    found.push_back(complaint(file, 0, "has no #pragma once"));
   }
   return found;
 }

@@ -26,17 +26,8 @@ Complaints include_complaints(const SourceFile& file);
 // The same by name, for what slips in through innocent headers: rand, std::hash, double, ...
 Complaints name_complaints(const SourceFile& file);
 
-// At most 100 columns; nothing left to be done later.
-Complaints line_complaints(const SourceFile& file);
-
-// A header opens with a comment and has its #pragma once.
-Complaints header_complaints(const SourceFile& file);
-
 // Symbols in the output of `nm -C library` that reach the system past core/env.
 Complaints symbol_complaints(const std::string& library, std::istream& nm_output);
-
-// The marks of unfinished work that line_complaints looks for.
-const std::vector<std::string>& unfinished_marks();
 
 // What an #include or a .proto import names: "core/x.h", "thread"; empty for other lines.
 std::string included_by(std::string_view line);

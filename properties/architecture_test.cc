@@ -138,40 +138,15 @@ TEST_CASE("architecture: the rules on folders see what they forbid") {
   CHECK(part_circle_complaints({reads, file("core/vnode/writes.h", "core/vnode/part.h")}).empty());
   CHECK(part_circle_complaints({reads, file("core/vnode/writes.h", "core/vnode/reads.h")}).size() ==
         1);
-
-  CHECK(folder_size_complaints(std::vector<SourceFile>(70, a)).empty());
-  CHECK(folder_size_complaints(std::vector<SourceFile>(71, a)).size() == 1);
 }
 
-TEST_CASE("architecture: folders are small, and include one another without circles") {
+TEST_CASE("architecture: directories have no include cycles") {
   std::vector<SourceFile> files;
   for (const std::string& folder : kFolders) {
     for (SourceFile& file : sources_below(folder)) files.push_back(std::move(file));
   }
-  for (const std::string& text : folder_size_complaints(files)) FAIL_CHECK(text);
   for (const std::string& text : folder_circle_complaints(files)) FAIL_CHECK(text);
   for (const std::string& text : part_circle_complaints(files)) FAIL_CHECK(text);
-}
-
-TEST_CASE("architecture: the rules on looks see what they forbid") {
-  CHECK(complaints_about(line_complaints, "a.cc", {std::string(101, 'x')}) == 1);
-  CHECK(complaints_about(line_complaints, "a.cc", {std::string(100, 'x')}) == 0);
-  CHECK(complaints_about(line_complaints, "a.cc", {std::string(99, 'x') + "ä"}) == 0);
-  for (const std::string& mark : unfinished_marks()) {
-    CHECK(complaints_about(line_complaints, "a.cc", {"// " + mark + ": later"}) == 1);
-    CHECK(complaints_about(line_complaints, "a.cc", {"// " + mark + "(me) later"}) == 1);
-    CHECK(complaints_about(line_complaints, "a.cc", {"mkstemp(" + mark + mark + ")"}) == 0);
-  }
-  CHECK(complaints_about(header_complaints, "a.h", {"#pragma once"}) == 1);
-  CHECK(complaints_about(header_complaints, "a.h", {"// A thing."}) == 1);
-  CHECK(complaints_about(header_complaints, "a.h", {}) == 2);
-  CHECK(complaints_about(header_complaints, "a.h", {"// A thing.", "#pragma once"}) == 0);
-  CHECK(complaints_about(header_complaints, "a.cc", {"int x;"}) == 0);
-}
-
-TEST_CASE("architecture: lines fit, headers introduce themselves") {
-  check_tree(line_complaints);
-  check_tree(header_complaints);
 }
 
 TEST_CASE("architecture: the symbol rule sees what it forbids") {

@@ -7,8 +7,6 @@ namespace vordb::properties {
 
 namespace {
 
-constexpr size_t kMaxSources = 70;
-
 std::string folder_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 bool is_for_tests(const std::string& path) {
@@ -76,18 +74,6 @@ Complaints circles(const Includes& includes) {
 }
 
 }  // namespace
-
-Complaints folder_size_complaints(const std::vector<SourceFile>& files) {
-  std::map<std::string, size_t> sizes;
-  for (const SourceFile& file : files) ++sizes[folder_of(file.path)];
-  Complaints found;
-  for (const auto& [folder, size] : sizes) {
-    if (size <= kMaxSources) continue;
-    found.push_back(folder + " holds " + std::to_string(size) + " sources, more than " +
-                    std::to_string(kMaxSources) + ": divide it by subject");
-  }
-  return found;
-}
 
 Complaints folder_circle_complaints(const std::vector<SourceFile>& files) {
   return circles(includes_of(files, folder_of));

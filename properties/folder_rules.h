@@ -9,9 +9,6 @@
 
 namespace vordb::properties {
 
-// At most 70 sources and headers lie directly in one folder.
-Complaints folder_size_complaints(const std::vector<SourceFile>& files);
-
 // One complaint for each pair of folders in a circle of includes, with a file for each step of that
 // circle. Tests and folders named testing/ are left out: they may look at everything.
 Complaints folder_circle_complaints(const std::vector<SourceFile>& files);
