@@ -1,14 +1,25 @@
-# The build of VorDB: one target a folder, dependencies one way only
+# Each top-level directory is one library. Dependencies point in one direction, which
+# properties/architecture_test.cc enforces:
 #
 #     server -> { io, sim } -> core -> proto
 #
-# Sources are globbed (CONFIGURE_DEPENDS): a new file needs no line here. What decides where a file
-# goes is its name; cmake/targets.cmake lists the rules. properties/architecture_test.cc checks that
-# sources, headers and the linked objects keep to the arrows above.
+# Sources are globbed, so a new file needs no entry here. cmake/targets.cmake describes how a file's
+# path determines its target.
 
 cmake_minimum_required(VERSION 3.25)
-project(vordb LANGUAGES CXX)
+project(vordb VERSION 0.1.0 LANGUAGES CXX)
 
+option(BUILD_TESTING "Build the tests and the proofs (implies the simulator)" ON)
+option(VORDB_SIMULATOR "Build the simulator, vordb-sim" ON)
+option(VORDB_WERROR "Treat compiler warnings as errors" OFF)
+option(VORDB_STATIC_LIBS "Link RocksDB, protobuf and jemalloc statically" OFF)
+option(VORDB_JEMALLOC "Use jemalloc as the allocator" ON)
+option(VORDB_LTO "Enable link-time optimization" OFF)
+set(VORDB_SANITIZE "" CACHE STRING "Value of -fsanitize=, for example address,undefined")
+
+if(BUILD_TESTING)
+  set(VORDB_SIMULATOR ON)
+endif()
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 endif()
@@ -19,46 +30,66 @@ include(cmake/flags.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/precompile.cmake)
 include(cmake/targets.cmake)
-include(cmake/embed.cmake)
-include(cmake/tests.cmake)
-include(cmake/check_headers.cmake)
-include(cmake/proofs.cmake)
-
-enable_testing()
+include(cmake/version.cmake)
 
 vordb_proto_library()
-vordb_library(core PUBLIC vordb_proto xxhash::xxhash sodium::sodium
-              absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
-              absl::inlined_vector absl::span absl::status absl::statusor absl::strings)
+vordb_version_library()
+
+vordb_library(vordb_core core EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+  PUBLIC vordb_proto xxhash::xxhash sodium::sodium
+         absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
+         absl::inlined_vector absl::span absl::status absl::statusor absl::strings)
 vordb_compile_rules()
-vordb_library(io PUBLIC vordb_core rocksdb::rocksdb Boost::headers Boost::system
-              OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog fmt::fmt prometheus-cpp::core
-              nlohmann_json::nlohmann_json Threads::Threads)
-vordb_core_testing_library()
-vordb_library(sim PUBLIC vordb_core_testing nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
-              SQLite::SQLite3 valijson)
-vordb_embed_page(vordb_sim sim/report)
-vordb_embed_schema(vordb_sim scenarios/schema.json)
-vordb_server_programs()
-vordb_proofs()
-vordb_request_cost()
-vordb_fuzzer()
-target_precompile_headers(vordb_core PRIVATE ${VORDB_CORE_HEADERS})
-target_precompile_headers(vordb_core_testing PRIVATE ${VORDB_CORE_HEADERS})
-target_precompile_headers(vordb_io PRIVATE ${VORDB_IO_HEADERS})
-target_precompile_headers(vordb_sim PRIVATE ${VORDB_CORE_HEADERS})
-target_precompile_headers(vordb_server PRIVATE ${VORDB_SERVER_HEADERS})
+vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
+  PUBLIC vordb_core rocksdb::rocksdb Boost::headers OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog
+         fmt::fmt prometheus-cpp::core nlohmann_json::nlohmann_json Threads::Threads)
+vordb_library(vordb_server_common server/common PUBLIC vordb_core vordb_version CLI11::CLI11)
+vordb_library(vordb_server server EXCLUDE "^server/(common|sim)/" PRECOMPILE ${VORDB_SERVER_HEADERS}
+  PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus)
 
-vordb_tests(core PRIVATE vordb_core_testing)
-vordb_tests(io PRIVATE vordb_io)
-vordb_tests(sim PRIVATE vordb_sim)
-vordb_tests(server PRIVATE vordb_server vordb_server_sim)
-vordb_disk_fault_library()
-# Contract tests run the same cases against both sides of each door, so properties sees both.
-vordb_tests(properties PRIVATE vordb_properties_support vordb_prover rapidcheck)
+vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator)
+vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)
+vordb_program(vordb-bench server/vordb_bench_main.cc vordb_server)
 
-vordb_check_headers(core vordb_core_testing)
-vordb_check_headers(io vordb_io)
-vordb_check_headers(sim vordb_sim)
-vordb_check_headers(server vordb_server vordb_server_sim)
-vordb_check_headers(properties vordb_properties_support rapidcheck)
+if(VORDB_SIMULATOR)
+  include(cmake/embed.cmake)
+  vordb_library(vordb_core_testing core INCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+    PUBLIC vordb_core)
+  vordb_library(vordb_sim sim EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+    PUBLIC vordb_core_testing nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
+           SQLite::SQLite3 valijson)
+  vordb_embed_page(vordb_sim sim/report)
+  vordb_embed_schema(vordb_sim scenarios/schema.json)
+  vordb_library(vordb_server_sim server/sim PUBLIC vordb_server_common vordb_sim edit::edit)
+  vordb_program(vordb-sim server/vordb_sim_main.cc vordb_server_sim vordb_allocator)
+endif()
+
+if(BUILD_TESTING)
+  enable_testing()
+  include(cmake/tests.cmake)
+  include(cmake/check_headers.cmake)
+  include(cmake/proofs.cmake)
+
+  vordb_library(vordb_properties_support properties EXCLUDE "^properties/proofs/"
+    PUBLIC vordb_io vordb_sim)
+  vordb_proofs()
+  vordb_program(vordb-request-cost properties/request_cost/request_cost_main.cc
+    vordb_core_testing vordb_allocator)
+  vordb_fuzzer()
+  vordb_disk_fault_library()
+
+  vordb_tests(core PRIVATE vordb_core_testing)
+  vordb_tests(io PRIVATE vordb_io)
+  vordb_tests(sim PRIVATE vordb_sim vordb_allocator)
+  vordb_tests(server PRIVATE vordb_server vordb_server_sim
+    RUNS vordb vordb-cli vordb-bench vordb-sim vordb_disk_faults)
+  # Contract tests run the same cases against the real and the simulated side of each interface.
+  vordb_tests(properties PRIVATE vordb_properties_support vordb_prover rapidcheck
+    RUNS vordb-sim vordb-proofs vordb-request-cost)
+
+  vordb_check_headers(core vordb_core_testing)
+  vordb_check_headers(io vordb_io)
+  vordb_check_headers(sim vordb_sim)
+  vordb_check_headers(server vordb_server vordb_server_sim)
+  vordb_check_headers(properties vordb_properties_support rapidcheck)
+endif()

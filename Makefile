@@ -1,93 +1,112 @@
-# The commands of this repository, the most used ones also in the README. CMake does the
-# work; a preset is a build directory, build/<preset>, and CMakePresets.json says what is in it.
+# Entry points for common tasks; `make help` lists them. Each CMake preset (CMakePresets.json) builds in
+# build/<preset>. On Debian, each target first installs the packages that it needs.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := build
 JOBS ?= $(shell nproc)
-# One more than processors: tests of whole nodes mostly wait
+# More than the number of processors, because tests of real nodes mostly wait.
 TEST_JOBS ?= $(shell expr $(JOBS) + 1)
-# Arguments for the node that `make run` starts, e.g. ARGS="--config my.toml"
+# make run: arguments of the node, for example ARGS="--config my.toml".
 ARGS ?=
-# How many seeds `make nightly` runs, and how many of them on all four compilers
+# make check: a pattern such as 'merge*' or 'server: merged*'. The default is all tests of core.
+T ?=
+# make lint: check only the files changed since this commit. The default is all files.
+SINCE ?=
+# make nightly: the step to run (default: all), the number of seeds, the number of seeds that are
+# compared between compilers, and their scenario.
+STEP ?=
 SEEDS ?= 2000
 SEEDS_CROSS ?= 100
 SCENARIO ?= scenarios/one-node-crashes.json
-# The one step that `make nightly` runs; empty: all of them
-STEP ?=
-# The cases that `make check` runs, such as 'merge*' or 'server: merged*'; empty: all of core
-T ?=
 
 # build_preset(<preset>, <targets, default all>)
 define build_preset
-cmake --preset $(1) --log-level=WARNING >/dev/null
+cmake --preset $(1) --log-level=WARNING -DBUILD_TESTING=ON >/dev/null
 cmake --build build/$(1) -j $(JOBS) $(if $(2),--target $(2))
 endef
 
-OURS = $(shell git ls-files --cached --others --exclude-standard \
-         'core/*.cc' 'core/*.h' 'io/*.cc' 'io/*.h' 'sim/*.cc' 'sim/*.h' 'server/*.cc' \
-         'server/*.h' 'properties/*.cc' 'properties/*.h' 'proto/*.proto')
+# build_server(<targets>): a new build directory is configured without the simulator and the tests, so
+# that it does not need their libraries.
+define build_server
+@scripts/install_deps.sh server
+@test -e build/release/build.ninja || cmake --preset release --log-level=WARNING \
+  -DBUILD_TESTING=OFF -DVORDB_SIMULATOR=OFF >/dev/null
+cmake --build build/release -j $(JOBS) --target $(1)
+endef
 
-# How each source is compiled, for editors and clang-tidy
+CTEST = ctest --test-dir build/release -j $(TEST_JOBS) --timeout 300 --output-on-failure --no-tests=error
+
+.PHONY: run
+run: ## Build and start one node, with its data in ./data
+	$(call build_server,vordb vordb-cli)
+	exec build/release/bin/vordb $(ARGS)
+
+.PHONY: cluster
+cluster: ## Build and start three nodes, with their data in ./data/cluster
+	$(call build_server,vordb vordb-cli vordb-bench)
+	exec scripts/cluster.sh build/release/bin
+
+.PHONY: build
+build: deps compile_commands.json ## Build all programs and tests into build/release/bin
+	$(call build_preset,release)
+
+.PHONY: check
+check: deps compile_commands.json ## Run the tests of core, or those matching T='merge*'
+	@cmake --preset dev --log-level=WARNING >/dev/null
+	@scripts/check.sh "$(JOBS)" "$(T)"
+
+.PHONY: test
+test: build ## Run the tests, except the long ones
+	$(CTEST) --label-exclude '^long$$'
+
+.PHONY: test-all
+test-all: test ## Run `make test`, then the long tests and the comparison with a second compiler
+	$(call build_preset,gcc-plain,vordb-sim)
+	VORDB_SIM_GCC="$(CURDIR)/build/gcc-plain/bin/vordb-sim" $(CTEST) --label-regex '^long$$'
+
+.PHONY: format
+format: ## Format all sources in place
+	@scripts/install_deps.sh lint
+	@scripts/lint.sh --format
+
+.PHONY: lint
+lint: deps compile_commands.json ## Check formatting and run clang-tidy; SINCE=<commit> limits the files
+	@scripts/install_deps.sh lint
+	@scripts/lint.sh "$(JOBS)" $(SINCE)
+
+.PHONY: coverage
+coverage: deps ## Print the line coverage of `make test` per directory
+	@scripts/install_deps.sh coverage
+	LLVM_PROFILE_FILE=/dev/null $(SHELL) -ec 'cmake --preset coverage --log-level=WARNING >/dev/null; \
+	  cmake --build build/coverage -j $(JOBS)'
+	scripts/coverage.sh "$(TEST_JOBS)"
+
+.PHONY: bench
+bench: deps ## Run YCSB and overload benchmarks on one and three nodes, and compare with Redis
+	@scripts/install_deps.sh bench
+	$(call build_preset,release-lto,vordb vordb-bench vordb-cli)
+	build/release-lto/bin/vordb-bench report
+	scripts/compare_redis.sh build/release-lto/bin
+
+.PHONY: nightly
+nightly: deps ## Run sanitizers, long simulations and the soak test; STEP=tsan runs one step
+	scripts/nightly.sh "$(JOBS)" "$(SEEDS)" "$(SEEDS_CROSS)" "$(SCENARIO)" "$(STEP)"
+
+.PHONY: deps
+deps: ## Install the Debian packages for the server, the simulator and the tests
+	@scripts/install_deps.sh server test
+
+.PHONY: clean
+clean: ## Remove all build directories (./data is kept)
+	rm -rf build
+
+.PHONY: help
+help: ## Show this list
+	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/make \1\t\2/p' Makefile | expand -t 16
+
+# The compilation database for editors and clang-tidy.
 compile_commands.json: CMakeLists.txt CMakePresets.json $(wildcard cmake/*.cmake) | deps
 	@cmake --preset clang --log-level=WARNING >/dev/null
 	@cmake --build build/clang --target schema_sources >/dev/null
 	@ln -sf build/clang/$@ $@
-
-.PHONY: build
-build: deps compile_commands.json ## the release build: everything, into build/release/bin
-	$(call build_preset,release)
-
-.PHONY: run
-run: deps compile_commands.json ## one node in the foreground, its data in ./data
-	$(call build_preset,release,vordb vordb-cli)
-	exec build/release/bin/vordb $(ARGS)
-
-.PHONY: cluster
-cluster: deps compile_commands.json ## three nodes that form a cluster, data in ./data/cluster; Ctrl-C stops them
-	$(call build_preset,release,vordb vordb-cli vordb-bench)
-	exec cmake/cluster.sh build/release/bin
-
-.PHONY: check
-check: deps compile_commands.json ## unit tests of core, or T='merge*'; quick after an edit
-	@cmake --preset dev --log-level=WARNING >/dev/null
-	@cmake/check.sh "$(JOBS)" "$(T)"
-
-.PHONY: test
-test: build ## every test; from nothing most of the time goes into compiling
-	$(call build_preset,gcc-plain,vordb-sim)
-	VORDB_SIM_GCC="$(CURDIR)/build/gcc-plain/bin/vordb-sim" \
-	  ctest --test-dir build/release -j $(TEST_JOBS) --timeout 300 --output-on-failure --no-tests=error
-
-.PHONY: bench
-bench: deps ## YCSB and overload on one and three nodes, then a comparison with Redis
-	$(call build_preset,release-lto,vordb vordb-bench vordb-cli)
-	build/release-lto/bin/vordb-bench report
-	cmake/compare_redis.sh build/release-lto/bin
-
-.PHONY: format
-format: deps ## reformat all C++ in place
-	@clang-format-14 -i $(OURS)
-
-.PHONY: lint
-lint: deps ## formatting, clang-tidy, self-contained headers; changes nothing
-	@clang-format-14 --dry-run --Werror $(OURS)
-	$(call build_preset,clang,vordb_proto check_headers)
-	@grep -E '/(core|io|sim|server)/.*\.cc$$' <(printf '$(CURDIR)/%s\n' $(OURS)) \
-	  | xargs -P $(JOBS) -n 4 clang-tidy-14 -p build/clang --quiet
-
-.PHONY: nightly
-nightly: deps ## sanitizers, long simulator runs, four compilers; STEP=tsan runs one step alone
-	cmake/nightly.sh "$(JOBS)" "$(SEEDS)" "$(SEEDS_CROSS)" "$(SCENARIO)" "$(STEP)"
-
-.PHONY: deps
-deps: ## install the Debian packages that are missing; nothing to do otherwise
-	@cmake/install_deps.sh
-
-.PHONY: clean
-clean: ## remove all build directories (not ./data)
-	rm -rf build
-
-.PHONY: help
-help: ## this list
-	@sed -nE 's/^([a-z]+):[^#]*## (.*)/make \1\t\2/p' Makefile | expand -t 16

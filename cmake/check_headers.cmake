@@ -1,14 +1,12 @@
-# Target check_headers: each header compiled alone (and twice, for its #pragma once), so that no
-# file depends on what its includer happened to include before. Not part of the default build;
-# `make lint` and `make nightly` run it. -fsyntax-only would leave no object for ninja and ccache to
-# remember, and costs as much as -O0 on headers.
+# The target check_headers compiles each header on its own (twice, to test its #pragma once), so that no
+# header depends on earlier includes. It is not part of the default build; `make lint` builds it.
 
 add_custom_target(check_headers)
 
-# vordb_check_headers(<folder> <targets that bring its include paths>...)
-function(vordb_check_headers folder)
+# vordb_check_headers(<directory> <targets that provide the include paths>...)
+function(vordb_check_headers directory)
   file(GLOB_RECURSE headers RELATIVE "${CMAKE_SOURCE_DIR}" CONFIGURE_DEPENDS
-       "${CMAKE_SOURCE_DIR}/${folder}/*.h")
+       "${CMAKE_SOURCE_DIR}/${directory}/*.h")
   list(FILTER headers EXCLUDE REGEX "^properties/proofs/")  # they need vordb-proofs' include path
   if(NOT headers)
     return()
@@ -19,10 +17,10 @@ function(vordb_check_headers folder)
     file(CONFIGURE OUTPUT "${unit}" CONTENT "#include \"${header}\"\n#include \"${header}\"\n")
     list(APPEND units "${unit}")
   endforeach()
-  add_library(check_headers_${folder} OBJECT EXCLUDE_FROM_ALL ${units})
-  set_target_properties(check_headers_${folder} PROPERTIES UNITY_BUILD OFF)
-  vordb_tell_paths(check_headers_${folder})
-  target_compile_options(check_headers_${folder} PRIVATE -O0 -g0)
-  target_link_libraries(check_headers_${folder} PRIVATE ${ARGN} doctest::doctest vordb_flags)
-  add_dependencies(check_headers check_headers_${folder})
+  add_library(check_headers_${directory} OBJECT EXCLUDE_FROM_ALL ${units})
+  set_target_properties(check_headers_${directory} PROPERTIES UNITY_BUILD OFF)
+  vordb_define_paths(check_headers_${directory})
+  target_compile_options(check_headers_${directory} PRIVATE -O0 -g0)
+  target_link_libraries(check_headers_${directory} PRIVATE ${ARGN} doctest::doctest vordb_flags)
+  add_dependencies(check_headers check_headers_${directory})
 endfunction()

@@ -1,49 +1,99 @@
-# Third-party packages, all from Debian 12 (`make deps` installs them). Nothing is downloaded or
-# vendored at configure time.
+# Finds the third-party libraries on the system and reports all missing ones at once. Nothing is
+# downloaded or vendored. On Debian, `make deps` installs them.
 
-# Libraries that each request calls often are linked statically: a call into a shared one costs a jump
-# more, and each look at a thread-local variable of it a function call. Sanitizer builds use the
-# shared libraries, which keeps the uninstrumented code apart in reports.
-if(NOT VORDB_SANITIZE)
-  set(Protobuf_USE_STATIC_LIBS ON)
+# Sanitizers need their own allocator, and shared libraries keep uninstrumented code apart in reports.
+if(VORDB_SANITIZE)
+  set(VORDB_STATIC_LIBS OFF)
+  set(VORDB_JEMALLOC OFF)
 endif()
 
+set(missing "")
+
+# vordb_find_package(<name> <Debian package> <find_package arguments>...)
+macro(vordb_find_package name debian)
+  find_package(${name} ${ARGN} QUIET)
+  if(NOT ${name}_FOUND)
+    string(APPEND missing "  ${name} (Debian: ${debian})${needed_by}\n")
+  endif()
+endmacro()
+
+# vordb_find_library(<name> <Debian package> <header> <library file or name>): defines <name>::<name>
+# for a library without a usable CMake package.
+macro(vordb_find_library name debian header library)
+  string(MAKE_C_IDENTIFIER "VORDB_${library}" variable)
+  find_path(${variable}_INCLUDE ${header})
+  find_library(${variable}_LIBRARY ${library})
+  if(${variable}_INCLUDE AND ${variable}_LIBRARY)
+    add_library(${name}::${name} UNKNOWN IMPORTED GLOBAL)
+    set_target_properties(${name}::${name} PROPERTIES
+      IMPORTED_LOCATION "${${variable}_LIBRARY}"
+      INTERFACE_INCLUDE_DIRECTORIES "${${variable}_INCLUDE}")
+  else()
+    string(APPEND missing "  ${name} (Debian: ${debian})${needed_by}\n")
+  endif()
+endmacro()
+
+# Static linking saves an indirect call for each library function and thread-local variable.
+set(Protobuf_USE_STATIC_LIBS ${VORDB_STATIC_LIBS})
+set(rocksdb_library rocksdb)
+set(jemalloc_library jemalloc)
+if(VORDB_STATIC_LIBS)
+  set(rocksdb_library librocksdb.a)
+  set(jemalloc_library libjemalloc_pic.a)
+endif()
+
+set(needed_by "")
 find_package(Threads REQUIRED)
-find_package(Protobuf REQUIRED)
-find_package(absl REQUIRED CONFIG)
-find_package(OpenSSL REQUIRED)
-find_package(SQLite3 REQUIRED)
-find_package(Boost 1.74 REQUIRED COMPONENTS headers system CONFIG)
-find_package(spdlog REQUIRED CONFIG)
-find_package(fmt REQUIRED CONFIG)
-find_package(prometheus-cpp REQUIRED CONFIG)
-find_package(nlohmann_json REQUIRED CONFIG)
-find_package(valijson REQUIRED CONFIG)
-find_package(tomlplusplus REQUIRED CONFIG)
-find_package(CLI11 REQUIRED CONFIG)
-find_package(doctest REQUIRED CONFIG)
-find_package(rapidcheck REQUIRED CONFIG)
+vordb_find_package(Protobuf libprotobuf-dev)
+if(NOT Protobuf_PROTOC_EXECUTABLE)
+  string(APPEND missing "  protoc (Debian: protobuf-compiler)\n")
+endif()
+vordb_find_package(absl libabsl-dev CONFIG)
+vordb_find_package(OpenSSL libssl-dev 3.0)
+vordb_find_package(Boost libboost-dev 1.74 CONFIG)
+vordb_find_package(fmt libfmt-dev CONFIG)
+vordb_find_package(spdlog libspdlog-dev CONFIG)
+vordb_find_package(prometheus-cpp prometheus-cpp-dev CONFIG)
+vordb_find_package(nlohmann_json nlohmann-json3-dev CONFIG)
+vordb_find_package(tomlplusplus libtomlplusplus-dev CONFIG)
+vordb_find_package(CLI11 libcli11-dev CONFIG)
+vordb_find_library(xxhash libxxhash-dev xxhash.h xxhash)
+vordb_find_library(sodium libsodium-dev sodium.h sodium)
+vordb_find_library(rocksdb librocksdb-dev rocksdb/db.h ${rocksdb_library})
 
-# Debian ships no CMake package for xxHash, libsodium, zstd and Z3, and that of RocksDB does not find
-# what its static library needs; each is one header folder and one library.
-function(vordb_import_library target header)
-  string(MAKE_C_IDENTIFIER "VORDB_${target}" variable)
-  find_path(${variable}_INCLUDE ${header} REQUIRED)
-  find_library(${variable}_LIBRARY NAMES ${ARGN} REQUIRED)
-  add_library(${target} UNKNOWN IMPORTED GLOBAL)
-  set_target_properties(${target} PROPERTIES
-    IMPORTED_LOCATION "${${variable}_LIBRARY}"
-    INTERFACE_INCLUDE_DIRECTORIES "${${variable}_INCLUDE}")
-endfunction()
+if(VORDB_JEMALLOC)
+  set(needed_by ", or configure with -DVORDB_JEMALLOC=OFF")
+  vordb_find_library(jemalloc libjemalloc-dev jemalloc/jemalloc.h ${jemalloc_library})
+endif()
 
-vordb_import_library(xxhash::xxhash xxhash.h xxhash)
-vordb_import_library(sodium::sodium sodium.h sodium)
-vordb_import_library(zstd::zstd zstd.h zstd)
-vordb_import_library(edit::edit editline/readline.h edit)
-if(VORDB_SANITIZE)
-  vordb_import_library(rocksdb::rocksdb rocksdb/db.h rocksdb)
-else()
-  vordb_import_library(rocksdb::rocksdb rocksdb/db.h librocksdb.a)
+if(VORDB_SIMULATOR)
+  set(needed_by ", or configure with -DBUILD_TESTING=OFF -DVORDB_SIMULATOR=OFF")
+  vordb_find_package(SQLite3 libsqlite3-dev)
+  vordb_find_package(valijson libvalijson-dev CONFIG)
+  vordb_find_library(zstd libzstd-dev zstd.h zstd)
+  vordb_find_library(edit libedit-dev editline/readline.h edit)
+endif()
+
+if(BUILD_TESTING)
+  set(needed_by ", or configure with -DBUILD_TESTING=OFF")
+  vordb_find_package(doctest doctest-dev CONFIG)
+  vordb_find_package(rapidcheck librapidcheck-dev CONFIG)
+  vordb_find_library(z3 libz3-dev z3++.h z3)
+endif()
+
+if(missing)
+  message(FATAL_ERROR "Missing libraries:\n${missing}"
+    "Install their development packages (on Debian: make deps), or add their location to "
+    "CMAKE_PREFIX_PATH.")
+endif()
+
+if(VORDB_STATIC_LIBS)
   target_link_libraries(rocksdb::rocksdb INTERFACE snappy z bz2 lz4 zstd)
 endif()
-vordb_import_library(z3::z3 z3++.h z3)
+
+# Nodes free memory on other threads than the one that allocated it, and the simulator allocates many
+# small objects. jemalloc is faster than glibc's allocator at both.
+add_library(vordb_allocator INTERFACE)
+if(VORDB_JEMALLOC)
+  target_link_libraries(vordb_allocator INTERFACE jemalloc::jemalloc)
+endif()

@@ -1,27 +1,23 @@
-# Where the time of a build from nothing goes, and how most of it is saved: headers that half of a
-# target's sources parse are precompiled, and about twenty sources are compiled as one, which takes
-# a third of the time. So a name in an unnamed namespace is used once in its library.
+# Precompiled headers and unity builds, which reduce the time of a clean build to about a third. Because
+# sources are compiled together, names in unnamed namespaces must be unique within a library.
 #
-# Sources still include all they use and stand alone: the preset clang compiles each by itself, and
-# so does every build with ccache, which would find little again otherwise. The preset dev has each
-# source alone too, behind precompiled headers: there the time after an edit counts.
+# Each source must still compile on its own. The presets `clang` and `dev` and all builds with ccache
+# compile the sources separately.
 
 option(VORDB_PRECOMPILE "Precompile the headers that most sources need" ON)
-option(VORDB_UNITY "Compile several sources as one" ON)
-set(VORDB_UNITY_SOURCES 28 CACHE STRING "At most so many sources are compiled as one")
+option(VORDB_UNITY "Compile groups of sources as one unit" ON)
+set(VORDB_UNITY_SOURCES 28 CACHE STRING "Approximate maximum number of sources per unit")
 if(VORDB_CCACHE OR NOT VORDB_PRECOMPILE)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # Behind a precompiled header g++ 12 no longer knows whose header it warns about.
-  target_compile_options(vordb_flags INTERFACE ${VORDB_WRONG_FLOW_WARNINGS})
+  # With a precompiled header, g++ 12 no longer suppresses warnings in system headers.
+  target_compile_options(vordb_flags INTERFACE ${VORDB_FALSE_FLOW_WARNINGS})
 endif()
 if(VORDB_UNITY AND NOT VORDB_CCACHE)
   set(CMAKE_UNITY_BUILD ON)
 endif()
 
-# Which sources of a target are compiled as one: between half of VORDB_UNITY_SOURCES and all of it, by a
-# digest of their names, so that a new file is a new part of one group and leaves the others as they
-# are.
+# Assigns sources to unity groups by a hash of their paths, so that adding a file rebuilds one group.
 function(vordb_group_sources target)
   get_target_property(sources ${target} SOURCES)
   list(LENGTH sources count)
@@ -32,8 +28,7 @@ function(vordb_group_sources target)
     math(EXPR most "${VORDB_UNITY_SOURCES} * ${groups}")
   endwhile()
   foreach(source IN LISTS sources)
-    file(RELATIVE_PATH name "${CMAKE_SOURCE_DIR}" "${source}")
-    string(MD5 digest "${name}")
+    string(MD5 digest "${source}")
     string(SUBSTRING "${digest}" 0 6 digest)
     math(EXPR group "0x${digest} % ${groups}")
     set_source_files_properties("${source}" PROPERTIES UNITY_GROUP "${group}")

@@ -1,20 +1,19 @@
-# vordb-proofs: the sources of core/crdt, compiled with numbers whose value is unknown. The folder
-# properties/proofs comes first on the include path, so that its core/crdt/number.h is found instead
-# of the one that ships. The program links nothing of core: there the numbers are known.
+# vordb-proofs compiles the sources of core/crdt with symbolic numbers. properties/proofs comes first on
+# the include path, so that its core/crdt/number.h replaces the production header. For that reason the
+# program must not link vordb_core.
 function(vordb_proofs)
-  set(prover "${CMAKE_SOURCE_DIR}/properties/proofs/prover.cc")
-  vordb_static_library(vordb_prover SOURCES "${prover}" PUBLIC z3::z3)
+  set(prover properties/proofs/prover.cc)
+  add_library(vordb_prover STATIC ${prover})
+  target_include_directories(vordb_prover PUBLIC "${CMAKE_SOURCE_DIR}")
+  target_link_libraries(vordb_prover PUBLIC z3::z3 PRIVATE vordb_flags)
 
-  vordb_sources(merge core/crdt)
-  file(GLOB laws CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/properties/proofs/*.cc")
-  list(FILTER laws EXCLUDE REGEX "_test\\.cc$")
-  list(REMOVE_ITEM laws "${prover}")
-  set(sources ${merge} "${CMAKE_SOURCE_DIR}/core/base/assert.cc" ${laws})
-  add_executable(vordb-proofs ${sources})
+  vordb_sources(crdt core/crdt)
+  vordb_sources(laws properties/proofs)
+  list(REMOVE_ITEM laws ${prover})
+  add_executable(vordb-proofs ${crdt} core/base/assert.cc ${laws} properties/proofs/proofs_main.cc)
   target_include_directories(vordb-proofs BEFORE PRIVATE
     "${CMAKE_SOURCE_DIR}/properties/proofs" "${CMAKE_SOURCE_DIR}")
-  target_link_libraries(vordb-proofs
-    PRIVATE vordb_flags vordb_prover CLI11::CLI11 nlohmann_json::nlohmann_json absl::inlined_vector)
+  target_link_libraries(vordb-proofs PRIVATE vordb_flags vordb_prover vordb_version CLI11::CLI11
+                        nlohmann_json::nlohmann_json absl::inlined_vector)
   vordb_group_sources(vordb-proofs)
-  set(VORDB_PROGRAMS ${VORDB_PROGRAMS} vordb-proofs PARENT_SCOPE)
 endfunction()

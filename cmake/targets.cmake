@@ -1,50 +1,48 @@
-# Where a source file goes:
+# A file's path determines its target:
 #
-#   proto/*.proto              -> vordb_proto, included as "proto/x.pb.h"
-#   core/ io/ sim/ **/*.cc     -> vordb_core, vordb_io, vordb_sim
-#   core/**/testing/*.cc       -> vordb_core_testing: what tests and the simulator share
-#   server/<name>_main.cc      -> program <name> with - for _, e.g. vordb_cli_main.cc -> vordb-cli
-#   server/common/**/*.cc      -> vordb_server_common: linked by every program; sees core only
-#   server/sim/**/*.cc         -> vordb_server_sim: linked by vordb-sim only; sees sim, never io
-#   other server/**/*.cc       -> vordb_server: linked by every program but vordb-sim; sees io
-#   properties/proofs/**/*.cc  -> vordb-proofs (cmake/proofs.cmake)
-#   core/schema/rule_compiler_main.cc -> a tool of the build, which makes a source of vordb_core
-#   properties/request_cost/   -> vordb-request-cost, which a profiler counts
-#   io/testing/fuzz_main.cc    -> vordb-fuzz, in the preset fuzz only
-#   io/testing/disk_fault_preload.cc -> libvordb_disk_faults.so, which tests preload into nodes
-#   other properties/**/*.cc   -> vordb_properties_support (helpers of the property suites)
-#   any *_test.cc              -> the test program of its folder (cmake/tests.cmake)
-#
-# A folder without sources yet still gets its target, built from cmake/empty.cc.
+#   proto/*.proto            vordb_proto; included as "proto/x.pb.h"
+#   core/, io/, sim/         vordb_core, vordb_io, vordb_sim
+#   core/**/testing/         vordb_core_testing: in-memory nodes and disks for tests and the simulator
+#   server/common/           vordb_server_common: used by every program; depends only on core
+#   server/sim/              vordb_server_sim: the commands of vordb-sim; never depends on io
+#   the rest of server/      vordb_server: the node, the CLI and the benchmark
+#   properties/proofs/       vordb-proofs (cmake/proofs.cmake)
+#   the rest of properties/  vordb_properties_support
+#   *_main.cc                a program, listed in CMakeLists.txt
+#   *_test.cc                the test program of its top-level directory (cmake/tests.cmake)
 
-# Sets `out` to the sources below `folder` (relative to the checkout) that are neither tests nor
-# programs.
-function(vordb_sources out folder)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/${folder}/*.cc")
+# Sets `out` to the library sources below `directory`. All paths are relative to the checkout.
+function(vordb_sources out directory)
+  file(GLOB_RECURSE sources RELATIVE "${CMAKE_SOURCE_DIR}" CONFIGURE_DEPENDS
+       "${CMAKE_SOURCE_DIR}/${directory}/*.cc")
   list(FILTER sources EXCLUDE REGEX "_(test|main)\\.cc$")
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-function(vordb_static_library target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;PUBLIC")
-  if(NOT arg_SOURCES)
-    set(arg_SOURCES "${CMAKE_SOURCE_DIR}/cmake/empty.cc")
-  endif()
-  add_library(${target} STATIC ${arg_SOURCES})
+# vordb_library(<target> <directory> [INCLUDE|EXCLUDE <regex>] [PRECOMPILE <headers>...]
+#               PUBLIC <targets>...)
+function(vordb_library target directory)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "INCLUDE;EXCLUDE" "PRECOMPILE;PUBLIC")
+  vordb_sources(sources ${directory})
+  foreach(mode INCLUDE EXCLUDE)
+    if(arg_${mode})
+      list(FILTER sources ${mode} REGEX "${arg_${mode}}")
+    endif()
+  endforeach()
+  add_library(${target} STATIC ${sources})
   target_include_directories(${target} PUBLIC "${CMAKE_SOURCE_DIR}")
   target_link_libraries(${target} PUBLIC ${arg_PUBLIC} PRIVATE vordb_flags)
+  target_precompile_headers(${target} PRIVATE ${arg_PRECOMPILE})
   vordb_group_sources(${target})
 endfunction()
 
-# vordb_library(<folder> PUBLIC <targets>...): the library vordb_<folder>.
-function(vordb_library folder)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "PUBLIC")
-  vordb_sources(sources ${folder})
-  list(FILTER sources EXCLUDE REGEX "/testing/")
-  vordb_static_library(vordb_${folder} SOURCES ${sources} PUBLIC ${arg_PUBLIC})
+# vordb_program(<name> <main source> <libraries>...)
+function(vordb_program name source)
+  add_executable(${name} ${source})
+  target_link_libraries(${name} PRIVATE ${ARGN} vordb_flags)
 endfunction()
 
-# The rules that the schema states for its fields, as code (core/schema/compiled_rules.h).
+# Compiles the field constraints of the protobuf schemas to C++ (core/schema/compiled_rules.h).
 function(vordb_compile_rules)
   set(schema "${CMAKE_SOURCE_DIR}/core/schema")
   add_executable(rule-compiler "${schema}/rule_compiler_main.cc" "${schema}/constraint_rules.cc"
@@ -54,16 +52,8 @@ function(vordb_compile_rules)
                         vordb_flags)
   set(compiled "${CMAKE_BINARY_DIR}/gen/compiled_rules.cc")
   add_custom_command(OUTPUT "${compiled}" COMMAND rule-compiler > "${compiled}"
-                     DEPENDS rule-compiler COMMENT "Compiling the rules of the schema" VERBATIM)
+                     DEPENDS rule-compiler COMMENT "Compiling the schema constraints" VERBATIM)
   target_sources(vordb_core PRIVATE "${compiled}")
-endfunction()
-
-# Nodes and disks in memory, for tests of core and for the simulator. No program that serves data
-# links them.
-function(vordb_core_testing_library)
-  vordb_sources(sources core)
-  list(FILTER sources INCLUDE REGEX "/testing/")
-  vordb_static_library(vordb_core_testing SOURCES ${sources} PUBLIC vordb_core)
 endfunction()
 
 function(vordb_proto_library)
@@ -75,8 +65,8 @@ function(vordb_proto_library)
   foreach(proto IN LISTS protos)
     get_filename_component(stem "${proto}" NAME_WE)
     set(outputs "${gen}/proto/${stem}.pb.cc" "${gen}/proto/${stem}.pb.h")
-    # Each depends on all schema files: they import each other, and protoc takes milliseconds. Only
-    # what came out different is copied: a comment or a bound changed does not rebuild all of core.
+    # The schemas import each other, so each output depends on all of them. Unchanged outputs are not
+    # copied, so that editing a comment does not rebuild core.
     add_custom_command(
       OUTPUT ${outputs}
       COMMAND protobuf::protoc "--proto_path=${CMAKE_SOURCE_DIR}" "--cpp_out=${fresh}" "${proto}"
@@ -87,86 +77,10 @@ function(vordb_proto_library)
       VERBATIM)
     list(APPEND generated ${outputs})
   endforeach()
-  add_custom_target(schema_sources DEPENDS ${generated})  # enough for an editor
-  if(NOT generated)
-    set(generated "${CMAKE_SOURCE_DIR}/cmake/empty.cc")
-  endif()
+  add_custom_target(schema_sources DEPENDS ${generated})  # for editors and clang-tidy
   add_library(vordb_proto STATIC ${generated})
   set_target_properties(vordb_proto PROPERTIES UNITY_BUILD OFF)
   target_compile_options(vordb_proto PRIVATE -w)
   target_include_directories(vordb_proto SYSTEM PUBLIC "${gen}")
   target_link_libraries(vordb_proto PUBLIC protobuf::libprotobuf)
-endfunction()
-
-# The programs, and the libraries that hold the rest of server/ and of properties/.
-function(vordb_server_programs)
-  vordb_sources(sources server)
-  set(common ${sources})
-  list(FILTER common INCLUDE REGEX "/server/common/")
-  set(sim ${sources})
-  list(FILTER sim INCLUDE REGEX "/server/sim/")
-  set(server ${sources})
-  list(FILTER server EXCLUDE REGEX "/server/(common|sim)/")
-
-  vordb_static_library(vordb_server_common SOURCES ${common} PUBLIC vordb_core CLI11::CLI11)
-  vordb_static_library(vordb_server SOURCES ${server}
-    PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus)
-  vordb_static_library(vordb_server_sim SOURCES ${sim}
-    PUBLIC vordb_server_common vordb_sim edit::edit)
-
-  vordb_sources(support properties)
-  list(FILTER support EXCLUDE REGEX "/properties/proofs/")
-  vordb_static_library(vordb_properties_support SOURCES ${support} PUBLIC vordb_io vordb_sim)
-
-  file(GLOB mains CONFIGURE_DEPENDS "${CMAKE_SOURCE_DIR}/server/*_main.cc")
-  set(programs)
-  foreach(main IN LISTS mains)
-    get_filename_component(name "${main}" NAME_WE)
-    string(REGEX REPLACE "_main$" "" name "${name}")
-    string(REPLACE "_" "-" name "${name}")
-    # Mind the dash: the target vordb-sim is the program, vordb_sim the library.
-    add_executable(${name} "${main}")
-    if(name STREQUAL "vordb-sim")
-      target_link_libraries(${name} PRIVATE vordb_server_sim vordb_flags)
-    else()
-      target_link_libraries(${name} PRIVATE vordb_server vordb_flags)
-    endif()
-    list(APPEND programs ${name})
-  endforeach()
-  # A node allocates for each request and frees much later on another thread; a simulated world is
-  # made of small pieces. Sanitizers bring an allocator of their own.
-  if(NOT VORDB_SANITIZE)
-    find_library(VORDB_JEMALLOC libjemalloc_pic.a REQUIRED)
-    foreach(program vordb vordb-sim)
-      target_link_libraries(${program} PRIVATE "${VORDB_JEMALLOC}")
-    endforeach()
-  endif()
-  set(VORDB_PROGRAMS ${programs} PARENT_SCOPE)
-endfunction()
-
-function(vordb_fuzzer)
-  if(NOT VORDB_SANITIZE MATCHES fuzzer)
-    return()
-  endif()
-  add_executable(vordb-fuzz io/testing/fuzz_main.cc)
-  target_link_libraries(vordb-fuzz PRIVATE vordb_io doctest::doctest vordb_flags)
-  target_compile_definitions(vordb-fuzz PRIVATE DOCTEST_CONFIG_DISABLE)
-  target_link_options(vordb-fuzz PRIVATE -fsanitize=fuzzer)
-endfunction()
-
-# Not instrumented: it is loaded before the sanitizer's runtime.
-function(vordb_disk_fault_library)
-  add_library(vordb_disk_faults MODULE io/testing/disk_fault_preload.cc)
-  target_include_directories(vordb_disk_faults PRIVATE "${CMAKE_SOURCE_DIR}")
-  target_link_libraries(vordb_disk_faults PRIVATE vordb_flags ${CMAKE_DL_LIBS})
-  target_compile_options(vordb_disk_faults PRIVATE -fno-sanitize=all)
-  target_link_options(vordb_disk_faults PRIVATE -fno-sanitize=all)
-  add_dependencies(server_test vordb_disk_faults)
-endfunction()
-
-function(vordb_request_cost)
-  add_executable(vordb-request-cost properties/request_cost/request_cost_main.cc)
-  target_link_libraries(vordb-request-cost
-    PRIVATE vordb_core_testing vordb_flags ${VORDB_JEMALLOC})
-  set(VORDB_PROGRAMS ${VORDB_PROGRAMS} vordb-request-cost PARENT_SCOPE)
 endfunction()

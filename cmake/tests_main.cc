@@ -1,3 +1,3 @@
-// The main function of every test program: doctest's own.
+// Defines main() for every test program.
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>

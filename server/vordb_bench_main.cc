@@ -17,6 +17,7 @@
 #include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
 #include "server/common/printable.h"
+#include "server/common/version.h"
 #include "server/node/config.h"
 
 namespace vordb::server {
@@ -156,7 +157,7 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
   app.add_flag("--json", arguments.json, "One JSON object a line instead of tables");
-  app.set_version_flag("--version", std::string("vordb-bench ") + kVersion);
+  app.set_version_flag("--version", std::string("vordb-bench ") + version());
   read_decimal(app);
 }
 

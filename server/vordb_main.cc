@@ -22,6 +22,7 @@
 #include "io/rocks/data_dir.h"
 #include "server/common/printable.h"
 #include "server/common/standard_files.h"
+#include "server/common/version.h"
 #include "server/node/config.h"
 #include "server/node/exposure.h"
 
@@ -252,7 +253,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   log->info(
       "vordb listens: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, "
       "shards {}, durability {}, cluster port {}",
-      kVersion, settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
+      version(), settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
       format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
       settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
   const int signal = wait_to_stop(arguments, settings, runtime, *log);

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "properties/proofs/law.h"
+#include "server/common/version.h"
 
 namespace vordb::proofs {
 
@@ -71,6 +72,7 @@ int run(int argc, char** argv) {
       "for all values of their numbers. A broken law is told with an example.\n\n"
       "Exit status: 0 all hold, 1 one is broken, 2 wrong usage.",
       "vordb-proofs");
+  app.set_version_flag("--version", std::string("vordb-proofs ") + vordb::server::version());
   app.add_option("LAW", names, "Laws to prove, by name; without any, all but the slow ones");
   app.add_flag("--list", listed, "Print the laws");
   app.add_flag("--all", slow, "Prove the slow laws too");

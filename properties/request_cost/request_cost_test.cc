@@ -18,8 +18,9 @@ namespace {
 
 constexpr double kTolerance = 1.03;
 
-// The recorded numbers are of the release preset. Other compilers and sanitizers have others.
-#if defined(__clang__) && defined(NDEBUG) && !defined(VORDB_LTO)
+// The counts were recorded with the release preset on Debian 12 for x86-64. They depend on the
+// compiler, the libraries and the architecture.
+#if defined(VORDB_RECORDED_TOOLCHAIN)
 constexpr bool kIsRecorded = true;
 #else
 constexpr bool kIsRecorded = false;

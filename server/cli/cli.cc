@@ -16,6 +16,7 @@
 #include "server/common/decimal_options.h"
 #include "server/common/printable.h"
 #include "server/common/unknown_command.h"
+#include "server/common/version.h"
 #include "server/node/config.h"
 
 namespace vordb::server {
@@ -209,7 +210,7 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.footer(kFooter);
   app.require_subcommand(1);
   app.fallthrough();
-  app.set_version_flag("--version", std::string("vordb-cli ") + kVersion);
+  app.set_version_flag("--version", std::string("vordb-cli ") + version());
   declare_connection_options(app, cli);
   app.add_option("--timeout-ms", cli.timeout_ms, "How long to wait for the node")
       ->check(CLI::Range(1, 3600000))

@@ -21,6 +21,7 @@
 #include "core/base/host_port.h"
 #include "core/cluster/founding.h"
 #include "server/common/read_bytes.h"
+#include "server/common/version.h"
 
 namespace vordb::server {
 namespace {
@@ -389,7 +390,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   warn_above_limits(config, limits);
   if (config.errors.empty()) check_together(config);
 
-  if (flags.version) config.text = fmt::format("vordb {}\n", kVersion);
+  if (flags.version) config.text = fmt::format("vordb {}\n", version());
   if (flags.print_config_docs) config.text = config_docs();
   if (flags.version || flags.print_config_docs) {
     config.errors.clear();

@@ -16,8 +16,6 @@
 
 namespace vordb::server {
 
-inline constexpr const char* kVersion = "0.1.0";
-
 // Variables of the process's environment by name.
 using Environment = std::map<std::string, std::string>;
 

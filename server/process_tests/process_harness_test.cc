@@ -15,6 +15,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <regex>
 
 #include "core/base/host_port.h"
 #include "core/wire/sanitized_test.h"
@@ -270,6 +271,16 @@ std::string NodeProcess::cluster_address() const { return format_address(host_, 
 
 std::string NodeProcess::log() const {
   return std::filesystem::is_regular_file(log_path_) ? read_file(log_path_) : "";
+}
+
+TEST_CASE("every program prints its version and commit") {
+  for (const std::string name : {"vordb", "vordb-cli", "vordb-bench", "vordb-sim"}) {
+    const ProgramResult result = run_program(name, {"--version"});
+    CHECK(result.exit_status == 0);
+    const std::regex expected(name +
+                              R"( \d+\.\d+\.\d+ \(commit ([0-9a-f]{12,}(-dirty)?|unknown)\)\n)");
+    CHECK_MESSAGE(std::regex_match(result.out, expected), result.out);
+  }
 }
 
 TEST_CASE("a program's exit status and both of its outputs come back") {

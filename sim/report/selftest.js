@@ -1,4 +1,4 @@
-// With #selftest the page checks itself, as cmake/page_test.sh has it do in a browser: the title
+// With #selftest the page checks itself, as scripts/page_test.sh has it do in a browser: the title
 // becomes PASS and how much was seen, or FAIL and why.
 "use strict";
 

@@ -5,6 +5,7 @@
 
 #include "server/common/printable.h"
 #include "server/common/unknown_command.h"
+#include "server/common/version.h"
 #include "server/sim/common/exit_code.h"
 
 namespace vordb::server {
@@ -38,6 +39,7 @@ void Subcommand::flag(const char* names, bool& to, const std::string& meaning) {
 
 CommandLine::CommandLine(const std::string& meaning) : app_(std::make_unique<CLI::App>(meaning)) {
   app_->require_subcommand(1);
+  app_->set_version_flag("--version", std::string("vordb-sim ") + version());
 }
 
 CommandLine::~CommandLine() = default;

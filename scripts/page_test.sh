@@ -3,7 +3,7 @@
 # (sim/report/selftest.js), and fails when one does not say PASS. Installs Debian's chromium if it
 # is missing.
 #
-#   cmake/page_test.sh BIN OUT      the folders of vordb-sim and of what is written
+#   scripts/page_test.sh BIN OUT      the folders of vordb-sim and of what is written
 set -euo pipefail
 bin=$1 out=$2/page
 scenarios=$(dirname "$0")/../scenarios

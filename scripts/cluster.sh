@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# Three nodes on this machine that form one cluster: HTTP on 4001..4003, the binary protocol on
-# 5001..5003, each other on 7001..7003. Their data and logs lie in ./data/cluster and are there again
-# after a restart. Ctrl-C stops all three.
+# Runs a three-node cluster on this machine: HTTP on ports 4001-4003, the binary protocol on 5001-5003
+# and peer traffic on 7001-7003. Data and logs persist in ./data/cluster. Ctrl-C stops all nodes.
 #
-#   cmake/cluster.sh FOLDER_OF_PROGRAMS
+#   scripts/cluster.sh BIN_DIRECTORY
 set -euo pipefail
-bin=${1:?the folder of the programs}
+bin=${1:?usage: cluster.sh BIN_DIRECTORY}
 data=data/cluster
 nodes=3
 pids=()
@@ -43,21 +42,21 @@ await() {
     fi
     sleep 0.1
   done
-  echo "node$n does not serve after 30 s; see $data/n$n.log" >&2
+  echo "node$n is not ready after 30 s; see $data/n$n.log" >&2
   exit 1
 }
 
 mkdir -p "$data"
-# The first founds the cluster and the others join it; after a restart all of them remember.
+# The first node bootstraps the cluster and the others join it. Membership persists across restarts.
 start 1 ""
 await 1
 for n in $(seq 2 $nodes); do
   start "$n" "node1@127.0.0.1:7001"
   await "$n"
 done
-# Until then a bucket that wants two replicas finds one.
+# Until handoff ends, some partitions have fewer replicas than a quorum needs.
 "$bin/vordb-cli" --http-port 4001 cluster handoff --watch >/dev/null
-"$bin/vordb-cli" --http-port 4001 members
+"$bin/vordb-cli" --http-port 4001 cluster members
 echo
 echo "ready: HTTP on localhost:4001, 4002 and 4003. Ctrl-C stops all nodes."
 wait

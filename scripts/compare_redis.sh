@@ -1,19 +1,18 @@
 #!/usr/bin/env bash
-# VorDB beside Redis on this machine, in the same minutes and driven by the same client: how many
-# instructions a server runs in user space for one request, and how many requests it answers a
-# second. Both answer a write before it is synced, and sync once a second. The instructions hardly
-# depend on the machine and on what else it does; of the speeds only the ratio says something.
+# Compares VorDB with Redis using the same client: user-space instructions per request, and throughput in
+# interleaved rounds. Both servers acknowledge a write before syncing it, and sync once per second.
+# Instruction counts barely depend on the machine; for throughput, only the ratio is meaningful.
 #
-#   cmake/compare_redis.sh FOLDER_OF_PROGRAMS
+#   scripts/compare_redis.sh BIN_DIRECTORY
 set -euo pipefail
-bin=${1:?the folder of the programs}
+bin=${1:?usage: compare_redis.sh BIN_DIRECTORY}
 clients=50
 counted_requests=16000
 rounds=7 # odd, so that one of them is the median
 export VORDB_HTTP_PORT=4101 VORDB_TCP_PORT=5101
 redis_port=6479
 data=$(mktemp -d "${TMPDIR:-/tmp}/vordb-redis.XXXXXX")
-# Of each server, by the protocol that vordb-bench speaks with it: tcp is VorDB.
+# Indexed by the protocol of vordb-bench: tcp is VorDB.
 declare -A pids instructions
 
 stop() {
@@ -26,8 +25,8 @@ stop() {
 }
 trap 'stop; rm -rf "$data"' EXIT
 
-# Debian's redis-tools has the server too, under a name by which it only checks files. The package
-# redis-server would start a service on this machine.
+# redis-check-rdb from Debian's redis-tools is the server binary under another name. Installing
+# redis-server would start a system service.
 ln -s "$(command -v redis-check-rdb)" "$data/redis-server"
 
 # Servers and client do not share a core, if there are two.
@@ -42,31 +41,31 @@ load() {
     --clients "$clients" --keys 20000 "${@:2}"
 }
 
-# Writes every key, and uses them until a request costs what it costs from then on.
+# Writes every key and warms up the server.
 fill() { load "$@" --elements 1 --operations 20000 --seconds 300 >/dev/null; }
 
-# Nearly every add to a set brings a new element: Redis writes nothing for one that is there.
+# Set additions use new elements, because Redis writes nothing for an existing one.
 measure() { load "$@" --no-fill --elements 100000000; }
 
-# start PROTOCOL [PROFILER...]: the server on an empty folder, until it answers.
+# start PROTOCOL [PROFILER...]: starts a server on an empty directory and waits until it responds.
 start() {
-  local protocol=$1 folder server
-  folder=$(mktemp -d "$data/$protocol.XXXXXX")
+  local protocol=$1 directory server
+  directory=$(mktemp -d "$data/$protocol.XXXXXX")
   if [ "$protocol" = redis ]; then
-    server=("$data/redis-server" --port "$redis_port" --dir "$folder" --save ''
+    server=("$data/redis-server" --port "$redis_port" --dir "$directory" --save ''
       --appendonly yes --appendfsync everysec --auto-aof-rewrite-percentage 0)
   else
-    server=("$bin/vordb" --data-dir "$folder" --cluster-port 7101 --durability buffered)
+    server=("$bin/vordb" --data-dir "$directory" --cluster-port 7101 --durability buffered)
   fi
-  "${server_core[@]}" "${@:2}" "${server[@]}" >"$folder.log" 2>&1 &
+  "${server_core[@]}" "${@:2}" "${server[@]}" >"$directory.log" 2>&1 &
   pids[$protocol]=$!
   for _ in $(seq 600); do
     if load "$protocol" --no-fill --operations 1 >/dev/null 2>&1; then return; fi
     if ! kill -0 "${pids[$protocol]}" 2>/dev/null; then break; fi
     sleep 0.1
   done
-  echo "${server[0]} does not answer; the end of its log:" >&2
-  tail -5 "$folder.log" >&2
+  echo "${server[0]} does not respond; the end of its log:" >&2
+  tail -5 "$directory.log" >&2
   exit 1
 }
 
@@ -90,7 +89,7 @@ count_instructions() {
   instructions[$protocol]=$((total / counted_requests))
 }
 
-# Writes one line a round into a file for each server.
+# Writes one line per round to a file for each server.
 measure_speeds() {
   local protocol
   for protocol in tcp redis; do
@@ -109,7 +108,7 @@ measure_speeds() {
 
 median() { sort -n "$@" | sed -n "$((rounds / 2 + 1))p"; }
 
-# For each line with two numbers the first divided by the second.
+# Prints the quotient of the two numbers on each input line.
 ratios() {
   local ours theirs hundredths
   while read -r ours theirs; do

@@ -4,7 +4,7 @@
 # browser, the same seeds on four compilations of the simulator, which must print the same bytes,
 # and the README's commands on a bare Debian machine.
 #
-#   cmake/nightly.sh JOBS SEEDS SEEDS_CROSS SCENARIO [STEP]
+#   scripts/nightly.sh JOBS SEEDS SEEDS_CROSS SCENARIO [STEP]
 #
 # With a STEP that one alone, else all of them in order. Each builds what it needs, each child has a
 # time limit, and after a failure the others still run; the end lists how each step went.
@@ -158,7 +158,7 @@ step_bugs() {
 }
 
 # The page of a run, opened in a browser.
-step_page() { build release vordb-sim && limited 1800 cmake/page_test.sh build/release/bin "$out"; }
+step_page() { build release vordb-sim && limited 1800 scripts/page_test.sh build/release/bin "$out"; }
 
 # Debug and release of both compilers; -O0 and -O3 differ in argument order, uninitialised memory
 # and floating point, which is what would make a seed mean two things.
@@ -194,7 +194,7 @@ step_bench() {
   build release-lto vordb vordb-bench vordb-cli &&
     limited 3600 build/release-lto/bin/vordb-bench report --seconds 1 &&
     limited 3600 build/release-lto/bin/vordb-bench all --start-nodes 1 --seconds 1 &&
-    limited 3600 cmake/compare_redis.sh build/release-lto/bin
+    limited 3600 scripts/compare_redis.sh build/release-lto/bin
 }
 
 # Three nodes under load, kills and pauses for 20 minutes, or SOAK_SECONDS.
@@ -211,7 +211,7 @@ step_soak() {
 
 # The README's two commands, and a first write between them.
 step_fresh() {
-  limited 7200 cmake/fresh_machine.sh "$PWD/$out/fresh" '
+  limited 7200 scripts/fresh_machine.sh "$PWD/$out/fresh" '
     make run >/tmp/run.log 2>&1 &
     until curl -sf localhost:4001/readyz >/dev/null 2>&1; do
       kill -0 $! || { tail -20 /tmp/run.log; exit 1; }

@@ -1,22 +1,23 @@
 #!/usr/bin/env bash
-# The first commit at which a seed fails.
+# Finds the first commit at which a simulator seed fails.
 #
-#   cmake/bisect_seed.sh GOOD BAD SCENARIO SEED [--set KEY=VALUE]...
-#   cmake/bisect_seed.sh GOOD BAD --state FILE --signature SIGNATURE
+#   scripts/bisect_seed.sh GOOD BAD SCENARIO SEED [--set KEY=VALUE]...
+#   scripts/bisect_seed.sh GOOD BAD --state FILE --signature SIGNATURE
 #
-# The second takes the fastest seed of this signature, and its scenario, from the state of a swarm;
-# then a run that fails by another signature is not what is looked for. GOOD and BAD are commits.
-# Each commit in between is built in a clone below build/bisect and runs the seed of the scenario as
-# it is here. One that does not build, or cannot read the scenario, is skipped. VORDB_JOBS (2)
-# processes build, with the preset VORDB_PRESET (release).
+# GOOD and BAD are commits. The second form takes the scenario and the shortest seed of a failure
+# signature from the state file of a swarm, and ignores failures with other signatures.
+#
+# Each commit is built in a clone below build/bisect and runs the same copy of the scenario. A commit
+# that does not build or cannot read the scenario is skipped. VORDB_JOBS (default 2) and VORDB_PRESET
+# (default release) control the builds.
 set -euo pipefail
 usage() {
-  sed -n '/^#   cmake/s/^#   //p' "$0" >&2
+  sed -n '/^#   scripts/s/^#   //p' "$0" >&2
   echo "bisect: $1" >&2
   exit 2
 }
 
-# As `git bisect run` starts it, in the clone: 0 good, 1 bad, 125 neither.
+# One step of `git bisect run`, in the clone. Exit status: 0 good, 1 bad, 125 skip.
 if [ "${1:-}" = --step ]; then
   preset=$2 jobs=$3 out=$4 seed=$5 signature=$6
   shift 6
@@ -29,32 +30,30 @@ if [ "${1:-}" = --step ]; then
     1) ;;
     *) exit 125 ;;
   esac
-  # Programs of before signatures do not print any.
-  if [ -n "$signature" ] && grep -q '^  signature: ' "$out/run.txt" &&
-    ! grep -q "^  signature: $signature\$" "$out/run.txt"; then exit 0; fi
+  if [ -n "$signature" ] && ! grep -q "^  signature: $signature\$" "$out/run.txt"; then exit 0; fi
   exit 1
 fi
 
-[ $# -ge 4 ] || usage "GOOD and BAD, and what is to be run"
+[ $# -ge 4 ] || usage "expected at least four arguments"
 top=$(cd "$(dirname "$0")/.." && pwd)
 out=$top/build/bisect source=$top/build/bisect/source
-good=$(git -C "$top" rev-parse --verify --quiet "$1^{commit}") || usage "$1 is no commit"
-bad=$(git -C "$top" rev-parse --verify --quiet "$2^{commit}") || usage "$2 is no commit"
+good=$(git -C "$top" rev-parse --verify --quiet "$1^{commit}") || usage "$1 is not a commit"
+bad=$(git -C "$top" rev-parse --verify --quiet "$2^{commit}") || usage "$2 is not a commit"
 shift 2
 mkdir -p "$out"
 seed='' signature='' settings=()
 if [ "$1" = --state ]; then
-  [ $# -eq 4 ] && [ "$3" = --signature ] || usage "--state FILE goes with --signature SIGNATURE alone"
-  [ -f "$2" ] || usage "$2 is not there"
-  [[ $4 =~ ^[a-z_]+-[0-9a-f]{8}$ ]] || usage "$4 is no signature, such as converged-3fa91c02"
+  [ $# -eq 4 ] && [ "$3" = --signature ] || usage "--state FILE must be followed by --signature SIGNATURE and nothing else"
+  [ -f "$2" ] || usage "$2 does not exist"
+  [[ $4 =~ ^[a-z_]+-[0-9a-f]{8}$ ]] || usage "$4 is not a signature such as converged-3fa91c02"
   signature=$4
   of="FROM runs JOIN swarms ON swarm = id WHERE signature = '$signature' ORDER BY events, seed LIMIT 1"
   seed=$(sqlite3 -readonly "$2" "SELECT seed $of")
-  [ -n "$seed" ] || usage "$2 has no run of $signature"
+  [ -n "$seed" ] || usage "$2 has no run with the signature $signature"
   sqlite3 -readonly "$2" "SELECT scenario $of" >"$out/scenario.json"
 else
-  [ -f "$1" ] || usage "$1 is no file of a scenario"
-  [[ $2 =~ ^[0-9]+$ ]] || usage "$2 is no seed"
+  [ -f "$1" ] || usage "$1 is not a scenario file"
+  [[ $2 =~ ^[0-9]+$ ]] || usage "$2 is not a seed"
   cp "$1" "$out/scenario.json"
   seed=$2
   shift 2

@@ -1,30 +1,31 @@
 #!/usr/bin/env bash
-# Runs a command in a clone of the last commit on a bare Debian 12: what a reader of the README has.
-# Machines that build and test have far more installed, and a missing package shows nowhere else.
+# Runs a command in a clone of the last commit on a minimal Debian system, to detect undeclared
+# dependencies. Needs root.
 #
-#   cmake/fresh_machine.sh FOLDER COMMAND
+#   [SUITE=trixie] scripts/fresh_machine.sh DIRECTORY COMMAND
 #
-# FOLDER (3 GB) becomes the root of that machine, with its smallest installation and the packages
-# that the README asks for. It is made anew each time. Needs root.
+# DIRECTORY (3 GB) is deleted and recreated as the root of that system, with only git and make added.
+# SUITE defaults to bookworm (Debian 12).
 set -euo pipefail
-root=$1 command=$2
+root=$1 command=$2 suite=${SUITE:-bookworm}
 if [ "$(id -u)" -ne 0 ]; then
-  echo "fresh_machine: needs root, to make the root folder of another system" >&2
+  echo "fresh_machine: debootstrap and chroot need root; run this script with sudo" >&2
   exit 2
 fi
 command -v debootstrap >/dev/null || apt-get install -y -qq debootstrap >/dev/null
-# What is mounted and started here is nobody else's, and gone at the end: deleting FOLDER at any
-# moment must not delete this machine's devices.
+# Private mount and PID namespaces leave nothing behind, so deleting DIRECTORY can never delete the
+# host's devices.
 if [ "${3:-}" != --inside ]; then
   exec unshare --mount --pid --fork --kill-child "$0" "$root" "$command" --inside
 fi
 rm -rf "$root"
 mkdir -p "$root"
-# Packages come from where this machine takes its own.
+# Use the host's package mirror.
 mirror=$(sed -n 's/^URIs: //p' /etc/apt/sources.list.d/debian.sources | head -1)
-debootstrap --variant=minbase bookworm "$root" "$mirror" >"$root.log"
+debootstrap --variant=minbase "$suite" "$root" "$mirror" >"$root.log"
 rm -f "$root/etc/apt/sources.list"
-cp /etc/apt/sources.list.d/debian.sources "$root/etc/apt/sources.list.d/"
+sed -E "s/bookworm|trixie/$suite/g" /etc/apt/sources.list.d/debian.sources \
+  >"$root/etc/apt/sources.list.d/debian.sources"
 cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
 cp /etc/resolv.conf /etc/hosts "$root/etc/"
 mount -t proc proc "$root/proc"
