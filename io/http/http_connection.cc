@@ -20,13 +20,6 @@ using boost::system::error_code;
 
 namespace {
 
-// A connection is not served further while more than this waits to be read by its client, or is
-// held by its unanswered requests. The answers in flight are estimated to stay below it too.
-constexpr size_t kMaxBytesInFlight = 1u << 20;
-constexpr uint32_t kMaxUnanswered = 100;
-// Output buffers above this are given back after use.
-constexpr size_t kKeptBodyBytes = 64u << 10;
-
 bool is_loopback(const boost::asio::ip::tcp::socket& socket) {
   error_code error;
   const boost::asio::ip::address own = socket.local_endpoint(error).address();
@@ -57,94 +50,24 @@ struct HttpConnection::Parser {
   bool head_accepted = false;
 };
 
-HttpConnection::HttpConnection(Socket socket, std::shared_ptr<HttpShared> shared,
-                               ConnectionTable<HttpConnection>::Place place)
-    : socket_(std::move(socket)),
-      shared_(std::move(shared)),
-      place_(place),
-      local_(is_loopback(socket_.transport())),
-      last_active_us_(steady_us()) {}
+HttpConnection::HttpConnection(Socket socket, const std::shared_ptr<HttpShared>& shared,
+                               ConnectionPlace place)
+    : PipelinedConnection(std::move(socket), shared, place),
+      http_(*shared),
+      local_(is_loopback(socket_.transport())) {}
 
 HttpConnection::~HttpConnection() = default;
 
-void HttpConnection::start() {
-  shared_->metrics.connection_opened(Protocol::kHttp, plain_);
-  read();
-  update_pool_entry();
-}
-
-void HttpConnection::update_pool_entry() {
-  UnauthenticatedPool& pool = shared_->unauthenticated;
-  if (closed_ || !login_.is_restricted()) {
-    if (pool_id_ == 0) return;
-    if (!closed_) socket_.limit_unsent_bytes(0);
-    return pool.remove(std::exchange(pool_id_, 0));
-  }
-  if (pool_id_ == 0) {
-    socket_.limit_unsent_bytes(UnauthenticatedPool::kUnsentBytesMax);
-    pool_id_ = pool.add(login_.address(), [this] {
-      shared_->metrics.connection_refused(Protocol::kHttp);
-      login_.record_refusal(kNoUser, "connect", "", "evicted before login");
-      shared_from_this()->close();
-    });
-  }
-  pool.set_memory(pool_id_, in_.capacity() + out_.capacity() + writing_.capacity() +
-                                socket_.tls_buffer_bytes(write_active_) +
-                                (parser_ ? parser_->memory_bytes() : 0) + context_.capacity());
-}
-
 // ---- input ----
 
-void HttpConnection::read() {
-  if (reading_ || closed_ || no_more_input_ || close_after_ || to_node_ || paused()) return;
-  if (login_.is_restricted()) {
-    in_.prepare_minimal();
-  } else {
-    in_.prepare(0);
-  }
-  reading_ = true;
-  socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
-                          [self = shared_from_this()](error_code error, size_t bytes) {
-                            self->reading_ = false;
-                            self->on_read(error, bytes);
-                          });
+size_t HttpConnection::parser_bytes() const {
+  return (parser_ ? parser_->memory_bytes() : 0) + context_.capacity();
 }
 
-void HttpConnection::on_read(error_code error, size_t bytes) {
-  if (closed_ || shared_->stopped) return release_if_unused();
-  if (error && error != boost::asio::error::eof) return close();
-  if (error) {
-    no_more_input_ = true;
-  } else {
-    in_.received(bytes);
-    last_active_us_ = steady_us();
-  }
-  go_on();
-}
-
-bool HttpConnection::paused() const {
-  if (login_.is_restricted())
-    return !ring_.empty() || out_.size() + writing_.size() > UnauthenticatedPool::kUnsentBytesMax;
-  if (!ring_.empty() && shared_->backend.saturated()) return true;
-  return ring_.size() >= std::min<uint64_t>(ring_.window(kMaxBytesInFlight), kMaxUnanswered) ||
-         out_.size() + writing_.size() > kMaxBytesInFlight || requests_bytes_ > kMaxBytesInFlight;
-}
-
-// Whatever has happened: handle what can be handled, write what is ready, then read on or end.
-void HttpConnection::go_on() {
-  if (handling_ || closed_) return;  // the caller below us goes on
-  const std::shared_ptr<HttpConnection> alive = shared_from_this();
-  handling_ = true;
-  handle_input();
-  handling_ = false;
-  flush();
-  read();
-  update_pool_entry();
-  // A client that has shut its side in the middle of a request gets no answer to it.
-  const bool ended = close_after_ || no_more_input_;
-  if (!ended || closed_ || !ring_.empty() || write_active_ || !out_.empty() || reading_) return;
-  if (close_after_ && !no_more_input_) shared_->closer.close(socket_.release());
-  close();
+bool HttpConnection::prepare_read() {
+  if (to_node_) return false;
+  reserve_input(0);
+  return true;
 }
 
 void HttpConnection::handle_input() {
@@ -168,7 +91,7 @@ bool HttpConnection::parse_some() {
     const std::string_view bytes = in_.unused();
     in_.use(std::min(bytes.find_first_not_of("\r\n"), bytes.size()));
     if (in_.unused().empty()) return false;
-    parser_ = std::make_unique<Parser>(shared_->options);
+    parser_ = std::make_unique<Parser>(http_.options);
     start_us_ = last_active_us_;
   }
   const std::string_view bytes = in_.unused();
@@ -179,14 +102,14 @@ bool HttpConnection::parse_some() {
   if (!parser_->head_accepted) {
     // Beast applies header_limit() to each put() separately.
     parser_->head_bytes += used;
-    if (parser_->head_bytes > shared_->options.max_head_bytes) error = http::error::header_limit;
+    if (parser_->head_bytes > http_.options.max_head_bytes) error = http::error::header_limit;
     if (login_.is_restricted())
       parser_->head_lines += size_t(std::count(bytes.begin(), bytes.begin() + used, '\n'));
   }
   if (!error && parser_->request.is_header_done() && !parser_->head_accepted && !accept_head())
     return false;
   if (error == http::error::need_more) {
-    if (in_.unused().size() >= shared_->options.max_head_bytes) {
+    if (in_.unused().size() >= http_.options.max_head_bytes) {
       refuse(http_error(431, "too_large",
                         "the request's head, a chunk's head or the trailers are too long"));
     }
@@ -205,7 +128,7 @@ bool HttpConnection::accept_head() {
   const HttpHead& head = parser.request.get();
   head_only_ = head.method() == http::verb::head;
   std::optional<HeadProblem> problem = check_framing(head);
-  if (!problem) problem = check_web_page(head, local_, shared_->options.names);
+  if (!problem) problem = check_web_page(head, local_, http_.options.names);
   if (!problem) problem = check_supported(head);
   std::optional<std::string> context, key;
   if (!problem) problem = read_single(head, "X-Vordb-Context", &context);
@@ -224,7 +147,7 @@ bool HttpConnection::accept_head() {
     return false;
   }
   if (shared_->access.users.is_on() && !authenticate()) return false;
-  const uint64_t max_body_bytes = shared_->options.max_body_bytes;
+  const uint64_t max_body_bytes = http_.options.max_body_bytes;
   if (parser.request.content_length().value_or(0) > max_body_bytes) {
     on_parse_error(http::error::body_limit);
     return false;
@@ -267,7 +190,7 @@ void HttpConnection::on_parse_error(error_code error) {
   if (error == http::error::body_limit) {
     return refuse(http_error(
         413, "too_large",
-        "the body is longer than " + std::to_string(shared_->options.max_body_bytes) + " bytes"));
+        "the body is longer than " + std::to_string(http_.options.max_body_bytes) + " bytes"));
   }
   if (error == http::error::bad_version)
     return refuse(http_error(505, "bad_request", "only versions 1.0 and 1.1 are known"));
@@ -320,11 +243,8 @@ void HttpConnection::handle_request() {
     to_node_ = std::move(routed);
     return;
   }
-  ClientRequest& data = *routed.data;
-  data.client = to_client_id({Protocol::kHttp, place_.slot, place_.generation, number});
-  data.user = waiting.user;
-  data.connection = connection_of(data.client);
-  shared_->backend.submit(std::move(data));
+  routed.data->user = waiting.user;
+  submit(number, *std::move(routed.data));
 }
 
 bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
@@ -338,16 +258,8 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
   }
   last_active_us_ = steady_us();
   respond(number, closed_ ? HttpResponse{} : to_http(waiting.echo, std::move(reply)));
-  if (closed_) {
-    release_if_unused();
-  } else if (!handling_) {
-    shared_->ready.add(*this);
-  }
+  after_complete();
   return true;
-}
-
-void HttpConnection::resume() {
-  if (!closed_ && !shared_->stopped) go_on();
 }
 
 // ---- output ----
@@ -371,73 +283,32 @@ void HttpConnection::refuse(const HttpResponse& response) {
   respond(number, response);
 }
 
-void HttpConnection::flush() {
-  if (write_active_ || out_.empty() || closed_) return;
-  out_.swap(writing_);
-  write_active_ = true;
-  boost::asio::async_write(socket_, boost::asio::buffer(writing_),
-                           [self = shared_from_this()](error_code error, size_t) {
-                             self->write_active_ = false;
-                             self->on_written(error);
-                           });
-}
-
-void HttpConnection::on_written(error_code error) {
-  writing_.clear();
-  if (login_.is_restricted() || writing_.capacity() > kKeptBodyBytes) std::string().swap(writing_);
-  if (closed_ || shared_->stopped) return release_if_unused();
-  if (error) return close();
-  last_active_us_ = steady_us();
-  go_on();
-}
-
 // ---- end ----
 
 void HttpConnection::finish() {
   close_after_ = true;
   if (!ring_.empty()) ring_.at(ring_.newest()).keep_alive = false;
-  if (reading_) socket_.end_receiving();
+  cancel_read();
   go_on();
 }
 
-void HttpConnection::close() {
-  if (!closed_) {
-    closed_ = true;
-    socket_.close();
-    update_pool_entry();
-    shared_->metrics.connection_closed(Protocol::kHttp, plain_);
-    if (to_node_) {
-      // The node's answer may never come.
-      to_node_.reset();
-      respond(ring_.newest(), {});
-    }
-  }
-  release_if_unused();
+void HttpConnection::on_closed() {
+  if (!to_node_) return;
+  // The node's answer may never come.
+  to_node_.reset();
+  respond(ring_.newest(), {});
 }
 
-void HttpConnection::check_time(uint64_t now_us) {
-  update_pool_entry();  // a partial TLS record does not complete a read
-  if (closed_ || (!ring_.empty() && !write_active_)) return;
-  const auto over = [now_us](uint64_t since_us, uint64_t limit_ms) {
-    return limit_ms != 0 && now_us > since_us + limit_ms * 1000;
-  };
-  const HttpServerOptions& options = shared_->options;
-  if (parser_ != nullptr && !write_active_ && over(start_us_, options.request_timeout_ms)) {
+bool HttpConnection::check_request_time(uint64_t now_us) {
+  if (parser_ == nullptr) return false;
+  if (has_expired(start_us_, shared_->limits.request_timeout_ms, now_us)) {
     refuse(http_error(408, "timeout", "the request took too long to arrive"));
     flush();
     // Its read under way ends with the connection, after the answer was written.
     no_more_input_ = true;
     socket_.end_receiving();
-    return;
   }
-  if ((parser_ == nullptr || write_active_) && over(last_active_us_, options.idle_timeout_ms))
-    close();
-}
-
-void HttpConnection::release_if_unused() {
-  if (released_ || !closed_ || reading_ || write_active_ || !ring_.empty()) return;
-  released_ = true;
-  shared_->table.release(place_);
+  return true;
 }
 
 }  // namespace vordb::io

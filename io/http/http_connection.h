@@ -9,46 +9,19 @@
 #include <optional>
 #include <string>
 
-#include "core/wire/client_codec.h"
+#include "io/connection/server_connection.h"
 #include "io/http/http_routes.h"
 #include "io/http/http_server.h"
-#include "io/net/connection_table.h"
-#include "io/net/frame_buffer.h"
-#include "io/net/gentle_closer.h"
-#include "io/net/reply_ring.h"
-#include "io/net/resume_queue.h"
 
 namespace vordb::io {
 
-class HttpConnection;
+struct HttpShared : ServerShared {
+  HttpShared(boost::asio::io_context& io, Backend& to, ShardMetrics& counts, ClientAccess& checks,
+             const ConnectionLimits& bounds, NodeAdmin& node, const HttpServerOptions& with)
+      : ServerShared(io, to, counts, checks, Protocol::kHttp, bounds), admin(node), options(with) {}
 
-// What the connections of one server share.
-struct HttpShared {
-  HttpShared(boost::asio::io_context& io, Backend& to, NodeAdmin& node,
-             const HttpServerOptions& with, ShardMetrics& counts, ClientAccess& checks)
-      : loop(io),
-        backend(to),
-        admin(node),
-        options(with),
-        metrics(counts),
-        access(checks),
-        closer(closing_max(with.max_connections)),
-        ready(io) {
-    codec.observe([this](std::string_view constraint) { backend.violated(constraint); });
-  }
-
-  boost::asio::io_context& loop;
-  Backend& backend;
   NodeAdmin& admin;
-  HttpServerOptions options;
-  ShardMetrics& metrics;
-  ClientAccess& access;
-  ClientCodec codec;
-  GentleCloser closer;
-  UnauthenticatedPool unauthenticated;
-  ConnectionTable<HttpConnection> table;
-  ResumeQueue<HttpConnection> ready;
-  bool stopped = false;  // the server is gone: handlers that still run do nothing
+  const HttpServerOptions options;
 };
 
 // Appends the bytes of an answer. `head_only`: the body is left out, its length is told.
@@ -73,37 +46,23 @@ struct HttpWaiting : WaitingRequest {
   }
 };
 
-class HttpConnection : public Resumable, public std::enable_shared_from_this<HttpConnection> {
+class HttpConnection final : public PipelinedConnection<HttpWaiting> {
  public:
-  HttpConnection(Socket socket, std::shared_ptr<HttpShared> shared,
-                 ConnectionTable<HttpConnection>::Place place);
-  ~HttpConnection();
+  HttpConnection(Socket socket, const std::shared_ptr<HttpShared>& shared, ConnectionPlace place);
+  ~HttpConnection() override;
 
-  void start();
-
-  // The backend's answer to request `number`. False if it does not wait.
-  bool complete(uint32_t number, ClientReply&& reply);
-
-  // Writes what is ready, goes on with what it had stopped for.
-  void resume();
-
-  // Answers what was asked, then closes.
-  void finish();
-  void end_if_revoked() {
-    if (!closed_ && login_.revoke_if_withdrawn()) finish();
-  }
-  void close();
-
-  // Ends what is idle, stuck or too slow.
-  void check_time(uint64_t now_us);
+  bool complete(uint32_t number, ClientReply&& reply) override;
+  void finish() override;
 
  private:
   struct Parser;
 
-  void read();
-  void on_read(boost::system::error_code error, size_t bytes);
-  void go_on();
-  void handle_input();
+  void handle_input() override;
+  bool prepare_read() override;
+  bool check_request_time(uint64_t now_us) override;
+  size_t parser_bytes() const override;
+  void on_closed() override;
+
   bool parse_some();
   bool accept_head();
   bool authenticate();
@@ -111,30 +70,17 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   void handle_request();
   void ask_node();
   void on_node_answer(const HttpResponse& response);
-  bool paused() const;
   void respond(uint32_t number, const HttpResponse& response);
   void refuse(const HttpResponse& response);
-  void flush();
-  void on_written(boost::system::error_code error);
-  void update_pool_entry();
-  void release_if_unused();
 
   template <typename T>
   std::function<void(T)> answer_as(std::function<HttpResponse(const T&)> make);
   Answer<AdminOutcome> audited_answer(const char* shown_action);
 
-  Socket socket_;
-  const bool plain_ = !socket_.is_encrypted();
-  std::shared_ptr<HttpShared> shared_;
-  ConnectionTable<HttpConnection>::Place place_;
-  Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
-  std::string authorization_;            // the header that login_ has accepted
-  const bool local_;                     // it came to a loopback address
-  UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
-  FrameBuffer in_;
+  const HttpShared& http_;          // *shared_
+  std::string authorization_;       // the header that login_ has accepted
+  const bool local_;                // it came to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests
-  std::string out_;
-  std::string writing_;
 
   // Of the request that is being parsed.
   bool head_only_ = false;
@@ -145,19 +91,8 @@ class HttpConnection : public Resumable, public std::enable_shared_from_this<Htt
   std::string idempotency_key_;
   std::optional<ClientError> login_error_;
 
-  ReplyRing<HttpWaiting> ring_;
-  uint64_t requests_bytes_ = 0;       // of unanswered requests
   std::optional<HttpRoute> to_node_;  // the newest request, if it is a question to the node
   bool node_asked_ = false;
-
-  uint64_t last_active_us_;
-  bool reading_ = false;
-  bool write_active_ = false;
-  bool handling_ = false;       // input: answers are written when the loop over it ends
-  bool no_more_input_ = false;  // the client has shut its side
-  bool close_after_ = false;    // once all is answered and written; nothing more is taken
-  bool closed_ = false;
-  bool released_ = false;
 };
 
 }  // namespace vordb::io

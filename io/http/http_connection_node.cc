@@ -39,7 +39,8 @@ template <typename T>
 std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(const T&)> make) {
   return [weak = weak_from_this(), shared = shared_, make = std::move(make)](T result) {
     boost::asio::dispatch(shared->loop, [weak, response = make(result)] {
-      if (const std::shared_ptr<HttpConnection> self = weak.lock()) self->on_node_answer(response);
+      if (const auto self = weak.lock())
+        static_cast<HttpConnection&>(*self).on_node_answer(response);
     });
   };
 }
@@ -70,7 +71,7 @@ void HttpConnection::ask_node() {
   HttpRoute& asked = *to_node_;
   if (const auto refusal = login_.check(right_of(*asked.admin), asked.action))
     return on_node_answer(to_http(*refusal));
-  NodeAdmin& admin = shared_->admin;
+  NodeAdmin& admin = http_.admin;
   const auto plain = [](const auto& result) { return to_http(result); };
   switch (*asked.admin) {
     case AdminCall::kStatus:
@@ -103,7 +104,7 @@ void HttpConnection::ask_node() {
     case AdminCall::kMetrics:
       break;
   }
-  if (!shared_->options.metrics_enabled) {
+  if (!http_.options.metrics_enabled) {
     return on_node_answer(http_error(404, "not_found", "metrics are switched off"));
   }
   admin.metrics(answer_as<std::string>([](const std::string& text) {
@@ -120,7 +121,7 @@ void HttpConnection::on_node_answer(const HttpResponse& response) {
   node_asked_ = false;
   last_active_us_ = steady_us();
   respond(ring_.newest(), response);
-  if (!shared_->stopped) go_on();
+  resume();
 }
 
 }  // namespace vordb::io

@@ -10,12 +10,8 @@
 #include <cstdint>
 #include <memory>
 
-#include <boost/asio/ip/tcp.hpp>
-
-#include "io/access/client_access.h"
+#include "io/connection/protocol_server.h"
 #include "io/http/web_page_guard.h"
-#include "io/metrics/metrics.h"
-#include "io/net/backend.h"
 #include "io/net/node_admin.h"
 
 namespace vordb::io {
@@ -30,33 +26,15 @@ struct HttpServerOptions {
   HostNames names;
 };
 
-class HttpServer {
+class HttpServer final : public ProtocolServer {
  public:
-  // All references outlive the server. Destroyed after the loop has stopped, or on its thread.
+  // All references outlive the server.
   HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
              const HttpServerOptions& options, ShardMetrics& metrics, ClientAccess& access);
-  ~HttpServer();
-  HttpServer(const HttpServer&) = delete;
-  HttpServer& operator=(const HttpServer&) = delete;
-
-  // Serves an accepted socket of this loop (io/net/listener.h). At max_connections it replaces an
-  // unauthenticated connection; if there is none, it gets an error and is closed.
-  void adopt(boost::asio::ip::tcp::socket socket);
-
-  // The answer to a request. False if no request of this server waits under this id.
-  bool deliver(ClientId client, ClientReply&& reply);
-
-  // Reads no more; each connection closes when its current request is answered.
-  void stop();
-
-  // The same for the connections that were let in by a secret that is withdrawn now.
-  void end_revoked();
-
-  size_t connections() const;
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::shared_ptr<ServerConnection> make_connection(Socket socket, ConnectionPlace place) override;
+  std::string encode_rejection(Rejection reason) override;
 };
 
 }  // namespace vordb::io

@@ -5,25 +5,16 @@
 
 #include "core/base/big_endian.h"
 #include "core/coordinator/coordinator.h"
-#include "io/net/asio.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {
 
-using boost::system::error_code;
-
 namespace {
 
-// Answers in flight of one connection are estimated to stay below this.
-constexpr uint64_t kAnswerBytesInFlight = 8u << 20;
-// Requests that wait for their answers, in bytes, before a connection is read from again.
-constexpr uint64_t kRequestBytesInFlight = 16u << 20;
 // Finished answers that one connection may hold; reads beyond it are refused.
 constexpr uint64_t kAnswerBytesHeld = 32u << 20;
 // What counts as large once memory is short; smaller requests are served whatever others do.
 constexpr uint64_t kLargeBytes = 64u << 10;
-// Output buffers above this are given back after use.
-constexpr size_t kKeptFrameBytes = 256u << 10;
 
 uint64_t bytes_of(const ClientReply& reply) {
   uint64_t bytes = reply.value.size();
@@ -40,95 +31,37 @@ ClientError short_of_memory(std::string message, std::string hint) {
 
 }  // namespace
 
-FrameConnection::FrameConnection(Socket socket, std::shared_ptr<FrameShared> shared,
-                                 ConnectionTable<FrameConnection>::Place place)
-    : socket_(std::move(socket)),
-      shared_(std::move(shared)),
-      place_(place),
-      last_active_us_(steady_us()) {}
-
-FrameConnection::~FrameConnection() = default;
-
-void FrameConnection::start() {
-  shared_->metrics.connection_opened(Protocol::kTcp, plain_);
-  read();
-  update_pool_entry();
-}
-
-void FrameConnection::update_pool_entry() {
-  UnauthenticatedPool& pool = shared_->unauthenticated;
-  if (closed_ || !login_.is_restricted()) {
-    if (pool_id_ == 0) return;
-    if (!closed_) socket_.limit_unsent_bytes(0);
-    return pool.remove(std::exchange(pool_id_, 0));
-  }
-  if (pool_id_ == 0) {
-    socket_.limit_unsent_bytes(UnauthenticatedPool::kUnsentBytesMax);
-    pool_id_ = pool.add(login_.address(), [this] {
-      shared_->metrics.connection_refused(Protocol::kTcp);
-      login_.record_refusal(kNoUser, "connect", "", "evicted before login");
-      shared_from_this()->close();
-    });
-  }
-  pool.set_memory(pool_id_, in_.capacity() + out_.capacity() + writing_.capacity() +
-                                socket_.tls_buffer_bytes(write_active_));
-}
-
 // ---- input ----
 
-void FrameConnection::read() {
-  if (reading_ || closed_ || no_more_input_ || paused()) return;
+bool FrameConnection::prepare_read() {
   size_t wanted = 0;
   if (in_.unused().size() >= kFrameHeaderBytes) {
     wanted = kFrameHeaderBytes + read_big_endian<uint32_t>(in_.unused());
   }
-  if (login_.is_restricted()) {
-    in_.prepare_minimal();
-  } else {
-    in_.prepare(wanted);
-  }
+  reserve_input(wanted);
   const uint64_t over_small = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
   hold(int64_t(over_small) - int64_t(buffer_held_));
   buffer_held_ = over_small;
-  if (buffer_held_ > 0 && shared_->held_bytes > shared_->options.max_held_bytes) {
-    return refuse_and_close(ErrorCode::kUnavailable,
-                            "too much memory is in use for incomplete frames", "try again later");
-  }
-  reading_ = true;
-  socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
-                          [self = shared_from_this()](error_code error, size_t bytes) {
-                            self->reading_ = false;
-                            self->on_read(error, bytes);
-                          });
-}
-
-void FrameConnection::on_read(error_code error, size_t bytes) {
-  if (closed_ || shared_->stopped) return release_if_unused();
-  if (error && error != boost::asio::error::eof) return close();
-  if (error) {
-    no_more_input_ = true;
-  } else {
-    in_.received(bytes);
-    last_active_us_ = steady_us();
-  }
-  go_on();
+  if (buffer_held_ == 0 || frames_.held_bytes <= frames_.options.max_held_bytes) return true;
+  refuse_and_close(ErrorCode::kUnavailable, "too much memory is in use for incomplete frames",
+                   "try again later");
+  return false;
 }
 
 uint32_t FrameConnection::frame_bytes_max() const {
-  return login_.allows_large_requests() ? shared_->options.max_frame_bytes
+  return login_.allows_large_requests() ? frames_.options.max_frame_bytes
                                         : kUnauthenticatedBytesMax;
 }
 
 bool FrameConnection::has_frame() const {
   const std::string_view bytes = in_.unused();
-  if (finishing_ || bytes.size() < kFrameHeaderBytes) return false;
+  if (bytes.size() < kFrameHeaderBytes) return false;
   const uint32_t length = read_big_endian<uint32_t>(bytes);
   return length > frame_bytes_max() || bytes.size() - kFrameHeaderBytes >= length;
 }
 
-void FrameConnection::handle_frames() {
-  handling_ = true;
-  while (!closed_ && !gently_ && !paused() && has_frame()) {
+void FrameConnection::handle_input() {
+  while (!closed_ && !close_after_ && !paused() && has_frame()) {
     const std::string_view bytes = in_.unused();
     const uint32_t length = read_big_endian<uint32_t>(bytes);
     if (length > frame_bytes_max()) {
@@ -138,7 +71,6 @@ void FrameConnection::handle_frames() {
     in_.use(kFrameHeaderBytes + length);
     handle_frame(bytes.substr(kFrameHeaderBytes, length));
   }
-  handling_ = false;
 }
 
 void FrameConnection::refuse_long_frame() {
@@ -147,7 +79,7 @@ void FrameConnection::refuse_long_frame() {
     return refuse_and_close(error.code, error.message, error.hint);
   }
   refuse_and_close(ErrorCode::kTooLarge, "a frame is longer than allowed",
-                   "at most " + std::to_string(shared_->options.max_frame_bytes) + " bytes");
+                   "at most " + std::to_string(frames_.options.max_frame_bytes) + " bytes");
 }
 
 // False: the request was refused.
@@ -155,7 +87,7 @@ bool FrameConnection::log_in(uint32_t request_id, const Credentials& credentials
   std::optional<ClientError> error = login_.log_in(credentials);
   if (!error) return true;
   shared_->metrics.login_failed(Protocol::kTcp);
-  if (login_.has_failed_too_often()) gently_ = no_more_input_ = true;
+  if (login_.has_failed_too_often()) close_after_ = true;
   refuse(request_id, *std::move(error), 0, Operation::kPing, false);
   return false;
 }
@@ -176,7 +108,7 @@ void FrameConnection::handle_frame(std::string_view frame) {
     return refuse(request_id, login_.refuse_stranger(to_string(request.operation)),
                   uint32_t(frame.size()), request.operation, true);
   }
-  if (frame.size() > kLargeBytes && shared_->held_bytes > shared_->options.max_held_bytes) {
+  if (frame.size() > kLargeBytes && frames_.held_bytes > frames_.options.max_held_bytes) {
     return refuse(request_id,
                   short_of_memory("too much is in flight for a large request", "try again later"),
                   uint32_t(frame.size()), request.operation, true);
@@ -194,9 +126,7 @@ void FrameConnection::handle_frame(std::string_view frame) {
   if (shared_->access.users.is_on()) waiting.bucket.assign(coordinator::bucket_named(request));
   requests_bytes_ += waiting.bytes;
   hold(waiting.bytes);
-  request.client = to_client_id({Protocol::kTcp, place_.slot, place_.generation, number});
-  request.connection = connection_of(request.client);
-  shared_->backend.submit(std::move(request));
+  submit(number, std::move(request));
 }
 
 void FrameConnection::refuse(uint32_t request_id, ClientError error, uint32_t bytes,
@@ -217,8 +147,7 @@ void FrameConnection::refuse(uint32_t request_id, ClientError error, uint32_t by
 }
 
 void FrameConnection::refuse_and_close(ErrorCode code, std::string message, std::string hint) {
-  gently_ = true;
-  no_more_input_ = true;
+  close_after_ = true;
   refuse(0,
          {.code = code,
           .outcome = Outcome::kRejected,
@@ -230,9 +159,8 @@ void FrameConnection::refuse_and_close(ErrorCode code, std::string message, std:
 // ---- output ----
 
 bool FrameConnection::too_much_for_now(const ClientReply& reply) const {
-  const uint64_t held = out_.size() + writing_.size() + ring_.held_bytes();
-  if (held < kAnswerBytesHeld && shared_->held_bytes < shared_->options.max_held_bytes)
-    return false;
+  const uint64_t held = unsent_bytes() + ring_.held_bytes();
+  if (held < kAnswerBytesHeld && frames_.held_bytes < frames_.options.max_held_bytes) return false;
   return bytes_of(reply) > kLargeBytes;
 }
 
@@ -260,104 +188,28 @@ bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
   ring_.answer(number, &out_, [&](const FrameRequest& waiting, std::string* out) {
     write_answer(waiting, std::move(reply), out);
   });
-  if (closed_) {
-    release_if_unused();
-  } else if (!handling_) {
-    shared_->ready.add(*this);
-  }
+  after_complete();
   return true;
-}
-
-bool FrameConnection::paused() const {
-  if (login_.is_restricted())
-    return !ring_.empty() || out_.size() + writing_.size() > UnauthenticatedPool::kUnsentBytesMax;
-  if (!ring_.empty() && shared_->backend.saturated()) return true;
-  const FrameServerOptions& options = shared_->options;
-  const uint64_t window =
-      std::min<uint64_t>(ring_.window(kAnswerBytesInFlight), options.max_unanswered);
-  return ring_.size() >= window || out_.size() + writing_.size() > options.max_unsent_bytes ||
-         requests_bytes_ > kRequestBytesInFlight;
-}
-
-void FrameConnection::resume() {
-  if (!closed_ && !shared_->stopped) go_on();
-}
-
-// Whatever has happened: handle what can be handled, write what is ready, then read on or end.
-void FrameConnection::go_on() {
-  const std::shared_ptr<FrameConnection> alive = shared_from_this();
-  handle_frames();
-  flush();
-  if (closed_) return;
-  read();
-  // read() itself may have refused and left an answer to write.
-  flush();
-  update_pool_entry();
-  const bool all_sent = ring_.empty() && out_.empty() && !write_active_;
-  if (!no_more_input_ || !all_sent || (!gently_ && has_frame()) || reading_) return;
-  if (gently_) shared_->closer.close(socket_.release());
-  close();
-}
-
-void FrameConnection::flush() {
-  if (write_active_ || out_.empty() || closed_) return;
-  out_.swap(writing_);
-  write_active_ = true;
-  boost::asio::async_write(socket_, boost::asio::buffer(writing_),
-                           [self = shared_from_this()](error_code error, size_t) {
-                             self->write_active_ = false;
-                             self->on_written(error);
-                           });
-}
-
-void FrameConnection::on_written(error_code error) {
-  if (closed_ || shared_->stopped) return release_if_unused();
-  hold(-int64_t(writing_.size()));
-  writing_.clear();
-  if (login_.is_restricted() || writing_.capacity() > kKeptFrameBytes) std::string().swap(writing_);
-  if (error) return close();
-  last_active_us_ = steady_us();
-  go_on();
 }
 
 // ---- end ----
 
 void FrameConnection::finish() {
-  finishing_ = true;
-  no_more_input_ = true;
-  if (reading_) socket_.end_receiving();
+  // Only a connection that is already closing after an error lingers.
+  if (!close_after_) close_after_ = no_more_input_ = true;
+  cancel_read();
   shared_->ready.add(*this);
 }
 
-void FrameConnection::close() {
-  if (!closed_) {
-    closed_ = true;
-    socket_.close();
-    update_pool_entry();
-    shared_->metrics.connection_closed(Protocol::kTcp, plain_);
-    // The answers of what is still under way are counted when they come, and go nowhere.
-    hold(int64_t(requests_bytes_) - int64_t(held_bytes_));
-  }
-  release_if_unused();
+void FrameConnection::on_closed() {
+  // The answers of what is still under way are counted when they come, and go nowhere.
+  hold(int64_t(requests_bytes_) - int64_t(held_bytes_));
 }
 
 void FrameConnection::hold(int64_t bytes) {
   held_bytes_ += uint64_t(bytes);
   const uint64_t charge = login_.is_restricted() ? 0 : held_bytes_;
-  shared_->held_bytes += charge - std::exchange(charged_bytes_, charge);
-}
-
-void FrameConnection::check_idle(uint64_t now_us) {
-  update_pool_entry();  // a partial TLS record does not complete a read
-  const uint64_t limit_us = shared_->options.idle_timeout_ms * 1000;
-  const bool waits_for_us = !ring_.empty() && !write_active_;
-  if (limit_us != 0 && !closed_ && !waits_for_us && now_us > last_active_us_ + limit_us) close();
-}
-
-void FrameConnection::release_if_unused() {
-  if (released_ || !closed_ || reading_ || write_active_ || !ring_.empty()) return;
-  released_ = true;
-  shared_->table.release(place_);
+  frames_.held_bytes += charge - std::exchange(charged_bytes_, charge);
 }
 
 }  // namespace vordb::io

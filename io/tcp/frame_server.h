@@ -10,11 +10,7 @@
 #include <cstdint>
 #include <memory>
 
-#include <boost/asio/ip/tcp.hpp>
-
-#include "io/access/client_access.h"
-#include "io/metrics/metrics.h"
-#include "io/net/backend.h"
+#include "io/connection/protocol_server.h"
 
 namespace vordb::io {
 
@@ -29,34 +25,15 @@ struct FrameServerOptions {
       256ull << 20;  // of all connections: incomplete frames, and requests or answers in flight
 };
 
-class FrameServer {
+class FrameServer final : public ProtocolServer {
  public:
-  // All references outlive the server. Destroyed after the loop has stopped, or on
-  // its thread.
+  // All references outlive the server.
   FrameServer(boost::asio::io_context& loop, Backend& backend, FrameServerOptions options,
               ShardMetrics& metrics, ClientAccess& access);
-  ~FrameServer();
-  FrameServer(const FrameServer&) = delete;
-  FrameServer& operator=(const FrameServer&) = delete;
-
-  // Serves an accepted socket of this loop (io/net/listener.h). At max_connections it replaces an
-  // unauthenticated connection; if there is none, it gets an error and is closed.
-  void adopt(boost::asio::ip::tcp::socket socket);
-
-  // The answer to a request. False if no request of this server waits under this id.
-  bool deliver(ClientId client, ClientReply&& reply);
-
-  // Reads no more; each connection closes when what it has asked is answered and sent.
-  void stop();
-
-  // The same for the connections that were let in by a secret that is withdrawn now.
-  void end_revoked();
-
-  size_t connections() const;
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::shared_ptr<ServerConnection> make_connection(Socket socket, ConnectionPlace place) override;
+  std::string encode_rejection(Rejection reason) override;
 };
 
 }  // namespace vordb::io

@@ -1,0 +1,60 @@
+// The protocol-independent part of a server on one shard: TLS handshakes, the connection limit,
+// reply routing, timeout checks and shutdown. Except for the constructor, used by the loop's thread
+// only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include <boost/asio/steady_timer.hpp>
+
+#include "io/connection/server_connection.h"
+
+namespace vordb::io {
+
+class ProtocolServer {
+ public:
+  // Must run on the loop's thread, or after the loop has stopped.
+  virtual ~ProtocolServer();
+  ProtocolServer(const ProtocolServer&) = delete;
+  ProtocolServer& operator=(const ProtocolServer&) = delete;
+
+  // Serves an accepted socket of this loop (io/net/listener.h). At max_connections it replaces an
+  // unauthenticated connection; if there is none, it gets an error and is closed.
+  void adopt(boost::asio::ip::tcp::socket socket);
+
+  // Routes a reply to its connection. Returns false if no request with this id is in flight here.
+  bool deliver(ClientId client, ClientReply&& reply);
+
+  // Stops reading. Each connection closes once its requests in flight have their responses written.
+  void stop();
+
+  // Like stop(), but only for connections that logged in with a secret that has been revoked.
+  void end_revoked();
+
+  size_t connections() const { return shared_->table.count(); }
+
+ protected:
+  enum class Rejection : uint8_t { kTooManyConnections, kTlsRequired };
+
+  explicit ProtocolServer(std::shared_ptr<ServerShared> shared);
+
+  virtual std::shared_ptr<ServerConnection> make_connection(Socket socket,
+                                                            ConnectionPlace place) = 0;
+  // Returns the bytes to send to a rejected client before its socket is closed.
+  virtual std::string encode_rejection(Rejection reason) = 0;
+
+  const std::shared_ptr<ServerShared> shared_;
+
+ private:
+  void serve(Socket socket);
+  void reject(Socket socket, Rejection reason);
+  void sweep_later();
+
+  boost::asio::steady_timer sweep_;
+  size_t accepting_ = 0;  // clients in the TlsAcceptor
+  bool finishing_ = false;
+};
+
+}  // namespace vordb::io

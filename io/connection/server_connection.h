@@ -1,0 +1,167 @@
+// The protocol-independent part of a client connection: socket I/O, backpressure, limits before
+// login, the idle timeout and closing. A protocol derives from PipelinedConnection and supplies
+// parsing and responses. Used by the loop's thread only.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "core/wire/client_codec.h"
+#include "io/access/client_access.h"
+#include "io/metrics/metrics.h"
+#include "io/net/connection_table.h"
+#include "io/net/frame_buffer.h"
+#include "io/net/gentle_closer.h"
+#include "io/net/reply_ring.h"
+#include "io/net/resume_queue.h"
+
+namespace vordb::io {
+
+class ServerConnection;
+using ConnectionPlace = ConnectionTable<ServerConnection>::Place;
+
+struct ConnectionLimits {
+  uint32_t max_connections = 0;
+  uint32_t max_frame_bytes = 16u << 20;  // passed to ClientCodec
+  uint64_t idle_timeout_ms = 0;          // 0 disables the timeout
+  uint64_t request_timeout_ms = 0;       // see check_request_time(); 0 disables the timeout
+  size_t kept_buffer_bytes = 0;          // larger output buffers are freed after use
+  // A connection stops reading at any of these limits.
+  uint32_t max_unanswered = 0;      // requests in flight
+  uint64_t max_request_bytes = 0;   // their total size
+  uint64_t max_response_bytes = 0;  // the estimated total size of their responses
+  uint64_t max_unsent_bytes = 0;    // responses that are not yet written
+};
+
+// State shared by a server and its connections, which can outlive the server.
+struct ServerShared {
+  ServerShared(boost::asio::io_context& io, Backend& to, ShardMetrics& counts, ClientAccess& checks,
+               Protocol served, const ConnectionLimits& with)
+      : loop(io), backend(to), metrics(counts), access(checks), protocol(served), limits(with) {
+    codec.observe([this](std::string_view constraint) { backend.violated(constraint); });
+  }
+
+  boost::asio::io_context& loop;
+  Backend& backend;
+  ShardMetrics& metrics;
+  ClientAccess& access;
+  const Protocol protocol;
+  const ConnectionLimits limits;
+  ClientCodec codec{limits.max_frame_bytes};
+  GentleCloser closer{closing_max(limits.max_connections)};
+  UnauthenticatedPool unauthenticated;
+  ConnectionTable<ServerConnection> table;
+  ResumeQueue<ServerConnection> ready{loop};
+  bool stopped = false;  // the server is destroyed: pending handlers do nothing
+};
+
+// Lives until it is closed, its socket operations have completed, and its requests have responses.
+class ServerConnection : public Resumable, public std::enable_shared_from_this<ServerConnection> {
+ public:
+  virtual ~ServerConnection() = default;
+
+  void start();
+  // Delivers the reply to request `number`. Returns false if that request is not in flight.
+  virtual bool complete(uint32_t number, ClientReply&& reply) = 0;
+  // Calls go_on() unless the server has been destroyed.
+  void resume();
+  // Stops reading, and closes once the requests in flight have their responses written.
+  virtual void finish() = 0;
+  void end_if_revoked();
+  void close();
+  // Enforces the timeouts.
+  void check_time(uint64_t now_us);
+
+ protected:
+  ServerConnection(Socket socket, std::shared_ptr<ServerShared> shared, ConnectionPlace place);
+
+  // Parses and submits requests from in_ until it needs more input or paused() is true.
+  virtual void handle_input() = 0;
+  // Called before each read; must call reserve_input(), or return false to skip the read.
+  virtual bool prepare_read() = 0;
+  // Enforces a deadline on a partly received request. Returns false if the idle timeout applies.
+  virtual bool check_request_time(uint64_t /*now_us*/) { return false; }
+  // Memory that the parser holds in addition to in_. It counts towards the limits before login.
+  virtual size_t parser_bytes() const { return 0; }
+  virtual void on_sent(size_t /*bytes*/) {}
+  virtual void on_closed() {}
+  // Implemented by PipelinedConnection.
+  virtual bool paused() const = 0;
+  virtual bool has_unanswered() const = 0;
+
+  // Handles buffered input, writes pending output, then reads more or closes.
+  void go_on();
+  // `wanted` is the size of the incomplete request, or 0 if unknown.
+  void reserve_input(size_t wanted);
+  // Sets the ids by which the reply to request `number` is routed back, and submits the request.
+  void submit(uint32_t number, ClientRequest&& request) {
+    request.client = to_client_id({shared_->protocol, place_.slot, place_.generation, number});
+    request.connection = connection_of(request.client);
+    shared_->backend.submit(std::move(request));
+  }
+  // Must end complete(). Schedules the write; may destroy a closed connection.
+  void after_complete();
+  void flush();
+  // Completes a pending read as if the client had shut down its sending side.
+  void cancel_read() {
+    if (reading_) socket_.end_receiving();
+  }
+  size_t unsent_bytes() const { return out_.size() + writing_.size(); }
+  static bool has_expired(uint64_t since_us, uint64_t timeout_ms, uint64_t now_us) {
+    return timeout_ms != 0 && now_us > since_us + timeout_ms * 1000;
+  }
+
+  Socket socket_;
+  const std::shared_ptr<ServerShared> shared_;
+  Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
+  FrameBuffer in_;
+  std::string out_;              // responses to write
+  uint64_t requests_bytes_ = 0;  // of requests in flight
+  uint64_t last_active_us_;
+  bool no_more_input_ = false;  // the receiving side has ended; buffered input is still handled
+  bool close_after_ = false;    // no more requests; the close lingers unless no_more_input_ is set
+  bool closed_ = false;
+
+ private:
+  void read();
+  void on_read(boost::system::error_code error, size_t bytes);
+  void on_written(boost::system::error_code error);
+  void update_pool_entry();
+  void release_if_unused();
+
+  const ConnectionPlace place_;
+  const bool plain_ = !socket_.is_encrypted();
+  UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
+  std::string writing_;                  // responses being written
+  bool reading_ = false;
+  bool write_active_ = false;
+  bool handling_ = false;  // inside handle_input(); responses are written when it returns
+  bool released_ = false;
+};
+
+// Adds the requests in flight and the backpressure policy. Request is the protocol's state for one
+// request (io/net/reply_ring.h).
+template <typename Request>
+class PipelinedConnection : public ServerConnection {
+ protected:
+  using ServerConnection::ServerConnection;
+
+  bool paused() const final {
+    if (login_.is_restricted())
+      return !ring_.empty() || unsent_bytes() > UnauthenticatedPool::kUnsentBytesMax;
+    if (!ring_.empty() && shared_->backend.saturated()) return true;
+    const ConnectionLimits& limits = shared_->limits;
+    const uint64_t window =
+        std::min<uint64_t>(ring_.window(limits.max_response_bytes), limits.max_unanswered);
+    return ring_.size() >= window || unsent_bytes() > limits.max_unsent_bytes ||
+           requests_bytes_ > limits.max_request_bytes;
+  }
+  bool has_unanswered() const final { return !ring_.empty(); }
+
+  ReplyRing<Request> ring_;
+};
+
+}  // namespace vordb::io
