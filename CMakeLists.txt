@@ -39,6 +39,7 @@ vordb_library(vordb_core core EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADER
   PUBLIC vordb_proto xxhash::xxhash sodium::sodium
          absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
          absl::inlined_vector absl::span absl::status absl::statusor absl::strings)
+target_include_directories(vordb_core SYSTEM PUBLIC "${VORDB_UTFCPP_INCLUDE}")
 vordb_compile_rules()
 vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
   PUBLIC vordb_core rocksdb::rocksdb Boost::headers OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog

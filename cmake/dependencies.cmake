@@ -60,6 +60,11 @@ vordb_find_package(CLI11 libcli11-dev CONFIG)
 vordb_find_library(xxhash libxxhash-dev xxhash.h xxhash)
 vordb_find_library(sodium libsodium-dev sodium.h sodium)
 vordb_find_library(rocksdb librocksdb-dev rocksdb/db.h ${rocksdb_library})
+# Header-only. The name of its CMake target differs between versions 3 and 4.
+find_path(VORDB_UTFCPP_INCLUDE utf8cpp/utf8/core.h)
+if(NOT VORDB_UTFCPP_INCLUDE)
+  string(APPEND missing "  utfcpp (Debian: libutfcpp-dev)\n")
+endif()
 
 if(VORDB_JEMALLOC)
   set(needed_by ", or configure with -DVORDB_JEMALLOC=OFF")
