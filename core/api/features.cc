@@ -8,11 +8,11 @@
 
 namespace vordb {
 
-Features program_features() {
-  return {std::string(kCalls), std::string(kShortReplicas), std::string(kUsers)};
-}
+// No code checks "calls" or "short-replicas". They stay in the list because stored configurations
+// have them enabled, and a node that lacks an enabled feature does not start.
+Features program_features() { return {"calls", "short-replicas", std::string(kUsers)}; }
 
-Features former_features() { return {}; }
+Features former_features() { return lacking(program_features(), {std::string(kUsers)}); }
 
 bool has(const Features& features, std::string_view name) {
   return std::find(features.begin(), features.end(), name) != features.end();

@@ -12,14 +12,10 @@ namespace vordb {
 
 using Features = std::vector<std::string>;  // ascending
 
-// Messages between nodes write out each replica id only once (core/wire/peer_wire.h).
-inline constexpr std::string_view kShortReplicas = "short-replicas";
-// Missing members are called at every address where they may be (core/cluster/contacts.h).
-inline constexpr std::string_view kCalls = "calls";
 // The configuration holds users (core/cluster/user_changes.h).
 inline constexpr std::string_view kUsers = "users";
 
-// The features of this program, and of the version before it, with which tests of an upgrade begin.
+// The features of this program, and the subset without kUsers with which upgrade tests begin.
 Features program_features();
 Features former_features();
 

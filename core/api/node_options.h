@@ -15,7 +15,7 @@ struct NodeOptions {
   std::string node_id = "node1";
   std::string address;  // host:port at which peers reach the node
   std::string zone;
-  Features features;                    // of the program, ascending; none: of the first version
+  Features features;                    // of the program, ascending
   std::vector<std::string> seed_nodes;  // for a first start: the node joins through one of them
   // For a first start, instead of seeds: these members, with this node, found one cluster
   // (core/cluster/founding.h).

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/membership.h"
-#include "core/cluster/quorum.h"
 #include "core/cluster/shard_start.h"
 #include "core/env/membership_knobs.h"
 #include "core/env/vnode_knobs.h"
@@ -40,15 +39,13 @@ bool Membership::is_missing(const Member& member, const Turn& turn) const {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const Patience limits = patience(turn);
   if (!heartbeats_.hears(member.node, now_us, limits)) return true;
-  if (!has(member.features, kCalls)) return false;
   const bool follows = recognition_.is_followed_by(member.node, now_us, limits);
   return !lives_.find(member.node) || (!recognition_.is_accepted() && !follows);
 }
 
 void Membership::call_missing(Turn& turn) {
-  if (!has(options_.features, kCalls)) return;
   std::set<std::string> where = contacts_.hints();
-  std::set<std::string> answering, former;
+  std::set<std::string> answering;
   // The first call already reports the member's last known start, so that a stale disk is detected
   // even if no response can get through.
   std::map<std::string, NodeNumber> expected;
@@ -60,18 +57,14 @@ void Membership::call_missing(Turn& turn) {
     where.insert(address_of(m));
     if (m.node == self_) continue;
     expected[address_of(m)] = m.node;
-    if (!has(m.features, kCalls)) former.insert(address_of(m));
     if (is_missing(m, turn)) continue;
     ++here;
     answering.insert(address_of(m));
   }
   if (here == members) return contacts_.all_are_here();
-  // Programs of before calls refuse them with a warning. Without a majority that does not matter.
-  const bool lost = !is_majority(here, members) &&
-                    heartbeats_.is_past_start(turn.env.clock.monotonic_us(), patience(turn));
   for (const std::string& address : where) {
     if (address == options_.address || answering.contains(address)) continue;
-    if (lost || !former.contains(address)) send_call({address, expected[address]}, turn);
+    send_call({address, expected[address]}, turn);
   }
 }
 

@@ -246,18 +246,15 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
     return refuse(ErrorCode::kUnavailable, "a member of this name was heard a moment ago");
   }
   if (changes_.admits(request.nonce())) return;
-  NodeNumber replaces = namesake ? namesake->node : 0;
+  const pb::Invitation& invitation = request.invitation();
+  if (!contacts_.asked_us(request.address(), invitation.question(), now_us))
+    return invite(request, namesake ? namesake->node : 0, turn);
   const Features features(request.features().begin(), request.features().end());
-  if (has(features, kCalls)) {
-    const pb::Invitation& invitation = request.invitation();
-    if (!contacts_.asked_us(request.address(), invitation.question(), now_us))
-      return invite(request, replaces, turn);
-    replaces = invitation.replaces();
-  }
   ChainOperation operation;
   operation.kind = ChainOperation::Kind::kAdmit;
-  operation.joiner = {request.node_id(), request.address(), request.zone(), request.ring_size(),
-                      request.nonce(),   features,          replaces};
+  operation.joiner = {request.node_id(),    request.address(), request.zone(),
+                      request.ring_size(),  request.nonce(),   features,
+                      invitation.replaces()};
   enqueue(std::move(operation),
           {Requester::Kind::kJoiner, request.nonce(), 0, request.reply_address()}, turn);
   deliver_to_self(turn);

@@ -96,7 +96,6 @@ void Membership::step(const Letter& letter, Turn& turn) {
     return;
   }
   heard(letter.by, from, message.epoch(), turn);
-  if (body.has_heartbeat()) recognition_.spoke(from, turn.env.clock.monotonic_us());
   // What was chosen holds for every member, whoever tells it. Nothing else counts that was sent to
   // a member that had this address before, or by a life that this node does not follow.
   if (body.has_news()) receive_news(body.news(), message.epoch(), from, turn);
@@ -254,9 +253,7 @@ pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
 void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
   pb::ClusterMessage body;
   *body.mutable_heartbeat() = heartbeat(to, turn);
-  const Member* member = current_->member(to);
-  if (member && has(member->features, kCalls))
-    body.mutable_heartbeat()->set_serves(recognition_.serves());
+  body.mutable_heartbeat()->set_serves(recognition_.serves());
   send(to, std::move(body), turn);
 }
 

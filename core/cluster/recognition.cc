@@ -39,8 +39,6 @@ void Recognition::begin_anew(uint64_t now_us) {
   for (auto& [node, other] : others_) other.followed_us = 0;
 }
 
-void Recognition::spoke(NodeNumber node, uint64_t now_us) { others_[node].spoke_us = now_us; }
-
 void Recognition::told(NodeNumber node, Word word) { others_[node].word = std::move(word); }
 
 void Recognition::follows(NodeNumber node, uint64_t asked_us) {
@@ -56,7 +54,6 @@ bool Recognition::is_followed_by(NodeNumber node, uint64_t now_us, const Patienc
 void Recognition::hear(NodeNumber from, NodeNumber self, const pb::Call& call,
                        std::optional<uint64_t> asked_us, uint64_t now_us) {
   if (call.is_copy()) return;
-  spoke(from, now_us);
   const pb::KnownLife& said = call.receiver();
   // The report may be meant for another member that had this address before.
   if (said.node() != self) return;
@@ -98,9 +95,6 @@ Recognition::Stand Recognition::stand_of(const Member& member, uint64_t now_us,
                                          const Patience& patience) const {
   if (is_followed_by(member.node, now_us, patience)) return Stand::kFollows;
   const auto at = others_.find(member.node);
-  const uint64_t spoke_us = at == others_.end() ? 0 : at->second.spoke_us;
-  // A program without calls cannot say which life it follows.
-  if (!has(member.features, kCalls) && spoke_us > since_us_) return Stand::kFollows;
   // A member that cannot receive calls, or cannot store their result, may send heartbeats
   // indefinitely. Only its responses extend the wait.
   const uint64_t responded_us = at == others_.end() ? 0 : at->second.responded_us;

@@ -77,8 +77,6 @@ class Recognition {
   // Waits as if the node had just started.
   void begin_anew(uint64_t now_us);
 
-  // A sign of life from a member with a disk that is no copy.
-  void spoke(NodeNumber node, uint64_t now_us);
   // The member responded to a call and named the start that it follows, this one or another.
   void record_response(NodeNumber node, uint64_t now_us) { others_[node].responded_us = now_us; }
   // The member's call. `asked_us`: when this node asked the question that it answers.
@@ -118,11 +116,10 @@ class Recognition {
   bool gives_early_times(const Now& now) const;
 
   struct Other {
-    uint64_t spoke_us = 0;
     uint64_t responded_us = 0;
     uint64_t followed_us = 0;  // when it was asked
     Word word;
-    VORDB_FIELDS(Other, spoke_us, responded_us, followed_us, word)
+    VORDB_FIELDS(Other, responded_us, followed_us, word)
   };
   DiskLife life_;
   Service service_;

@@ -20,7 +20,6 @@ struct Members {
       member.node = node;
       member.admitted = node;
       member.status = MemberStatus::kUp;
-      member.features = program_features();
       configuration.members.push_back(member);
     }
     recognition.stood_still(100, kLimits);
@@ -31,7 +30,6 @@ struct Members {
   }
   void say(NodeNumber node, Recognition::Word word, uint64_t now_us) {
     word.said_us = now_us;
-    recognition.spoke(node, now_us);
     recognition.told(node, word);
   }
 
@@ -55,8 +53,6 @@ TEST_CASE("recognition: who is silent is waited for, and then a majority must fo
   of.recognition.follows(2, 180);
   CHECK(of.at(190) == Verdict::kServesData);
   of.recognition.follows(3, 180);
-  CHECK(of.at(190) == Verdict::kServes);
-  of.recognition.spoke(4, 150);  // a one-way link
   CHECK(of.at(190) == Verdict::kServes);
   of.recognition.record_response(4, 150);  // it is there, and follows another start
   CHECK(of.at(190) == Verdict::kWaits);

@@ -254,7 +254,7 @@ absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options
   if (status = read_configuration(env, &state); !status.ok()) return status;
   if (node.outdated()) {
     state.service = Service::kNothing;
-  } else if (env.knobs.membership.hold_intervals != 0 && has(options.features, kCalls) &&
+  } else if (env.knobs.membership.hold_intervals != 0 &&
              state.configuration->has_others(state.node)) {
     state.service = Service::kHeld;
   }

@@ -30,7 +30,7 @@ struct Peers {
   uint64_t epoch = 0;
   NodeNumber self = 0;
   uint64_t incarnation = 0;
-  uint64_t life = 0;  // of this start (core/cluster/lives.h); 0: the program names none
+  uint64_t life = 0;  // of this start (core/cluster/lives.h)
   // Removed members too: they are told that they were removed, and may still have data for others.
   std::map<NodeNumber, std::string> addresses;
 };

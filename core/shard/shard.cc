@@ -99,7 +99,7 @@ struct Shard::Call final : LocalVnodes {
     peers.epoch = configuration.epoch;
     peers.self = s.started.node;
     peers.incarnation = s.started.incarnation;
-    if (has(s.options->features, kCalls)) peers.life = s.started.life.now.id;
+    peers.life = s.started.life.now.id;
     for (const auto& [node, found] : s.found) peers.addresses[node] = found.address;
     for (const Member& member : configuration.members)
       peers.addresses.try_emplace(member.node, member.address);
@@ -170,7 +170,7 @@ struct Shard::Call final : LocalVnodes {
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
     env.telemetry.sent(to.kind, uint8_t(kTagMessages + message.index()));
-    put_in_form(wire_form(*s.options, *s.configuration, node), &out);
+    put_in_form(wire_form(*s.configuration, node), &out);
     env.network.send(node, out);
   }
 

@@ -90,9 +90,7 @@ void Part::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
   message.set_epoch(vnode.roles.epoch);
   message.set_pv(vnode.roles.pv);
   if (!message.has_places()) to_pb(vnode.self, message.mutable_from_replica());
-  const auto form_for = [&](NodeNumber node) {
-    return wire_form(turn.options, turn.configuration, node);
-  };
+  const auto form_for = [&](NodeNumber node) { return wire_form(turn.configuration, node); };
   const auto is_short = [&](NodeNumber node) { return form_for(node) == WireForm::kShort; };
   if (std::all_of(to.begin(), to.end(), is_short)) {
     put_in_form(WireForm::kShort, &message);

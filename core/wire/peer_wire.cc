@@ -171,11 +171,8 @@ bool lengthen(pb::PeerMessage* message) {
 
 }  // namespace
 
-WireForm wire_form(const NodeOptions& own, const Configuration& configuration, NodeNumber to) {
-  const Member* receiver = configuration.member(to);
-  const bool reads = has(configuration.features_on, kShortReplicas) && receiver != nullptr &&
-                     has(receiver->features, kShortReplicas) && has(own.features, kShortReplicas);
-  return reads ? WireForm::kShort : WireForm::kFull;
+WireForm wire_form(const Configuration& configuration, NodeNumber to) {
+  return configuration.member(to) ? WireForm::kShort : WireForm::kFull;
 }
 
 void put_in_form(WireForm form, pb::PeerMessage* message) {
@@ -190,16 +187,11 @@ void put_in_form(WireForm form, pb::PeerMessage* message) {
   if (each.any) message->set_has_places(true);
 }
 
-absl::Status read_peer_message(std::string_view bytes, const Features& own,
-                               pb::PeerMessage* message) {
+absl::Status read_peer_message(std::string_view bytes, pb::PeerMessage* message) {
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
     return absl::InvalidArgumentError("a message is not understood");
   }
   if (!message->has_places()) return absl::OkStatus();
-  if (!has(own, kShortReplicas)) {
-    return absl::InvalidArgumentError(
-        "a message came in a form that this program does not read: short-replicas");
-  }
   if (!lengthen(message)) {
     return absl::InvalidArgumentError("a message names a replica by a place that it does not have");
   }

@@ -61,7 +61,6 @@ Configuration configuration() {
   for (NodeNumber node = 1; node <= 3; ++node) {
     members[node - 1].node = node;
     members[node - 1].node_id = "n" + std::to_string(node);
-    members[node - 1].features = program_features();
   }
   return found_cluster(std::string(16, 'c'), 4, members, BucketConfig{});
 }
@@ -77,21 +76,15 @@ TEST_CASE("peer wire: a replicated write is a sixth shorter, and means the same"
   CHECK(brief.ByteSizeLong() * 6 <= full.ByteSizeLong() * 5);
   put_in_form(WireForm::kShort, &brief);  // is that already
   pb::PeerMessage read;
-  REQUIRE(read_peer_message(brief.SerializeAsString(), program_features(), &read).ok());
+  REQUIRE(read_peer_message(brief.SerializeAsString(), &read).ok());
   CHECK(read.SerializeAsString() == full.SerializeAsString());
-  // For a member that reads the short form, then for one that does not.
   put_in_form(WireForm::kFull, &brief);
   CHECK(brief.SerializeAsString() == full.SerializeAsString());
 }
 
-TEST_CASE("peer wire: who does not have the feature refuses the short form and names it") {
+TEST_CASE("peer wire: validation rejects a message that is still in the short form") {
   pb::PeerMessage message = replicated_write();
   put_in_form(WireForm::kShort, &message);
-  pb::PeerMessage read;
-  const absl::Status status =
-      read_peer_message(message.SerializeAsString(), former_features(), &read);
-  CHECK(status.message() ==
-        "a message came in a form that this program does not read: short-replicas");
   CHECK_FALSE(check_peer_message(message).ok());
 }
 
@@ -102,9 +95,7 @@ TEST_CASE("peer wire: a place that is none, or that says more, is refused") {
   pb::ReplicaId* dot =
       message.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot()->mutable_replica();
   REQUIRE(dot->place() == 1);
-  const auto refused = [&] {
-    return !read_peer_message(message.SerializeAsString(), program_features(), &read).ok();
-  };
+  const auto refused = [&] { return !read_peer_message(message.SerializeAsString(), &read).ok(); };
   CHECK_FALSE(refused());
   dot->set_place(4);
   CHECK(refused());
@@ -132,27 +123,13 @@ TEST_CASE("peer wire: more replicas than have places are spelt out") {
   const std::string brief = message.SerializeAsString();
   CHECK(brief.size() < full.size());
   pb::PeerMessage read;
-  REQUIRE(read_peer_message(brief, program_features(), &read).ok());
+  REQUIRE(read_peer_message(brief, &read).ok());
   CHECK(read.SerializeAsString() == full);
 }
 
-TEST_CASE("peer wire: only who has the feature is sent the short form, once it is on") {
-  NodeOptions own;
-  own.features = program_features();
-  Configuration all = configuration();
-  CHECK(wire_form(own, all, 2) == WireForm::kShort);
-  CHECK(wire_form(own, all, 9) == WireForm::kFull);
-  Configuration off = all;
-  off.features_on.clear();
-  CHECK(wire_form(own, off, 2) == WireForm::kFull);
-  // A leaving member may lack features that are on.
-  Configuration leaving = all;
-  leaving.members[1].features.clear();
-  leaving.members[1].status = MemberStatus::kLeaving;
-  CHECK(wire_form(own, leaving, 2) == WireForm::kFull);
-  CHECK(wire_form(own, leaving, 3) == WireForm::kShort);
-  own.features = former_features();
-  CHECK(wire_form(own, all, 2) == WireForm::kFull);
+TEST_CASE("peer wire: members are sent the short form") {
+  CHECK(wire_form(configuration(), 2) == WireForm::kShort);
+  CHECK(wire_form(configuration(), 9) == WireForm::kFull);
 }
 
 TEST_CASE("peer wire: a field that is not known is refused, wherever it is") {

@@ -322,7 +322,7 @@ TEST_CASE("samples: every message between nodes has one, and it passes the check
     const std::string name = "peer/" + row.name();
     check_wire(name, peer_message(row));
     pb::PeerMessage read;
-    REQUIRE(read_peer_message(read_sample(kFolder + name + ".txt").bytes, {}, &read).ok());
+    REQUIRE(read_peer_message(read_sample(kFolder + name + ".txt").bytes, &read).ok());
     CHECK_MESSAGE(check_peer_message(read) == absl::OkStatus(), name);
   }
 }
@@ -337,7 +337,7 @@ TEST_CASE("samples: the short form of a message means what its full form says") 
     check_wire(name, brief);
     const Sample sample = read_sample(kFolder + name + ".txt");
     pb::PeerMessage read;
-    REQUIRE(read_peer_message(sample.bytes, program_features(), &read).ok());
+    REQUIRE(read_peer_message(sample.bytes, &read).ok());
     CHECK(check_peer_message(read) == absl::OkStatus());
     put_in_form(WireForm::kShort, &read);
     CHECK(read.SerializeAsString() == sample.bytes);

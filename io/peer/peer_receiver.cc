@@ -247,8 +247,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       // Who got the last message may have taken it over.
       if (!received_.arena) received_.arena = std::make_unique<MessageArena>(kArenaBytes);
       received_.message = received_.arena->make<pb::PeerMessage>(bytes.size());
-      const absl::Status read =
-          read_peer_message(bytes, shared.options.features, received_.message);
+      const absl::Status read = read_peer_message(bytes, received_.message);
       if (!read.ok()) return refuse_bytes(std::string(read.message()));
       const bool known = received_.message->body_case() != pb::PeerMessage::BODY_NOT_SET;
       const std::optional<uint16_t> shard =

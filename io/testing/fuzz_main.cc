@@ -117,8 +117,7 @@ struct PeerPort {
   }
   void on_message() const { VORDB_ASSERT(!shared->security.is_on(), "a stranger is no node"); }
 
-  std::shared_ptr<PeerShared> shared =
-      std::make_shared<PeerShared>(PeerOptions{.features = program_features()}, "n", kSilentLog);
+  std::shared_ptr<PeerShared> shared = std::make_shared<PeerShared>(PeerOptions{}, "n", kSilentLog);
   PeerReceiver receiver{
       loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
 };

@@ -68,7 +68,7 @@ class Node : Clock, Network, Random, Telemetry {
 
   void take(const Delivery& by, const std::string& bytes) {
     auto* message = arena_.make<pb::PeerMessage>(bytes.size());
-    const absl::Status read = read_peer_message(bytes, options_.features, message);
+    const absl::Status read = read_peer_message(bytes, message);
     VORDB_ASSERT(read.ok(), "nodes understand one another");
     shard_.on_peer_message(by, *message, env_);
   }

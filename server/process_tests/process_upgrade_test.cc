@@ -12,7 +12,7 @@ namespace vordb::server::process_upgrade_test {
 namespace {
 
 constexpr int kAgreeMs = 30000;
-const char* const kOff = R"("features":[]})";
+const char* const kOff = R"("features":["calls","short-replicas"]})";
 const char* const kOn = R"("features":["calls","short-replicas","users"]})";
 
 // While it lives, programs that are started run as the former version.
@@ -67,9 +67,7 @@ TEST_CASE("three nodes are upgraded one by one under load, and nothing acknowled
   cluster.node(3).signal(SIGTERM);
   CHECK(cluster.node(3).wait() == 0);
   CHECK(has(refused_start(cluster.node(3)),
-            "the cluster has switched on calls, short-replicas, users, which this node's program "
-            "does not "
-            "have"));
+            "the cluster has switched on users, which this node's program does not have"));
   cluster.start(3);
   cluster.settle({1, 2, 3});
 }
@@ -86,7 +84,7 @@ TEST_CASE("a node of the former version cannot join a cluster that has gone on, 
       "POST", "/admin/join", R"({"seed_node":")" + cluster.node(1).cluster_address() + R"("})",
       40000);
   CHECK(answer.status == 409);
-  CHECK_MESSAGE(has(answer.body, "has switched on calls, short-replicas, users"), answer.body);
+  CHECK_MESSAGE(has(answer.body, "has switched on users"), answer.body);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "core/base/assert.h"
 #include "core/env/knobs.h"
 #include "core/storage/record_keys.h"
+#include "core/wire/testing/full_form.h"
 
 namespace vordb::sim::explore {
 
@@ -49,7 +50,7 @@ class SmallCluster::Interfaces final : public Clock,
   void send(NodeNumber to, const pb::PeerMessage& message) override {
     const auto& addresses = cluster_.nodes_[node_]->addresses;
     const auto at = addresses.find(to);
-    if (at != addresses.end()) cluster_.post(node_, at->second, to, message);
+    if (at != addresses.end()) cluster_.post(node_, at->second, to, in_full_form(message));
   }
   void send_to(std::string_view address, const pb::PeerMessage& message) override {
     cluster_.post(node_, address, 0, message);

@@ -5,6 +5,7 @@
 #include "core/base/assert.h"
 #include "core/cluster/configuration.h"
 #include "core/wire/peer_codec.h"
+#include "core/wire/testing/full_form.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::sim {
@@ -82,7 +83,7 @@ ClusterLab::Interfaces::Interfaces(ClusterLab& lab, Node& node)
 
 void ClusterLab::Interfaces::send(NodeNumber to, const pb::PeerMessage& message) {
   const auto at = addresses_.find(to);
-  if (at != addresses_.end()) lab_.send(node_.index, at->second, to, message);
+  if (at != addresses_.end()) lab_.send(node_.index, at->second, to, in_full_form(message));
 }
 
 void ClusterLab::Interfaces::send_to(std::string_view address, const pb::PeerMessage& message) {

@@ -15,13 +15,10 @@ void SimNode::take_peer_message(const Event& event) {
   const std::optional<PeerBytes> arrived = host_->take_peer_message(event);
   pb::PeerMessage message;
   if (!arrived) return;
-  if (const absl::Status read = read_peer_message(arrived->bytes, options_.features, &message);
-      !read.ok()) {
+  if (const absl::Status read = read_peer_message(arrived->bytes, &message); !read.ok()) {
     return host_->findings().violated(Property::kMessagesExpected,
                                       name_ + ": " + std::string(read.message()));
   }
-  // Such a program refuses what it does not know.
-  if (is_former() && message.cluster_message().has_call()) return;
   const ActorKind kind = peer_target(message);
   uint32_t first = 0;
   uint32_t shards = 1;

@@ -183,7 +183,7 @@ class Lab {
     node.used = started->configuration;
     node.number = started->node;
     node.paused = started->service != Service::kFull;
-    node.life = has(node.options.features, kCalls) ? started->life.now.id : 0;
+    node.life = started->life.now.id;
     node.found = started->lives.found();
     node.suspected.clear();
     node.membership.emplace(*started, node.options);

@@ -12,6 +12,7 @@
 #include "core/cluster/configuration.h"
 #include "core/shard/testing/shard_lab.h"
 #include "core/storage/hlc_upper_bounds.h"
+#include "core/wire/testing/full_form.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::sim::shard_quarantine_test {
@@ -42,7 +43,7 @@ struct Node final : Clock, Network, Random, Telemetry {
   uint64_t monotonic_us() override { return shared.now_ms * 1000; }
   uint64_t next() override { return shared.random += 0x9e3779b97f4a7c15; }
   void send(NodeNumber to, const pb::PeerMessage& message) override {
-    shared.packets.push_back({peers.addresses[to], {to, peers.life}, message});
+    shared.packets.push_back({peers.addresses[to], {to, peers.life}, in_full_form(message)});
   }
   void send_to(std::string_view address, const pb::PeerMessage& message) override {
     shared.packets.push_back({std::string(address), {0, peers.life}, message});
@@ -84,7 +85,6 @@ struct Cluster {
       options.node_id = absl::StrCat("n", i);
       options.address = absl::StrCat("h", i, ":1");
       options.sync_interval_ms = options.ttl_sweep_interval_ms = 1000;
-      options.features = {std::string(kCalls)};  // messages stay in their long form
       options.ring_gossip_interval_ms = 1000;
       if (all[i] == &spare) continue;
       options.initial_members = {"n0=h0:1", "n1=h1:1", "n2=h2:1"};

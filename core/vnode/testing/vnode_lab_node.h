@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/vnode/testing/vnode_lab.h"
+#include "core/wire/testing/full_form.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::sim {
@@ -46,7 +47,7 @@ class LabNetwork : public Network {
   LabNetwork(NodeNumber from, std::vector<VnodeLab::Packet>& packets)
       : from_(from), packets_(packets) {}
   void send(NodeNumber to, const pb::PeerMessage& message) override {
-    packets_.push_back({from_, to, message.SerializeAsString()});
+    packets_.push_back({from_, to, in_full_form(message).SerializeAsString()});
   }
   void send_to(std::string_view, const pb::PeerMessage&) override {
     VORDB_ASSERT(false, "vnodes speak to members");

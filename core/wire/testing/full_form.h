@@ -1,0 +1,14 @@
+// For test networks that inspect messages or deliver them without read_peer_message().
+#pragma once
+
+#include "core/wire/peer_wire.h"
+#include "proto/peer.pb.h"
+
+namespace vordb {
+
+inline pb::PeerMessage in_full_form(pb::PeerMessage message) {
+  put_in_form(WireForm::kFull, &message);
+  return message;
+}
+
+}  // namespace vordb
