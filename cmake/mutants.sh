@@ -4,7 +4,7 @@
 #
 #   cmake/mutants.sh JOBS [NAME...]
 #
-# A mutant is a file scenarios/known-bugs/NAME.patch: header lines, then a unified diff.
+# A mutant is a file scenarios/mutants/NAME.patch: header lines, then a unified diff.
 #   Rule: what is gone
 #   Red: BINARY FILTER            the doctest test cases of core_test, sim_test or properties_test that
 #                                 must fail
@@ -24,7 +24,7 @@ jobs=$1
 shift
 out=$PWD/build/mutants
 source=$out/source
-patches=$source/scenarios/known-bugs
+patches=$source/scenarios/mutants
 build=$source/build/dev
 histories_max=20000
 mkdir -p "$source"
@@ -133,7 +133,7 @@ if [ ${#names[@]} -eq 0 ]; then
 fi
 for name in "${names[@]}"; do
   if [ ! -f "$patches/$name.patch" ]; then
-    echo "mutants: there is no scenarios/known-bugs/$name.patch" >&2
+    echo "mutants: there is no scenarios/mutants/$name.patch" >&2
     exit 2
   fi
   verdict=

@@ -1,4 +1,4 @@
-// Each patch of scenarios/known-bugs/ names what must fail once it is applied: a test case, a
+// Each patch of scenarios/mutants/ names what must fail once it is applied: a test case, a
 // search, walks or a law. All of them are there, so that no patch has lost its test without a word.
 #include <doctest/doctest.h>
 #include <fnmatch.h>
@@ -17,7 +17,7 @@
 namespace vordb::properties::known_bugs_test {
 namespace {
 
-const std::string kPatches = "scenarios/known-bugs";
+const std::string kPatches = "scenarios/mutants";
 
 // The test cases of the program `<folder>_test`.
 std::set<std::string> test_cases_below(const std::string& folder) {

@@ -1,5 +1,5 @@
 // Expiry and snapshots (D12 and D16): each history ends badly without its rule. The patches in
-// scenarios/known-bugs remove the rules one by one.
+// scenarios/mutants remove the rules one by one.
 #include <doctest/doctest.h>
 
 #include <string>

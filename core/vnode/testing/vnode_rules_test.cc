@@ -1,5 +1,5 @@
 // Rules of docs/protocol.md, each in a history that ends badly without it: times, settling, retired
-// lives, seals, and unstripped entries. The patches in scenarios/known-bugs remove the rules one by
+// lives, seals, and unstripped entries. The patches in scenarios/mutants remove the rules one by
 // one.
 #include <doctest/doctest.h>
 

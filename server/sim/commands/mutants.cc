@@ -1,4 +1,4 @@
-// `vordb-sim mutants`: whether the simulator finds each bug of scenarios/known-bugs/.
+// `vordb-sim mutants`: whether the simulator finds each bug of scenarios/mutants/.
 
 #include <algorithm>
 #include <filesystem>
@@ -26,7 +26,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr const char* kBugs = "scenarios/known-bugs";  // below the source
+constexpr const char* kBugs = "scenarios/mutants";  // below the source
 constexpr size_t kPatchBytesMax = 1 << 20;
 constexpr size_t kReportBytesMax = 64 << 20;
 
@@ -261,7 +261,7 @@ void add_mutants(CommandLine& line) {
       line.add("mutants", "Whether the known bugs are found, each put in for a while",
                [arguments] { return mutants(*arguments); });
   command.option("name", arguments->names,
-                 "Files of scenarios/known-bugs/ without .patch; none: all");
+                 "Files of scenarios/mutants/ without .patch; none: all");
   command.option("--source", arguments->source, "A checkout of VorDB");
   command.option("--jobs", arguments->jobs, "Processes");
   command.option("--seconds", arguments->seconds, "That finding one may take");

@@ -23,8 +23,8 @@ void refused(const std::string& arguments, const std::string& why) {
 
 TEST_CASE("mutants: names, numbers and folders that are none are refused with the reason") {
   refused(kSource + "no_such_bug", "no bug is called no_such_bug: " VORDB_SOURCE_DIR
-                                   "/scenarios/known-bugs holds those that are known");
-  refused(kSource + "../known-bugs/answered_undurable", "no bug is called ../known-bugs");
+                                   "/scenarios/mutants holds those that are known");
+  refused(kSource + "../mutants/answered_undurable", "no bug is called ../mutants");
   refused(kSource + "--jobs 0", "--jobs wants a number from 1 to 256, not 0");
   refused(kSource + "--seconds soon", "--seconds wants a number from 1 to 1000000, not soon");
   refused(kSource + "--first-seed -1", "--first-seed wants a number from 0");
@@ -36,13 +36,13 @@ TEST_CASE("mutants: names, numbers and folders that are none are refused with th
   std::ofstream(other) << "{}";
   refused(kSource + "--go-on -o " + other, other + " is not what `vordb-sim mutants -o` writes");
   refused("--source " + folder.path(),
-          "/scenarios/known-bugs holds no patches: run it in a "
+          "/scenarios/mutants holds no patches: run it in a "
           "checkout of VorDB");
 }
 
 TEST_CASE("mutants: a patch with a wrong header is refused before anything is built") {
   TempDir folder;
-  const std::string bugs = folder.path() + "/scenarios/known-bugs";
+  const std::string bugs = folder.path() + "/scenarios/mutants";
   std::filesystem::create_directories(bugs);
   std::ofstream(bugs + "/x.patch") << "Rule: x\nScenario: kill\nProperty: luck\ndiff \n";
   refused("--source " + folder.path(),

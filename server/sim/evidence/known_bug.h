@@ -1,4 +1,4 @@
-// The patches of scenarios/known-bugs/: what each takes out of the code, and what must notice.
+// The patches of scenarios/mutants/: what each takes out of the code, and what must notice.
 // Header lines, each "Name: text", stand in front of a unified diff.
 #pragma once
 

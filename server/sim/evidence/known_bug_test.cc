@@ -18,7 +18,7 @@ const std::string kDiff = "diff --git a/core/x.cc b/core/x.cc\n--- a/core/x.cc\n
 const std::string kRule = "Rule: D1: what is told is durable.\n";
 const std::string kScenario = "Scenario: kill duration_ms=4000 faults.swarm=false\n";
 const std::string kProperty = "Property: acked_durable, converged\n";
-const std::string kBugs = std::string(VORDB_SOURCE_DIR) + "/scenarios/known-bugs";
+const std::string kBugs = std::string(VORDB_SOURCE_DIR) + "/scenarios/mutants";
 
 std::string refusal(const std::string& headers) {
   const absl::StatusOr<KnownBug> bug = read_known_bug("x", headers + kDiff);
