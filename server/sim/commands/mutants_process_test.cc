@@ -52,9 +52,9 @@ TEST_CASE("mutants: a patch with a wrong header is refused before anything is bu
 
 TEST_CASE("mutants: bugs that unit tests alone show are counted and cost nothing") {
   const ProgramResult result =
-      run_command(kMutants + kSource + "--first-seed 1 delta_of_one_change");
+      run_command(kMutants + kSource + "--first-seed 1 no_seals");
   CHECK(result.exit_status == 0);
-  CHECK(result.err.find("delta_of_one_change: unit test only") != std::string::npos);
+  CHECK(result.err.find("no_seals: unit test only") != std::string::npos);
   CHECK(result.out.find("0 bugs, 1 for unit tests only; seeds from 1 on") != std::string::npos);
 }
 
