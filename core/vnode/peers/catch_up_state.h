@@ -1,4 +1,5 @@
-// The state of a vnode's catch-up (core/vnode/catch_up.h).
+// The state of a vnode's catch-up, in which it fetches a backlog of missed mutations from one peer
+// in batches (core/vnode/catch_up.h).
 #pragma once
 
 #include <cstdint>
@@ -14,22 +15,22 @@ namespace vordb::vnode {
 struct CatchUpState {
   enum class Phase : uint8_t {
     kIdle,
-    kQueued,     // waits for a slot or for the rate limit
-    kRequested,  // waits for a batch
-    kMerging,    // waits until the batch is durable
+    kQueued,  // waiting for a slot or for the rate limit
+    kRequested,  // waiting for a batch
+    kMerging,  // waiting for the batch to become durable
   };
   struct Session {
     Phase phase = Phase::kIdle;
     NodeNumber source = 0;
     uint64_t deadline_us = 0;
-    crdt::VnodeClock batch;  // the dots of kMerging
+    crdt::VnodeClock batch;  // in kMerging: the dots being merged
     VORDB_FIELDS(Session, phase, source, deadline_us, batch)
   };
 
   bool active() const { return session.phase != Phase::kIdle; }
 
   Session session;
-  // By peer: the first dot of its last announcement that was missing here.
+  // For each peer, the first dot of its last announcement that was missing locally.
   std::map<NodeNumber, crdt::Dot> first_missing;
   VORDB_FIELDS(CatchUpState, session, first_missing)
 };

@@ -1,5 +1,5 @@
-// Measures replication lag: how long it takes until every owner has confirmed a mutation. One of
-// this vnode's own mutations is followed at a time.
+// Measures replication lag: the time until every owner has confirmed a mutation. The probe samples
+// one of this vnode's own mutations at a time.
 #pragma once
 
 #include <cstdint>
@@ -13,21 +13,21 @@ namespace vordb::vnode {
 
 class ConvergenceProbe {
  public:
-  // This mutation is durable here. It is followed unless another one is.
+  // Starts tracking a mutation that became durable locally, unless another is being tracked.
   void begin(const crdt::Dot& dot, uint64_t now_us) {
     if (dot_) return;
     dot_ = dot;
     since_us_ = now_us;
   }
-  // The mutation that is followed, if any.
+  // The tracked mutation, if any.
   const std::optional<crdt::Dot>& dot() const { return dot_; }
-  // Every owner has said that it holds dot().
+  // Records the lag, once every owner has announced dot().
   void end(uint64_t now_us, LagHistogram& lags) {
     lags.record((now_us - since_us_) / 1000);
     dot_.reset();
   }
 
-  // It decides nothing.
+  // The probe does not affect behavior, so state fingerprints exclude it.
   void add_to(Fingerprint&) const {}
 
  private:

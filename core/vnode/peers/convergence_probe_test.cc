@@ -14,7 +14,7 @@ Dot dot(uint64_t counter) { return {{1, 16, 7}, counter}; }
 
 }  // namespace
 
-TEST_CASE("convergence probe: one mutation at a time is followed until all have it") {
+TEST_CASE("convergence probe: tracks one mutation at a time until all owners have it") {
   ConvergenceProbe probe;
   LagHistogram lags;
   CHECK_FALSE(probe.dot());

@@ -1,5 +1,6 @@
-// The fence (D8): the latest known replica id of each node. Messages of earlier lives are refused,
-// however late they come. The table only grows.
+// The fence (D8): a table of the latest known replica id of each node. A vnode gets a new, higher
+// replica id (a new generation) at every start, which retires the earlier ones. Messages from
+// retired replicas are rejected, however late they arrive. Rows are only added or raised.
 #pragma once
 
 #include <map>
@@ -12,15 +13,15 @@ namespace vordb::vnode {
 
 class Fence {
  public:
-  // The latest known life of the node; null: none is known.
+  // Returns the node's latest known replica id, or null if there is none.
   const crdt::ReplicaId* latest(NodeNumber node) const;
-  // A newer life of its node is known.
+  // Whether a newer generation of the same node is known.
   bool retired(const crdt::ReplicaId& id) const;
-  // True when the table has changed.
+  // Both return true if the table changed.
   bool raise(const crdt::ReplicaId& id);
   bool join(const Fence& other);
 
-  // Both know the same latest life of each member that either knows.
+  // Whether both fences have the same row for every member that appears in either.
   bool alike(const Fence& other, const Configuration& configuration) const;
 
   const std::map<NodeNumber, crdt::ReplicaId>& rows() const { return rows_; }
@@ -34,7 +35,8 @@ class Fence {
   VORDB_FIELDS(Fence, rows_)
 };
 
-// Messages of this replica are refused: its node runs a newer life, or is no member.
+// Whether messages from this replica must be rejected, because its node has a newer generation or
+// is not a member.
 bool retired(const crdt::ReplicaId& id, const Fence& fence, const Configuration& configuration);
 
 }  // namespace vordb::vnode

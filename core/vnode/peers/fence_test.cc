@@ -30,7 +30,7 @@ Configuration members(std::initializer_list<NodeNumber> nodes) {
 
 }  // namespace
 
-TEST_CASE("fence: the latest life of a node retires those before it, and only grows") {
+TEST_CASE("fence: a node's latest generation retires earlier ones and never decreases") {
   Fence fence;
   CHECK(fence.latest(1) == nullptr);
   CHECK(fence.raise({1, 16, 5}));
@@ -43,7 +43,7 @@ TEST_CASE("fence: the latest life of a node retires those before it, and only gr
   CHECK(!fence.retired({2, 16, 1}));
 }
 
-TEST_CASE("fence: joining takes the later life of each node") {
+TEST_CASE("fence: join keeps the later generation of each node") {
   Fence mine;
   mine.raise({1, 16, 5});
   mine.raise({2, 16, 1});
@@ -56,13 +56,13 @@ TEST_CASE("fence: joining takes the later life of each node") {
   CHECK(*mine.latest(2) == ReplicaId{2, 17, 1});
 }
 
-TEST_CASE("fence: two are alike when they agree on every member that either knows") {
+TEST_CASE("fence: two fences agree if their rows for all members are equal") {
   const Configuration configuration = members({1, 2});
   Fence mine;
   mine.raise({1, 16, 5});
   Fence theirs = mine;
   CHECK(mine.alike(theirs, configuration));
-  theirs.raise({3, 16, 1});  // no member
+  theirs.raise({3, 16, 1});  // not a member
   CHECK(mine.alike(theirs, configuration));
   theirs.raise({2, 16, 1});
   CHECK(!mine.alike(theirs, configuration));
@@ -71,13 +71,13 @@ TEST_CASE("fence: two are alike when they agree on every member that either know
   CHECK(!mine.alike(theirs, configuration));
 }
 
-TEST_CASE("fence: whoever is no member is retired") {
+TEST_CASE("fence: replicas of non-members are retired") {
   const Configuration configuration = members({1});
   CHECK(!retired({1, 16, 1}, Fence{}, configuration));
   CHECK(retired({2, 16, 1}, Fence{}, configuration));
 }
 
-TEST_CASE("seals: void dots are in the clock and not in what is known") {
+TEST_CASE("seals: without_voids() removes the dots that a seal added to the clock") {
   const ReplicaId dead{2, 16, 1};
   const ReplicaId living{1, 16, 1};
   VnodeClock clock;
@@ -92,13 +92,13 @@ TEST_CASE("seals: void dots are in the clock and not in what is known") {
   }
   clock.raise_base(dead, 9);
   CHECK(seals.known(clock) == before);
-  // A second, higher seal does not change what was known.
+  // A second, higher seal does not change the pre-seal clock.
   seals.add({dead, 9, {}});
   clock.raise_base(dead, 11);
   CHECK(seals.known(clock) == before);
 }
 
-TEST_CASE("seals: the lives below a node's latest are closed, and all of one that is gone") {
+TEST_CASE("seals: cover a member's earlier generations and all generations of a non-member") {
   Fence fence;
   fence.raise({1, 16, 5});
   fence.raise({2, 16, 3});

@@ -1,4 +1,5 @@
-// What this vnode has announced of itself, and to whom it owes another announcement.
+// Tracks which of this vnode's announcements (its clock and status, sent to the other owners) were
+// sent and which are due.
 #pragma once
 
 #include <cstdint>
@@ -12,27 +13,28 @@ namespace vordb::vnode {
 
 class OwnAnnouncements {
  public:
-  // After a start and after a change of the owners, all others are told at once, and asked in
-  // return.
+  // After a start or a change of owners, the next announcement is urgent: it is sent immediately
+  // and requests the peers' announcements in return.
   void hurry() { in_a_hurry_ = true; }
   bool in_a_hurry() const { return in_a_hurry_; }
   void told_in_a_hurry() { in_a_hurry_ = false; }
 
-  // `content`: announced_content() of an announcement that went to all others.
+  // Records the announcement_hash() of an announcement that was sent to all peers.
   void told_all(uint32_t content) { content_ = content; }
   bool all_know(uint32_t content) const { return content_ == content; }
-  // Nothing was announced to all others yet.
+  // Whether no announcement has been sent to all peers yet.
   bool none() const { return content_ == 0; }
 
-  // The peer has sent gossip and may have more: once that is merged durably, it is told.
+  // Schedules an announcement to `peer` for when its gossip is durably merged. This acknowledges
+  // the gossip, so that the peer can send more.
   void owe(NodeNumber peer) { owed_ = peer; }
   void cancel_owed(NodeNumber peer) {
     if (owed_ == peer) owed_ = 0;
   }
-  // 0: no peer.
+  // Returns and clears the scheduled peer; 0 if there is none.
   NodeNumber take_owed() { return std::exchange(owed_, 0); }
 
-  // Whether the peer may be asked for its announcement: once in each sync interval.
+  // Returns true if the peer's announcement may be requested: at most once per sync interval.
   bool ask(NodeNumber peer) { return asked_.insert(peer).second; }
   void begin_interval() { asked_.clear(); }
 

@@ -6,7 +6,7 @@ namespace own_announcements_test {
 
 using vordb::vnode::OwnAnnouncements;
 
-TEST_CASE("own announcements: all are told after a start, and again after a change of owners") {
+TEST_CASE("own announcements: are urgent after a start and after a change of owners") {
   OwnAnnouncements announced;
   CHECK(announced.in_a_hurry());
   announced.told_in_a_hurry();
@@ -15,7 +15,7 @@ TEST_CASE("own announcements: all are told after a start, and again after a chan
   CHECK(announced.in_a_hurry());
 }
 
-TEST_CASE("own announcements: what all were told last is known, and nothing else") {
+TEST_CASE("own announcements: only the last broadcast is recorded") {
   OwnAnnouncements announced;
   CHECK(announced.none());
   announced.told_all(7);
@@ -25,7 +25,7 @@ TEST_CASE("own announcements: what all were told last is known, and nothing else
   CHECK_FALSE(announced.all_know(7));
 }
 
-TEST_CASE("own announcements: a peer is asked once in an interval, and told once for its gossip") {
+TEST_CASE("own announcements: one request per peer and interval, and one ack per gossip") {
   OwnAnnouncements announced;
   CHECK(announced.ask(2));
   CHECK_FALSE(announced.ask(2));

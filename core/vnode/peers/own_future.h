@@ -1,6 +1,7 @@
-// Detects messages that name dots which this vnode has not issued yet. No correct peer sends them:
-// a dot leaves the vnode only once it is durable, and a vnode that lost it starts another life. If
-// such a dot were merged, the vnode would later give it to another mutation (invariant I7).
+// Detects peer messages that contain dots (mutation ids) of this vnode that it has not issued yet.
+// A correct peer never sends one: a dot is sent only once it is durable, and a vnode that loses
+// data restarts under a new replica id. If such a dot were merged, the vnode would later assign it
+// to a different mutation (invariant I7).
 #pragma once
 
 #include <cstdint>
@@ -15,8 +16,8 @@ class PeerMessage;
 
 namespace vnode {
 
-// `highest` is the highest counter that `self` has issued. Checks every dot and every context that
-// a vnode may send.
+// Returns true if any dot, clock or context in `message` has a counter of `self` above `highest`,
+// the highest counter that `self` has issued.
 bool names_future_of(const crdt::ReplicaId& self, uint64_t highest, const pb::PeerMessage& message);
 
 }  // namespace vnode

@@ -1,4 +1,5 @@
-// The rounds of gossip that this vnode is collecting for its peers.
+// Tracks the gossip (anti-entropy) rounds that this vnode is preparing for its peers, and where the
+// next round to each peer starts.
 #pragma once
 
 #include <cstdint>
@@ -18,14 +19,15 @@ namespace vordb::vnode {
 
 class PeerProgress {
  public:
-  // A peer has at most one round at a time that it has `requested`, and one that it has not.
+  // Each peer has at most one `requested` and one unsolicited round in progress.
   void begin_round(NodeNumber to, bool requested) { rounds_.insert({to, requested}); }
   void end_round(NodeNumber to, bool requested) { rounds_.erase({to, requested}); }
   bool in_round(NodeNumber to, bool requested) const { return rounds_.contains({to, requested}); }
   bool in_any_round() const { return !rounds_.empty(); }
-  // None of the dots up to this one is in the log here: the next round to the peer begins after it.
+  // Starts the next round to the peer after `last`, because the local dot log has none of the dots
+  // that the peer lacks up to there.
   void skip(NodeNumber to, const crdt::Dot& last) { skipped_[to] = last; }
-  // That dot, for one round.
+  // Returns and clears the dot set by skip().
   std::optional<crdt::Dot> take_skipped(NodeNumber to);
 
   void keep_only(const std::vector<NodeNumber>& nodes);

@@ -9,7 +9,7 @@ crdt::Dot dot(uint64_t counter) { return {{1, 1, 1}, counter}; }
 
 }  // namespace
 TEST_CASE(
-    "peer progress: what the log lacks is skipped once, and one round is under way at a time") {
+    "peer progress: tracks rounds per peer and skips unlogged dots once") {
   PeerProgress progress;
   CHECK_FALSE(progress.in_any_round());
   progress.begin_round(2, true);

@@ -1,4 +1,3 @@
-// The hash of an announcement, and what its sender has seen.
 #include "core/vnode/peers/peer_view.h"
 
 #include "core/base/fields.h"

@@ -1,4 +1,5 @@
-// An owner's announcement (D2), as the other owners keep it: its clock, its times and its fence.
+// The replication state that an owner announces to the other owners of a placement (D2): its vnode
+// clock, its timestamps and its fence.
 #pragma once
 
 #include <algorithm>
@@ -12,24 +13,23 @@
 
 namespace vordb::vnode {
 
-// The newest announcement of another owner.
+// The latest announcement of one owner.
 struct PeerView {
   crdt::ReplicaId replica;
-  crdt::VnodeClock clock;
-  crdt::VersionVector sealed;
-  Hlc hlc;
-  Hlc stable;
+  crdt::VnodeClock clock;      // durable, without void dots
+  crdt::VersionVector sealed;  // see sealed_counters()
+  Hlc hlc;                     // all mutations of the owner up to this time are in `clock`
+  Hlc stable;                  // the owner's stable time
   Fence fence;
-  crdt::VersionVector contexts;
-  uint64_t epoch = 0;  // of the configuration that it was made under
-  uint64_t pv = 0;     // the placement's version in that configuration
+  crdt::VersionVector contexts;  // see retired_contexts()
+  uint64_t epoch = 0;  // configuration epoch at the sender
+  uint64_t pv = 0;  // placement version in that configuration
   bool fenced = false;
   bool complete = false;
-  uint32_t content = 0;  // hash of the announcement: announced_content()
+  uint32_t content = 0;  // announcement_hash()
   bool operator==(const PeerView&) const = default;
 
-  // The dots that the owner need not be sent: those that it holds, and those that it counts as seen
-  // though no owner holds them.
+  // The dots that need not be sent to the owner: those it has, and those it has sealed.
   crdt::VnodeClock seen() const;
   uint64_t seen_base(const crdt::ReplicaId& id) const {
     return std::max(clock.base_of(id), sealed.get(id));
@@ -39,16 +39,16 @@ struct PeerView {
                complete, content)
 };
 
-// One vnode's line in a digest, which replaces an announcement when only times have changed.
+// One vnode's item in a shard's digest (heartbeat), which replaces an announcement when only the
+// timestamps have changed.
 struct IdleDigest {
-  uint32_t content = 0;  // announced_content() of the last announcement
+  uint32_t content = 0;  // announcement_hash() of the last announcement
   Hlc hlc;
   Hlc stable;
-  Hlc requested_stable_time;  // the owner waits until all have announced this time; 0: it does not
-                              // wait
+  Hlc requested_stable_time;  // time that the owner needs all peers to announce; 0: none
 };
 
-// A hash of everything in an announcement but its times; never 0.
+// Hashes an announcement, excluding its timestamps and epoch. Never returns 0.
 uint32_t announced_content(const PeerView& view);
 
 }  // namespace vordb::vnode

@@ -60,7 +60,7 @@ std::optional<std::vector<const PeerView*>> Peers::agreeing(const PeerContext& a
   std::vector<const PeerView*> views;
   for (const NodeNumber node : at.roles.others) {
     const PeerView* view = counting(node, at);
-    // Under an earlier removal it may wait for owners that this one counts no more.
+    // A peer that has not seen the latest removal may still wait for the removed owner.
     if (!view || view->epoch < at.configuration.removed_epoch ||
         !at.fence.alike(view->fence, at.configuration)) {
       return std::nullopt;

@@ -1,7 +1,9 @@
-// The newest announcement of each other owner, and what follows from them: whether all owners hold
-// a dot, and whether they agree on the retired lives. An announcement counts while it was made
-// under the placement's present version by a life that is not retired: an earlier life may have
-// lost what it announced.
+// Stores the latest announcement (clock and status) of each other owner of a placement, and derives
+// whether all owners have a dot and whether they agree on the retired replicas.
+//
+// An announcement is current if it was made under the current placement version by a replica that
+// is active (ReplicaStatus::fenced) and not retired. A retired replica may have lost the data that
+// it announced.
 #pragma once
 
 #include <map>
@@ -17,34 +19,35 @@
 
 namespace vordb::vnode {
 
-// What decides whether an announcement counts.
+// The local state that determines whether an announcement is current.
 struct PeerContext {
   const Roles& roles;
-  const Fence& fence;  // the durable one
+  const Fence& fence;  // the durable fence
   const Configuration& configuration;
 };
 
 class Peers {
  public:
   bool empty() const { return views_.empty(); }
-  // Null: the node has announced nothing.
+  // Returns the node's latest announcement, current or not; null if there is none.
   const PeerView* find(NodeNumber node) const;
-  // Stores an announcement. Announcements may arrive out of order; of one life the later one has
-  // the higher time. False: a later one is known.
+  // Stores an announcement. Returns false and ignores it if it was reordered, that is, if the same
+  // replica has already announced a higher timestamp.
   bool hear(const PeerView& view);
-  // The last announcement of `node` still holds under the configuration `epoch`, with these times.
+  // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
   void hear_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch);
   void keep_only(const std::vector<NodeNumber>& nodes);
 
-  // The node's announcement; null: there is none that counts.
+  // Returns the node's announcement if it is current, otherwise null.
   const PeerView* counting(NodeNumber node, const PeerContext& at) const;
-  // Every receiver has announced that it has the dot.
+  // Whether every node in Roles::receivers has announced the dot.
   bool all_have(const crdt::Dot& dot, const PeerContext& at) const;
-  // The part of `base` that each of `nodes` has announced without gaps (D15).
+  // Returns the part of `base` that all `nodes` have announced without gaps (D15).
   crdt::VersionVector acknowledged(const crdt::VersionVector& base,
                                    std::span<const NodeNumber> nodes, const PeerContext& at) const;
-  // The announcements of all other owners, if all of them take part and know the same lives and
-  // removals: only then may anything be sealed or become stable (D9 and D10).
+  // Returns the announcements of all peers if all are current and agree with this vnode on the
+  // fence and on member removals; otherwise nullopt. Sealing and advancing the stable time require
+  // this agreement (D9, D10).
   std::optional<std::vector<const PeerView*>> agreeing(const PeerContext& at) const;
 
   bool operator==(const Peers&) const = default;

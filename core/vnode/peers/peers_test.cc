@@ -24,7 +24,7 @@ namespace {
 
 constexpr uint64_t kPv = 20;
 
-// Node 1 and two other owners, which all know the same lives.
+// Node 1 and two other owners, all with the same fence.
 struct Case {
   Case() {
     for (const NodeNumber node : {1, 2, 3}) {
@@ -61,7 +61,7 @@ struct Case {
 
 }  // namespace
 
-TEST_CASE("peers: of one life the announcement with the higher time is the later one") {
+TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   Case c;
   PeerView newer = c.view(2);
   newer.hlc = Hlc{200};
@@ -79,17 +79,17 @@ TEST_CASE("peers: of one life the announcement with the higher time is the later
   CHECK(c.peers.find(2) == nullptr);
 }
 
-TEST_CASE("peers: a view counts while its life and the placement's version do") {
+TEST_CASE("peers: an announcement is current only for the current generation and placement version") {
   Case c;
   CHECK(c.peers.counting(2, c.at()) == nullptr);
   c.hear_both();
   CHECK(c.peers.counting(2, c.at()) != nullptr);
-  SUBCASE("an earlier life") { c.fence.raise({2, 16, 2}); }
-  SUBCASE("a member no more") {
+  SUBCASE("retired generation") { c.fence.raise({2, 16, 2}); }
+  SUBCASE("removed member") {
     c.configuration.members.erase(c.configuration.members.begin() + 1);
   }
-  SUBCASE("another version") { c.roles.pv = kPv + 1; }
-  SUBCASE("it takes no part") {
+  SUBCASE("different placement version") { c.roles.pv = kPv + 1; }
+  SUBCASE("sender has not learned the fence") {
     PeerView unfenced = c.view(2);
     unfenced.fenced = false;
     unfenced.hlc = Hlc{200};
@@ -99,7 +99,7 @@ TEST_CASE("peers: a view counts while its life and the placement's version do") 
   CHECK(!c.peers.agreeing(c.at()));
 }
 
-TEST_CASE("peers: a dot is everywhere when each receiver's present life has said so") {
+TEST_CASE("peers: all_have() requires an announcement from each receiver's current generation") {
   Case c;
   const Dot dot{{1, 16, 1}, 4};
   PeerView view = c.view(2);
@@ -111,33 +111,33 @@ TEST_CASE("peers: a dot is everywhere when each receiver's present life has said
   view.clock.add(dot);
   c.peers.hear(view);
   CHECK(c.peers.all_have(dot, c.at()));
-  // An owner that counts the dot as seen, though it holds nothing of it, need not be told either.
+  // A sealed dot counts too, although the owner has no data for it.
   view.clock = {};
   view.sealed.raise(dot);
   view.hlc = Hlc{200};
   c.peers.hear(view);
   CHECK(c.peers.all_have(dot, c.at()));
-  // The life that had the dot is retired: its disk may be lost, too.
+  // The generation that had the dot is retired, and its disk may be lost.
   c.fence.raise({3, 17, 1});
   CHECK(!c.peers.all_have(dot, c.at()));
 }
 
-TEST_CASE("peers: all agree when all know the same lives and the same removals") {
+TEST_CASE("peers: agreement requires the same fence and the same member removals") {
   Case c;
   c.hear_both();
   REQUIRE(c.peers.agreeing(c.at()));
   CHECK(c.peers.agreeing(c.at())->size() == 2);
-  SUBCASE("one knows a later life") {
+  SUBCASE("a peer has a later generation in its fence") {
     PeerView view = c.view(3);
     view.fence.raise({2, 16, 1});
     view.fence.raise({1, 16, 9});
     c.peers.hear(view);
   }
-  SUBCASE("one was told before a removal") { c.configuration.removed_epoch = 30; }
+  SUBCASE("an announcement predates a removal") { c.configuration.removed_epoch = 30; }
   CHECK(!c.peers.agreeing(c.at()));
 }
 
-TEST_CASE("stable time: the lowest of what all announce, once all of it is merged here") {
+TEST_CASE("stable time: advances to the lowest announced time once all announced dots are merged") {
   Case c;
   PeerView two = c.view(2);
   two.hlc = Hlc{80};
@@ -153,7 +153,7 @@ TEST_CASE("stable time: the lowest of what all announce, once all of it is merge
   time.advance(Hlc{90}, durable, {&two, &three});
   CHECK(time.stable == Hlc{80});
   CHECK(time.global == Hlc{40});
-  // Neither runs backwards.
+  // Neither time decreases.
   two.hlc = Hlc{10};
   two.stable = Hlc{5};
   time.advance(Hlc{90}, durable, {&two, &three});
@@ -169,7 +169,7 @@ TEST_CASE("stable time: an owner's own pending mutation holds it back") {
   CHECK(time.stable == Hlc{60});
 }
 
-TEST_CASE("stable time: alone, all that is durable is stable everywhere") {
+TEST_CASE("stable time: for a sole owner all durable data is globally stable") {
   StableTime time;
   time.advance(Hlc{60}, VnodeClock{}, {});
   CHECK(time.stable == Hlc{60});

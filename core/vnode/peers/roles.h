@@ -1,5 +1,5 @@
-// The roles of the nodes in one placement under one configuration: its owners, its new owners while
-// it moves, and old owners that still hand over their data (C17 to C22).
+// The roles of the nodes in one placement under one configuration: current owners, pending owners
+// while the placement moves, and former owners that are still handing off their data (C17 to C22).
 #pragma once
 
 #include <cstdint>
@@ -13,21 +13,22 @@ namespace vordb::vnode {
 
 struct Roles {
   uint64_t epoch = 0;
-  uint64_t pv = 0;
-  uint64_t move = 0;  // 0: the placement does not move
-  // Removed members stay in both sets, so that quorums are not lowered, but never count.
+  uint64_t pv = 0;    // placement version
+  uint64_t move = 0;  // epoch at which the current move began; 0: not moving
+  // The owners before and after the move. Removed members stay in both sets, so that quorums do not
+  // shrink, but never count toward a quorum.
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next;
-  // Other nodes that must hold everything: deltas and gossip go to them.
+  // The other nodes that must store all data. They receive deltas and gossip.
   std::vector<NodeNumber> receivers;
-  // Other nodes that may hold what this vnode lacks, including the receivers: stable time and seals
-  // wait for them.
+  // The receivers plus the draining nodes: all other nodes that may have data that this vnode
+  // lacks. Stable time and seals wait for them.
   std::vector<NodeNumber> others;
-  bool answers_tokens = false;   // this node is the one owner that answers request tokens
-  uint64_t answering_since = 0;  // epoch since which the present answering owner has had that role
-  bool owner = false;            // this node is one of the owners
-  bool next_owner = false;       // this node is one of the new owners
-  bool draining = false;         // this node is an old owner that only hands over its data
+  bool answers_tokens = false;  // this node deduplicates requests by idempotency key (D17)
+  uint64_t answering_since = 0;  // epoch at which that role last changed hands
+  bool owner = false;  // this node is in `owners`
+  bool next_owner = false;  // this node is in `next_owners`
+  bool draining = false;  // this node is a former owner that is handing off its data
 
   bool serves() const { return owner || next_owner; }
   bool operator==(const Roles&) const = default;

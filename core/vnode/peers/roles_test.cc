@@ -1,4 +1,4 @@
-// The roles of nodes in one placement, as a configuration defines them.
+// Tests the derivation of a placement's roles from a configuration.
 #include <doctest/doctest.h>
 
 #include "core/vnode/peers/roles.h"
@@ -18,7 +18,7 @@ namespace {
 using Nodes = std::vector<NodeNumber>;
 constexpr PlacementId kPlacement{3, 0};
 
-// Partition 0 moves from {1 2 3} to {2 3 4}; 5 still drains, 6 has nothing to do with it.
+// Partition 0 is moving from {1 2 3} to {2 3 4}. Node 5 is draining, and node 6 is unrelated.
 Configuration moving() {
   Configuration configuration;
   configuration.epoch = 30;
@@ -35,7 +35,7 @@ Configuration moving() {
 
 }  // namespace
 
-TEST_CASE("roles: both owner sets receive, and whoever drains is waited for") {
+TEST_CASE("roles: both owner sets are receivers, and draining nodes are only peers") {
   const Roles roles = roles_of(moving(), kPlacement, 2);
   CHECK(roles.pv == 29);
   CHECK(roles.move == 28);
@@ -45,7 +45,7 @@ TEST_CASE("roles: both owner sets receive, and whoever drains is waited for") {
   CHECK(roles.others == Nodes{1, 3, 4, 5});
 }
 
-TEST_CASE("roles: an owner to be serves, a draining one does not, a stranger has no role") {
+TEST_CASE("roles: a pending owner serves, and draining and unrelated nodes do not") {
   const Configuration configuration = moving();
   CHECK(roles_of(configuration, kPlacement, 4).serves());
   CHECK_FALSE(roles_of(configuration, kPlacement, 4).owner);
@@ -58,7 +58,7 @@ TEST_CASE("roles: an owner to be serves, a draining one does not, a stranger has
   CHECK_FALSE(stranger.serves());
 }
 
-TEST_CASE("roles: a removed member stays in its sets and is spoken to no more") {
+TEST_CASE("roles: a removed member stays in the owner sets but is not a receiver") {
   Configuration configuration = moving();
   configuration.members[0].status = MemberStatus::kRemoved;
   const Roles roles = roles_of(configuration, kPlacement, 2);

@@ -1,6 +1,6 @@
-// The seals of retired replicas (D9): all dots of such a replica count as seen, up to a counter
-// that all owners agree on. Dots that no owner holds are void: the clock covers them, but no peer
-// may wait for them.
+// Seals close the gaps that retired replicas leave in a vnode clock (D9). All dots of a sealed
+// replica count as seen, up to a counter that all owners agree on. Dots in that range that no owner
+// has are void: the clock covers them, but no peer may wait for them.
 #pragma once
 
 #include <map>
@@ -15,20 +15,20 @@ namespace vordb::vnode {
 class Seals {
  public:
   bool contains(const crdt::ReplicaId& id) const { return before_.contains(id); }
-  // `known` is what the clock held of the replica before the seal. A sealed replica has no more
-  // dots to come, so a second seal changes nothing here.
+  // Records a seal. `known` is the replica's part of the clock before sealing. No further dots of a
+  // sealed replica can arrive, so a second call for the same replica has no effect.
   void add(const crdt::VnodeClock::Replica& known) { before_.try_emplace(known.id, known); }
-  // Whether all retired lives are sealed: those before each node's latest one, and all lives of a
-  // node that is no member.
+  // Whether all retired replicas are sealed: every generation before a node's latest, and all
+  // generations of non-members.
   bool closed(const Fence& fence, const Configuration& configuration) const;
   void close(const Fence& fence, const Configuration& configuration);
 
-  // The clock without its void dots: what others may ask for and wait for.
+  // Returns `clock` without its void dots: the dots that peers may request and wait for.
   crdt::VnodeClock known(const crdt::VnodeClock& clock) const;
 
-  // For each sealed replica, what the clock held of it before the seal.
+  // For each sealed replica, its part of the clock before sealing.
   const std::map<crdt::ReplicaId, crdt::VnodeClock::Replica>& before() const { return before_; }
-  // For each node, the life before which all its lives are sealed.
+  // For each node, the replica id below which all its generations are sealed.
   const std::map<NodeNumber, crdt::ReplicaId>& below() const { return below_; }
   void set_below(const crdt::ReplicaId& life) { below_[life.node] = life; }
 

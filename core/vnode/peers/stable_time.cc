@@ -19,7 +19,7 @@ void StableTime::advance(Hlc own, const crdt::VnodeClock& durable,
   const Hlc here = std::min(own, others);
   stable = std::max(stable, here);
   global = std::max(global, std::min(everywhere, stable));
-  VORDB_ASSERT(global <= stable, "what every owner has merged, this one has");
+  VORDB_ASSERT(global <= stable, "the global stable time must not exceed the local one");
 }
 
 }  // namespace vordb::vnode

@@ -1,5 +1,5 @@
-// Stable time (D10): the times up to which this vnode, and every owner, has merged all mutations.
-// The garbage collector deletes only what is older.
+// Stable time (D10): the watermark up to which all mutations have been merged, at this vnode and at
+// all owners. The garbage collector deletes only older data.
 #pragma once
 
 #include <algorithm>
@@ -13,19 +13,19 @@
 namespace vordb::vnode {
 
 struct StableTime {
-  Hlc stable;  // T: this vnode has merged everything that any owner issued up to here
-  Hlc global;  // G: and so has every owner
-  // `stable` may advance as soon as this vnode makes more durable, with no further announcement.
+  Hlc stable;  // T: this vnode has merged all mutations of all owners up to this time
+  Hlc global;  // G: every owner has done so
+  // Whether a local commit may advance `stable` without a further announcement.
   bool held_back = true;
 
-  // `own`: no mutation of this vnode outside its durable clock has, or will get, a time up to it.
-  // `views`: the announcements of all other owners, which agree on the retired lives. Nothing
-  // changes while one of these owners holds something that `durable` lacks.
+  // Advances T and G. All mutations of this vnode up to the time `own`, including future ones, must
+  // be in its `durable` clock. `views` are the announcements of all peers, which must agree on the
+  // retired replicas. Has no effect while a peer has dots that `durable` lacks.
   void advance(Hlc own, const crdt::VnodeClock& durable, const std::vector<const PeerView*>& views);
 
-  // `global` must reach this time before garbage can be collected or a scrub can go on.
+  // Records that garbage collection or a scrub is blocked until `global` reaches `time`.
   void await(Hlc time) { requested = std::max(requested, time); }
-  // The time that the vnode waits for; 0: none.
+  // The requested time if `global` has not reached it yet, otherwise 0.
   Hlc awaiting() const { return global < requested ? requested : Hlc{}; }
   Hlc requested;
 

@@ -1,6 +1,6 @@
-// The hybrid logical clock of a vnode, and the time that it may announce. An announced time
-// promises that no mutation outside the announced clock has, or will ever get, a time up to it
-// (D2).
+// The hybrid logical clock (HLC) of a vnode, and the timestamp that it may announce to its peers.
+// Announcing a timestamp guarantees that every mutation of this vnode outside the announced vnode
+// clock, including future ones, has a higher timestamp (D2).
 #pragma once
 
 #include <algorithm>
@@ -13,35 +13,36 @@ namespace vordb::vnode {
 
 class VnodeTime {
  public:
-  // No earlier time was above `start`.
+  // `start` is an upper bound on all timestamps used before.
   explicit VnodeTime(Hlc start = {}) : clock_(start) {}
 
-  // A new time, for a mutation.
+  // Returns a new timestamp for a mutation.
   Hlc tick(const Instant& now) {
     const Hlc time = clock_.tick(now);
     VORDB_ASSERT(time > announced_ || time.word == Hlc::kWordMax,
-                 "no mutation gets a time that was announced before");
+                 "a mutation's timestamp must exceed every announced timestamp");
     return time;
   }
-  // Another node or a client has seen this time: later mutations get a higher one (D4).
+  // Records a timestamp from another node or a client. Later mutations get a higher one (D4).
   void observe(Hlc seen, const Instant& now) { clock_.observe(seen, now); }
   Hlc advance(const Instant& now) { return clock_.advance(now); }
   Hlc at(const Instant& now) const { return clock_.at(now); }
   Hlc last() const { return clock_.last(); }
 
-  // The time that may be announced. `pending`: the lowest of a mutation that is not durable yet,
-  // all ones if there is none; `hlc_upper_bound`: what a restart would begin above.
+  // Returns the highest timestamp that may be announced. `pending` is the lowest timestamp of a
+  // mutation that is not durable yet, or all ones if there is none. `hlc_upper_bound` is the
+  // durable bound above which the clock would resume after a restart.
   Hlc tellable(Hlc pending, Hlc hlc_upper_bound, const Instant& now) const {
     return std::min({clock_.at(now), hlc_upper_bound, Hlc{pending.word - 1}});
   }
-  // The same, and it is announced.
+  // Returns announceable() and records it as announced.
   Hlc announce(Hlc pending, Hlc hlc_upper_bound, const Instant& now) {
     const Hlc told = tellable(pending, hlc_upper_bound, now);
-    VORDB_ASSERT(told <= hlc_upper_bound, "a restart begins above all that was announced");
+    VORDB_ASSERT(told <= hlc_upper_bound, "an announced timestamp must not exceed the durable upper bound");
     promise(told, now);
     return told;
   }
-  // This time was announced: from now on every tick is above it.
+  // Ensures that every later tick() is above `hlc`.
   void promise(Hlc told, const Instant& now) {
     announced_ = std::max(announced_, told);
     clock_.observe(told, now);
@@ -50,7 +51,7 @@ class VnodeTime {
 
   HlcClock& clock() { return clock_; }
 
-  // What was announced decides nothing, and is only asserted.
+  // `announced_` is only used in assertions, so state fingerprints exclude it.
   void add_to(Fingerprint& fingerprint) const { add_fields(clock_, fingerprint); }
 
   bool operator==(const VnodeTime&) const = default;

@@ -16,20 +16,20 @@ Instant at_ms(uint64_t ms) { return {ms, ms * 1000}; }
 
 }  // namespace
 
-TEST_CASE("vnode time: what is announced stays below what is pending and below the upper bound") {
+TEST_CASE("vnode time: the announced time is limited by pending mutations and the upper bound") {
   VnodeTime time;
   CHECK(time.announce(kNone, kNone, at_ms(1000)) == Hlc::from_ms(1000));
   CHECK(time.announce(kNone, Hlc::from_ms(900), at_ms(1000)) == Hlc::from_ms(900));
   CHECK(time.announce(Hlc::from_ms(800), kNone, at_ms(1000)).word == Hlc::from_ms(800).word - 1);
 }
 
-TEST_CASE("D2: no mutation gets a time that was announced, though the wall clock steps back") {
+TEST_CASE("D2: a mutation's timestamp exceeds the announced time even if the wall clock steps back") {
   VnodeTime time;
   const Hlc told = time.announce(kNone, kNone, at_ms(5000));
   CHECK(time.tick({10, 5'000'000}) > told);
 }
 
-TEST_CASE("vnode time: a mutation comes after all that was observed") {
+TEST_CASE("vnode time: a mutation's timestamp exceeds all observed timestamps") {
   VnodeTime time;
   time.observe(Hlc::from_ms(9000), at_ms(1000));
   CHECK(time.tick(at_ms(1000)) > Hlc::from_ms(9000));
