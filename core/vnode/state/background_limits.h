@@ -16,7 +16,8 @@ namespace vordb::vnode {
 // A semaphore whose slots expire, so that a vnode that is dropped or stuck cannot leak one.
 class SlotLeases {
  public:
-  // Takes or renews the vnode's slot until `expiry_us`. False: other vnodes hold all `slots`.
+  // Acquires or renews the vnode's slot until `expiry_us`. Returns false if other vnodes hold all
+  // `slots`.
   bool acquire(PlacementId id, uint64_t slots, uint64_t now_us, uint64_t expiry_us) {
     std::erase_if(expiry_us_, [&](const auto& lease) { return lease.second <= now_us; });
     if (!expiry_us_.contains(id) && expiry_us_.size() >= slots) {
@@ -29,7 +30,7 @@ class SlotLeases {
   void release(PlacementId id) {
     if (expiry_us_.erase(id) > 0 && std::exchange(contended_, false)) wakes_ = true;
   }
-  // True once after a slot was released for which a vnode may be waiting.
+  // Returns true once after the release of a slot for which another vnode may be waiting.
   bool take_wakeup() { return std::exchange(wakes_, false); }
 
  private:
@@ -39,7 +40,7 @@ class SlotLeases {
   VORDB_FIELDS(SlotLeases, expiry_us_, contended_, wakes_)
 };
 
-// Paces a transfer whose size is known only afterwards. It allows a burst of one tick.
+// Rate-limits transfers whose size is known only afterwards. Allows a burst of one tick.
 class ByteRateLimit {
  public:
   bool allows(uint64_t now_us) const { return paid_until_us_ <= now_us + kTickMs * 1000; }

@@ -1,4 +1,4 @@
-// Size limits for the updates in one message body.
+// Size limits for the body of a replication message (delta, gossip or push).
 #pragma once
 
 #include <cstddef>
@@ -12,8 +12,8 @@ struct VnodeKnobs;
 
 namespace vordb::vnode {
 
-// A body ends after the key that exceeds one of these limits. The causal delta of a key is never
-// split: its entries show all of its dots (D3).
+// A body ends after the key that reaches a limit. The update of one key is never split, because its
+// entries reflect all of its dots (D3).
 struct BodyLimits {
   static BodyLimits of(const VnodeKnobs& knobs);
 
@@ -28,7 +28,7 @@ struct BodySize {
   size_t bytes = 0;
   size_t dots = 0;
 
-  // Adds a key. True: the body must end here.
+  // Accounts for one more key. Returns true if the body is now full.
   bool fills(size_t key_bytes, size_t key_dots, const BodyLimits& limits) {
     bytes += key_bytes;
     dots += key_dots;

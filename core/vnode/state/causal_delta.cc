@@ -1,4 +1,3 @@
-// Collection of a causal delta, one read after the other.
 #include "core/vnode/state/causal_delta.h"
 
 #include <algorithm>
@@ -21,10 +20,10 @@ using crdt::Entry;
 
 namespace {
 
-// Approximate size of a dot in a message, without the names of its entries.
+// Approximate size of a dot in a message, excluding its subkeys.
 constexpr size_t kDotBytes = 48;
 
-// The dot at the end of a key of the log or of one of its indexes.
+// Parses the dot at the end of a record key of the dot log or one of its indexes.
 std::optional<Dot> dot_of(const Record& row) {
   Dot dot;
   if (row.key.size() < kDotNameBytes ||
@@ -60,7 +59,7 @@ ReadRequest CausalDelta::point(Family data, Table table, std::string_view name) 
   return request;
 }
 
-// The records of the requested dots are read first, so that each key is collected only once.
+// The log records of all requested dots are read first, so that each key is collected only once.
 std::optional<ReadRequest> CausalDelta::next_read(Family data) {
   if (!clock_) {
     reading_ = Reading::kBase;
@@ -77,7 +76,8 @@ std::optional<ReadRequest> CausalDelta::next_read(Family data) {
       return request;
     } else {
       for (const LoggedDot& logged : work.key.dots) settled_.insert(logged.dot);
-      // The peer's next announcement shows what it still lacks.
+      // Keys that do not fit are dropped. The peer's next announcement shows that it still lacks
+      // them.
       if (size_.fills(work.bytes, work.key.dots.size(), bounds_.body)) next_work_ = works_.size();
       done_.push_back(std::move(work.key));
     }
@@ -101,8 +101,8 @@ ReadRequest CausalDelta::read_requested(Family data) {
   return request;
 }
 
-// First the dots that touched its entries and the entries that these touched, until there are no
-// more; then the entries, in order.
+// Follows entries to dots and dots to entries until the closure is complete, then reads the entries
+// in order.
 std::optional<ReadRequest> CausalDelta::read_of_work(Family data) {
   Work& work = works_[next_work_];
   while (work.searches.empty() && !work.untouched.empty()) plan_searches(work);
@@ -149,7 +149,7 @@ void CausalDelta::plan_searches(Work& work) const {
   work.untouched.pop_back();
 }
 
-// The dots of a register are looked up once its entry is known.
+// A register's dots are looked up only after its entry has been read.
 void CausalDelta::add_subkey(Work& work, const std::string& subkey) {
   if (work.subkeys.insert(subkey).second && subkey != crdt::kRegisterSubkey)
     work.untouched.push_back(subkey);
@@ -177,7 +177,7 @@ absl::Status CausalDelta::take(const ReadResult& result, const Configuration& co
       }
       break;
     case Reading::kRecord:
-      // A dot that was not requested may have been deleted from the log: every owner has it.
+      // A dot that was not requested may already be trimmed from the log, if every owner has it.
       if (!result.records.empty()) return take_record(dot_, result.records[0], configuration);
       break;
     case Reading::kEntry:
@@ -190,7 +190,7 @@ absl::Status CausalDelta::take_base(const ReadResult& result) {
   StoredVnode stored;
   const absl::Status decoded = decode_stored(bounds_.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
-  if (!stored.any) return absl::NotFoundError("the vnode has no record yet");
+  if (!stored.any) return absl::NotFoundError("vnode has no state record yet");
   clock_ = std::move(stored.clock);
   return absl::OkStatus();
 }
@@ -214,7 +214,7 @@ absl::Status CausalDelta::take_requested(const ReadResult& result,
   return absl::OkStatus();
 }
 
-// The disk reads only forward, so the newest dot is found by probing from the end with a growing
+// The disk only iterates forward, so the newest dot is found by probing from the end with a growing
 // stride, in a logarithmic number of reads.
 void CausalDelta::take_touches(const ReadResult& result) {
   Work& work = works_[next_work_];
@@ -245,7 +245,7 @@ absl::Status CausalDelta::take_record(const Dot& dot, const Record& row,
   if (!opened.ok()) return opened;
   const Bucket* bucket = configuration.bucket(record.bucket_id());
   if (record.is_void() || !bucket) {
-    // This also happens to dots that were not requested, if the bucket was dropped meanwhile.
+    // This also applies to unrequested dots, if the bucket was dropped during collection.
     if (settled_.insert(dot).second) voids_.push_back(dot);
     return absl::OkStatus();
   }
@@ -269,7 +269,7 @@ absl::Status CausalDelta::take_record(const Dot& dot, const Record& row,
 
 absl::Status CausalDelta::take_entry(const ReadResult& result) {
   Work& work = works_[next_work_];
-  auto entry = std::make_shared<Entry>();  // absent: nothing is live, as of the whole base
+  auto entry = std::make_shared<Entry>();  // if absent: no live dots as of the clock base
   if (!result.records.empty()) {
     const Record& record = result.records[0];
     const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
@@ -277,8 +277,8 @@ absl::Status CausalDelta::take_entry(const ReadResult& result) {
     work.bytes += record.value.size();
   }
   if (subkey_ == crdt::kRegisterSubkey) {
-    // The live dot of a register wins over all others that touched it, so it alone explains the
-    // entry. This saves the range reads of the index.
+    // A register's live dot supersedes all other dots that touched it, so only that dot is needed.
+    // This avoids range reads of the index.
     for (const crdt::LiveDot& live : entry->live) add_found(live.dot);
     if (entry->live.empty()) work.untouched.push_back(subkey_);
   }

@@ -1,11 +1,13 @@
-// Causal deltas: the dots and entries that must travel in one message (D3). A dot brings the
-// entries that it touched, an entry the logged dots that touched it and that the receiver lacks,
-// and any of these the key's deadline. A hot entry may have millions of such dots. It brings a few
-// of them, the newest of each replica, and the key's purges, so that the cost of a causal delta
-// does not grow with the backlog.
+// Collects a causal delta: the dots (mutation ids) and entries that must be replicated in the same
+// message (D3). It is a transitive closure. A dot pulls in the entries that it touched, an entry
+// pulls in the logged dots that touched it and that the receiver lacks, and either pulls in the
+// key's deadline. A hot entry may have millions of such dots, so only the oldest few and the newest
+// of each replica are included, plus the key's purges. The cost therefore does not grow with the
+// backlog.
 //
-// A causal delta is collected in several reads, all from one view of the disk. The clock comes from
-// the same view, so that an entry is filled by exactly the base that stripped it.
+// The caller alternates next_read() and consume(). All reads, including that of the vnode clock,
+// use one disk snapshot, so the clock base sent with an entry is exactly the one that was stripped
+// from the entry's context.
 #pragma once
 
 #include <cstddef>
@@ -38,7 +40,7 @@ namespace vordb::vnode {
 
 class CausalDelta {
  public:
-  // The part of one key, which is never split.
+  // The dots and entries of one key, which are never split across messages.
   struct Key {
     BucketId bucket = 0;
     std::string key;
@@ -48,59 +50,62 @@ class CausalDelta {
     VORDB_FIELDS(Key, bucket, key, dots, entries)
   };
 
-  // Where the data lies, and how much goes into one message.
+  // The data source and the size limits.
   struct Bounds {
     PlacementId id;
     SnapshotId view = 0;
-    size_t key_bytes_max = 0;  // of one key's part
+    size_t key_bytes_max = 0;  // per key
     BodyLimits body;
-    crdt::VnodeClock known = {};  // dots that every receiver has
+    crdt::VnodeClock known = {};  // dots that all receivers already have
     VORDB_FIELDS(Bounds, id, view, key_bytes_max, body, known)
   };
 
-  // The causal delta of the requested dots, which are ascending. It ends early once a body is full.
+  // Starts from `dots`, which must be ascending. Collection stops early once a message body is
+  // full.
   static CausalDelta of_dots(const Bounds& bounds, std::vector<crdt::Dot> dots);
   static CausalDelta of_entries(const Bounds& bounds, BucketId bucket, std::string key,
                                 const std::vector<std::string>& subkeys);
 
   SnapshotId view() const { return bounds_.view; }
 
-  // The next read, from the family `data` of the entries; nullopt: the causal delta is complete.
+  // Returns the next read, or nullopt if the causal delta is complete. `data` is the column family
+  // of the vnode's entries.
   std::optional<ReadRequest> next_read(Family data);
-  // Takes the result of that read. NotFound: the vnode has no record yet; DataLoss: damage.
+  // Processes the result of that read. Returns NotFound if the vnode has no state record yet,
+  // DataLoss on corruption, or the read's own error.
   absl::Status take(const ReadResult& result, const Configuration& configuration);
 
   const std::vector<Key>& keys() const { return done_; }
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
-  // The first requested dot that only a snapshot can bring. Either it is not in the log (deleted,
-  // or never logged here), or its causal delta exceeds one message.
+  // The first requested dot that can only be transferred in a snapshot, because it is not in the
+  // dot log (trimmed, or never logged here) or its causal delta exceeds one message.
   const std::optional<crdt::Dot>& unlogged() const { return unlogged_; }
-  // The dots that this message brings: requested ones and those that must go with them.
+  // The included dots: requested ones and their dependencies.
   const absl::btree_set<crdt::Dot>& settled() const { return settled_; }
   bool says_nothing() const { return done_.empty() && voids_.empty() && !unlogged_; }
-  // Adds everything but the time.
+  // Fills in all fields except the HLC timestamp.
   void add_to(pb::Updates* updates) const;
 
  private:
-  // The search for the dots of one replica that touched one entry: first a page of the oldest,
-  // then, if there are more, the newest.
+  // A search for the dots of one replica that touched one entry. It reads a page of the oldest and
+  // then, if there are more, finds the newest.
   struct TouchSearch {
     std::string subkey;
     crdt::ReplicaId replica;
-    uint64_t from = 0;    // the counter at which the next read starts
-    uint64_t last = 0;    // no later counter touched the entry
-    uint64_t newest = 0;  // the highest counter found; 0: the first page was not read yet
+    uint64_t from = 0;  // first counter of the next read
+    uint64_t last = 0;  // upper bound on the counters that touched the entry
+    uint64_t newest = 0;  // highest counter found; 0 before the first page
     uint64_t stride = 1;
     VORDB_FIELDS(TouchSearch, subkey, replica, from, last, newest, stride)
   };
-  // The part of a key that is being collected.
+  // A key whose closure is being computed.
   struct Work {
     Key key;
-    absl::btree_set<std::string> subkeys;  // the causal delta so far
+    absl::btree_set<std::string> subkeys;  // the closure so far
     absl::btree_set<crdt::Dot> found;
-    std::vector<std::string> untouched;  // those of `subkeys` for which no dots were looked up yet
+    std::vector<std::string> untouched;  // `subkeys` whose dots have not been looked up
     std::vector<TouchSearch> searches;
-    std::vector<crdt::Dot> unread;  // those of `found` with a record that was not read yet
+    std::vector<crdt::Dot> unread;  // `found` dots whose log record has not been read
     size_t bytes = 0;               // approximate size in a message
     bool omits_dots = false;
     bool purges_read = false;
@@ -127,16 +132,16 @@ class CausalDelta {
   Bounds bounds_;
   Reading reading_ = Reading::kBase;
   std::optional<crdt::VnodeClock> clock_;
-  std::vector<crdt::Dot> wanted_;  // requested dots, the next one at the back
-  BodySize requested_;             // of their records that were read
-  size_t run_ = 0;                 // the number of requested dots that are being read,
-  crdt::Dot dot_;                  // or the dot whose record is,
-  std::string subkey_;             // or the subkey whose entry is
-  std::vector<Work> works_;        // the keys of the requested dots
+  std::vector<crdt::Dot> wanted_;  // remaining requested dots, next one at the back
+  BodySize requested_;  // size of their log records read so far
+  size_t run_ = 0;  // kRequested: number of dots being read
+  crdt::Dot dot_;  // kRecord: the dot being read
+  std::string subkey_;  // kEntry: the subkey being read
+  std::vector<Work> works_;  // the keys of the requested dots
   absl::btree_map<std::pair<BucketId, std::string>, size_t> work_of_key_;
   size_t next_work_ = 0;
   std::vector<Key> done_;
-  BodySize size_;                       // of `done_`
+  BodySize size_;  // size of `done_`
   absl::btree_set<crdt::Dot> settled_;  // dots of `done_`, and `voids_`
   std::vector<crdt::Dot> voids_;
   std::optional<crdt::Dot> unlogged_;

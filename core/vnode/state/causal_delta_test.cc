@@ -46,7 +46,7 @@ namespace {
 constexpr PlacementId kId{3, 7};
 const CausalDelta::Bounds kBounds{kId, 1, 16'000, BodyLimits::of(VnodeKnobs{})};
 constexpr Family kData = 2;
-constexpr BucketId kForever = 20;  // a set
+constexpr BucketId kForever = 20;  // a set bucket without a TTL
 constexpr BucketId kExpiring = 21;
 constexpr ReplicaId kUs{1, 16, 1};
 
@@ -58,7 +58,7 @@ std::vector<std::string> elements(const std::vector<std::string>& names) {
   return subkeys;
 }
 
-// A vnode's records, and causal deltas read from them.
+// An in-memory vnode store from which causal deltas are collected.
 struct Case : vordb::vnode::VnodeRecords {
   Case() : VnodeRecords(kId, kData) {
     vordb::Bucket forever;
@@ -70,8 +70,7 @@ struct Case : vordb::vnode::VnodeRecords {
     configuration.buckets = {{kForever, forever}, {kExpiring, expiring}};
   }
 
-  // The clock has this vnode's mutations up to `counter`: an entry that does not exist counts as
-  // removed.
+  // Sets the clock to this vnode's dots up to `counter`. Missing entries then count as removed.
   void see(uint64_t counter) {
     VnodeClock clock;
     for (uint64_t c = 1; c <= counter; ++c) clock.add(dot(c));
@@ -117,7 +116,7 @@ std::vector<std::string> subkeys_of(const CausalDelta::Key& key) {
 
 }  // namespace
 
-TEST_CASE("causal delta: a dot brings its entries, these their dots, and so on (D3)") {
+TEST_CASE("causal delta: is the transitive closure of dots and the entries they touched (D3)") {
   Case c;
   c.see(4);
   c.log(1, kForever, "k", elements({"a", "b"}));
@@ -132,7 +131,7 @@ TEST_CASE("causal delta: a dot brings its entries, these their dots, and so on (
   CHECK_FALSE(causal_delta.unlogged());
 }
 
-TEST_CASE("causal delta: an entry that is gone comes as an absent one, filled by the base") {
+TEST_CASE("causal delta: a removed entry is sent as an absent entry with the clock base") {
   Case c;
   c.see(2);
   c.log(1, kForever, "k", elements({"a"}));
@@ -147,7 +146,7 @@ TEST_CASE("causal delta: an entry that is gone comes as an absent one, filled by
   CHECK(updates.keys(0).dots_size() == 2);
 }
 
-TEST_CASE("causal delta: no element travels without its deadline (D3)") {
+TEST_CASE("causal delta: an element is always sent with its key's deadline (D3)") {
   Case c;
   c.see(3);
   c.log(1, kExpiring, "k", {meta_subkey(), element_subkey("a")});
@@ -155,12 +154,12 @@ TEST_CASE("causal delta: no element travels without its deadline (D3)") {
   c.log(3, kExpiring, "k", {meta_subkey()});
   const CausalDelta causal_delta = c.of({2});
   REQUIRE(causal_delta.keys().size() == 1);
-  // The dots of the deadline come too, and with them the other entries that they touched.
+  // The deadline pulls in its dots, and those pull in the other entries that they touched.
   CHECK(counters_of(causal_delta.keys()[0]) == std::vector<uint64_t>{1, 2, 3});
   CHECK(causal_delta.keys()[0].entries.size() == 3);
 }
 
-TEST_CASE("causal delta: a purge in the log goes with a later write of its key (D12)") {
+TEST_CASE("causal delta: a logged purge is sent with a later write of its key (D12)") {
   Case c;
   c.see(2);
   c.log(1, kExpiring, "k", {meta_subkey(), element_subkey("old")}, true);
@@ -172,7 +171,7 @@ TEST_CASE("causal delta: a purge in the log goes with a later write of its key (
   CHECK(std::count_if(logged.begin(), logged.end(), [](const auto& d) { return d.purge; }) == 1);
 }
 
-TEST_CASE("causal delta: void dots and those of dropped buckets are told as such (D15)") {
+TEST_CASE("causal delta: void dots and dots of dropped buckets are sent as void (D15)") {
   Case c;
   c.see(3);
   CommitGroup group;
@@ -189,7 +188,7 @@ TEST_CASE("causal delta: void dots and those of dropped buckets are told as such
   CHECK(updates.voids_size() == 2);
 }
 
-TEST_CASE("causal delta: what the log has lost is said, and does not hold up what lies behind it") {
+TEST_CASE("causal delta: unlogged dots are reported and do not block later dots") {
   Case c;
   c.see(3);
   c.log(3, kForever, "k", elements({"a"}));
@@ -201,7 +200,7 @@ TEST_CASE("causal delta: what the log has lost is said, and does not hold up wha
   CHECK_FALSE(nothing.says_nothing());
 }
 
-TEST_CASE("causal delta: of entries, where a coordinator names them") {
+TEST_CASE("causal delta: can start from entries named by a coordinator") {
   Case c;
   c.see(2);
   c.log(1, kForever, "k", elements({"a", "b"}));
@@ -212,7 +211,7 @@ TEST_CASE("causal delta: of entries, where a coordinator names them") {
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b"}));
 }
 
-TEST_CASE("causal delta: a hot entry brings its oldest dots, its newest and the purges (D3)") {
+TEST_CASE("causal delta: a hot entry includes only its oldest dots, its newest and the purges (D3)") {
   for (const uint64_t newest : {17, 18, 500, 999, 1000}) {
     Case c;
     c.see(1000);
@@ -229,7 +228,7 @@ TEST_CASE("causal delta: a hot entry brings its oldest dots, its newest and the 
   }
 }
 
-TEST_CASE("causal delta: dots that the receivers have are left out") {
+TEST_CASE("causal delta: omits dots that the receivers already have") {
   Case c;
   c.see(4);
   for (uint64_t counter = 1; counter <= 4; ++counter)
@@ -241,7 +240,7 @@ TEST_CASE("causal delta: dots that the receivers have are left out") {
   CHECK(counters_of(causal_delta.keys().at(0)) == std::vector<uint64_t>{3, 4});
 }
 
-TEST_CASE("causal delta: a body has a limited number of requested dots, and each key once") {
+TEST_CASE("causal delta: a body limits the requested dots and contains each key once") {
   Case c;
   c.see(600);
   std::vector<uint64_t> all;
@@ -255,7 +254,7 @@ TEST_CASE("causal delta: a body has a limited number of requested dots, and each
 }
 
 TEST_CASE(
-    "causal delta: a key too large for a message is left to a snapshot, and holds up nothing") {
+    "causal delta: an oversized key is left to a snapshot and does not block other keys") {
   Case c;
   c.see(501);
   for (uint64_t counter = 1; counter <= 500; ++counter) {
@@ -270,7 +269,7 @@ TEST_CASE(
   CHECK(c.of({1}).settled().empty());
 }
 
-TEST_CASE("causal delta: a vnode without a record, and one with a damaged one, say which it is") {
+TEST_CASE("causal delta: a missing state record is NotFound and a corrupt one is DataLoss") {
   Case c;
   CausalDelta none = CausalDelta::of_dots(kBounds, {dot(1)});
   CHECK(absl::IsNotFound(c.collect(none)));

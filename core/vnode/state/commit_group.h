@@ -1,5 +1,6 @@
-// Commit groups: mutations and merges that go to the disk in one batch, and the coordinators that
-// wait for them. Nothing of a group leaves the vnode before its batch is durable (D1).
+// A commit group: the mutations and merges that are written to disk in one batch, and the responses
+// and messages that wait for that batch. Nothing derived from a group is sent before its batch is
+// durable (D1).
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,7 @@
 
 namespace vordb::vnode {
 
-// A coordinator that waits for its mutation to be durable.
+// A coordinator waiting for its mutation to become durable.
 struct Waiter {
   OpId op = 0;
   NodeNumber from = 0;
@@ -33,7 +34,7 @@ struct Waiter {
   std::string token;  // causal token for the client
   VORDB_FIELDS(Waiter, op, from, shard, pv, timestamp_ms, dot, wants_acks, token)
 };
-// A coordinator that waits until data sent by another owner is durable here.
+// A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
   OpId op = 0;
   NodeNumber from = 0;
@@ -47,59 +48,59 @@ struct Change {
   uint64_t hash = 0;
   std::string key;
   std::string subkey;
-  SharedEntry entry;  // may be vacant
+  SharedEntry entry;  // vacant for a removal
   VORDB_FIELDS(Change, bucket, hash, key, subkey, entry)
 };
 struct Delta {
   BucketId bucket = 0;
   std::string key;
   LoggedDot logged;
-  std::optional<Waiter> waiter;  // receivers of the delta acknowledge it to this coordinator
-  bool closed = false;  // must be sent with its causal delta, such as after a purge of the key
+  std::optional<Waiter> waiter;  // the coordinator that receivers acknowledge to
+  bool closed = false;  // must be sent as a causal delta, e.g. after a purge of the key
   VORDB_FIELDS(Delta, bucket, key, logged, waiter, closed)
 };
-// A key with a deadline, and what the group's log record of it says.
+// Summary of a dot log record that the group writes for a key with a TTL.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
-  bool data = false;   // it names entries other than the deadline
-  bool purge = false;  // it is of a purge
+  bool data = false;  // touches entries other than the deadline
+  bool purge = false;  // belongs to a purge
   VORDB_FIELDS(LoggedKey, bucket, key, data, purge)
 };
-// An answer that shows that a key has expired. It waits until its time is durable, or a later
-// answer could show the key again (D14).
+// A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
+// key could reappear after a restart (D14).
 struct HeldReply {
   Envelope envelope;
-  uint64_t pv = 0;  // the version that the request named
+  uint64_t pv = 0;  // placement version of the request
   VORDB_FIELDS(HeldReply, envelope, pv)
 };
 
 struct CommitGroup {
   OpId op = 0;
-  // A task has opened the group: it is listed in Turn::unflushed, and committed even if it writes
-  // nothing.
+  // Set once a task has opened the group. The vnode is then listed in Turn::unflushed, and the
+  // group is committed even if it has no writes.
   bool wanted = false;
   Batch batch;
-  std::vector<crdt::Dot> dots;   // settled by this batch
-  size_t unlogged = 0;           // of these dots: their log records are not in the batch yet
-  std::vector<crdt::Dot> bases;  // bases raised by this batch (seal)
-  crdt::VnodeClock joined;       // the clock of a snapshot that is complete with this batch
+  std::vector<crdt::Dot> dots;  // added to the clock by this batch
+  size_t unlogged = 0;  // number of `dots` still without a log record in the batch
+  std::vector<crdt::Dot> bases;  // clock bases raised by seals in this batch
+  crdt::VnodeClock joined;  // clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
   std::vector<HeldReply> held;
-  std::vector<KeyTask> resting;  // tasks of several steps, continued once this batch is durable
+  std::vector<KeyTask> resting;  // multi-step tasks that resume once this batch is durable
   std::vector<Delta> deltas;
   std::vector<TokenAnswer> answers;
   std::vector<LoggedKey> logged;
-  std::optional<ReplicaStatus> status;      // if it has changed: as of this batch
+  std::optional<ReplicaStatus> status;  // as of this batch; set if it changed
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest() as of this batch
-  Hlc lowest_hlc = Hlc{UINT64_MAX};         // of the mutations inside
-  Hlc highest_hlc;                          // of the vnode, when the batch was made
-  std::optional<Hlc> hlc_upper_bound;       // the shard's, raised by this batch
-  bool resumes_scans = false;               // garbage collection continues once this is durable
-  bool drops = false;                       // erases everything: the vnode's last batch
-  bool record_changed = false;              // the vnode's record goes with it
+  Hlc lowest_hlc = Hlc{UINT64_MAX};  // over the group's mutations
+  Hlc highest_hlc;  // the vnode's HLC when the batch was closed
+  std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound
+  bool resumes_scans = false;  // garbage collection resumes once this is durable
+  bool drops = false;  // the batch erases the whole vnode
+  bool record_changed = false;  // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, wanted, batch, dots, unlogged, bases, joined, changes, waiters,
                acks, held, resting, deltas, answers, logged, status, unstripped_contexts,
                lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, drops, record_changed)

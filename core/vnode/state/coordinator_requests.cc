@@ -23,7 +23,7 @@ bool CoordinatorRequests::delay(const AckWaiter& waiter, size_t most) {
 
 void CoordinatorRequests::check() const {
   VORDB_ASSERT(taken_.size() == taken_in_order_.size() && taken_.size() <= kRemembered,
-               "the oldest mutation is forgotten first");
+               "the mutation set and its FIFO must have the same, bounded size");
 }
 
 }  // namespace vordb::vnode

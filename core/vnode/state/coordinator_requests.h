@@ -1,5 +1,5 @@
-// What a vnode remembers of the requests of coordinators beyond its tasks: recent mutations of
-// other nodes, by which it recognizes a duplicate, and acknowledgements that came too early.
+// A vnode's bookkeeping for coordinator requests: the ids of recent mutations from other nodes,
+// which detect network duplicates, and acknowledgements that wait for a newer configuration.
 #pragma once
 
 #include <cstddef>
@@ -17,18 +17,18 @@ namespace vordb::vnode {
 
 class CoordinatorRequests {
  public:
-  // The number of mutations that are remembered: more than a network delays.
+  // The number of mutation ids retained. It must exceed the number of mutations that can arrive
+  // between a request and its duplicate.
   static constexpr size_t kRemembered = 1024;
 
-  // A network may duplicate a request. False: this is the copy of a mutation that was taken before.
-  // It must not be executed, even if the first one was refused: "refused" means that nothing will
-  // be applied.
+  // Records a mutation id, or returns false if it is a duplicate. A duplicate must not be executed
+  // even if the original was rejected, because a rejection guarantees that nothing is applied.
   bool take(NodeNumber from, uint16_t shard, OpId op);
 
-  // An acknowledgement of a later version of the placement waits for that configuration (C12).
-  // False: there are `most` already.
+  // Queues an acknowledgement for a later placement version until that configuration arrives (C12).
+  // Returns false if `limit` are already queued.
   bool delay(const AckWaiter& waiter, size_t most);
-  // A configuration has come: returns all that have waited.
+  // Removes and returns all queued acknowledgements. Call after a configuration change.
   std::vector<AckWaiter> take_delayed() { return std::exchange(delayed_, {}); }
 
   void check() const;

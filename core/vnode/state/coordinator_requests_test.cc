@@ -7,7 +7,7 @@ namespace coordinator_requests_test {
 using vordb::vnode::AckWaiter;
 using vordb::vnode::CoordinatorRequests;
 
-TEST_CASE("coordinator requests: a mutation is taken once, and the oldest are forgotten first") {
+TEST_CASE("coordinator requests: duplicates are detected, and the oldest ids are evicted first") {
   CoordinatorRequests requests;
   CHECK(requests.take(2, 0, 1));
   CHECK_FALSE(requests.take(2, 0, 1));
@@ -17,11 +17,11 @@ TEST_CASE("coordinator requests: a mutation is taken once, and the oldest are fo
     CHECK(requests.take(2, 0, op));
     requests.check();
   }
-  CHECK(requests.take(2, 0, 1));  // the first was forgotten
+  CHECK(requests.take(2, 0, 1));  // the first id was evicted
   CHECK_FALSE(requests.take(2, 1, 1));
 }
 
-TEST_CASE("coordinator requests: acknowledgements are delayed up to a number") {
+TEST_CASE("coordinator requests: the number of delayed acknowledgements is limited") {
   CoordinatorRequests requests;
   AckWaiter waiter;
   waiter.op = 7;

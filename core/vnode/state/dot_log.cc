@@ -14,7 +14,7 @@ namespace vordb::vnode {
 
 namespace {
 
-// Of most dots, as a message; others take more memory.
+// Arena size that fits a typical record. Larger records allocate from the heap.
 constexpr size_t kDotRecordBytes = 1024;
 
 std::string row(PlacementId id, Table table, std::string name) {
@@ -83,7 +83,7 @@ void DotLog::forget(const crdt::Dot& dot, const pb::DotRecord& record, Family fa
   }
   if (!record.purge()) return;
   batch.erase(family, row(id_, Table::kPurges, purge_name(record.bucket_id(), record.key(), dot)));
-  VORDB_ASSERT(purges_ > 0, "every purge that is forgotten was counted");
+  VORDB_ASSERT(purges_ > 0, "an erased purge record must have been counted");
   --purges_;
 }
 

@@ -1,9 +1,9 @@
-// The dot log (D15): for each dot a record of the entries that its mutation touched. The record is
-// written in the same batch as the entries and kept until every owner has the dot, so that any
-// owner can pass the dot on. There are two indexes: the dots of an entry (D3), and the purges of a
-// key (D12).
+// The dot log (D15) maps each dot (mutation id) to the entries that the mutation touched. A record
+// is written in the same batch as those entries and kept until every owner has the dot, so that any
+// owner can forward the mutation. There are two indexes: dots by entry (D3) and purges by key
+// (D12).
 //
-// DotLog writes and erases rows and computes their key ranges; the rows themselves are on the disk.
+// The rows are stored on disk. DotLog only adds their writes to batches and computes key ranges.
 #pragma once
 
 #include <cstddef>
@@ -28,12 +28,12 @@ namespace vordb::vnode {
 struct LoggedDot {
   crdt::Dot dot;
   std::vector<std::string> subkeys;   // entries that the mutation touched
-  std::optional<TokenAnswer> answer;  // to the mutation's request token
-  bool purge = false;  // it removed expired data, or is a step of a deletion but the last
+  std::optional<TokenAnswer> answer;  // set if the request had an idempotency key
+  bool purge = false;  // removed expired data, or is a non-final step of a deletion
   VORDB_FIELDS(LoggedDot, dot, subkeys, answer, purge)
 };
 
-// The content of a record that is not void.
+// Decodes a record, which must not be void.
 LoggedDot logged_dot(const crdt::Dot& dot, const pb::DotRecord& record);
 
 struct CommitGroup;
@@ -49,29 +49,29 @@ class DotLog {
  public:
   explicit DotLog(PlacementId id) : id_(id) {}
 
-  // At start: the number of purge rows on the disk.
+  // Restores the number of purge rows on disk at startup.
   void recover(size_t purges) { purges_ = purges; }
 
-  // Adds the record of a dot to the batch of the group that settles the dot.
+  // Writes a dot's record and index rows. `group` must be the group that adds the dot to the clock.
   void write(BucketId bucket, std::string_view key, const LoggedDot& logged, Family family,
              CommitGroup& group);
-  // The same for a void dot: its bucket was dropped.
+  // Like write(), for a void dot: one without effect because its bucket was dropped.
   void write_void(const crdt::Dot& dot, Family family, CommitGroup& group);
-  // Deletes the record, because every owner has the dot.
+  // Deletes a record and its index rows. Every owner must have the dot.
   void forget(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch);
 
-  // Whether the log has a record of any purge.
+  // Whether the log contains any purge.
   bool holds_purges() const { return purges_ > 0; }
-  // The range with one row for each purge of the key.
+  // Returns the range that has one row per logged purge of the key.
   KeyRange purges(BucketId bucket, std::string_view key) const;
-  // The ranges with one row for each dot that touched entries of the key other than the deadline.
+  // Returns the index ranges of the dots that touched entries of the key other than the deadline.
   std::vector<KeyRange> data(BucketId bucket, std::string_view key) const;
 
-  // The records of all dots up to these counters were deleted. Scans start above them, since the
-  // disk would have to skip their tombstones. Not stored: it is empty after a start.
+  // The records of all dots up to these counters have been deleted. Scans start above them, so that
+  // they need not skip the storage engine's tombstones. Not persisted; empty after a restart.
   const crdt::VersionVector& trimmed() const { return trimmed_; }
   void set_trimmed(const crdt::Dot& dot) { trimmed_.raise(dot); }
-  // The records after the trimmed ones, up to and including that of `last`.
+  // Returns the range of the records of `last.replica` after the trimmed ones, through `last`.
   KeyRange untrimmed(const crdt::Dot& last) const;
 
   bool operator==(const DotLog&) const = default;

@@ -1,5 +1,5 @@
-// The durable state of a vnode: its state as of the last batch that became durable (D1 and D2).
-// Every message is made from this value, so that none contains anything that a crash would undo.
+// The durable cut: a vnode's state as of its last durable batch (D1, D2). Outgoing messages are
+// built from it, so they never expose state that a crash could roll back.
 #pragma once
 
 #include <cstdint>
@@ -22,20 +22,21 @@ namespace vordb::vnode {
 
 struct CommitGroup;
 
-// The status of a vnode as a replica, which changes rarely.
+// The rarely changing replication status of a vnode, persisted in its state record.
 struct ReplicaStatus {
   Fence fence;
   Seals seals;
-  // It knows the fence, which says which lives are retired. Until then it takes part in nothing
-  // (D8).
+  // True once the vnode has learned the fence, which identifies the retired replicas. Until then it
+  // is inactive: it accepts no data and serves no requests (D8).
   bool fenced = false;
-  // D16: it did not begin empty, or it has since merged all that a complete owner held when that
-  // owner knew of this life, or the snapshot of such an owner. Only a complete owner sends gossip
-  // and snapshots.
+  // True if the vnode existed before any data was written, has merged a complete owner's snapshot,
+  // or has merged everything that a complete owner announced after learning of this generation.
+  // Only a complete owner sends gossip and snapshots (D16).
   bool complete = false;
-  bool synced = false;            // it holds what an owner must hold to answer reads alone
-  std::vector<BucketId> buckets;  // ascending: those that may have data here
-  // It knows every answer to a request token that others gave before this epoch (Roles).
+  bool synced = false;  // has enough data to serve reads alone
+  std::vector<BucketId> buckets;  // buckets that may have local data, ascending
+  // The vnode has all results that other owners stored for idempotency keys before this epoch.
+  // Compare Roles::idempotency_owner_since.
   uint64_t answers_since = 0;
   bool operator==(const ReplicaStatus&) const = default;
   VORDB_FIELDS(ReplicaStatus, fence, seals, fenced, complete, synced, buckets, answers_since)
@@ -44,27 +45,27 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
 
 struct DurableCut {
-  bool any = false;  // this life has a durable batch; before that it announces nothing
+  bool any = false;  // this generation has a durable batch; required for announcements
   crdt::VnodeClock clock;
   ReplicaStatus status;
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest()
-  Hlc hlc;                                  // no durable mutation has a later time
+  Hlc hlc;  // upper bound on the timestamps of durable mutations
 
-  // Applies a commit group that became durable. Groups come in the order of their commits.
+  // Applies a commit group that became durable. Groups must be passed in commit order.
   void advance(const CommitGroup& group);
 
   crdt::VnodeClock known() const { return status.seals.known(clock); }
 
-  // The number of commit groups that are durable.
+  // The number of groups applied so far.
   uint64_t groups() const { return reading_.groups; }
-  // The causal token of a read that is answered now.
+  // Returns the causal token for a read of the current durable state.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:
-  // For reads only: it follows from the rest, and is left out of fingerprints.
+  // Used only by reads, and excluded from state fingerprints.
   struct Reading {
     uint64_t groups = 0;
-    std::shared_ptr<const ReadToken> token;  // null: to be made
+    std::shared_ptr<const ReadToken> token;  // built lazily
     void add_to(Fingerprint&) const {}
     VORDB_FIELDS(Reading, groups, token)
   };
@@ -72,10 +73,10 @@ struct DurableCut {
   VORDB_FIELDS(DurableCut, any, clock, status, unstripped_contexts, hlc, reading_)
 };
 
-// For each retired replica the highest counter in the context of an unstripped entry, and for each
-// sealed one the counter up to which a seal has filled the clock. All owners must seal up to the
-// same counter.
+// For each retired replica, the highest counter in the context of any unstripped entry. Owners
+// announce this and sealed_counters() so that all of them seal up to the same counter.
 crdt::VersionVector retired_contexts(const DurableCut& cut, const Configuration& configuration);
+// For each sealed replica, the counter up to which the clock is sealed.
 crdt::VersionVector sealed_counters(const DurableCut& cut);
 
 }  // namespace vordb::vnode

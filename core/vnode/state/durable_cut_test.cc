@@ -33,7 +33,7 @@ CommitGroup first_group() {
 
 }  // namespace
 
-TEST_CASE("durable cut: takes over what each durable batch holds, and nothing else") {
+TEST_CASE("durable cut: reflects exactly the durable batches") {
   DurableCut cut;
   CommitGroup group = first_group();
   group.dots = {{kSelf, 1}, {kSelf, 2}};
@@ -57,7 +57,7 @@ TEST_CASE("durable cut: takes over what each durable batch holds, and nothing el
   CHECK(cut.status.fence.latest(1));
 }
 
-TEST_CASE("durable cut: only retired replicas' contexts are announced, and what seals stripped") {
+TEST_CASE("durable cut: reports the contexts of retired replicas and the sealed counters") {
   Configuration configuration;
   configuration.members.resize(2);
   configuration.members[0].node = 1;
@@ -85,7 +85,7 @@ TEST_CASE("durable cut: only retired replicas' contexts are announced, and what 
   CHECK(cut.known().base_of(kDead) == 0);
 }
 
-TEST_CASE("replica status: comes back from its record as it was") {
+TEST_CASE("replica status: round-trips through the state record") {
   ReplicaStatus status;
   status.fence.raise(kSelf);
   status.fence.raise({2, 17, 3});

@@ -1,8 +1,8 @@
-// A durable upper bound of the hybrid clocks of a shard's vnodes: one row on the disk, above which
-// all of them start after a restart. The row runs ahead of the clocks, so that announcing a later
-// time, or answering that a key has expired, does not need a write each time. It is raised by
-// batches that need it, and otherwise only up to a time that some owner waits for, so that an idle
-// node writes nothing.
+// A durable upper bound on the hybrid logical clocks of a shard's vnodes. After a restart, all of
+// them resume above it. The bound is kept ahead of the clocks, so that announcing a timestamp or
+// reporting an expiry rarely needs a disk write. It is raised along with batches that are written
+// anyway. An extra batch is written only while an owner waits for a later time, so an idle node
+// writes nothing.
 #pragma once
 
 #include <algorithm>
@@ -19,29 +19,29 @@ namespace vordb::vnode {
 
 class HlcUpperBound {
  public:
-  // `start`: no earlier clock was above it.
+  // `start` is the bound recovered from disk.
   explicit HlcUpperBound(Hlc start = {}) : start_(start), written_(start), durable_(start) {}
 
-  // An owner, this one or another, waits until all have announced this time.
+  // Records that an owner, local or remote, needs all owners to announce `time`.
   void want(Hlc time) { wanted_ = std::max(wanted_, time); }
-  // Whether a vnode with a clock at `at` must commit a batch to raise the row: an owner waits for a
-  // later time, half of the lead is used up, and no other vnode is raising the row already.
+  // Returns true if the calling vnode must commit a batch to raise the bound: an owner waits for a
+  // later time, half of the lead is used up, and no other vnode is already renewing it.
   bool begin_renewal(Hlc at, const Instant& now, const VnodeKnobs& knobs);
-  // For a batch with times up to `last`, of a vnode with a clock at `at`: the value to which the
-  // batch must raise the row; nullopt if the row is high enough.
+  // Returns the bound to write with a batch whose highest timestamp is `last`, or nullopt if the
+  // current bound suffices. `clock_time` is the vnode's current HLC reading.
   std::optional<Hlc> raise(Hlc last, Hlc at, const Instant& now, const VnodeKnobs& knobs);
   void note_durable(Hlc hlc_upper_bound);
 
   Hlc start() const { return start_; }
   Hlc written() const { return written_; }
-  // A restart begins above this time.
+  // The bound above which clocks would resume after a crash.
   Hlc durable() const { return durable_; }
 
   bool operator==(const HlcUpperBound&) const = default;
 
  private:
   static Hlc target(Hlc at, const Instant& now, const VnodeKnobs& knobs, uint64_t part);
-  // Half of the row's lead over a clock at `at` is used up.
+  // Whether less than half of the bound's lead remains.
   bool sinks(Hlc at, const Instant& now, const VnodeKnobs& knobs) const;
 
   Hlc start_;

@@ -21,7 +21,7 @@ Hlc ms(uint64_t at) { return Hlc::from_ms(at); }
 
 }  // namespace
 
-TEST_CASE("upper bound: covers what a batch holds and leads the clock") {
+TEST_CASE("upper bound: covers a batch's timestamps and leads the clock") {
   HlcUpperBound hlc_upper_bound;
   const std::optional<Hlc> raised = hlc_upper_bound.raise(ms(kNow), ms(kNow), at_ms(kNow), kKnobs);
   REQUIRE(raised);
@@ -32,7 +32,7 @@ TEST_CASE("upper bound: covers what a batch holds and leads the clock") {
   CHECK(hlc_upper_bound.durable() == *raised);
 }
 
-TEST_CASE("upper bound: is written again only when half of its lead is used up") {
+TEST_CASE("upper bound: is rewritten only when half of its lead is used up") {
   HlcUpperBound hlc_upper_bound;
   uint64_t rows = 0;
   for (uint64_t now = kNow; now < kNow + 10'000; now += 10) {
@@ -42,7 +42,7 @@ TEST_CASE("upper bound: is written again only when half of its lead is used up")
   CHECK(rows <= 11);
 }
 
-TEST_CASE("upper bound: a time above it is covered at once") {
+TEST_CASE("upper bound: is raised immediately for a higher timestamp") {
   HlcUpperBound hlc_upper_bound(ms(kNow));
   const Hlc far = ms(kNow + 60'000);
   const std::optional<Hlc> raised = hlc_upper_bound.raise(far, far, at_ms(kNow), kKnobs);
@@ -50,7 +50,7 @@ TEST_CASE("upper bound: a time above it is covered at once") {
   CHECK(*raised >= far);
 }
 
-TEST_CASE("upper bound: is renewed for a time that somebody waits for, and no further") {
+TEST_CASE("upper bound: is renewed only until the requested time is covered") {
   HlcUpperBound hlc_upper_bound;
   hlc_upper_bound.raise(ms(kNow), ms(kNow), at_ms(kNow), kKnobs);
   const auto renewals_until = [&](uint64_t from, uint64_t until) {
@@ -66,14 +66,14 @@ TEST_CASE("upper bound: is renewed for a time that somebody waits for, and no fu
   hlc_upper_bound.want(ms(kNow + 30'000));
   CHECK(renewals_until(kNow + 60'000, kNow + 120'000) == 1);
   CHECK(hlc_upper_bound.written() >= ms(kNow + 60'000));
-  // An owner waits for a time in the future: the lead is kept until then.
+  // If the requested time is in the future, the lead is maintained until then.
   hlc_upper_bound.want(ms(kNow + 180'000));
   const uint64_t kept = renewals_until(kNow + 120'000, kNow + 240'000);
   CHECK(kept >= 30);
   CHECK(kept <= 70);
 }
 
-TEST_CASE("upper bound: one vnode of a turn renews it") {
+TEST_CASE("upper bound: only one vnode per turn renews it") {
   HlcUpperBound hlc_upper_bound;
   hlc_upper_bound.want(ms(kNow));
   CHECK(hlc_upper_bound.begin_renewal(ms(kNow), at_ms(kNow), kKnobs));
@@ -81,15 +81,15 @@ TEST_CASE("upper bound: one vnode of a turn renews it") {
   CHECK(hlc_upper_bound.raise(ms(kNow), ms(kNow), at_ms(kNow), kKnobs));
 }
 
-TEST_CASE("upper bound: what is durable never sinks") {
+TEST_CASE("upper bound: the durable value never decreases") {
   HlcUpperBound hlc_upper_bound;
   hlc_upper_bound.note_durable(ms(20));
   hlc_upper_bound.note_durable(ms(10));
   CHECK(hlc_upper_bound.durable() == ms(20));
 }
 
-// Each life starts above the upper bound of the one before, writes at once, and dies.
-TEST_CASE("upper bound: a hundred restarts in a row do not run away from the wall clock") {
+// Each run starts above the previous bound, writes immediately, and crashes.
+TEST_CASE("upper bound: stays close to the wall clock over 100 consecutive restarts") {
   Hlc row;
   for (uint64_t life = 0; life < 100; ++life) {
     const Instant now = at_ms(kNow + life * 10);
@@ -104,7 +104,7 @@ TEST_CASE("upper bound: a hundred restarts in a row do not run away from the wal
   CHECK(row < ms(kNow + 1000 + 2000 + 100 * 251));
 }
 
-TEST_CASE("upper bound: at the end of all times there is nothing to raise") {
+TEST_CASE("upper bound: is not raised beyond the maximum timestamp") {
   const Hlc last{Hlc::kWordMax};
   HlcUpperBound hlc_upper_bound(last);
   hlc_upper_bound.want(last);

@@ -8,7 +8,7 @@ namespace vordb {
 
 namespace {
 
-// What a register's one live dot has beside its value.
+// The metadata of a register's single live dot. The value is stored after it.
 struct PackedDot {
   Number incarnation;
   Number life;
@@ -18,7 +18,7 @@ struct PackedDot {
   NodeNumber node;
   uint32_t tombstone;
 };
-static_assert(std::has_unique_object_representations_v<PackedDot>, "padding has no known bytes");
+static_assert(std::has_unique_object_representations_v<PackedDot>, "PackedDot must not contain padding");
 
 bool can_pack(const crdt::Entry& entry) {
   if (entry.live.size() != 1 || !entry.context.empty() || entry.baseline != crdt::Baseline{})
@@ -34,7 +34,7 @@ void pack(std::string_view key, const crdt::Entry& entry, std::string& text) {
                             payload.hlc.word,        payload.expires_at_ms, dot.replica.node,
                             payload.tombstone};
   const size_t bytes = key.size() + sizeof packed + payload.value.size();
-  // A string that grows takes twice its memory, and one that shrinks keeps it.
+  // Reallocate exactly: a string may double its capacity when it grows, and never shrinks.
   if (text.capacity() < bytes || text.capacity() > 2 * bytes) {
     text = std::string();
     text.reserve(bytes);
@@ -62,8 +62,8 @@ std::shared_ptr<KeyState> unpack(std::string_view text) {
   return state;
 }
 
-// What an allocation takes beyond its bytes, and a key in the index: 17 bytes in a table that is
-// between seven and fourteen sixteenths full.
+// Estimated overhead per allocation and per index slot (17 bytes at a load factor between 7/16 and
+// 14/16).
 constexpr size_t kAllocationBytes = 16;
 constexpr size_t kIndexBytes = 27;
 
@@ -123,7 +123,7 @@ void KeyCache::put_register(uint64_t hash, BucketId bucket, std::string_view key
   put(hash, bucket, key, nullptr, std::move(state));
 }
 
-// Exactly one of `packed` and `state` is given.
+// Exactly one of `packed` and `state` is non-null.
 void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
                    std::shared_ptr<KeyState> state) {
   const size_t state_bytes =
@@ -169,12 +169,11 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
     put_register(hash, bucket, key, entry);
     return true;
   }
-  // edit() unshares the slot from copies of the cache; otherwise it would be one reference for
-  // both.
+  // edit() unshares the page first. Otherwise copies of the cache would not show in use_count().
   std::shared_ptr<KeyState> state = edit(at).state;
   if (!state) state = unpack(slot(at).packed());
-  // Two references are the slot and the variable above. A third belongs to a reader or to a copy of
-  // the cache, which must keep the state that it was given.
+  // The slot and `state` hold two references. Any other belongs to a reader or to a copy of the
+  // cache, which must not see the update.
   if (state.use_count() > 2) state = std::make_shared<KeyState>(*state);
   state->set(subkey, entry);
   put(hash, bucket, key, std::move(state));

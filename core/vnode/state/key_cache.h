@@ -1,13 +1,12 @@
-// The cache of hot keys of a shard: the complete durable state of small keys, decoded. It may drop
-// any key at any time and never differs from the disk, so it is not part of a vnode's state. It is
-// copied with the shard all the same, because its content decides which reads go to the disk.
+// A per-shard cache of the complete, decoded, durable state of small keys. It may evict any key at
+// any time and never differs from the disk, so it is not part of a vnode's state. It is still
+// copied with the shard, because its content determines which reads go to the disk.
 //
-// Nearly all keys are registers with one value. Such a state is packed behind the key, in one piece
-// of memory, and unpacked for each reader; other states are shared with their readers.
+// Most keys are registers with a single value. Their state is packed into one allocation with the
+// key and unpacked for each reader. Other states are shared with readers.
 //
-// Replacement is CLOCK (Corbato, 1968): a hit sets a bit, the hand clears it and takes the first
-// unset one. Keys are found by their 64-bit ring hash; of two keys with one hash only one can be
-// cached.
+// Eviction uses the CLOCK algorithm (Corbato, 1968). Keys are indexed by their 64-bit ring hash, so
+// only one of two colliding keys can be cached at a time.
 #pragma once
 
 #include <array>
@@ -28,26 +27,26 @@ namespace vordb {
 
 class KeyCache {
  public:
-  // Keeps at most about `capacity_bytes`; 0 caches nothing.
+  // Uses at most about `capacity_bytes`. 0 disables the cache.
   explicit KeyCache(uint64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
 
-  // The key's whole state (an empty KeyState: known to be absent), or null when it is not cached.
-  // `hash` is ring_hash(bucket, key).
+  // Returns the key's complete state, or null on a miss. An empty KeyState means that the key does
+  // not exist. `hash` is ring_hash(bucket, key).
   std::shared_ptr<const KeyState> find(uint64_t hash, BucketId bucket, std::string_view key);
 
-  // The same for a reader that is done before the cache is used again; it shares nothing.
+  // Like find(), but without shared ownership: the result is valid only until the next call.
   const KeyState* look(uint64_t hash, BucketId bucket, std::string_view key);
 
-  // Asks for the memory that find() of this hash will look at first.
+  // Prefetches the index memory that find() reads first.
   void prefetch(uint64_t hash) const { index_->prefetch(hash); }
 
-  // Caches `state` as the key's whole state. One that is larger than kLargestState is not cached.
+  // Caches `state` as the key's complete state, unless it exceeds kMaxStateBytes.
   void put(uint64_t hash, BucketId bucket, std::string_view key, std::shared_ptr<KeyState> state);
 
-  // The same for a register, whose one entry is its whole state.
+  // Like put(), for a register, whose single entry is its complete state.
   void put_register(uint64_t hash, BucketId bucket, std::string_view key, const SharedEntry& entry);
 
-  // Applies one entry that became durable. False when the key is not cached.
+  // Applies an entry that became durable. Returns false if the key is not cached.
   bool update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
               const SharedEntry& entry);
 
@@ -58,28 +57,27 @@ class KeyCache {
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
 
-  // A key with a larger state is read from the disk each time.
+  // Larger keys are not cached.
   static constexpr size_t kLargestState = 64 << 10;
 
  private:
   struct Slot {
     uint64_t hash = 0;
     BucketId bucket = 0;
-    uint32_t bytes = 0;  // of memory; 0: the slot is free
+    uint32_t bytes = 0;  // memory usage; 0: the slot is free
     uint32_t key_bytes = 0;
     bool referenced = false;
-    std::string text;                 // the key, then the packed state
-    std::shared_ptr<KeyState> state;  // null: it is packed
+    std::string text;  // the key, followed by the packed state
+    std::shared_ptr<KeyState> state;  // null if packed
 
     std::string_view key() const { return {text.data(), key_bytes}; }
     std::string_view packed() const { return {text.data() + key_bytes, text.size() - key_bytes}; }
     VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, referenced, text, state)
   };
-  // Where look() unpacks a state. It tells nothing about the cache, so copies and fingerprints
-  // leave it out.
+  // Scratch space for peek(). Copies and fingerprints ignore it.
   struct Unpacked {
     KeyState state;
-    std::shared_ptr<crdt::Entry> entry;  // the one of `state`; null before the first use
+    std::shared_ptr<crdt::Entry> entry;  // the only entry of `state`; null before first use
 
     Unpacked() = default;
     Unpacked(const Unpacked&) {}
@@ -87,10 +85,11 @@ class KeyCache {
     void add_to(Fingerprint&) const {}
     bool operator==(const Unpacked&) const { return true; }
   };
-  // Slots lie in pages, so that growing moves none of them and a copy of the cache shares most.
+  // Slots are stored in copy-on-write pages, so growth moves no slot and copies share most pages.
   static constexpr size_t kPageSlots = 256;
   using Page = std::array<Slot, kPageSlots>;
-  using Index = absl::flat_hash_map<uint64_t, uint32_t>;  // never iterated: its order is random
+  // Never iterated: order is nondeterministic.
+  using Index = absl::flat_hash_map<uint64_t, uint32_t>;
   static constexpr uint32_t kNoSlot = UINT32_MAX;
 
   const Slot& slot(size_t index) const { return (*pages_[index / kPageSlots])[index % kPageSlots]; }

@@ -1,5 +1,4 @@
-// The key cache: its size is bounded, a hit protects a key from the next eviction, and readers keep
-// the state that they were given.
+// Tests the key cache: bounded size, CLOCK eviction, and isolation of readers from later updates.
 #include "core/vnode/state/key_cache.h"
 
 #include <doctest/doctest.h>
@@ -38,7 +37,7 @@ std::string value_of(const KeyState& of) { return of.find("")->live[0].payload.v
 
 }  // namespace
 
-TEST_CASE("key cache: finds what was put, and an absent key's empty state") {
+TEST_CASE("key cache: returns cached states, including the empty state of an absent key") {
   KeyCache cache(1 << 20);
   CHECK_FALSE(holds(cache, 1));
   put(cache, 1);
@@ -51,7 +50,7 @@ TEST_CASE("key cache: finds what was put, and an absent key's empty state") {
   CHECK(cache.misses() == 1);
 }
 
-TEST_CASE("key cache: of two keys with one hash only the newer is cached, and none is mistaken") {
+TEST_CASE("key cache: on a hash collision only the newer key is cached and found") {
   KeyCache cache(1 << 20);
   cache.put(7, kBucket, "a", state("of a"));
   CHECK_FALSE(cache.find(7, kBucket, "b"));
@@ -60,7 +59,7 @@ TEST_CASE("key cache: of two keys with one hash only the newer is cached, and no
   CHECK_FALSE(cache.find(7, kBucket, "a"));
   REQUIRE(cache.find(7, kBucket, "b"));
   CHECK(value_of(*cache.find(7, kBucket, "b")) == "of b");
-  // An update of the key that is not cached does not touch the one that is.
+  // Updating the uncached key does not affect the cached one.
   cache.update(7, kBucket, "a", "", entry("newer of a"));
   CHECK(value_of(*cache.find(7, kBucket, "b")) == "of b");
 }
@@ -81,7 +80,7 @@ TEST_CASE("key cache: never holds more than its capacity") {
   CHECK(cache.bytes() == 0);
 }
 
-TEST_CASE("key cache: a growing state makes room for itself") {
+TEST_CASE("key cache: a growing state evicts keys to stay within capacity") {
   KeyCache cache(20'000);
   for (uint64_t n = 0; n < 8; ++n) put(cache, n);
   for (int round = 1; round <= 12; ++round) {
@@ -90,18 +89,18 @@ TEST_CASE("key cache: a growing state makes room for itself") {
   }
 }
 
-TEST_CASE("key cache: what was hit since the hand passed outlives what was not") {
+TEST_CASE("key cache: recently hit keys survive eviction") {
   KeyCache cache(20'000);
   for (uint64_t n = 0; n < 8; ++n) put(cache, n);
   REQUIRE(holds(cache, 0));
   for (uint64_t n = 100; n < 140; ++n) {
     put(cache, n);
-    CHECK(holds(cache, 0));  // hit again each time: never evicted
+    CHECK(holds(cache, 0));  // hit in every round, so never evicted
   }
   for (uint64_t n = 1; n < 8; ++n) CHECK_FALSE(holds(cache, n));
 }
 
-TEST_CASE("key cache: no capacity caches nothing, and a large state is not worth it") {
+TEST_CASE("key cache: caches nothing at zero capacity and skips large states") {
   KeyCache none(0);
   put(none, 1);
   CHECK_FALSE(holds(none, 1));
@@ -109,11 +108,11 @@ TEST_CASE("key cache: no capacity caches nothing, and a large state is not worth
   KeyCache cache(1 << 20);
   put(cache, 1);
   put(cache, 1, KeyCache::kLargestState);
-  CHECK_FALSE(holds(cache, 1));  // and what was cached of it is gone, not stale
+  CHECK_FALSE(holds(cache, 1));  // the previous state was removed too
   CHECK(cache.bytes() == 0);
 }
 
-TEST_CASE("key cache: a reader keeps what it was given while the key changes") {
+TEST_CASE("key cache: a reader's state is unaffected by later updates") {
   KeyCache cache(1 << 20);
   cache.put(1, kBucket, "k", state("old"));
   const auto reader = cache.find(1, kBucket, "k");
@@ -124,7 +123,7 @@ TEST_CASE("key cache: a reader keeps what it was given while the key changes") {
   CHECK(value_of(*reader) == "old");
 }
 
-TEST_CASE("key cache: updates add and take away entries of cached keys only") {
+TEST_CASE("key cache: updates add and remove entries of cached keys only") {
   KeyCache cache(1 << 20);
   cache.update(1, kBucket, "k", "e", entry("v"));
   CHECK_FALSE(cache.find(1, kBucket, "k"));
@@ -135,7 +134,7 @@ TEST_CASE("key cache: updates add and take away entries of cached keys only") {
   CHECK(cache.find(1, kBucket, "k")->entries.empty());
 }
 
-TEST_CASE("key cache: a copy and its original do not see what the other takes in or forgets") {
+TEST_CASE("key cache: a copy is independent of the original") {
   KeyCache cache(1 << 20);
   for (uint64_t n = 0; n < 600; ++n) put(cache, n, 10);
   KeyCache copy = cache;
@@ -156,7 +155,7 @@ TEST_CASE("key cache: a copy and its original do not see what the other takes in
   CHECK(value(copy, 599) == "vvvvvvvvvv");
 }
 
-TEST_CASE("key cache: a copy evicts what the original would evict") {
+TEST_CASE("key cache: a copy evicts the same keys as the original") {
   KeyCache cache(20'000);
   for (uint64_t n = 0; n < 30; ++n) put(cache, n);
   for (uint64_t n = 20; n < 25; ++n) holds(cache, n);
@@ -169,7 +168,7 @@ TEST_CASE("key cache: a copy evicts what the original would evict") {
   CHECK(copy.misses() == cache.misses());
 }
 
-TEST_CASE("key cache: a state comes back as it was put, packed or not") {
+TEST_CASE("key cache: packed and unpacked states round-trip") {
   const crdt::LiveDot one = {{{3, 17, 5}, 9},
                              {.hlc = {1234}, .expires_at_ms = 99, .value = std::string("a\0b", 3)}};
   const crdt::LiveDot removed = {{{4, 18, 6}, 10}, {.hlc = {1235}, .tombstone = true}};

@@ -1,6 +1,6 @@
-// Latches on keys: the tasks of one key run one after the other. While a task waits for the disk,
-// later tasks of its key queue behind it, so that none acts on data that another is changing. All
-// keys can be held back at once, while the end of a snapshot is merged.
+// Per-key latches that serialize a vnode's tasks. While a task waits for the disk, later tasks on
+// the same key are queued, so that none acts on data that another is changing. Tasks on all keys
+// can also be held at once, which is needed to merge the end of a snapshot.
 #pragma once
 
 #include <deque>
@@ -15,21 +15,21 @@ namespace vordb::vnode {
 
 class KeyLatches {
  public:
-  // Queues the task and returns true if its key is latched; next() returns the task later.
+  // If the task's key is latched, moves the task into the key's queue and returns true.
   bool queue(KeyTask& task);
-  // Latches the key, named by its key_begin(), because a task of it waits.
+  // Latches a key, identified by its key_begin().
   void occupy(const std::string& key) { busy_.try_emplace(key); }
-  // A task of the key has ended. Returns the next one, which holds the latch until the next call;
-  // nullopt: the key is free.
+  // Call when a task on the key ends. Returns the next queued task, which inherits the latch, or
+  // releases the latch and returns nullopt.
   std::optional<KeyTask> next(const std::string& key);
 
   void hold() { holding_ = true; }
-  // Takes the task and returns true between hold() and release().
+  // Between hold() and release(), moves the task into the hold queue and returns true.
   bool hold_back(KeyTask& task);
-  // Returns the tasks that were held back, in order.
+  // Ends the hold and returns the held tasks in order.
   std::deque<KeyTask> release();
 
-  // No key is latched.
+  // Whether no key is latched.
   bool free() const { return busy_.empty(); }
 
  private:

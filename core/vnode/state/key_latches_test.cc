@@ -13,7 +13,7 @@ using vordb::vnode::KeyTask;
 using vordb::vnode::name_of;
 using vordb::vnode::named_task;
 
-TEST_CASE("key latches: tasks of an occupied key come back in the order in which they came") {
+TEST_CASE("key latches: tasks on a latched key are returned in FIFO order") {
   KeyLatches latches;
   const std::string key = key_begin(20, "k");
   KeyTask first = named_task("k", "1");
@@ -26,7 +26,7 @@ TEST_CASE("key latches: tasks of an occupied key come back in the order in which
   CHECK(latches.queue(third));
   CHECK(!latches.queue(other));
   CHECK(name_of(latches.next(key)) == "2");
-  // The second occupies the key now.
+  // The second task now holds the latch.
   KeyTask fourth = named_task("k", "5");
   CHECK(latches.queue(fourth));
   CHECK(name_of(latches.next(key)) == "3");
@@ -36,7 +36,7 @@ TEST_CASE("key latches: tasks of an occupied key come back in the order in which
   CHECK(latches.free());
 }
 
-TEST_CASE("key latches: while all are held back nothing runs, and then all of it in order") {
+TEST_CASE("key latches: hold() queues all tasks and release() returns them in order") {
   KeyLatches latches;
   latches.hold();
   KeyTask first = named_task("a", "1");

@@ -1,4 +1,4 @@
-// Encoding and decoding of one key's part of an update message.
+// Encodes and decodes pb::KeyUpdate, the part of a replication message that concerns one key.
 #pragma once
 
 #include <string_view>
@@ -15,11 +15,11 @@ class KeyUpdate;
 namespace vordb::vnode {
 
 void add_entry(std::string_view subkey, const crdt::Entry& entry, pb::KeyUpdate* update);
-// Includes the answer if the mutation had a request token.
+// Also adds the stored result if the request had an idempotency key.
 void add_dot(const LoggedDot& logged, pb::KeyUpdate* update);
-// Decodes the dots with their answers. False: a dot is ill-formed.
+// Decodes the dots and their stored results. Returns false if a dot is malformed.
 bool take_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
-// Names a coordinator that waits for the update.
+// Adds a coordinator to which the receiver must acknowledge the update.
 void add_origin(const Origin& origin, pb::KeyUpdate* update);
 
 }  // namespace vordb::vnode

@@ -1,5 +1,5 @@
-// How far a vnode is on this node: whether it counts for a move of its placement, whether its data
-// is damaged, and whether all of it was erased after it was handed over (C19 to C23).
+// The lifecycle flags of a vnode: whether it has caught up for a move of its placement, whether its
+// data is corrupt, and whether it was dropped (erased) after handoff (C19 to C23).
 #pragma once
 
 #include <cstdint>
@@ -11,28 +11,28 @@ namespace vordb::vnode {
 
 class Lifecycle {
  public:
-  // The vnode holds enough data to count for this move, as long as the move is under way.
+  // Records that the vnode has enough data for `move` to complete.
   void count_for(uint64_t move) { counts_for_ = move; }
   bool counts_for(uint64_t move) const { return move != 0 && counts_for_ == move; }
-  // `move`: the placement's present one, 0 if there is none.
+  // Clears the caught-up mark unless it is for `move`, the placement's current move (0: none).
   void keep_move(uint64_t move) {
     if (counts_for_ != move) counts_for_ = 0;
   }
 
-  // The data cannot be trusted, and the vnode serves nothing any more.
+  // A corrupt vnode permanently stops serving.
   void damage() { corrupt_ = true; }
   bool corrupt() const { return corrupt_; }
 
-  // The batch that erases all data is being committed; then it is durable.
+  // Call begin_drop() when adding the erasure to a batch, and end_drop() once that is durable.
   void begin_drop() {
-    VORDB_ASSERT(end_ == End::kNone, "a vnode is dropped once");
+    VORDB_ASSERT(end_ == End::kNone, "a vnode must not be dropped twice");
     end_ = End::kDropping;
   }
   void end_drop() {
-    VORDB_ASSERT(end_ == End::kDropping, "a batch that erases all data was committed");
+    VORDB_ASSERT(end_ == End::kDropping, "end_drop() must follow begin_drop()");
     end_ = End::kDropped;
   }
-  // The record on the disk says that an earlier life was dropped.
+  // Restores the dropped flag from the vnode's state record.
   void recover(bool dropped) { end_ = dropped ? End::kDropped : End::kNone; }
   bool dropping() const { return end_ == End::kDropping; }
   bool dropped() const { return end_ == End::kDropped; }

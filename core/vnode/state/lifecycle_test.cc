@@ -6,7 +6,7 @@ namespace lifecycle_test {
 
 using vordb::vnode::Lifecycle;
 
-TEST_CASE("lifecycle: a vnode counts for one move, while that is under way") {
+TEST_CASE("lifecycle: the caught-up mark applies only to the current move") {
   Lifecycle vnode;
   CHECK_FALSE(vnode.counts_for(0));
   vnode.count_for(20);
@@ -18,7 +18,7 @@ TEST_CASE("lifecycle: a vnode counts for one move, while that is under way") {
   CHECK_FALSE(vnode.counts_for(20));
 }
 
-TEST_CASE("lifecycle: a damaged vnode can be dropped, and stays damaged") {
+TEST_CASE("lifecycle: a corrupt vnode can be dropped and stays corrupt") {
   Lifecycle vnode;
   vnode.damage();
   vnode.begin_drop();

@@ -1,8 +1,8 @@
-// The row on the disk that holds the clock of a vnode's own dots. While no other node holds data of
-// the placement, the row runs ahead of the clock, so that most batches need not write it. After a
-// restart the vnode takes its dots under another replica id, so the counters in between stay
-// unused. Another node would ask for them, and receive a snapshot for nothing; so the row is exact
-// again with the first batch after another node is to hold the data.
+// Decides when to write the on-disk counter of a vnode's own dots. While the vnode is the sole
+// owner, the stored counter runs ahead of the real one, so most batches need not write it. After a
+// restart the vnode uses a new replica id, so the skipped counters stay unused. A peer would
+// request those dots and trigger a needless snapshot, so the counter is made exact with the first
+// batch after another owner is added.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@ namespace vordb::vnode {
 
 class OwnClockRow {
  public:
-  // For a batch that leaves the clock at `newest`: the counter that it must write to the row, ahead
-  // by `lead`; nullopt if the row stays.
+  // Returns the counter to write with a batch whose highest own dot is `newest`, or nullopt if no
+  // write is needed. The result is `lead` ahead of `newest`.
   std::optional<uint64_t> next(uint64_t newest, uint64_t lead) {
     if (lead == 0 ? exact(newest) : newest <= written_) return std::nullopt;
     written_ = newest + lead;
@@ -24,7 +24,7 @@ class OwnClockRow {
   bool exact(uint64_t newest) const { return written_ == newest; }
 
  private:
-  uint64_t written_ = 0;  // by the last batch
+  uint64_t written_ = 0;  // the counter last written
   VORDB_FIELDS(OwnClockRow, written_)
 };
 

@@ -6,7 +6,7 @@ namespace own_clock_row_test {
 
 using vordb::vnode::OwnClockRow;
 
-TEST_CASE("own clock row: it runs ahead, and never behind") {
+TEST_CASE("own clock row: runs ahead of the clock and never falls behind") {
   OwnClockRow row;
   CHECK_FALSE(row.next(0, 10));
   CHECK(row.next(1, 10) == 11);
@@ -14,7 +14,7 @@ TEST_CASE("own clock row: it runs ahead, and never behind") {
   CHECK(row.next(12, 10) == 22);
 }
 
-TEST_CASE("own clock row: without a lead it is exact") {
+TEST_CASE("own clock row: is exact when the lead is 0") {
   OwnClockRow row;
   CHECK(row.next(1, 10) == 11);
   CHECK_FALSE(row.exact(1));

@@ -51,7 +51,7 @@ bool Scans::any_behind() const {
 
 void Scans::take(Kind kind, const ReadResult& page) {
   const auto walk = walks_.find(kind);
-  VORDB_ASSERT(walk != walks_.end(), "a page belongs to a walk");
+  VORDB_ASSERT(walk != walks_.end(), "a page must belong to a scan in progress");
   walk->second.waiting = walk->second.behind = false;
   if (kind == Kind::kDue && page.status.ok()) {
     due_.counted += page.records.size();
@@ -61,8 +61,8 @@ void Scans::take(Kind kind, const ReadResult& page) {
     walks_.erase(walk);
     return;
   }
-  if (kind == Kind::kForget) return;  // its position is DotLog::trimmed()
-  VORDB_ASSERT(walk->second.seen < page.records.back().key, "a walk goes forward");
+  if (kind == Kind::kForget) return;  // its cursor is DotLog::trimmed()
+  VORDB_ASSERT(walk->second.seen < page.records.back().key, "a scan must move forward");
   walk->second.seen = page.records.back().key;
 }
 

@@ -1,6 +1,6 @@
-// The scans of the garbage collector over the vnode's tables: one page at a time, and at most one
-// scan of each kind. A scan ends at the table's end or at a page that cannot be read. Until then it
-// keeps its position.
+// The cursors of the garbage collector's scans over a vnode's tables. A scan reads one page at a
+// time, and at most one scan of each kind is in progress. It ends at the end of the table or at a
+// read error.
 #pragma once
 
 #include <map>
@@ -17,8 +17,8 @@
 
 namespace vordb::vnode {
 
-// When the garbage collector should examine an entry (Table::kDue); nullopt: the entry stays until
-// a mutation removes it.
+// Returns the time at which the garbage collector should examine an entry (its key in Table::kDue),
+// or nullopt if only a mutation can remove the entry.
 std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 
 class Scans {
@@ -26,30 +26,29 @@ class Scans {
   using Kind = ScanTask::Kind;
   static constexpr Kind kKinds[] = {Kind::kDue, Kind::kAnswers, Kind::kForget};
 
-  // Begins a scan of this kind. One that is under way goes on where it is. A scan of due entries
-  // stops at `until`; with a moving end, a constant load would keep it from ever starting over.
+  // Begins a scan, unless one of this kind is in progress. A scan of due entries stops at the fixed
+  // time `until`; with a moving end, it would never finish under constant load.
   void begin(Kind kind, Hlc until = {});
   Hlc until(Kind kind) const { return walks_.at(kind).until; }
   bool under_way(Kind kind) const { return walks_.contains(kind); }
-  // The next page may be read: the scan is under way and does not wait for the disk.
+  // Whether the scan is in progress and has no read outstanding.
   bool ready(Kind kind) const;
-  // The last record that the scan has seen; empty at the table's beginning.
+  // The key of the last record scanned; empty at the beginning of the table.
   const std::string& seen(Kind kind) const { return walks_.at(kind).seen; }
-  // A page is being read; no other is read until it comes.
+  // Records that a page read is outstanding.
   void wait(Kind kind) { walks_.at(kind).waiting = true; }
-  // The page has come.
+  // Advances the cursor past `page`, or ends the scan if the page is the last or has an error.
   void take(Kind kind, const ReadResult& page);
-  // The scan's last page was full of garbage, so the next one should follow without a pause.
+  // Records that the last page was full of garbage, so the next should be read without delay.
   void set_behind(Kind kind);
   bool behind(Kind kind) const { return under_way(kind) && walks_.at(kind).behind; }
   bool any_behind() const;
-  // The number of entries that were due in the last complete scan; a metric.
+  // The number of due entries in the last complete scan. Used only as a metric.
   uint64_t due_entries() const { return due_.entries; }
-  // True once for each period, in which the answers may then be scanned.
+  // Returns true once per period, to limit how often stored results are scanned.
   bool take_answers_turn(uint64_t period) {
     return std::exchange(answers_period_, period) != period;
   }
-  // Ends the scan.
   void end(Kind kind) { walks_.erase(kind); }
 
   bool operator==(const Scans&) const = default;
@@ -64,7 +63,7 @@ class Scans {
     VORDB_FIELDS(Walk, seen, until, waiting, behind)
   };
   struct Due {
-    uint64_t counted = 0;  // by the scan that is under way
+    uint64_t counted = 0;  // so far in the current scan
     uint64_t entries = 0;
     bool operator==(const Due&) const = default;
     void add_to(Fingerprint&) const {}

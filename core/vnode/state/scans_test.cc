@@ -21,7 +21,7 @@ ReadResult page(const std::string& last, bool more) {
 
 }  // namespace
 
-TEST_CASE("scans: a walk goes on behind the page that was seen, until the table's end") {
+TEST_CASE("scans: a scan continues after the last page until the end of the table") {
   Scans scans;
   CHECK(!scans.ready(kKind));
   scans.begin(kKind);
@@ -34,7 +34,7 @@ TEST_CASE("scans: a walk goes on behind the page that was seen, until the table'
   CHECK(!scans.under_way(kKind));
 }
 
-TEST_CASE("scans: a walk that is wanted again keeps its place") {
+TEST_CASE("scans: beginning a scan that is in progress keeps its position") {
   Scans scans;
   scans.begin(kKind);
   scans.take(kKind, page("b", true));
@@ -43,7 +43,7 @@ TEST_CASE("scans: a walk that is wanted again keeps its place") {
   CHECK(!scans.under_way(Scans::Kind::kDue));
 }
 
-TEST_CASE("scans: while a page is on its way none is read") {
+TEST_CASE("scans: only one page read is outstanding at a time") {
   Scans scans;
   scans.begin(kKind);
   scans.wait(kKind);
@@ -53,7 +53,7 @@ TEST_CASE("scans: while a page is on its way none is read") {
   CHECK(scans.ready(kKind));
 }
 
-TEST_CASE("scans: a page that cannot be read ends the walk, and the next begins anew") {
+TEST_CASE("scans: a read error ends the scan, and the next one starts over") {
   Scans scans;
   scans.begin(kKind);
   scans.take(kKind, page("b", true));

@@ -1,6 +1,6 @@
-// The state of a scrub, which compares the entries of two owners, range by range, by their hashes.
-// Clocks show which mutations an owner lacks, but neither corrupt records nor bugs in replication.
-// A scrub only reports: which of two owners is right cannot be known.
+// Data types of a scrub, which compares two owners' entries range by range using hashes. Vnode
+// clocks reveal missing mutations, but not corrupt records or replication bugs. A scrub only
+// reports mismatches, because it cannot determine which owner is correct.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,8 @@ namespace vordb::vnode {
 
 using Digest128 = std::pair<uint64_t, uint64_t>;
 
-// The hash of one owner's entries in a range, without those that each owner deletes by itself
-// (D11).
+// The hash of one owner's entries in a range, excluding entries that each owner garbage-collects
+// independently (D11).
 struct RangeDigest {
   uint64_t entries = 0;
   Digest128 hash{0, 0};
@@ -27,18 +27,18 @@ struct RangeDigest {
   VORDB_FIELDS(RangeDigest, entries, hash)
 };
 
-// A range being read from one view of the disk, with the clock of that view.
+// Hashes one range and the vnode clock, both read from the same disk snapshot.
 struct ScrubTask {
   NodeNumber with = 0;
-  bool asked = false;  // that node has begun the scrub, and sent `theirs`
+  bool asked = false;  // the peer began the scrub and sent `peer_digest`
   uint64_t session = 0;
-  uint64_t epoch = 0;  // of the configuration, which decides which buckets exist
+  uint64_t epoch = 0;  // configuration epoch, which determines the buckets
   SnapshotId view = 0;
   std::string from;
-  std::string to;  // empty: the table's end
-  std::string at;  // where the next read begins
+  std::string to;  // empty: the end of the table
+  std::string at;  // start of the next read
   bool done = false;
-  Hlc hlc;  // entries that may be deleted at this stable time are left out
+  Hlc hlc;  // entries that are collectable at this stable time are excluded
   bool clock_known = false;
   Digest128 clock{0, 0};
   crdt::VersionVector base;

@@ -86,8 +86,8 @@ bool ScrubProgress::skip_owner() {
 }
 
 void ScrubProgress::check() const {
-  VORDB_ASSERT(under_way() || range_.session == 0, "a range is compared with an owner");
-  VORDB_ASSERT(range_.tries <= kTriesMax, "an owner that gives no result is given up");
+  VORDB_ASSERT(under_way() || range_.session == 0, "a scrub request must belong to a scrub in progress");
+  VORDB_ASSERT(range_.tries <= kTriesMax, "scrub attempts must not exceed the limit");
 }
 
 }  // namespace vordb::vnode

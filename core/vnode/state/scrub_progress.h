@@ -1,10 +1,10 @@
-// How far the scrub of a vnode has come: with which owners it still has to be compared, which range
-// is next, and when a range that differs counts as a difference.
+// Tracks a scrub (a hash comparison of entries between owners) at its initiator: the remaining
+// peers, the current range, and any suspected mismatch.
 //
-// Owners with equal clocks hold equal entries, except for effects that a repair brought early, of a
-// mutation that the clock does not have yet. So a range that differs is only a doubt at first. It
-// counts as a difference once all owners have announced that same clock, with a time later than
-// everything in the range.
+// Owners with equal clocks have equal entries, unless a read repair delivered the effects of a
+// mutation that is not in the clock yet. A range that differs is therefore only a suspected
+// mismatch at first. It is confirmed once all owners have announced that same clock with a
+// timestamp later than everything in the range.
 #pragma once
 
 #include <cstdint>
@@ -24,42 +24,44 @@ namespace vordb::vnode {
 
 class ScrubProgress {
  public:
-  // Whether the next scrub is due. The first ones after a start are spread over the interval, by a
-  // number that differs between vnodes.
+  // Whether the next scrub is due. `spread` is a per-vnode value that staggers the first scrubs
+  // after startup over the interval.
   bool is_due(uint64_t now_us, uint64_t interval_us, uint64_t spread);
-  // Ends the present scrub. The next one is due at that time.
+  // Stops the current scrub and schedules the next one.
   void postpone(uint64_t due_us);
-  // Begins a scrub. If an operator asked for it, it is `urgent`: with all other owners, and without
-  // a pause between ranges. Else with those of higher node numbers, so that each pair of owners is
-  // compared once. False: there are none.
+  // Begins a scrub. An `urgent` (operator-requested) scrub covers all other owners without pausing
+  // between ranges. A periodic one covers only owners with higher node numbers, so that each pair
+  // is compared once. Returns false if there is no such owner.
   bool begin(const std::vector<NodeNumber>& owners, NodeNumber self, bool urgent);
   void stop();
   bool under_way() const { return !with_.empty(); }
 
-  // The owner that the present range is compared with.
+  // The owner being compared with.
   NodeNumber with() const { return with_.back(); }
   const std::string& range_begin() const { return range_.begin; }
-  // The range was compared so often without a result that the owner is given up.
+  // Whether the range has reached the limit of inconclusive attempts, so the peer should be
+  // skipped.
   bool is_tried_out() const;
-  // The range must be compared now, for the first time or again.
+  // Whether a request for the range is due: the first one, or a retry.
   bool must_ask(uint64_t now_us, const VnodeKnobs& knobs) const;
   void ask(uint64_t session, uint64_t now_us);
-  // The range was read here, for a request. False: for an earlier one.
+  // Stores the end and clock of a locally hashed range. Returns false if the task is outdated.
   bool take(const ScrubTask& read);
-  // An answer of this owner to the present request.
+  // Whether a response from this node and session belongs to the current request.
   bool expects(NodeNumber from, uint64_t session) const;
-  // The answer says nothing: the next tick asks again.
+  // Retries the range at the next tick, after an inconclusive response.
   void ask_again() { range_.session = 0; }
 
-  // The owner's entries differ. Everything that was compared is older than `at`.
+  // Records that the peer's hash differs. `hlc` is an upper bound on the timestamps compared.
   void doubt(Hlc at, uint64_t entries) { range_.doubt = Doubt{at, entries}; }
   bool doubts() const { return range_.doubt.has_value(); }
   uint64_t doubted_entries() const { return range_.doubt->entries; }
   enum class Finding : uint8_t { kNone, kUnfounded, kDifference };
-  // By the announcements of all other owners.
+  // Checks the suspected mismatch against the announcements of all peers.
   Finding judge(const std::vector<const PeerView*>& others, const DurableCut& durable) const;
 
-  // Goes on to the next range, and after the last one to the next owner. True: at once.
+  // advance() moves to the next range, or after the last range to the next peer. Both functions
+  // return true if the scrub should continue immediately.
   bool advance();
   bool skip_owner();
 
@@ -72,19 +74,19 @@ class ScrubProgress {
     VORDB_FIELDS(Doubt, at, entries)
   };
   struct Range {
-    std::string begin;      // an entry's name
-    std::string end;        // where the next range begins; empty: this is the last
-    Digest128 clock{0, 0};  // of the views compared
-    uint64_t session = 0;   // of the present request; 0: none
+    std::string begin;  // an entry name
+    std::string end;  // start of the next range; empty for the last range
+    Digest128 clock{0, 0};  // hash of the vnode clock that was compared
+    uint64_t session = 0;  // of the current request; 0: none
     uint64_t asked_us = 0;
     uint32_t tries = 0;
     std::optional<Doubt> doubt;
     VORDB_FIELDS(Range, begin, end, clock, session, asked_us, tries, doubt)
   };
 
-  uint64_t due_us_ = 0;  // when the next scrub begins; 0: not known yet
+  uint64_t due_us_ = 0;  // start time of the next scrub; 0: not scheduled yet
   bool urgent_ = false;
-  std::vector<NodeNumber> with_;  // owners to be compared with, the present one last
+  std::vector<NodeNumber> with_;  // remaining peers, current one last
   Range range_;
   VORDB_FIELDS(ScrubProgress, due_us_, urgent_, with_, range_)
 };

@@ -1,4 +1,4 @@
-// Which owners and ranges a scrub compares in which order, and when it finds a difference.
+// Tests the order in which a scrub compares peers and ranges, and how it confirms a mismatch.
 #include "core/vnode/state/scrub_progress.h"
 
 #include <doctest/doctest.h>
@@ -30,7 +30,7 @@ ScrubTask read_to(const std::string& end) {
   return task;
 }
 
-// Compares the present range, which ends there, and goes on.
+// Compares the current range, which ends at `end`, and advances.
 bool compare(ScrubProgress& scrub, const std::string& end) {
   scrub.ask(kSession, 1000);
   REQUIRE(scrub.take(read_to(end)));
@@ -39,7 +39,7 @@ bool compare(ScrubProgress& scrub, const std::string& end) {
   return at_once;
 }
 
-TEST_CASE("scrub progress: the first scrub comes within an interval, the others after one") {
+TEST_CASE("scrub progress: the first scrub is staggered within the interval, later ones are periodic") {
   ScrubProgress scrub;
   CHECK_FALSE(scrub.is_due(5000, 1000, 7300));
   CHECK_FALSE(scrub.is_due(5300, 1000, 7300));
@@ -49,7 +49,7 @@ TEST_CASE("scrub progress: the first scrub comes within an interval, the others 
   CHECK(scrub.is_due(6301, 1000, 7300));
 }
 
-TEST_CASE("scrub progress: each pair of owners is compared once, by an operator's wish all") {
+TEST_CASE("scrub progress: a periodic scrub covers higher-numbered owners, an urgent one covers all") {
   const auto compared = [](bool urgent) {
     std::vector<NodeNumber> with;
     for (ScrubProgress scrub = begun(urgent); scrub.under_way(); compare(scrub, ""))
@@ -61,7 +61,7 @@ TEST_CASE("scrub progress: each pair of owners is compared once, by an operator'
   CHECK_FALSE(ScrubProgress().begin({1, 2}, kSelf, false));
 }
 
-TEST_CASE("scrub progress: a range begins where the last one has ended") {
+TEST_CASE("scrub progress: each range begins where the previous one ended") {
   for (const bool urgent : {false, true}) {
     ScrubProgress scrub = begun(urgent);
     CHECK(compare(scrub, "m") == urgent);
@@ -74,7 +74,7 @@ TEST_CASE("scrub progress: a range begins where the last one has ended") {
   }
 }
 
-TEST_CASE("scrub progress: only the present request counts, and it is repeated in time") {
+TEST_CASE("scrub progress: only the current request is accepted, and it is retried after a timeout") {
   ScrubProgress scrub = begun(false);
   CHECK_FALSE(scrub.expects(4, 0));
   scrub.ask(kSession, 1000);
@@ -90,7 +90,7 @@ TEST_CASE("scrub progress: only the present request counts, and it is repeated i
   CHECK_FALSE(scrub.take(read_to("m")));
 }
 
-TEST_CASE("scrub progress: an owner that gives no result is given up, the next one is not") {
+TEST_CASE("scrub progress: a peer is skipped after too many attempts, and the count is reset") {
   ScrubProgress scrub = begun(true);
   int tries = 0;
   for (; !scrub.is_tried_out(); ++tries) scrub.ask(kSession, 1000);
@@ -98,10 +98,10 @@ TEST_CASE("scrub progress: an owner that gives no result is given up, the next o
   CHECK(scrub.skip_owner());
   CHECK_FALSE(scrub.is_tried_out());
   CHECK(scrub.skip_owner());
-  CHECK_MESSAGE(!scrub.skip_owner(), "that was the last one");
+  CHECK_MESSAGE(!scrub.skip_owner(), "no peer remains");
 }
 
-TEST_CASE("scrub progress: a doubt is a difference once all have announced the clock compared") {
+TEST_CASE("scrub progress: a mismatch is confirmed once all owners announce the compared clock") {
   DurableCut durable;
   durable.clock.raise_base(kWriter, 20);
   ScrubProgress scrub = begun(false);
@@ -122,7 +122,7 @@ TEST_CASE("scrub progress: a doubt is a difference once all have announced the c
   CHECK(scrub.judge({&other, &behind}, durable) == Finding::kUnfounded);
   durable.clock.raise_base(kWriter, 21);
   other.clock = durable.clock;
-  CHECK_MESSAGE(scrub.judge({&other}, durable) == Finding::kUnfounded, "that was not compared");
+  CHECK_MESSAGE(scrub.judge({&other}, durable) == Finding::kUnfounded, "the clock has changed since the comparison");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The number of a session between two vnodes, such as the transfer of a snapshot.
+// Generates ids for sessions between two vnodes: snapshot transfers and scrub requests.
 #pragma once
 
 #include <algorithm>
@@ -8,10 +8,10 @@
 
 namespace vordb::vnode {
 
-// No other session of any life has this number: messages of an earlier one may still be on their
-// way, to a life that has asked anew or from one that has restarted (D16).
+// Returns a random nonzero id. Ids must be unique across restarts, because messages of an earlier
+// session may still be in flight (D16).
 inline uint64_t new_session(Random& random) {
-  return std::max<uint64_t>(random.next(), 1);  // 0 stands for none
+  return std::max<uint64_t>(random.next(), 1);  // 0 means no session
 }
 
 }  // namespace vordb::vnode

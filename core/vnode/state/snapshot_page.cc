@@ -16,7 +16,7 @@ namespace {
 
 EntryName parsed(std::string_view raw) {
   EntryName name;
-  VORDB_ASSERT(parse_entry_name(raw, &name), "the page's names were parsed before");
+  VORDB_ASSERT(parse_entry_name(raw, &name), "entry names must have been validated when the page was read");
   return name;
 }
 
@@ -38,8 +38,8 @@ ReadRequest SnapshotPage::request(Family data, Table table, std::string begin,
   return request;
 }
 
-// The log no longer names most entries. One read of its index finds the next key that it names, and
-// all keys before that one are sent without dots.
+// Most entries no longer appear in the dot log. One index read finds the next key that does, and
+// all keys before it are sent without dots.
 std::optional<ReadRequest> SnapshotPage::next_read(Family data,
                                                    const Configuration& configuration) {
   if (!rows_read_) {
@@ -104,13 +104,13 @@ absl::Status SnapshotPage::take_rows(const ReadResult& result) {
     row.entry = std::move(entry);
     row.bytes = record.value.size();
     if (!parse_entry_name(row.name, &name)) {
-      return absl::DataLossError("an entry lies under a key that none has");
+      return absl::DataLossError("corrupt entry record: invalid key");
     }
   }
   return absl::OkStatus();
 }
 
-// A row of the index consists of the key, the length of the subkey, the subkey and the dot.
+// An index row consists of the key, the subkey length, the subkey and the dot.
 void SnapshotPage::begin_causal_delta(const ReadResult& touches) {
   const EntryName first = parsed(rows_[next_].name);
   const std::string key = key_begin(first.bucket, first.key);

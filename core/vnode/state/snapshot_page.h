@@ -1,6 +1,6 @@
-// One part of a snapshot: a page of entries with their causal deltas (D3), that is the logged dots
-// that touched them and the entries that these dots touched. It is collected in several reads from
-// the session's view of the disk.
+// Builds one part of a snapshot transfer: a page of entries with their causal deltas (D3), that is,
+// the logged dots that touched them and the other entries that those dots touched. The caller
+// alternates next_read() and consume(). All reads use the session's disk snapshot.
 #pragma once
 
 #include <cstddef>
@@ -25,21 +25,22 @@ class Updates;
 
 namespace vordb::vnode {
 
-// A part ends after the key that exceeds one of these limits.
+// A part ends after the key that reaches one of these limits.
 struct PartLimits {
   uint32_t records = UINT32_MAX;
   uint64_t bytes = UINT64_MAX;
   VORDB_FIELDS(PartLimits, records, bytes)
 };
 
-// Where a part begins. First come the entries, then the dot log, then the answers to request
-// tokens. The causal delta of a key that takes several parts goes with the first of them, and its
-// entries are not sent again. Their names take no more space than one causal delta.
+// The start position of a part. A snapshot consists of the entries, then the dot log, then the
+// stored results of idempotent requests. If a key spans several parts, its causal delta is sent
+// with the first, and the entries in it are not sent again. `sent` is therefore bounded by the size
+// of one causal delta.
 struct SnapshotPlace {
   Table table = Table::kEntries;
   std::string name;
-  absl::btree_set<std::string> sent;  // entries after `name` that were sent already
-  std::string bare;                   // the key with a causal delta that is too large, or empty
+  absl::btree_set<std::string> sent;  // entries after `name` that were already sent
+  std::string bare;  // a key whose causal delta is too large, or empty
   VORDB_FIELDS(SnapshotPlace, table, name, sent, bare)
 };
 
@@ -53,14 +54,16 @@ class SnapshotPage {
         sent_(begin.sent),
         bare_(begin.bare) {}
 
-  // The next read, from the family `data` of the entries; nullopt: the part is complete.
+  // Returns the next read, or nullopt if the part is complete. `data` is the column family of the
+  // vnode's entries.
   std::optional<ReadRequest> next_read(Family data, const Configuration& configuration);
-  // Takes the result of that read. DataLoss: damage.
+  // Processes the result of that read. Returns DataLoss on corruption, NotFound if the vnode has no
+  // state record, or the read's own error.
   absl::Status take(const ReadResult& result, const Configuration& configuration);
 
-  // Adds everything but the base and the time.
+  // Fills in all fields except the clock base and the HLC timestamp.
   void add_to(pb::Updates* updates) const;
-  // Where the next part begins.
+  // Returns the start position of the next part.
   SnapshotPlace end() const;
 
  private:
@@ -74,10 +77,10 @@ class SnapshotPage {
 
   ReadRequest request(Family data, Table table, std::string begin, uint32_t limit) const;
   bool full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
-  // Begins the causal delta of those entries of the present key that the log names.
+  // Begins the causal delta of the current key's entries that appear in the dot log.
   void begin_causal_delta(const ReadResult& touches);
   void end_causal_delta();
-  // Adds the other entries of that key, without dots.
+  // Adds the key's remaining entries, without dots.
   void end_key();
   absl::Status take_rows(const ReadResult& result);
 
@@ -88,14 +91,14 @@ class SnapshotPage {
   bool rows_read_ = false;
   std::vector<Row> rows_;
   bool more_ = false;
-  size_t next_ = 0;            // index in `rows_` of the present key's first entry
-  std::string touched_;        // the first row of the log's index at or after the present key
+  size_t next_ = 0;  // index in `rows_` of the current key's first entry
+  std::string touched_;  // first dot log index row at or after the current key
   bool none_touched_ = false;  // there is no such row
   std::optional<CausalDelta> causal_delta_;
   std::vector<CausalDelta::Key> keys_;
   size_t bytes_ = 0;  // approximate size of `keys_`
   size_t records_ = 0;
-  absl::btree_set<std::string> sent_;  // entries that were sent with a causal delta
+  absl::btree_set<std::string> sent_;  // entries already sent in a causal delta
   std::string bare_;
   VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, reading_, rows_read_, rows_, more_, next_,
                touched_, none_touched_, causal_delta_, keys_, bytes_, records_, sent_, bare_)

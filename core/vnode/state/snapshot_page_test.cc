@@ -59,7 +59,7 @@ std::string numbered(const std::string& prefix, int number) {
   return prefix + std::string(5 - digits.size(), '0') + digits;
 }
 
-// A vnode's records, and the parts of a snapshot read from them.
+// An in-memory vnode store from which snapshot parts are built.
 struct Case : vordb::vnode::VnodeRecords {
   Case() : VnodeRecords(kId, kData) {
     vordb::Bucket set;
@@ -110,7 +110,7 @@ size_t dots_of(const pb::Updates& part) {
   return dots;
 }
 
-// How often each entry went, by bucket, key and subkey.
+// Counts how often each entry was sent, by entry name.
 std::map<std::string, int> entries_of(const std::vector<pb::Updates>& parts) {
   std::map<std::string, int> entries;
   for (const pb::Updates& part : parts) {
@@ -131,7 +131,7 @@ bool each_once(const std::vector<pb::Updates>& parts, size_t entries) {
 
 }  // namespace
 
-TEST_CASE("snapshot page: a vnode without entries has one part, and the dot log follows") {
+TEST_CASE("snapshot page: an empty vnode has one part of entries, followed by the dot log") {
   Case c;
   SnapshotPage page(kBounds, kLimits, {});
   REQUIRE(c.collect(page).ok());
@@ -141,7 +141,7 @@ TEST_CASE("snapshot page: a vnode without entries has one part, and the dot log 
   CHECK(page.end().table == Table::kDots);
 }
 
-TEST_CASE("snapshot page: keys that the log does not name are passed by in one look at it") {
+TEST_CASE("snapshot page: keys absent from the dot log cost one index read in total") {
   Case c;
   for (int i = 0; i < 50; ++i) c.hold(numbered("k", i), "e");
   const std::vector<pb::Updates> parts = c.parts();
@@ -150,7 +150,7 @@ TEST_CASE("snapshot page: keys that the log does not name are passed by in one l
   CHECK(c.reads == 2);
 }
 
-TEST_CASE("snapshot page: an entry brings the logged dots that touched it, these their entries") {
+TEST_CASE("snapshot page: an entry is sent with its logged dots and their other entries") {
   Case c;
   for (const char* element : {"a", "b", "c"}) c.hold("k", element);
   c.hold("other", "a");
@@ -162,11 +162,11 @@ TEST_CASE("snapshot page: an entry brings the logged dots that touched it, these
   for (const pb::KeyUpdate& key : parts[0].keys()) {
     if (key.dots_size() == 0) continue;
     CHECK(key.key() == "k");
-    CHECK(key.entries_size() == 2);  // c goes by itself: no logged dot names it
+    CHECK(key.entries_size() == 2);  // c is sent separately: no logged dot touched it
   }
 }
 
-TEST_CASE("snapshot page: what goes with a causal delta ahead of its place does not go again") {
+TEST_CASE("snapshot page: an entry sent early in a causal delta is not sent again") {
   Case c;
   for (int i = 0; i < kPart + 10; ++i) c.hold("k", numbered("e", i));
   // One mutation touched an entry of the first part and one of the second.
@@ -180,7 +180,7 @@ TEST_CASE("snapshot page: what goes with a causal delta ahead of its place does 
   CHECK(entries_of({parts[0]}).contains(entry_name(kSet, "k", element_subkey(later))));
 }
 
-TEST_CASE("snapshot page: parts end at their bound and leave nothing out between them") {
+TEST_CASE("snapshot page: parts respect the size limit and leave no gaps") {
   Case c;
   const int many = kPart * 2 + 10;
   for (int i = 0; i < many; ++i) c.hold(numbered("k", i), "e");
@@ -189,7 +189,7 @@ TEST_CASE("snapshot page: parts end at their bound and leave nothing out between
   CHECK(each_once(parts, size_t(many)));
 }
 
-TEST_CASE("snapshot page: entries of a bucket that was dropped go as they are") {
+TEST_CASE("snapshot page: entries of a dropped bucket are still sent") {
   Case c;
   c.hold("k", "a", kDropped);
   c.hold("k", "a");
@@ -200,24 +200,24 @@ TEST_CASE("snapshot page: entries of a bucket that was dropped go as they are") 
 }
 
 TEST_CASE(
-    "snapshot page: a key whose causal delta is too large goes without its dots, part by part") {
+    "snapshot page: a key with an oversized causal delta is sent in parts without dots") {
   Case c;
   std::vector<std::string> elements;
   for (int i = 0; i < 1500; ++i) {
     elements.push_back(numbered("element-", i));
     c.hold("k", elements.back());
   }
-  c.log(2, "k", elements);  // more than kBounds lets one key weigh
+  c.log(2, "k", elements);  // exceeds the per-key limit of kBounds
   SnapshotPage first(kBounds, kLimits, {});
   REQUIRE(c.collect(first).ok());
-  CHECK(first.end().bare == vordb::vnode::key_begin(kSet, "k"));  // not tried again
+  CHECK(first.end().bare == vordb::vnode::key_begin(kSet, "k"));  // not retried
   const std::vector<pb::Updates> parts = c.parts();
   CHECK(parts.size() == size_t((1500 + kPart - 1) / kPart));
   CHECK(each_once(parts, 1500));
   for (const pb::Updates& part : parts) CHECK(dots_of(part) == 0);
 }
 
-TEST_CASE("snapshot page: damage and a failed read are told") {
+TEST_CASE("snapshot page: corruption and read errors are reported") {
   Case c;
   c.hold("k", "a");
   for (auto& [at, value] : c.records) {

@@ -141,11 +141,11 @@ SnapshotRest SnapshotReception::end() { return std::exchange(session_, std::null
 
 void SnapshotReception::check() const {
   if (!session_) return;
-  VORDB_ASSERT(wanted_ == 0, "a snapshot is wanted only while none is received");
+  VORDB_ASSERT(wanted_ == 0, "no snapshot may be queued while one is being received");
   VORDB_ASSERT(session_->phase == Phase::kParts || session_->asked == 0,
-               "nothing is requested after the last part");
+               "no request may be outstanding after the last part");
   VORDB_ASSERT(session_->phase == Phase::kComparison || session_->rest.surplus.empty(),
-               "entries are compared once all have come");
+               "local entries must not be compared before the last part");
 }
 
 }  // namespace vordb::vnode

@@ -1,12 +1,12 @@
-// The snapshot that a vnode receives or wants (D16): which parts belong to it, what is requested
-// and when, what its entries have seen, and what is left to be settled when all parts have come.
+// The receiver's state of a snapshot transfer (D16): the session, the timing of requests, the
+// entries merged so far, and the data that is applied after the last part.
 //
-// Entries are merged as they come. Until the snapshot ends, those that were merged count as having
-// seen all that its base covers, so their contexts need not say that. This saves writing each
-// context with its entry, and stripping it when the snapshot has ended. If the snapshot is given
-// up, these entries have seen less, and are merged with the next one. But an entry that comes with
-// dots is given its context, and no entry loses a context that it had: settled dots are never sent
-// again, so what they removed must stay removed.
+// Entries are merged as they arrive. For the duration of the transfer, a merged entry is treated as
+// having seen every dot that the snapshot's clock base covers, so its stored causal context omits
+// those dots. This avoids writing a context with every entry and stripping it afterwards. If the
+// transfer is aborted, these entries have merely seen fewer dots, and the next snapshot merges them
+// again. However, an entry that arrives with dots keeps its full context, and an existing context
+// is never reduced: dots in the clock are never sent again, so their removals must stay in effect.
 #pragma once
 
 #include <cstdint>
@@ -33,8 +33,8 @@ class SnapshotPull;
 
 namespace vordb::vnode {
 
-// A compact set of names that answers only membership queries. It stores 128-bit hashes, because a
-// snapshot may name millions of entries.
+// A compact set of names that supports only membership tests. It stores 128-bit hashes, because a
+// snapshot may contain millions of entries.
 class NameSet {
  public:
   void insert(std::string_view name) { hashes_.insert(hash_of(name)); }
@@ -48,15 +48,15 @@ class NameSet {
   VORDB_FIELDS(NameSet, hashes_)
 };
 
-// What is settled at the end, in one batch.
+// The data that is applied in the final batch of a snapshot transfer.
 struct SnapshotRest {
   crdt::VnodeClock clock;
   crdt::VersionVector base;
-  // The snapshot's log records of dots that no part has settled. They stay in memory until the end,
-  // because they may be stored only together with the clock.
+  // The snapshot's log records for dots that are not in the local clock yet. They are buffered
+  // because they may only be stored together with the snapshot's clock.
   std::vector<CausalDelta::Key> log;
   std::vector<crdt::Dot> voids;
-  // Entries held here that the snapshot lacks, by name.
+  // Local entries that are absent from the snapshot, by name.
   std::vector<std::pair<std::string, SharedEntry>> surplus;
   VORDB_FIELDS(SnapshotRest, clock, base, log, voids, surplus)
 };
@@ -65,38 +65,39 @@ class SnapshotReception {
   struct Session;
 
  public:
-  // A snapshot is being received.
   bool under_way() const { return session_.has_value(); }
-  // The owner whose snapshot is wanted and waits for its turn; 0: none.
+  // The owner from which to request a snapshot once the shard has a free slot; 0 if none.
   NodeNumber wanted() const { return wanted_; }
   void want(NodeNumber from) { wanted_ = from; }
   void begin(NodeNumber from, uint64_t receiver_session);
-  // The owner that sends the snapshot.
+  // The sending node.
   NodeNumber from() const { return session_->from; }
 
   // ---- requests
-  // Requests the next part.
   void ask(uint64_t now_us, pb::SnapshotPull* pull);
-  // The next part is due, or its request was not answered.
+  // Whether the next part is due or the last request has timed out.
   bool must_ask(uint64_t now_us, const VnodeKnobs& knobs) const;
-  // So many requests for one part were not answered that the session is over.
+  // Whether the requests for one part have timed out too often, which aborts the session.
   bool is_unanswered(uint64_t now_us, const VnodeKnobs& knobs) const;
 
   // ---- parts
   bool expects(const pb::SnapshotPart& part, NodeNumber from) const;
-  // The session is over: the sender has begun another one or has none, or an entry is lacking here.
+  // Whether the session must be aborted: the sender has restarted, has a different session or has
+  // none, or a local merge failed.
   bool is_ended_by(const pb::SnapshotPart& part, const crdt::ReplicaId& from) const;
-  // False: it is not the next part.
+  // Returns false if `part` is not the next one.
   bool begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
-  // Keeps what the part has of the dot log, without dots that are `settled` here. False: it names a
-  // bucket of a later epoch than this, or is ill-formed.
+  // Buffers the part's dot log records, except for dots in `local_clock`. Returns false if a record
+  // is malformed or belongs to a bucket created after `epoch`.
   bool take_log(const pb::SnapshotPart& part, uint64_t epoch, const crdt::VnodeClock& settled);
-  // The next one is not requested before `due_us`.
+  // The next part is not requested before `due_us`.
   void end_part(bool last, uint64_t due_us);
 
-  // ---- merges, of entries from any owner
-  // What the entries held here have seen beside their contexts, where the clock has this base. It
-  // is for one merge: both must outlive it.
+  // ---- merges of entries from any owner
+  //
+  // Provides the dots that a local entry has implicitly seen in addition to its stored context:
+  // `base`, plus the snapshot's base if the entry was merged from the snapshot. Both constructor
+  // arguments must outlive the object.
   class Seen {
    public:
     Seen(const SnapshotReception& reception, const crdt::VersionVector& base);
@@ -107,20 +108,22 @@ class SnapshotReception {
     const crdt::VersionVector& base_;
     crdt::VersionVector with_snapshot_;
   };
-  // Removes from a context after the merge what need not be said in it.
+  // Removes the dots implied by the snapshot's base from the merged context `after`, where allowed.
   void shorten(const MergeTask& merge, const crdt::VersionVector& before,
                crdt::VersionVector* after) const;
-  // Whether each entry that the dot touched was merged with its context. Such a dot can be settled
-  // before the end (D5), which keeps the log of a hot key out of memory.
+  // Whether every entry that the dot touched was merged with its full context. Such a dot can be
+  // added to the clock before the transfer ends (D5), which keeps a hot key's log out of memory.
   bool can_settle(const KeyTask& key, const LoggedDot& logged) const;
   void note_merged(const KeyTask& task);
-  // Gossip brings the entries again, but not those of a snapshot: it does not count without them.
+  // A failed merge of snapshot data invalidates the snapshot. Other data is resent by gossip.
   void note_failed(const MergeTask& merge);
 
-  // ---- the end
-  // All parts have come. Key tasks are held back until the parts are durable and the end is merged.
+  // ---- completion
+  //
+  // Whether all parts have arrived. Key tasks are then held until the parts are durable and the
+  // final batch is built.
   bool is_ending() const { return session_ && session_->phase != Phase::kParts; }
-  // From now on the entries held here are compared with the snapshot. False: they are already.
+  // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
   bool has_merged(std::string_view name) const { return session_->merged.contains(name); }
   void add_surplus(std::string_view name, SharedEntry entry);
@@ -134,22 +137,22 @@ class SnapshotReception {
  private:
   enum class Phase : uint8_t { kParts, kMerging, kComparison };
 
-  // Progress belongs to one session: a new one starts from nothing.
+  // A new session restarts the transfer from the beginning.
   struct Session {
     Session(NodeNumber of, uint64_t number) : from(of), receiver_session(number) {}
 
     NodeNumber from = 0;
     uint64_t receiver_session = 0;
-    uint64_t session = 0;    // 0: not answered yet
-    crdt::ReplicaId sender;  // replica id of the snapshot sender
+    uint64_t session = 0;  // the sender's session id; 0 before the first part
+    crdt::ReplicaId sender;
     Phase phase = Phase::kParts;
-    uint64_t part = 0;  // the next one to come
+    uint64_t part = 0;  // index of the next part
     uint64_t asked_us = 0;
-    uint32_t asked = 0;    // number of requests for this part
-    uint64_t due_us = 0;   // the next part is not requested before this time
-    NameSet merged;        // entries of the snapshot
-    NameSet with_context;  // those of them that came with dots
-    bool lacking = false;  // a read failed here, and an entry was not merged
+    uint32_t asked = 0;  // requests sent for this part
+    uint64_t due_us = 0;  // earliest time to request the next part
+    NameSet merged;  // entries merged from the snapshot
+    NameSet with_context;  // the subset that arrived with dots
+    bool lacking = false;  // an entry was not merged because a local read failed
     SnapshotRest rest;
     VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, asked_us, asked,
                  due_us, merged, with_context, lacking, rest)

@@ -1,4 +1,4 @@
-// Which parts belong to a snapshot, when the next one is requested, and what its entries have seen.
+// Tests the receiver's state of a snapshot transfer: sessions, request timing and entry contexts.
 #include "core/vnode/state/snapshot_reception.h"
 
 #include <doctest/doctest.h>
@@ -59,7 +59,7 @@ pb::SnapshotPull ask(SnapshotReception& reception, uint64_t now_us) {
   return pull;
 }
 
-// Entries of one key, that came in the snapshot or otherwise.
+// A merge of one key, from a snapshot session or, if `fetch` is 0, from gossip.
 KeyTask merge_of(const std::string& key, uint64_t fetch) {
   KeyTask task = KeyTask::of(20, key);
   MergeTask merge;
@@ -76,7 +76,7 @@ void add_log(pb::SnapshotPart* part, BucketId bucket, uint64_t counter) {
   to_pb(crdt::Dot{kWriter, counter}, update->add_dots()->mutable_dot());
 }
 
-TEST_CASE("snapshot reception: a request is repeated when no answer comes, a few times") {
+TEST_CASE("incoming snapshot: a request is retried after a timeout, up to a limit") {
   SnapshotReception reception = begun();
   CHECK(reception.must_ask(0, kKnobs));
   uint64_t now_us = 1000;
@@ -89,7 +89,7 @@ TEST_CASE("snapshot reception: a request is repeated when no answer comes, a few
   }
 }
 
-TEST_CASE("snapshot reception: the next part is requested when it is due") {
+TEST_CASE("incoming snapshot: the next part is requested when it is due") {
   SnapshotReception reception = begun();
   ask(reception, 1000);
   REQUIRE(reception.begin_part(part(0), kSender));
@@ -101,7 +101,7 @@ TEST_CASE("snapshot reception: the next part is requested when it is due") {
   CHECK(pull.session() == kSession);
 }
 
-TEST_CASE("snapshot reception: parts of another session end it or are not for it (D16)") {
+TEST_CASE("incoming snapshot: parts of another session are ignored or abort the transfer (D16)") {
   SnapshotReception reception = with_first_part();
   CHECK(reception.expects(part(1), kSender.node));
   CHECK_FALSE(reception.expects(part(1), kSender.node + 1));
@@ -116,7 +116,7 @@ TEST_CASE("snapshot reception: parts of another session end it or are not for it
     other.set_session(session);
     CHECK(reception.is_ended_by(other, kSender));
   }
-  CHECK_MESSAGE(begun().is_ended_by(other, kSender), "the sender refuses");
+  CHECK_MESSAGE(begun().is_ended_by(other, kSender), "the sender rejected the request");
   CHECK_FALSE(reception.begin_part(part(0), kSender));
   CHECK(reception.begin_part(part(1), kSender));
   reception.end_part(true, 0);
@@ -124,7 +124,7 @@ TEST_CASE("snapshot reception: parts of another session end it or are not for it
   CHECK_FALSE(reception.expects(part(1), kSender.node));
 }
 
-TEST_CASE("snapshot reception: an entry that was not merged ends it, one of gossip does not") {
+TEST_CASE("incoming snapshot: a failed merge aborts it only if the data was from the snapshot") {
   SnapshotReception reception = with_first_part();
   reception.note_failed(std::get<MergeTask>(merge_of("k", 0).what));
   CHECK(reception.is_whole());
@@ -133,7 +133,7 @@ TEST_CASE("snapshot reception: an entry that was not merged ends it, one of goss
   CHECK(reception.is_ended_by(part(1), kSender));
 }
 
-TEST_CASE("snapshot reception: its entries have seen what its base covers, others have not") {
+TEST_CASE("incoming snapshot: only merged entries have implicitly seen the snapshot's base") {
   SnapshotReception reception = with_first_part();
   const KeyTask task = merge_of("k", kReceiverSession);
   reception.note_merged(task);
@@ -146,7 +146,7 @@ TEST_CASE("snapshot reception: its entries have seen what its base covers, other
   CHECK(SnapshotReception::Seen(SnapshotReception(), base).by(task, "e") == up_to(3));
 }
 
-TEST_CASE("snapshot reception: a context says only what the base does not, or what it said") {
+TEST_CASE("incoming snapshot: contexts omit the snapshot's base but keep their earlier dots") {
   const SnapshotReception reception = with_first_part();
   MergeTask merge = std::get<MergeTask>(merge_of("k", kReceiverSession).what);
   crdt::VersionVector context = up_to(20);
@@ -155,14 +155,14 @@ TEST_CASE("snapshot reception: a context says only what the base does not, or wh
   context = up_to(20);
   merge.dots.push_back({});
   reception.shorten(merge, {}, &context);
-  CHECK_MESSAGE(context == up_to(20), "it comes with a dot, which is never sent again");
+  CHECK_MESSAGE(context == up_to(20), "the entry arrived with a dot, which is never sent again");
   merge.dots.clear();
   merge.fetch = 0;
   reception.shorten(merge, {}, &context);
   CHECK(context == up_to(20));
 }
 
-TEST_CASE("snapshot reception: the end settles dots of its clock that are not settled yet") {
+TEST_CASE("incoming snapshot: the tail has the dots of its clock that are missing locally") {
   SnapshotReception reception = begun();
   pb::SnapshotPart last = part(0);
   for (const uint64_t counter : {3, 4, 21}) add_log(&last, 20, counter);
@@ -171,7 +171,7 @@ TEST_CASE("snapshot reception: the end settles dots of its clock that are not se
   crdt::VnodeClock settled;
   settled.raise_base(kWriter, 3);
   CHECK(reception.take_log(last, 20, settled));
-  CHECK_MESSAGE(!reception.take_log(last, 19, settled), "a bucket that is not known yet");
+  CHECK_MESSAGE(!reception.take_log(last, 19, settled), "the bucket is from a later epoch");
   reception.end_part(true, 0);
   CHECK(reception.begin_comparison());
   CHECK_FALSE(reception.begin_comparison());

@@ -28,7 +28,7 @@ SnapshotSessions::Answer SnapshotSessions::take(NodeNumber receiver, const pb::S
   const auto at = sessions_.find(receiver);
   if (at == sessions_.end()) return pull.part() == 0 ? Answer::kSession : Answer::kRefusal;
   SnapshotSession& session = at->second;
-  // The receiver has begun anew while a part is being read. It asks again.
+  // The receiver began a new session while a part was being read. It will retry.
   if (session.receiver_session != pull.receiver_session()) return Answer::kNone;
   if (pull.part() != 0 && pull.session() != session.id) return Answer::kRefusal;
   session.asked_us = now_us;
@@ -81,8 +81,8 @@ SnapshotId SnapshotSessions::end(NodeNumber receiver) {
 
 void SnapshotSessions::check() const {
   for (const auto& [receiver, session] : sessions_) {
-    VORDB_ASSERT(session.clock_known || session.sent.empty(), "each part comes with the clock");
-    VORDB_ASSERT(!session.next || !session.sent.empty(), "a part begins where another has ended");
+    VORDB_ASSERT(session.clock_known || session.sent.empty(), "the clock must be read before a part is sent");
+    VORDB_ASSERT(!session.next || !session.sent.empty(), "the next position must not be set before the current part is sent");
   }
 }
 

@@ -1,6 +1,6 @@
-// The snapshots that a vnode sends, one session for each receiver (D16): what a request leads to,
-// where the next part begins, and which sessions are over. All parts of a session and its clock
-// come from one view of the disk.
+// The sender's state of snapshot transfers (D16), with one session per receiver. It decides how to
+// handle each request for a part and when a session can end. The clock and all parts of a session
+// are read from one disk snapshot.
 #pragma once
 
 #include <cstdint>
@@ -31,12 +31,12 @@ struct SnapshotSession {
   crdt::VnodeClock clock;
   crdt::VersionVector base;
   uint64_t part = 0;
-  SnapshotPlace begin;  // where this part begins
-  // The part as it was sent; empty: it is being read. A repeated request is answered from here: if
-  // the part were read again it might end elsewhere, and the next part would leave out what lies
-  // between.
+  SnapshotPlace begin;  // start position of the current part
+  // The serialized current part; empty while it is being read. A repeated request is served from
+  // this copy, because a second read could end at a different position and leave a gap before the
+  // next part.
   std::string sent;
-  std::optional<SnapshotPlace> next;  // where the part after `sent` begins; nullopt: it is the last
+  std::optional<SnapshotPlace> next;  // start of the following part; nullopt after the last
   uint64_t asked_us = 0;
   VORDB_FIELDS(SnapshotSession, id, receiver_session, view, clock_known, clock, base, part, begin,
                sent, next, asked_us)
@@ -46,36 +46,37 @@ class SnapshotSessions {
  public:
   enum class Answer : uint8_t {
     kNone,
-    kRefusal,   // there is no such session: the receiver gives it up
-    kSession,   // a new one must begin, with its first part
-    kSamePart,  // as it was sent
-    kNextPart,  // it must be read
+    kRefusal,  // unknown session; the receiver must abort
+    kSession,  // begin a session and read its first part
+    kSamePart,  // resend the current part
+    kNextPart,  // read the next part
   };
 
   bool empty() const { return sessions_.empty(); }
   std::vector<NodeNumber> receivers() const;
-  // The receiver has a session, and none of its parts is being read. Only such a session may end.
+  // Whether the receiver has a session with no read in progress. Only such a session may be ended.
   bool rests(NodeNumber receiver) const;
-  // The request belongs to a later session of the receiver than the one that rests here.
+  // Whether the receiver's idle session is outdated, because the request belongs to another one.
   bool is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const;
 
+  // Returns the action that the request requires. Advances the session if it is kNextPart.
   Answer take(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t now_us);
   void begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id, SnapshotId view,
              uint64_t now_us);
   const SnapshotSession& of(NodeNumber receiver) const { return sessions_.at(receiver); }
 
-  // The clock of the view. The receiver joins it without void dots. The base, by which the entries
-  // are filled, includes them.
+  // Stores the clock of the disk snapshot. `known`, which the receiver joins into its clock,
+  // excludes void dots. `base`, which is the implicit context of the entries, includes them.
   void take_clock(NodeNumber receiver, crdt::VnodeClock known, crdt::VersionVector base);
-  // The part was read, and is sent now.
+  // Stores the part that is about to be sent, for retransmission.
   void keep(NodeNumber receiver, std::string part, std::optional<SnapshotPlace> next);
 
-  // The receiver has sent no request for so long.
+  // Whether the receiver has sent no request for `timeout_us`.
   bool is_quiet(NodeNumber receiver, uint64_t now_us, uint64_t patience_us) const;
-  // By its announcement the receiver holds what the snapshot brings. One that restarted may have
-  // got that from another owner.
+  // Whether the receiver's announcement shows that it has the snapshot's data. After a restart, it
+  // may have received that data from another owner.
   bool has_arrived(NodeNumber receiver, const PeerView& announced) const;
-  // Returns the view of the disk, which must be closed.
+  // Ends the session and returns its disk snapshot, which the caller must close.
   SnapshotId end(NodeNumber receiver);
 
   void check() const;
@@ -85,7 +86,8 @@ class SnapshotSessions {
   VORDB_FIELDS(SnapshotSessions, sessions_)
 };
 
-// Where the part after these rows of the dot log or the answers begins; nullopt: they are the last.
+// Returns the position after `rows`, a page of the dot log or of the stored results, or nullopt at
+// the end of the snapshot.
 std::optional<SnapshotPlace> place_after(Table table, const ReadResult& rows);
 
 }  // namespace vordb::vnode

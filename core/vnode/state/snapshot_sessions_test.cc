@@ -1,4 +1,4 @@
-// What a receiver's request for a part of a snapshot leads to, and when its session is over.
+// Tests how a snapshot sender handles requests for parts, and when a session ends.
 #include "core/vnode/state/snapshot_sessions.h"
 
 #include <doctest/doctest.h>
@@ -57,25 +57,25 @@ SnapshotSessions with_part(std::optional<SnapshotPlace> next) {
   return sessions;
 }
 
-TEST_CASE("snapshot sessions: each part is read once, and sent again as it was") {
+TEST_CASE("snapshot sessions: each part is read once and resent unchanged") {
   SnapshotSessions sessions = begun();
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1001) == Answer::kNone, "it is being read");
+  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1001) == Answer::kNone, "the part is being read");
   sessions.keep(kReceiver, "the first", place("m"));
   CHECK(sessions.take(kReceiver, pull(0), 1002) == Answer::kSamePart);
   CHECK(sessions.of(kReceiver).sent == "the first");
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1003) == Answer::kNone, "the second comes first");
+  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1003) == Answer::kNone, "parts must be requested in order");
 
   CHECK(sessions.take(kReceiver, pull(1), 1004) == Answer::kNextPart);
   CHECK(sessions.of(kReceiver).part == 1);
   CHECK(sessions.of(kReceiver).begin.name == "m");
   CHECK(sessions.take(kReceiver, pull(1), 1005) == Answer::kNone);
   sessions.keep(kReceiver, "the last", std::nullopt);
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1006) == Answer::kNone, "it has come");
+  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1006) == Answer::kNone, "the part was already received");
   CHECK(sessions.take(kReceiver, pull(1), 1007) == Answer::kSamePart);
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1008) == Answer::kNone, "there is no third");
+  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1008) == Answer::kNone, "there is no third part");
 }
 
-TEST_CASE("snapshot sessions: a part of a session that is not there is refused") {
+TEST_CASE("snapshot sessions: a request for an unknown session is rejected") {
   SnapshotSessions sessions;
   CHECK(sessions.take(kReceiver, pull(1), 1000) == Answer::kRefusal);
   sessions = with_part(place("m"));
@@ -84,7 +84,7 @@ TEST_CASE("snapshot sessions: a part of a session that is not there is refused")
   CHECK(sessions.take(kReceiver + 1, pull(0), 1000) == Answer::kSession);
 }
 
-TEST_CASE("snapshot sessions: a receiver that begins anew gets another session, after the read") {
+TEST_CASE("snapshot sessions: a restarted transfer gets a new session once the pending read ends") {
   const pb::SnapshotPull anew = pull(0, kId, kReceiverSession + 1);
   SnapshotSessions sessions = begun();
   CHECK_FALSE(sessions.is_outdated(kReceiver, anew));
@@ -99,7 +99,7 @@ TEST_CASE("snapshot sessions: a receiver that begins anew gets another session, 
   CHECK(sessions.take(kReceiver, anew, 1002) == Answer::kSession);
 }
 
-TEST_CASE("snapshot sessions: the receiver is quiet some time after its last request") {
+TEST_CASE("snapshot sessions: the timeout counts from the receiver's last request") {
   SnapshotSessions sessions = with_part(place("m"));
   CHECK_FALSE(sessions.is_quiet(kReceiver, 1500, 500));
   CHECK(sessions.is_quiet(kReceiver, 1501, 500));
@@ -107,18 +107,18 @@ TEST_CASE("snapshot sessions: the receiver is quiet some time after its last req
   CHECK_FALSE(sessions.is_quiet(kReceiver, 1900, 500));
 }
 
-TEST_CASE("snapshot sessions: the snapshot has arrived when its receiver announces its clock") {
+TEST_CASE("snapshot sessions: a snapshot is delivered once the receiver announces its clock") {
   PeerView announced;
   announced.clock = clock(20);
-  CHECK_MESSAGE(!with_part(place("m")).has_arrived(kReceiver, announced), "more is to come");
+  CHECK_MESSAGE(!with_part(place("m")).has_arrived(kReceiver, announced), "parts remain to be sent");
   CHECK(with_part(std::nullopt).has_arrived(kReceiver, announced));
   announced.complete = true;
-  CHECK_MESSAGE(with_part(place("m")).has_arrived(kReceiver, announced), "from another owner");
+  CHECK_MESSAGE(with_part(place("m")).has_arrived(kReceiver, announced), "received from another owner");
   announced.clock = clock(19);
   CHECK_FALSE(with_part(std::nullopt).has_arrived(kReceiver, announced));
 }
 
-TEST_CASE("snapshot sessions: after the entries come the dot log and the answers") {
+TEST_CASE("snapshot sessions: the entries are followed by the dot log and the stored results") {
   ReadResult rows;
   CHECK(place_after(Table::kDots, rows)->table == Table::kAnswers);
   CHECK(place_after(Table::kAnswers, rows) == std::nullopt);

@@ -36,7 +36,7 @@ absl::Status StoredVnode::take(PlacementId id, const Record& from) {
   if (!opened.ok()) return opened;
   const crdt::ReplicaId replica = from_pb(row.replica());
   if (!any || from.key != clock_row_key(id, replica)) {
-    return absl::DataLossError("a row of a vnode's clock lies under a key that none has");
+    return absl::DataLossError("corrupt vnode clock record: invalid key");
   }
   join_from_pb(row, &clock);
   return absl::OkStatus();

@@ -1,6 +1,5 @@
-// The metadata of a vnode on the disk: a record of what changes rarely, and one row for each
-// replica in the clock. A batch writes only the rows that it changes. The record and the rows lie
-// in one key range.
+// Reads and writes a vnode's on-disk metadata: a state record with the rarely changing fields, and
+// one clock row per replica, all in one key range. A batch writes only the rows that it changes.
 #pragma once
 
 #include <vector>
@@ -16,21 +15,22 @@
 namespace vordb::vnode {
 
 struct StoredVnode {
-  bool any = false;  // there is a record
+  bool any = false;  // the state record was found
   pb::VnodeState record;
   crdt::VnodeClock clock;
 
-  // Takes one of the vnode's records, in the order of their keys. DataLoss: the record is damaged,
-  // or its key is invalid.
+  // Decodes one of the vnode's records, which must be passed in key order. Returns DataLoss if the
+  // record is corrupt or its key is invalid.
   absl::Status take(PlacementId id, const Record& record);
 };
 
-// The read that brings the record and all rows.
+// Returns the request that reads the state record and all clock rows.
 ReadRequest read_stored(PlacementId id);
+// Decodes the result of that read. Returns DataLoss as add_record() does.
 absl::Status decode_stored(PlacementId id, const std::vector<Record>& records, StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
-// Writes the rows of `clock` that the group has changed, without the row of `except`.
+// Writes the rows of `clock` that the group changed, except for the row of `except`.
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
                     const crdt::ReplicaId& except, Batch* batch);
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch);

@@ -57,7 +57,7 @@ Batch whole(const VnodeClock& clock) {
 
 }  // namespace
 
-TEST_CASE("stored vnode: record and clock come back") {
+TEST_CASE("stored vnode: the state record and the clock round-trip") {
   const VnodeClock clock = some_clock();
   StoredVnode stored;
   REQUIRE(decode_stored(kId, records_of(whole(clock)), &stored).ok());
@@ -70,7 +70,7 @@ TEST_CASE("stored vnode: record and clock come back") {
   CHECK_FALSE(none.any);
 }
 
-TEST_CASE("stored vnode: a batch writes the rows that it changed, and no others") {
+TEST_CASE("stored vnode: a batch writes only the clock rows that it changed") {
   VnodeClock clock = some_clock();
   CommitGroup group;
   clock.add({kUs, 4});
@@ -86,7 +86,7 @@ TEST_CASE("stored vnode: a batch writes the rows that it changed, and no others"
   CHECK(records_of(bases)[0].key == clock_row_key(kId, kOld));
 }
 
-TEST_CASE("stored vnode: damage and strangers are told") {
+TEST_CASE("stored vnode: corrupt, orphaned and misplaced records are reported as DataLoss") {
   const std::vector<Record> sound = records_of(whole(some_clock()));
   REQUIRE(sound.size() == 4);
   for (size_t i = 0; i < sound.size(); ++i) {
@@ -95,7 +95,7 @@ TEST_CASE("stored vnode: damage and strangers are told") {
     StoredVnode stored;
     CHECK(absl::IsDataLoss(decode_stored(kId, damaged, &stored)));
   }
-  // A row without the record that comes before it, and one of another replica's key.
+  // A clock row without a state record, and a row stored under another replica's key.
   StoredVnode orphan;
   CHECK(absl::IsDataLoss(decode_stored(kId, {sound[1]}, &orphan)));
   pb::ReplicaClock row;

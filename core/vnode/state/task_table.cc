@@ -25,7 +25,7 @@ void TaskTable::park(Task task) {
 
 Task TaskTable::take(OpId read) {
   const auto at = parked_.find(read);
-  VORDB_ASSERT(at != parked_.end(), "a read that a task waits for");
+  VORDB_ASSERT(at != parked_.end(), "a completed read must have a parked task");
   Task task = std::move(at->second);
   parked_.erase(at);
   return task;
@@ -54,9 +54,9 @@ void TaskTable::add_to(Fingerprint& fingerprint) const {
 }
 
 void TaskTable::check() const {
-  VORDB_ASSERT(!any_started(), "a step ends when the tasks that it has started have run");
+  VORDB_ASSERT(!any_started(), "all started tasks must have run by the end of a step");
   VORDB_ASSERT(parked_.empty() || parked_.rbegin()->first < next_op_,
-               "a task waits for a read that was begun");
+               "a parked task must wait for a read that was issued");
 }
 
 }  // namespace vordb::vnode

@@ -1,6 +1,6 @@
-// The tasks of a vnode that have not ended. A task is started, and runs once the present step is
-// over. While it waits for the disk it is parked by the operation id of its read. Tasks of one key
-// run one after the other (key_latches.h).
+// The unfinished tasks of a vnode. A started task is queued and runs at the end of the current
+// step. While it waits for the disk, it is parked under the operation id of its read. Tasks on the
+// same key are serialized (key_latches.h).
 #pragma once
 
 #include <cstddef>
@@ -19,49 +19,49 @@ namespace vordb::vnode {
 
 class TaskTable {
  public:
-  // Operations of earlier vnodes of the placement have ids below `first_op`.
+  // Earlier vnodes of the placement used only operation ids below `first_op`.
   explicit TaskTable(OpId first_op) : first_op_(first_op), next_op_(first_op) {}
 
-  // The id of a new operation of the disk: a read or a commit.
+  // Allocates the id of a disk read or commit.
   OpId new_op() { return next_op_++; }
   OpId next_op() const { return next_op_; }
-  // The operation belongs to this vnode, and not to an earlier one of the placement.
+  // Whether the operation was issued by this vnode rather than an earlier one of the placement.
   bool owns(OpId op) const { return op >= first_op_; }
 
   void start(KeyTask&& task);
   void start(CollectTask&& task) { collections_.push(std::move(task)); }
-  // The next task to run; null: none is left. A task whose key is latched waits for that key.
+  // Returns the next runnable task, or null. Tasks whose key is latched move to that key's queue.
   Box<KeyTask> next_key_task();
   Box<CollectTask> next_collection() { return collections_.pop(); }
   bool any_started() const { return !key_tasks_.empty() || !collections_.empty(); }
 
-  // The task waits for the read that was begun last. A key task latches its key.
+  // Parks the task under the most recently allocated operation id. A key task latches its key.
   void park(Task task);
-  // Removes the task that waits for this read.
+  // Removes and returns the task parked under `read`.
   Task take(OpId read);
 
-  // The key stays latched after the present step, because its task has more to do.
+  // Keeps the key of a multi-step task latched beyond the current step.
   void latch(const KeyTask& task);
-  // The task has ended. Returns the next one of its key.
+  // Ends a task and returns the next one queued for its key, if any.
   std::optional<KeyTask> end(const KeyTask& task);
 
-  // Holds back all key tasks that are started from now on, until release().
+  // Holds all key tasks that are started from now on, until release().
   void hold() { latches_.hold(); }
   void release();
 
-  // No task changes a key, or is about to.
+  // Whether no key task is in progress or ready to run. Held tasks do not count.
   bool keys_idle() const { return latches_.free() && key_tasks_.empty(); }
   bool idle() const { return keys_idle() && collections_.empty() && parked_.empty(); }
   size_t size() const { return parked_.size() + key_tasks_.size() + collections_.size(); }
 
-  // Adds everything; operation ids only relative to the next one.
+  // Hashes operation ids relative to next_op(), so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
 
-  // Asserts what holds between two steps.
+  // Asserts the invariants that hold between steps.
   void check() const;
 
  private:
-  // Tasks that were started, in order. A vector, because it is empty between steps.
+  // A FIFO of started tasks. A vector suffices because the queue is drained in every step.
   template <typename Started>
   struct Queue {
     void push(Started&& task) { tasks.emplace_back(std::move(task)); }

@@ -21,14 +21,14 @@ TEST_CASE("task table: tasks run in the order in which they were started") {
   tasks.start(named_task("a", "2"));
   CHECK(!tasks.idle());
   CHECK(name_of(tasks.next_key_task()) == "1");
-  tasks.start(named_task("b", "3"));  // by the first
+  tasks.start(named_task("b", "3"));  // as if started by the first task
   CHECK(name_of(tasks.next_key_task()) == "2");
   CHECK(name_of(tasks.next_key_task()) == "3");
   CHECK(name_of(tasks.next_key_task()) == "none");
   CHECK(tasks.idle());
 }
 
-TEST_CASE("task table: a task whose key is latched comes when the task before it has ended") {
+TEST_CASE("task table: a task on a latched key runs after the previous task ends") {
   TaskTable tasks(1);
   const KeyTask first = named_task("a", "1");
   const vordb::OpId read = tasks.new_op();
@@ -47,7 +47,7 @@ TEST_CASE("task table: a task whose key is latched comes when the task before it
   CHECK(tasks.idle());
 }
 
-TEST_CASE("task table: hold() keeps back what is started later, not what was started before") {
+TEST_CASE("task table: hold() affects only tasks that are started later") {
   TaskTable tasks(1);
   tasks.start(named_task("a", "before"));
   tasks.hold();
@@ -60,7 +60,7 @@ TEST_CASE("task table: hold() keeps back what is started later, not what was sta
   CHECK(name_of(tasks.next_key_task()) == "after");
 }
 
-TEST_CASE("task table: tables that differ only in operation ids have one fingerprint") {
+TEST_CASE("task table: tables that differ only in operation ids have equal fingerprints") {
   const auto digest = [](vordb::OpId first, int operations) {
     TaskTable tasks(first);
     for (int i = 0; i < operations; ++i) tasks.new_op();

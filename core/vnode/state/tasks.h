@@ -1,5 +1,5 @@
-// The tasks of a vnode that may wait for the disk. They are plain values without references, parked
-// in a table by the operation id of the read that they wait for.
+// The tasks of a vnode: operations that may have to wait for disk reads. A task is a plain value
+// without references, so that it can be parked in the TaskTable until its read completes.
 #pragma once
 
 #include <cstdint>
@@ -27,30 +27,30 @@
 
 namespace vordb::vnode {
 
-// The subkeys that one dot touches have at most this many bytes; larger mutations take several
-// steps.
+// The limit on the total size of the subkeys that one dot touches. Larger mutations are split into
+// several steps.
 inline constexpr size_t kDotBytesMax = 4 << 20;
 
-// The reads that a key task needs before it can act, and their results: the newest state, with
+// The reads that a key task needs before it can be applied, and their results. The results include
 // uncommitted writes.
 struct Load {
-  std::optional<std::string> token;  // read this answer first
+  std::optional<std::string> token;  // idempotency key to look up first
   bool whole_range = false;          // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
-  uint32_t limit = 0;               // of a range; 0: all
-  std::vector<std::string> points;  // read the entries of these subkeys, from the back
-  std::vector<KeyRange> probes;     // look for records in these ranges, from the back
+  uint32_t limit = 0;  // maximum entries in the range; 0: unlimited
+  std::vector<std::string> points;  // subkeys to read, last one first
+  std::vector<KeyRange> probes;  // ranges to test for any record, last one first
 
   KeyState state;
   std::optional<Answer> answer;
-  bool found = false;  // one of `probes` holds a record
+  bool found = false;  // one of `probes` contains a record
   bool more = false;
-  std::string last;  // the last subkey of a range that was cut off
-  // Uncommitted writes in the range, as of when the read began; vacant entries are removals.
+  std::string last;  // last subkey read, if the range was truncated (`more`)
+  // The key's uncommitted writes at the time the range read began. Vacant entries are removals.
   std::vector<KeyEntry> uncommitted;
   absl::Status status;
   bool complete = false;       // `state` is the whole key
-  bool purges_probed = false;  // `found` tells whether the log has a purge of the key
+  bool purges_probed = false;  // `found` indicates whether the dot log has a purge of the key
   VORDB_FIELDS(Load, token, whole_range, range_after, limit, points, probes, state, answer, found,
                more, last, uncommitted, status, complete, purges_probed)
 };
@@ -58,16 +58,16 @@ struct Load {
 // A client's mutation.
 struct MutateTask {
   KeyMutation mutation;
-  std::vector<crdt::Dot> dots;             // dots that it was given
-  bool purging = false;                    // the key had expired and is being cleared first
-  bool purged = false;                     // the clearing is done
+  std::vector<crdt::Dot> dots;  // dots assigned so far
+  bool purging = false;  // the expired key is being cleared before the mutation
+  bool purged = false;  // clearing has finished
   std::optional<std::string> purge_after;  // cleared up to this subkey
   uint32_t purge_steps = 0;
-  uint64_t deadline_us = UINT64_MAX;  // for its first effect
+  uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
   VORDB_FIELDS(MutateTask, mutation, dots, purging, purged, purge_after, purge_steps, deadline_us)
 };
 
-// A coordinator that waits until data sent by one owner is durable at another.
+// A coordinator waiting for data sent by one owner to become durable at another.
 struct Origin {
   OpId op = 0;
   NodeNumber node = 0;
@@ -75,21 +75,22 @@ struct Origin {
   VORDB_FIELDS(Origin, op, node, shard)
 };
 
-// Entries of one key from another owner.
+// Merges entries of one key received from another owner.
 struct MergeTask {
   crdt::ReplicaId from;
   crdt::VersionVector base;
   Hlc hlc;
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
-  std::vector<Origin> origins;  // coordinators that wait until this is durable here
-  uint64_t pv = 0;              // the placement's version at the sender
-  uint64_t fetch = 0;           // receiver_session of the snapshot that it came in; 0: none
-  bool background = false;      // a repair or a snapshot, for which no client waits
+  std::vector<Origin> origins;  // coordinators to acknowledge to once this is durable
+  uint64_t pv = 0;  // placement version at the sender
+  uint64_t fetch = 0;  // receiver_session if part of a snapshot, otherwise 0
+  bool background = false;  // gossip or snapshot data, for which no client waits
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch, background)
 };
 
-// An entry that is due: delete it, or purge the expired key, unless the entry has changed since.
+// Deletes an entry that is due for garbage collection, or purges its expired key, unless the entry
+// has changed since it was indexed.
 struct SweepTask {
   std::string subkey;
   Hlc when;
@@ -97,15 +98,15 @@ struct SweepTask {
   VORDB_FIELDS(SweepTask, subkey, when, purge_after)
 };
 
-// An unstripped entry with a context that the base covers by now.
+// Removes the dots that the clock base now covers from an entry's causal context.
 struct StripTask {
   std::string subkey;
   VORDB_FIELDS(StripTask, subkey)
 };
 
-// A task that changes one key. Tasks of one key run one after the other.
+// A task that changes one key. Tasks on the same key are serialized.
 struct KeyTask {
-  // A task with the key and its hash; the caller sets `what`.
+  // Returns a task with the key and its hash set. The caller sets `action`.
   static KeyTask of(BucketId bucket, std::string_view key);
 
   BucketId bucket = 0;
@@ -116,11 +117,11 @@ struct KeyTask {
   VORDB_FIELDS(KeyTask, bucket, hash, key, what, load)
 };
 
-// A client's read. Sees only what is durable.
+// A client's read, which sees only durable data.
 struct ReadTask {
   KeyRead read;
-  std::shared_ptr<const ReadToken> token;  // as of before the first read
-  uint64_t begun_at = 0;  // durable commit groups when it began: later ones may be missing
+  std::shared_ptr<const ReadToken> token;  // taken before the first disk read
+  uint64_t begun_at = 0;  // DurableCut::groups() at the start; later groups may be missed
   crdt::VersionVector base;
   bool reading_meta = false;
   size_t next_subkey = 0;
@@ -128,53 +129,53 @@ struct ReadTask {
   VORDB_FIELDS(ReadTask, read, token, begun_at, base, reading_meta, next_subkey, found)
 };
 
-// A client's listing of keys.
+// A client's request to list keys.
 struct ListTask {
   KeyList list;
-  std::string from;  // entry name to go on at
+  std::string from;  // entry name at which to continue
   std::vector<std::string> keys;
-  bool shows_expiry = false;  // a key was left out that has not expired yet by the durable time
+  bool shows_expiry = false;  // omitted a key whose expiry is after the durable HLC upper bound
   VORDB_FIELDS(ListTask, list, from, keys, shows_expiry)
 };
 
-// One page of a garbage collection scan: of the due entries, the old answers, or the dot log.
+// One page of a garbage collection scan of the due entries, the stored results or the dot log.
 struct ScanTask {
   enum class Kind : uint8_t { kDue, kAnswers, kForget } kind = Kind::kDue;
-  crdt::Dot last = {};  // of kForget: the end of the range that is being trimmed
+  crdt::Dot last = {};  // kDotLog: the end of the range being trimmed
   VORDB_FIELDS(ScanTask, kind, last)
 };
 
 // A round of gossip to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool to_new = false;            // to a peer that is not complete: one unlogged dot makes it fetch
+  bool to_new = false;  // one unlogged dot makes such a peer fetch a snapshot
   std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
   bool requested = false;         // by a peer that is catching up
   VORDB_FIELDS(GossipRound, to, to_new, last, requested)
 };
 
-// A delta that must be sent with its causal delta, such as after a purge of the key.
+// A delta that must be sent with its causal closure, for example after a purge of the key.
 struct ClosedDelta {
   std::vector<NodeNumber> to;
-  std::vector<Origin> origins;  // coordinators that wait for it
+  std::vector<Origin> origins;  // coordinators waiting for acknowledgements
   VORDB_FIELDS(ClosedDelta, to, origins)
 };
 
-// A causal delta being collected: a peer lacks it, or a coordinator wants it pushed.
+// Collects a causal delta for gossip, for a closed delta, or for a coordinator's push request.
 struct CollectTask {
   std::variant<GossipRound, ClosedDelta, KeyPush> why;
   CausalDelta causal_delta;
   VORDB_FIELDS(CollectTask, why, causal_delta)
 };
 
-// The next part of a snapshot that is being sent.
+// Reads the next part of an outgoing snapshot.
 struct ServeTask {
   NodeNumber to = 0;
-  std::optional<SnapshotPage> page;  // of entries
+  std::optional<SnapshotPage> page;  // set if the part consists of entries
   VORDB_FIELDS(ServeTask, to, page)
 };
 
-// The end of a received snapshot: a page of the entries held here, to find those that the snapshot
+// Scans the local entries at the end of an incoming snapshot, to find those that the snapshot
 // lacks.
 struct FetchScanTask {
   std::string from;
@@ -184,7 +185,7 @@ struct FetchScanTask {
 using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, ServeTask,
                           FetchScanTask, ScrubTask>;
 
-// Whether the task's reads may wait behind those of clients (ReadRequest::background).
+// Whether the task's reads may be scheduled behind client reads (ReadRequest::background).
 template <typename AnyTask>
 bool is_background(const AnyTask& task) {
   if constexpr (std::is_same_v<AnyTask, KeyTask>) {

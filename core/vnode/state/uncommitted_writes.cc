@@ -31,7 +31,7 @@ std::vector<KeyEntry> UncommittedWrites::of_key(BucketId bucket, std::string_vie
   for (auto at = entries_.lower_bound(key_begin(bucket, key));
        at != entries_.end() && at->first < end; ++at) {
     EntryName name;
-    VORDB_ASSERT(parse_entry_name(at->first, &name), "our own entry names parse");
+    VORDB_ASSERT(parse_entry_name(at->first, &name), "locally built entry names must be valid");
     found.push_back(KeyEntry{std::string(name.subkey), at->second.entry});
   }
   return found;
@@ -60,7 +60,7 @@ CommitGroup& UncommittedWrites::close(OpId op) {
 }
 
 Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
-  VORDB_ASSERT(!flights_.empty() && flights_.front()->op == op, "batches become durable in order");
+  VORDB_ASSERT(!flights_.empty() && flights_.front()->op == op, "batches must become durable in commit order");
   const uint64_t number = opened_ - flights_.size();
   Box<CommitGroup> group = std::move(flights_.front());
   flights_.pop_front();

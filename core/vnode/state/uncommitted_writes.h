@@ -1,7 +1,7 @@
-// The uncommitted writes of a vnode: the open commit group, which takes the changes of this turn,
-// the groups that are being committed, and the newest state of every entry and answer in them.
-// Later tasks of the vnode read these writes as if they were durable; clients and other nodes never
-// see them.
+// The writes of a vnode that are not durable yet: the open commit group, which collects this turn's
+// changes, the groups being committed, and an overlay with the newest version of every entry and
+// stored result in them. Later mutations and merges read through the overlay. Clients and other
+// nodes never see it.
 #pragma once
 
 #include <cstdint>
@@ -23,23 +23,23 @@ namespace vordb::vnode {
 
 class UncommittedWrites {
  public:
-  // The group that this turn's changes go to.
+  // The group that collects this turn's changes.
   CommitGroup& open() { return *open_; }
   const CommitGroup& open() const { return *open_; }
-  // The number of groups that are not durable yet, including the open one if it is wanted.
+  // The number of groups that are not durable yet, including the open one if it is in use.
   size_t groups() const { return flights_.size() + (open_->wanted ? 1 : 0); }
   bool empty() const { return groups() == 0; }
-  // As the closed groups leave it.
+  // Reflects all closed groups.
   OwnClockRow& own_clock_row() { return own_clock_row_; }
   const OwnClockRow& own_clock_row() const { return own_clock_row_; }
-  // The newest of these groups; null: everything is durable.
+  // Returns the newest group that is not durable yet, or null.
   CommitGroup* newest();
 
-  // The open commit group changes the entry of this name to `entry`, which may be vacant.
+  // Records that the open group sets the named entry to `entry`, which is vacant for a removal.
   void write(const std::string& name, SharedEntry entry);
-  // Null: the disk shows the newest state.
+  // Returns null if the entry has no uncommitted write.
   const SharedEntry* find(const std::string& name) const;
-  // The entries of one key.
+  // Returns the uncommitted entries of one key.
   std::vector<KeyEntry> of_key(BucketId bucket, std::string_view key) const;
   // Removes the entries with names in [begin, end).
   void erase(const std::string& begin, const std::string& end);
@@ -47,9 +47,9 @@ class UncommittedWrites {
   void remember(const TokenAnswer& answer);
   const Answer* answer(const std::string& token) const;
 
-  // The open commit group is being committed as `op`, and a new one is opened.
+  // Closes the open group, which the caller commits as `op`, and opens a new one.
   CommitGroup& close(OpId op);
-  // Removes the oldest group, with the operation id `op`: its batch is durable.
+  // Removes and returns the oldest group, whose commit `op` has completed.
   Box<CommitGroup> take_durable(OpId op);
 
   template <typename Predicate>
@@ -67,24 +67,25 @@ class UncommittedWrites {
       for (const Change& change : flight->changes) visit(change);
     }
   }
-  // The lowest time of a mutation that is not durable; all ones if there is none.
+  // The lowest timestamp of any mutation that is not durable yet; all ones if there is none.
   Hlc lowest_hlc() const;
 
-  // Adds everything; ids of operations and numbers of groups only relative to the next ones.
+  // Hashes operation ids and group numbers relative to the next ones, so that equivalent states
+  // have equal fingerprints.
   void add_to(Fingerprint& fingerprint, OpId next) const;
 
  private:
   struct Entry {
     SharedEntry entry;
-    uint64_t group = 0;  // number of the last group that changes it
+    uint64_t group = 0;  // number of the last group that changed it
     VORDB_FIELDS(Entry, entry, group)
   };
 
   uint64_t opened_ = 1;  // number of the open commit group
   Box<CommitGroup> open_ = Box<CommitGroup>::make();
-  std::deque<Box<CommitGroup>> flights_;  // being committed, with the numbers before `opened_`
+  std::deque<Box<CommitGroup>> flights_;  // oldest first; numbered up to `opened_` - 1
   absl::btree_map<std::string, Entry> entries_;
-  std::map<std::string, Answer> answers_;  // by request token
+  std::map<std::string, Answer> answers_;  // by idempotency key
   OwnClockRow own_clock_row_;
   VORDB_FIELDS(UncommittedWrites, opened_, open_, flights_, entries_, answers_, own_clock_row_)
 };

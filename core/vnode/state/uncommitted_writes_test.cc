@@ -35,7 +35,7 @@ void change(UncommittedWrites& uncommitted, const std::string& key, const std::s
 
 }  // namespace
 
-TEST_CASE("uncommitted writes: shows the newest change until the batch that holds it is durable") {
+TEST_CASE("uncommitted writes: the newest change is visible until its batch is durable") {
   UncommittedWrites uncommitted;
   const std::string name = entry_name(kBucket, "k", "s");
   CHECK(uncommitted.find(name) == nullptr);
@@ -55,7 +55,7 @@ TEST_CASE("uncommitted writes: shows the newest change until the batch that hold
   CHECK(uncommitted.empty());
 }
 
-TEST_CASE("uncommitted writes: a key's entries, removals among them, and no other key's") {
+TEST_CASE("uncommitted writes: of_key() returns only that key's entries, including removals") {
   UncommittedWrites uncommitted;
   change(uncommitted, "k", "a", entry(1));
   change(uncommitted, "k", "b", std::make_shared<const Entry>());
@@ -70,7 +70,7 @@ TEST_CASE("uncommitted writes: a key's entries, removals among them, and no othe
   CHECK(uncommitted.of_key(kBucket, "kk").size() == 1);
 }
 
-TEST_CASE("uncommitted writes: an answer is known until it is durable") {
+TEST_CASE("uncommitted writes: a stored result is visible until it is durable") {
   UncommittedWrites uncommitted;
   const Answer first{Dot{{1, 16, 1}, 1}, Hlc{5}, "f"};
   uncommitted.open().wanted = true;
@@ -87,7 +87,7 @@ TEST_CASE("uncommitted writes: an answer is known until it is durable") {
   CHECK(uncommitted.answer("token") == nullptr);
 }
 
-TEST_CASE("uncommitted writes: the newest group that is not durable, and the lowest time in any") {
+TEST_CASE("uncommitted writes: tracks the newest pending group and the lowest pending timestamp") {
   UncommittedWrites uncommitted;
   CHECK(uncommitted.newest() == nullptr);
   CHECK(uncommitted.lowest_hlc() == Hlc{UINT64_MAX});

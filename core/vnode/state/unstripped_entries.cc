@@ -43,7 +43,7 @@ void UnstrippedEntries::clear() {
 }
 
 std::vector<std::string> UnstrippedEntries::covered(const VersionVector& base, size_t limit) const {
-  // An entry may wait for several dots; it is named once.
+  // An entry may be indexed under several dots, but is returned once.
   absl::btree_set<std::string_view> names;
   for (auto at = by_dot_.begin(); at != by_dot_.end() && names.size() < limit;) {
     const Dot& dot = at->first;
@@ -51,7 +51,7 @@ std::vector<std::string> UnstrippedEntries::covered(const VersionVector& base, s
       names.insert(at->second);
       ++at;
     } else {
-      // The dots of one replica lie in order: go on with the next one.
+      // Dots are sorted, so skip to the next replica.
       at = by_dot_.lower_bound({Dot{dot.replica, UINT64_MAX}, std::string()});
     }
   }

@@ -1,6 +1,7 @@
-// The index of unstripped entries (D6): entries with a context, which names dots that the clock's
-// base does not cover yet. Once the base covers them, the context can be stripped. The index
-// follows from the entries alone, so a strip that was lost is found again by the next query.
+// An in-memory index of unstripped entries (D6): entries whose causal context contains dots that
+// the vnode clock's contiguous base does not cover yet. Once the base covers those dots, they are
+// redundant and can be stripped from the context. The index is derived from the entries alone, so a
+// strip that failed is found again by the next query.
 #pragma once
 
 #include <cstddef>
@@ -23,24 +24,23 @@ class UnstrippedEntries {
   size_t size() const { return contexts_.size(); }
   bool contains(const std::string& name) const { return contexts_.contains(name); }
 
-  // The context of the entry of this name is now `context`; empty: the entry is stripped.
+  // Sets the context of the named entry. An empty context removes the entry from the index.
   void update(const std::string& name, const crdt::VersionVector& context);
   // Removes the entries with names in [begin, end).
   void erase(const std::string& begin, const std::string& end);
   void clear();
 
-  // At most `limit` entries with a context that `base` covers at least in part.
+  // Returns up to `limit` entries whose context `base` covers at least in part.
   std::vector<std::string> covered(const crdt::VersionVector& base, size_t limit) const;
 
-  // So many entries are being stripped, each in a task of its own. No others are begun before all
-  // of these have ended.
+  // Records that `entries` strip tasks were started. No more are started until all have ended.
   void begin_strips(size_t entries) { stripping_ = entries; }
   void end_strip() {
-    VORDB_ASSERT(stripping_ > 0, "a strip that has begun ends once");
+    VORDB_ASSERT(stripping_ > 0, "end_strip() must match a started strip");
     --stripping_;
   }
   bool is_stripping() const { return stripping_ > 0; }
-  // By replica, the highest counter in any context.
+  // The highest counter of each replica in any context.
   crdt::VersionVector highest() const;
 
   bool operator==(const UnstrippedEntries&) const = default;

@@ -25,7 +25,7 @@ using Names = std::vector<std::string>;
 }  // namespace
 
 TEST_CASE(
-    "unstripped entries: an entry is due once the base covers one of the dots that it waits for") {
+    "unstripped entries: an entry is returned once the base covers one dot of its context") {
   UnstrippedEntries left;
   left.update("x", vector({{kA, 3}, {kB, 5}}));
   left.update("y", vector({{kA, 4}}));
@@ -36,7 +36,7 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "unstripped entries: what is due stays due until it is updated, however often it is asked") {
+    "unstripped entries: a covered entry is returned by every query until it is updated") {
   UnstrippedEntries left;
   left.update("x", vector({{kA, 3}}));
   const VersionVector base = vector({{kA, 3}});
@@ -47,7 +47,7 @@ TEST_CASE(
   CHECK(left.empty());
 }
 
-TEST_CASE("unstripped entries: at most so many are named at once, the others after them") {
+TEST_CASE("unstripped entries: a query respects its limit, and later queries return the rest") {
   UnstrippedEntries left;
   for (int i = 0; i < 300; ++i) left.update("e" + std::to_string(i), vector({{kA, 1}, {kB, 7}}));
   const VersionVector base = vector({{kA, 1}, {kB, 7}});
@@ -61,7 +61,7 @@ TEST_CASE("unstripped entries: at most so many are named at once, the others aft
   CHECK(turns == 2);
 }
 
-TEST_CASE("unstripped entries: the highest counter of each replica in any context") {
+TEST_CASE("unstripped entries: highest() returns each replica's maximum over all contexts") {
   UnstrippedEntries left;
   CHECK(left.highest().empty());
   left.update("x", vector({{kA, 3}, {kB, 5}}));
