@@ -1,5 +1,3 @@
-// Answers to coordinators. A mutation is answered once its dot, its entries and its log record are
-// durable.
 #include "core/vnode/acknowledgements.h"
 
 #include <algorithm>
@@ -31,14 +29,14 @@ void Acknowledgements::add_waiter(const KeyTask& task, const Dot& dot, Hlc hlc) 
       Waiter{m.op, m.from, m.shard, m.pv, hlc.ms(), dot, m.wants_acks, token_after(task, hlc)});
 }
 
-// The state that made the mutation unnecessary may not be durable yet, nor the time in the answer.
-// So the answer waits for the turn's batch, which holds both. A request token is stored all the
-// same, because a retry must not change anything that was written later. That answer takes a dot
-// that touches no entry, because answers reach the other owners only with dots.
+// The state that made the mutation a no-op may not be durable yet, nor may the reply's timestamp,
+// so the reply waits for this turn's batch. The result is stored under the idempotency key even so,
+// because a retry must not affect data written later. Results are replicated only with dots, so it
+// gets a dot that touches no entry.
 void Acknowledgements::acknowledge_unchanged(KeyTask& task, Hlc hlc) {
   const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
   if (task.load.answer) {
-    // The other owners may not hold the first request's mutation yet, so its dot is in the answer.
+    // The other owners may still lack the original mutation, so the reply includes its dot.
     return add_waiter(task, task.load.answer->done(), hlc);
   }
   if (m.request_token.empty()) return add_waiter(task, Dot{}, hlc);
@@ -48,8 +46,8 @@ void Acknowledgements::acknowledge_unchanged(KeyTask& task, Hlc hlc) {
   Writes(*this).log_dot(task, carrier, {}, false);
 }
 
-// What the client has seen once it is answered: what it gave, and its own mutation. It was shown
-// nothing else of what is here.
+// The client's new causal token covers the token it sent and its own mutation. The reply reveals
+// nothing else of the vnode's state.
 std::string Acknowledgements::token_after(const KeyTask& task, Hlc hlc) const {
   const MutateTask& mutate = std::get<MutateTask>(task.what);
   if (mutate.dots.size() == 1 && !mutate.mutation.seen && !task.load.answer)
@@ -81,7 +79,7 @@ void Acknowledgements::refuse(const KeyMutation& mutation, ClientError error) {
 
 void Acknowledgements::answer_mutation(Waiter&& waiter) {
   VORDB_ASSERT(waiter.dot.replica != vnode.self || vnode.durable.clock.contains(waiter.dot),
-               "a client is answered once its mutation is durable");
+               "a mutation must be durable before its reply is sent");
   KeyMutationReply reply;
   reply.op = waiter.op;
   reply.timestamp_ms = waiter.timestamp_ms;

@@ -1,5 +1,6 @@
-// Answers coordinators: with the result of a mutation, and with the acknowledgement that this owner
-// holds what another one sent. Both leave once the data is durable.
+// Sends a vnode's replies to request coordinators: the result of a mutation, and the
+// acknowledgement of data replicated from another owner. Both are sent only once the data is
+// durable.
 #pragma once
 
 #include <string>
@@ -15,20 +16,20 @@ class Acknowledgements : Part {
  public:
   explicit Acknowledgements(const Part& part) : Part(part) {}
 
-  // The task's mutation was given this dot: its coordinator is answered once the dot is durable.
+  // Schedules the reply to the task's mutation for when `dot` is durable.
   void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
-  // The task's mutation changed nothing.
+  // Schedules the reply to a mutation that had no effect.
   void acknowledge_unchanged(KeyTask& task, Hlc hlc);
-  // Stores the answer to a request token, for repeated requests (D17).
+  // Stores the result of a request under its idempotency key, for retries (D17).
   void remember_answer(const TokenAnswer& answer);
   void refuse(const KeyMutation& mutation, ClientError error);
-  // Answers the coordinator of a mutation that is durable.
+  // Sends the reply to a mutation that has become durable.
   void answer_mutation(Waiter&& waiter);
-  // Acknowledges merged data. It is in the open commit group or in earlier ones, so the
-  // acknowledgement waits for the newest of them.
+  // Acknowledges merged data once the newest pending commit group is durable. The data may be in
+  // that group or in an earlier one.
   void acknowledge_merge(const AckWaiter& waiter, bool refused);
-  // C12: the placement's version is compared when the acknowledgement is made. An acknowledgement
-  // under a later version waits until this node has that configuration.
+  // Acknowledges durable data, or rejects it if the placement version has changed (C12). An
+  // acknowledgement for a later version is delayed until this node has that configuration.
   void acknowledge_durable(const AckWaiter& waiter);
   void send_ack(const AckWaiter& waiter, bool refused);
 

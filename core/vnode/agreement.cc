@@ -1,6 +1,3 @@
-// A replica id is retired once its node runs a newer one, and its messages are refused from then
-// on. Once every owner has announced that, all dots of the replica that no owner holds count as
-// seen.
 #include "core/vnode/agreement.h"
 
 #include <algorithm>
@@ -29,10 +26,10 @@ void Agreement::learn_fence(const Fence& fence) {
   Fence joined = vnode.status.fence;
   if (joined.join(fence)) change_status().fence = std::move(joined);
   if (!vnode.superseded() || !vnode.status.fenced) return;
-  // A clone or a restored backup must not act.
+  // This node runs from a cloned disk or a restored backup, and must not serve.
   change_status().fenced = false;
   turn.env.telemetry.log(LogLevel::kError,
-                         "another life of this node is known to its peers: this one takes no part");
+                         "peers report a newer generation of this node (cloned or restored disk); deactivating this vnode");
 }
 
 void Agreement::seal() {
@@ -51,7 +48,7 @@ void Agreement::seal() {
   const auto raise_all = [&](const VersionVector& counters) {
     for (const auto& c : counters.components()) raise(c.replica, c.counter);
   };
-  // What any owner holds of a retired life is merged here first; the rest is then sealed as void.
+  // Everything that any owner has of a retired replica must be merged first. The rest is void.
   raise_clock(vnode.durable.clock);
   raise_all(vnode.durable.unstripped_contexts);
   for (const PeerView* view : *views) {

@@ -1,5 +1,6 @@
-// What the owners agree on by their announcements: the retired lives, the void dots, and stable
-// time (D8, D9 and D10).
+// Maintains the state on which the owners of a placement converge through their announcements: the
+// fence of retired replica ids (D8), the seals that close those replicas' clock gaps (D9), and the
+// stable time (D10).
 #pragma once
 
 #include "core/vnode/part.h"
@@ -10,16 +11,16 @@ class Agreement : Part {
  public:
   explicit Agreement(const Part& part) : Part(part) {}
 
-  // False: the sender is retired or has no role in the placement, and the message is refused.
+  // Returns false if the sender's messages must be rejected, because it is retired or has no role
+  // in the placement. Otherwise adds the sender to the fence.
   bool admit(const crdt::ReplicaId& from);
   void learn_fence(const Fence& fence);
-  // Seals retired replicas up to the highest counter that any owner's clock, seals or unstripped
-  // entries name, so that all owners seal up to the same one.
+  // Once all owners agree, seals each retired replica up to the highest counter in any owner's
+  // clock, seals or unstripped contexts, so that all owners seal up to the same counter.
   void seal();
-  // All dots of retired replicas up to these counters count as seen. Those that were not seen
-  // before are void.
+  // Raises the clock's bases to the counters in `sealed`. Dots that were missing become void.
   void fill(const crdt::VersionVector& sealed);
-  // Advances T and G (D10). For a sole owner everything is stable as soon as it is durable.
+  // Advances the local and global stable times. For a sole owner, all durable data is stable.
   void update_stable();
 };
 

@@ -1,4 +1,3 @@
-// Announcements, sent and received.
 #include "core/vnode/announcements.h"
 
 #include "core/base/assert.h"
@@ -16,7 +15,7 @@ void Announcements::tell(std::span<const NodeNumber> to, bool ask, bool catch_up
   if (!vnode.durable.any || vnode.lifecycle.dropped() || vnode.superseded() || vnode.owes_answers())
     return;
   const PeerView view = vnode.own_view(turn.configuration);
-  VORDB_ASSERT(vnode.durable.clock.covers(view.clock), "only durable mutations are announced");
+  VORDB_ASSERT(vnode.durable.clock.covers(view.clock), "an announced clock must contain only durable dots");
   pb::PeerMessage message;
   pb::Announcement* announcement = message.mutable_announcement();
   to_pb(view.clock, announcement->mutable_clock());
@@ -101,7 +100,7 @@ void Announcements::on_idle_digest(NodeNumber from, const IdleDigest& word, uint
   turn.hlc_upper_bound.want(word.requested_stable_time);
   const PeerView* peer = vnode.peers.find(from);
   if (!peer || peer->content != word.content) {
-    // The peer's announcement was lost, or is still on its way.
+    // The peer's announcement was lost or is still in flight.
     if (vnode.announced.ask(from)) tell({&from, 1}, true);
     return;
   }

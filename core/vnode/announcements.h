@@ -1,5 +1,6 @@
-// Announcements: each owner tells the others its clock, its times and its fence, as of one durable
-// batch (D2). If only times have changed, the shard sends one digest for all its vnodes instead
+// Sends and receives announcements, the messages that drive anti-entropy. An announcement contains
+// an owner's vnode clock, timestamps and fence, all as of one durable batch (D2). If only the
+// timestamps have changed, the shard sends one digest for all its vnodes instead
 // (core/shard/digests.h).
 #pragma once
 
@@ -19,18 +20,19 @@ class Announcements : Part {
  public:
   explicit Announcements(const Part& part) : Part(part) {}
 
+  // `request_reply` requests the peers' announcements, and `catch_up` the next batch of a backlog.
   void tell(std::span<const NodeNumber> to, bool ask, bool catch_up = false);
   // Requests the next batch of a catch-up, if one is due.
   void continue_catch_up();
-  // Every sync interval: announces what has changed.
+  // Called every sync interval. Announces if anything but the timestamps has changed.
   void tick();
-  // Announces at once after a start or a change of owners, without waiting for the interval.
+  // Announces immediately after a start or a change of owners.
   void tell_if_due();
-  // Announces everything to all other owners, and asks for their announcements.
+  // Announces to all peers and requests their announcements.
   void tell_all();
   void take_in(const pb::PeerMessage& message, const crdt::ReplicaId& from);
-  // The last announcement of `from` still holds, with the times of `word`. If its content was
-  // another one, a new announcement is requested.
+  // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
+  // the digest's hash does not match it.
   void on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch);
 
  private:

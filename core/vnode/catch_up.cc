@@ -12,7 +12,7 @@ namespace vordb::vnode {
 
 using Phase = CatchUpState::Phase;
 
-// The peer's announcement if the peer can send dots that are missing here; otherwise null.
+// Returns the peer's announcement if the peer can supply missing dots, otherwise null.
 const PeerView* CatchUp::source_view(NodeNumber peer) const {
   if (!vnode.roles.serves() || !vnode.status.fenced || vnode.corrupt() || vnode.gone() ||
       vnode.reception.under_way() || vnode.reception.wanted() != 0 ||
@@ -29,7 +29,7 @@ uint64_t CatchUp::next_deadline_us() const {
 }
 
 // A peer's deltas precede its announcement on the same link, so its own dots are missing only if
-// they were lost. Dots of third nodes may still be in flight, and count once they are overdue.
+// they were lost. Dots of third nodes may still be in flight, and count only once they are overdue.
 void CatchUp::consider(NodeNumber peer, bool first) {
   CatchUpState& state = vnode.catch_up;
   const PeerView* view = source_view(peer);

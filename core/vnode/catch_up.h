@@ -1,6 +1,6 @@
-// Catch-up: a vnode that lacks more than gossip repairs unasked requests the backlog from one peer,
-// one batch at a time (D18). The receiver drives it, because only the receiver can limit the load
-// from all of its peers and keep them from sending the same dots.
+// Catch-up: a vnode that has missed more mutations than unsolicited gossip repairs requests the
+// backlog from one peer, one batch at a time (D18). The receiver drives the transfer, because only
+// it can limit the combined load from all peers and prevent them from sending the same mutations.
 #pragma once
 
 #include "core/vnode/part.h"
@@ -11,8 +11,8 @@ class CatchUp : Part {
  public:
   explicit CatchUp(const Part& part) : Part(part) {}
 
-  // Queues a catch-up if the peer's latest announcement shows a backlog here.
-  // `first`: it is the first one since this vnode started.
+  // Queues a catch-up if the peer's latest announcement shows a backlog. `first` is true for the
+  // first announcement received since this vnode started.
   void consider(NodeNumber peer, bool first);
   // Records gossip from a peer, before it is merged.
   void record_batch(NodeNumber peer, const pb::Updates& updates);

@@ -21,7 +21,7 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
   absl::Status status;
   const auto* round = std::get_if<GossipRound>(&task.why);
   while (status.ok()) {
-    // The peer needs a snapshot, which will bring the remaining dots too.
+    // The peer needs a snapshot, which will include the remaining dots.
     if (round && round->to_new && !arrived && task.causal_delta.unlogged()) break;
     std::optional<ReadRequest> request;
     if (!arrived && !(request = task.causal_delta.next_read(family()))) break;
@@ -31,7 +31,7 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
     status = task.causal_delta.take(*result, turn.configuration);
   }
   if (absl::IsNotFound(status) && vnode.durable.any) {
-    status = absl::DataLossError("the vnode's state record is missing");
+    status = absl::DataLossError("vnode state record is missing");
   }
   note_damage(status);
   turn.env.disk.close_snapshot(task.causal_delta.view());

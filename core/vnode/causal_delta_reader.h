@@ -1,4 +1,5 @@
-// Reads causal deltas from the disk.
+// Performs the disk reads that collect a causal delta: a set of mutations and entries that must be
+// replicated together (state/causal_delta.h).
 #pragma once
 
 #include <optional>
@@ -14,10 +15,11 @@ class CausalDeltaReader : Part {
  public:
   explicit CausalDeltaReader(const Part& part) : Part(part) {}
 
-  // The bounds of a causal delta for these owners, with a view of what is durable now.
+  // Opens a disk snapshot and returns the bounds of a causal delta for the recipients `to`.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
-  // Reads on, after the result that the task has waited for, if any. Returns whether all could be
-  // read; nullopt: the disk does not answer at once, and the task was parked.
+  // Continues the collection, starting with `completed` if it is non-null. Returns nullopt if the
+  // task was parked to wait for the disk. Otherwise closes the disk snapshot and returns the final
+  // status: OK, or an error of CausalDelta::consume().
   std::optional<absl::Status> read(CollectTask& task, ReadResult* arrived);
 };
 

@@ -1,4 +1,3 @@
-// Group commit: the batch of the open commit group, and what happens once it is durable.
 #include "core/vnode/commits.h"
 
 #include <algorithm>
@@ -45,8 +44,8 @@ void Commits::flush() {
   group.unstripped_contexts = vnode.unstripped.highest();
   group.highest_hlc = vnode.time.last();
   if (!vnode.sole_owner()) {
-    // A delta carries the entry as the whole batch leaves it: its base covers every dot of the
-    // batch.
+    // A delta must carry each entry as of the end of the batch, because its clock base covers every
+    // dot of the batch.
     for (Change& change : group.changes) {
       const SharedEntry* newest =
           vnode.uncommitted.find(entry_name(change.bucket, change.key, change.subkey));
@@ -102,7 +101,7 @@ void Commits::erase_dropped_buckets() {
 
 std::vector<KeyTask> Commits::take_durable(CommitGroup&& group) {
   VORDB_ASSERT(vnode.time.announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kWordMax,
-               "no time was announced before all mutations up to it were durable");
+               "a timestamp must not be announced before all mutations up to it are durable");
   vnode.durable.advance(group);
   if (group.hlc_upper_bound) turn.hlc_upper_bound.note_durable(*group.hlc_upper_bound);
   for (const Change& change : group.changes) {
@@ -111,8 +110,8 @@ std::vector<KeyTask> Commits::take_durable(CommitGroup&& group) {
     if (!cached && change.subkey == crdt::kRegisterSubkey &&
         vnode.uncommitted.of_key(change.bucket, change.key).empty() &&
         !turn.env.buggify(VnodeSite::kKeepsNoWrite)) {
-      // A register's one entry is its whole state. Where a later batch changes it, a read of the
-      // disk may have shown that already.
+      // A register's single entry is its complete state. It is not cached if a later batch changes
+      // it, because a disk read may already have returned the newer value.
       turn.cache.put_register(change.hash, change.bucket, change.key, change.entry);
     }
   }

@@ -1,5 +1,5 @@
-// Group commit: writes the open commit group as one batch, and tells coordinators and other owners
-// once the batch is durable (D1).
+// Group commit: writes a vnode's open commit group as one batch, and sends the replies and
+// replication messages that depend on it once the batch is durable (D1).
 #pragma once
 
 #include <vector>
@@ -13,16 +13,17 @@ class Commits : Part {
  public:
   explicit Commits(const Part& part) : Part(part) {}
 
-  // Commits the open commit group as one batch with the vnode's record, if there is anything in it.
+  // Commits the open group, if it is in use, together with the vnode's changed metadata.
   void flush();
-  // Keeps the durable upper bound ahead of the clock while an owner waits for a later time.
+  // Keeps the durable HLC upper bound ahead of the clock while an owner waits for a later time.
   void keep_lead();
-  // After a change of the configuration: see own_clock_row.h.
+  // After a configuration change, makes the stored own-dot counter exact if the vnode now has peers
+  // (state/own_clock_row.h).
   void end_sole_ownership();
   // Erases the data of dropped buckets with the next batch.
   void erase_dropped_buckets();
-  // The batch of this group, the oldest in flight, is durable: sends all answers and messages that
-  // wait for it. Returns the tasks of several steps that can continue.
+  // Completes the oldest group in flight, whose batch is now durable: updates the cache and sends
+  // its replies and deltas. Returns the multi-step tasks that can resume.
   std::vector<KeyTask> take_durable(CommitGroup&& group);
 
  private:

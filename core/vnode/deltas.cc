@@ -1,5 +1,3 @@
-// Deltas: the entries of each durable mutation, as its batch left them. If a delta is lost, gossip
-// brings its content.
 #include "core/vnode/deltas.h"
 
 #include <algorithm>
@@ -27,12 +25,12 @@ using crdt::Entry;
 
 namespace {
 
-// Of most deltas; larger ones take more memory.
+// Arena size that fits a typical delta. Larger deltas allocate from the heap.
 constexpr size_t kBodyArenaBytes = 4096;
 
-// One message to all receivers.
+// One message, sent to all receivers.
 struct Body {
-  // Without it the memory of the arena would be zeroed first.
+  // User-provided, so that value initialization does not zero the arena.
   Body() : message(arena.make<pb::PeerMessage>()) {}
 
   StackArena<kBodyArenaBytes> arena;
@@ -52,7 +50,7 @@ void sort_by(std::vector<const T*>& all, Order order) {
                    [order](const T* a, const T* b) { return order(a) < order(b); });
 }
 
-// All subkeys that the mutations have touched, ascending.
+// Returns the subkeys that the mutations touched, sorted and unique.
 std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
   std::vector<std::string_view> touched;
   for (const Delta* delta : deltas) {
@@ -64,9 +62,8 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 
 }  // namespace
 
-// The entries are filled by the clock as of the batch. A delta names the coordinator that waits for
-// its mutation, if the placement's version is still the same. The mutations of one key go together,
-// because its entries show all of them (D3).
+// Entries are sent with the clock base as of the batch. All mutations of one key go in the same
+// message, because its entries reflect all of them (D3).
 void Deltas::tell(const CommitGroup& group) {
   if (group.deltas.empty() || !vnode.durable.status.fenced || vnode.roles.receivers.empty()) return;
   std::vector<const Delta*> deltas;
@@ -79,7 +76,7 @@ void Deltas::tell(const CommitGroup& group) {
     }
   }
   sort_by(deltas, key_of);
-  // All changes of one entry show it as the batch leaves it.
+  // All changes of one entry hold its value as of the end of the batch.
   std::vector<const Change*> changes;
   for (const Change& change : group.changes) changes.push_back(&change);
   sort_by(changes, place_of);
@@ -87,7 +84,7 @@ void Deltas::tell(const CommitGroup& group) {
     const auto at = std::lower_bound(
         changes.begin(), changes.end(), place,
         [](const Change* change, const EntryPlace& wanted) { return place_of(change) < wanted; });
-    VORDB_ASSERT(at != changes.end() && place_of(*at) == place, "what was touched is in the batch");
+    VORDB_ASSERT(at != changes.end() && place_of(*at) == place, "every touched entry must be in the batch");
     return *(*at)->entry;
   };
 
@@ -139,21 +136,20 @@ void Deltas::tell(const CommitGroup& group) {
   if (body) send_body();
 }
 
-// The coordinator that is told when another owner has the delta, if the placement is still what it
-// was when the mutation came.
+// Returns the coordinator that receivers must acknowledge the delta to, unless the placement
+// version has changed since the mutation arrived.
 std::optional<Origin> Deltas::waits_for(const Delta& delta) const {
   const std::optional<Waiter>& waiter = delta.waiter;
   if (!waiter || !waiter->wants_acks || waiter->pv != vnode.roles.pv) return std::nullopt;
   return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
 }
 
-// A mutation of a purged key must not arrive before the purge: with the renewed deadline the
-// expired data would show again (D12). So it is sent with its causal delta, which includes the
-// purge.
+// A mutation of a purged key must not arrive before the purge, or its renewed deadline would revive
+// the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
 void Deltas::begin_closed(std::span<const Delta* const> deltas) {
   ClosedDelta delta;
   delta.to = vnode.roles.receivers;
-  // With a replica that is down, the purge would be sent again with every write until it returns.
+  // Skip peers that are down, or the purge would be resent with every write until they return.
   std::erase_if(delta.to, [&](NodeNumber node) { return contains(turn.suspected_peers, node); });
   if (delta.to.empty()) return;
   std::vector<Dot> dots;
@@ -167,7 +163,7 @@ void Deltas::begin_closed(std::span<const Delta* const> deltas) {
 }
 
 void Deltas::end_closed(const ClosedDelta& delta, const CausalDelta& causal_delta) {
-  // The bucket was dropped, or the causal delta is too large: gossip tells the peers.
+  // The bucket was dropped or the causal delta is too large. Gossip handles both cases.
   if (causal_delta.keys().empty()) return;
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_delta());
@@ -179,7 +175,7 @@ void Deltas::end_closed(const ClosedDelta& delta, const CausalDelta& causal_delt
   for (const NodeNumber receiver : delta.to) send(receiver, message);
 }
 
-// Like gossip, a push sends a causal delta of durable data. Each receiver acknowledges it to the
+// Like gossip, a push sends a causal delta of durable data. Each target acknowledges it to the
 // coordinator.
 void Deltas::begin_push(KeyPush push) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
@@ -190,8 +186,8 @@ void Deltas::begin_push(KeyPush push) {
       (by_dot && !vnode.durable.known().contains(push.dot))) {
     return Acknowledgements(*this).send_ack(waiter, true);
   }
-  // If only this owner is asked, its clock has the answer, even if the dot's log record was
-  // deleted.
+  // If this owner is the only target, its clock proves that it has the dot, even if the log record
+  // was trimmed.
   const bool only_here = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
   if (by_dot && only_here) {
     return Acknowledgements(*this).send_ack(waiter, !vnode.roles.serves());

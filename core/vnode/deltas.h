@@ -1,5 +1,5 @@
-// Sends entries to the other owners: those of each durable mutation at once, and others at a
-// coordinator's request.
+// Pushes changed entries to the other owners: immediately after each mutation becomes durable, and
+// on a coordinator's request. Gossip repairs lost deltas.
 #pragma once
 
 #include <optional>
@@ -15,15 +15,16 @@ class Deltas : Part {
  public:
   explicit Deltas(const Part& part) : Part(part) {}
 
-  // Sends the deltas of a commit group that is durable.
+  // Sends the deltas of a commit group that has become durable.
   void tell(const CommitGroup& group);
-  // Sends a delta together with its causal delta, once that is collected.
+  // Sends a delta whose causal closure has been collected.
   void end_closed(const ClosedDelta& delta, const CausalDelta& causal_delta);
 
-  // Read repair and write-back: sends entries so that a quorum holds them. Coordinators ask for
-  // this when answers differ, and send a dot again after the owners have changed.
+  // Begins a read repair or write-back, which copies entries to other owners so that a quorum has
+  // them. A coordinator requests a push when read responses differ, or to resend a dot after the
+  // owners have changed.
   void begin_push(KeyPush push);
-  // Sends them, once their causal delta is collected.
+  // Sends the push once its causal delta has been collected. `ok` is false after a read error.
   void end_push(const KeyPush& push, const CausalDelta& causal_delta, bool complete);
 
  private:

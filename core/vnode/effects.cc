@@ -1,5 +1,5 @@
-// Applies a mutation to its key. State changes only by merging a delta, so no write can move a
-// vnode down the lattice.
+// Entries change only by merging a delta, so a write can never move the state down the CRDT
+// lattice.
 #include "core/vnode/effects.h"
 
 #include <algorithm>
@@ -36,7 +36,7 @@ bool Effects::apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   const Entry current = found ? *found : Entry{};
   const bool deletes = m.operation == Operation::kDelete;
   if (deletes && m.seen) {
-    // A client does not delete what it has not seen.
+    // A client cannot delete a value that it has not seen.
     for (const crdt::LiveDot& live : current.live) {
       if (!m.seen->past.contains(live.dot)) {
         Acknowledgements(*this).acknowledge_unchanged(task, hlc);
@@ -46,8 +46,7 @@ bool Effects::apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   }
   const Dot dot = Writes(*this).mint(task, hlc);
   const uint64_t expires = bucket.config.ttl_seconds == 0 ? 0 : hlc.ms() + bucket.ttl_ms();
-  // This comes first, because the answer's fingerprint covers the value, which the delta then
-  // takes.
+  // This must come first: the stored result's fingerprint covers the value, which is moved below.
   Acknowledgements(*this).acknowledge(task, dot, hlc);
   const Entry delta = deletes ? crdt::register_delete(current, dot, hlc)
                               : crdt::register_put(current, dot, hlc, std::move(m.value), expires);
@@ -83,8 +82,7 @@ bool Effects::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
                                  : crdt::element_remove(current);
     change(task, std::move(subkey), delta, touched);
   }
-  // The client is told that these are gone, and this owner may be the only one that has removed
-  // them.
+  // The reply implies that these elements are absent, but only this owner may have removed them.
   for (std::string& subkey : absent) bring_along(task, std::move(subkey), touched);
   // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
   // It counts as a partial purge, and does not renew the deadline (D12).
@@ -116,14 +114,14 @@ bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   const crdt::Payload totals = current.live.empty() ? crdt::Payload{} : current.live.back().payload;
   if (!sum.fits()) {
     Acknowledgements(*this).refuse(
-        m, rejected(ErrorCode::kOverflow, "the counter would leave the range of a 64-bit integer",
+        m, rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer",
                     ""));
     return true;
   }
   if (p > crdt::kCounterTotalMax - totals.p || n > crdt::kCounterTotalMax - totals.n) {
     Acknowledgements(*this).refuse(
-        m, rejected(ErrorCode::kOverflow, "the counter has been moved more than 2^96 in all",
-                    "delete the counter, or count under another key"));
+        m, rejected(ErrorCode::kOverflow, "the counter's total increments or decrements would exceed 2^96",
+                    "delete the counter or use another key"));
     return true;
   }
   const Dot dot = Writes(*this).mint(task, hlc);
@@ -135,9 +133,10 @@ bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   return true;
 }
 
-// One step of deleting a set or a counter. False: read the next page. The coordinator only counts
-// the owners that have the last step's dot. So each step also touches an entry of the step before,
-// and an owner that receives the causal delta of the last dot has the earlier steps too (D3).
+// Performs one step of deleting a set or counter. Returns false if another page must be read. The
+// coordinator counts only the owners that have the last step's dot. Each step therefore also
+// touches an entry of the previous step, so that the last dot's causal delta includes all steps
+// (D3).
 bool Effects::apply_delete(KeyTask& task, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.what);
   const CausalToken* seen = mutate.mutation.seen.get();
@@ -153,11 +152,11 @@ bool Effects::apply_delete(KeyTask& task, Hlc hlc) {
   return true;
 }
 
-// Removes the loaded entries under one dot; with `seen`, only what it covers. If the dot
-// `acknowledges`, the client's mutation ends with it. If there is nothing to remove, no dot is
-// taken, unless earlier steps took dots and `along` has entries that link this step to them. The
-// deadline stays, but the dot touches it: no owner may get a part of the key without the deadline,
-// or get the removal of expired data after the deadline's renewal (D12).
+// Removes the loaded entries under one dot; if `seen` is set, only the entries that it covers. If
+// `is_final_step`, the dot also acknowledges the client's mutation. If there is nothing to remove,
+// no dot is assigned, unless earlier steps have dots and `linked` has entries that chain this step
+// to them. The deadline is kept but touched by the dot, so that no owner receives part of the key
+// without its deadline, or the removal of expired data after the deadline's renewal (D12).
 std::optional<Dot> Effects::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
                                           bool acknowledges, std::vector<std::string> along) {
   std::vector<std::pair<std::string, Entry>> deltas;
@@ -169,8 +168,8 @@ std::optional<Dot> Effects::clear_entries(KeyTask& task, Hlc hlc, const CausalTo
           seen ? crdt::element_remove_seen(*e.entry, seen->past) : crdt::element_remove(*e.entry);
       if (!delta.context.empty()) deltas.emplace_back(e.subkey, std::move(delta));
     } else if (kind == crdt::EntryKind::kCounter && crdt::counter_present(*e.entry)) {
-      // Totals are cumulative: what a client has seen of an older total cannot be told apart in the
-      // newest.
+      // Totals are cumulative, so the part that the client saw cannot be separated from a newer
+      // total.
       const bool unseen = seen && !seen->past.contains(e.entry->live.back().dot);
       if (!unseen) deltas.emplace_back(e.subkey, crdt::counter_reset(*e.entry, hlc));
     }
@@ -191,13 +190,13 @@ std::optional<Dot> Effects::clear_entries(KeyTask& task, Hlc hlc, const CausalTo
     const bool changed = std::find(touched.begin(), touched.end(), subkey) != touched.end();
     if (!changed) bring_along(task, std::move(subkey), touched);
   }
-  // A step that others follow is indexed like a purge, so that a causal delta never omits it.
+  // A non-final step is indexed like a purge, so that a causal delta never omits it.
   const bool continued = task.load.more && std::holds_alternative<MutateTask>(task.what);
   Writes(*this).log_dot(task, dot, std::move(touched), purge || continued);
   return dot;
 }
 
-// Removes the deadline of a key that holds nothing else, by a dot of its own.
+// Removes the deadline of an otherwise empty key, under a new dot.
 void Effects::drop_deadline(KeyTask& task, Hlc hlc) {
   const std::string deadline = crdt::meta_subkey();
   const Entry meta = *task.load.state.find(deadline);
@@ -216,8 +215,8 @@ void Effects::renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const
   change(task, subkey, crdt::meta_renew(current, dot, hlc.ms() + bucket.ttl_ms()), touched);
 }
 
-// Lets the dot touch an entry without changing it, so that each owner that receives the dot also
-// receives the entry as it is here. The entry must be loaded.
+// Makes the dot touch an entry without changing it, so that every owner that receives the dot also
+// receives the entry's local state. The entry must be loaded.
 void Effects::bring_along(const KeyTask& task, std::string subkey,
                           std::vector<std::string>& touched) {
   if (vnode.sole_owner()) return;
@@ -227,13 +226,13 @@ void Effects::bring_along(const KeyTask& task, std::string subkey,
   touched.push_back(std::move(subkey));
 }
 
-// Merges `delta` into the entry. Both are filled by an empty base: the vnode's clock has the
-// delta's dot already, so with its base the merge would take that dot for removed.
+// Merges `delta` into the entry. Both sides use an empty clock base: the vnode's clock already has
+// the delta's dot, so with the real base the merge would treat that dot as removed.
 void Effects::change(KeyTask& task, std::string subkey, const Entry& delta,
                      std::vector<std::string>& touched) {
   static const crdt::VersionVector kNothing;
   crdt::EntryKind kind;
-  VORDB_ASSERT(crdt::parse_kind(subkey, &kind), "our own subkeys are well formed");
+  VORDB_ASSERT(crdt::parse_kind(subkey, &kind), "locally built subkeys must be valid");
   const Entry* before = task.load.state.find(subkey);
   Entry after = before ? crdt::merge(kind, {*before, kNothing}, {delta, kNothing}) : delta;
   if (!after.context.empty()) after.context.strip(vnode.clock.base());

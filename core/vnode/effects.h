@@ -1,4 +1,5 @@
-// Applies a mutation to its key: builds the delta, takes the dot, and records the answer.
+// Applies a client mutation to a loaded key: assigns a dot (mutation id), builds and merges the
+// CRDT delta, and schedules the reply.
 #pragma once
 
 #include <optional>
@@ -15,7 +16,7 @@ class Effects : Part {
  public:
   explicit Effects(const Part& part) : Part(part) {}
 
-  // Applies the mutation, once all that it needs is loaded. False: it needs another page.
+  // Applies one step of the mutation. Returns false if another page must be loaded first.
   bool apply(KeyTask& task, const Bucket& bucket, Hlc hlc);
   std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
                                          bool acknowledges, std::vector<std::string> along = {});

@@ -1,6 +1,6 @@
-// The garbage collector. Entries are indexed by the time at which they should be examined
-// (Table::kDue). A scan reads one page per sync interval. If it falls behind, it reads one page
-// per commit, which keeps up with the writes and still bounds the length of a turn.
+// Entries are indexed by the time at which they should be examined (Table::kDue). A scan reads one
+// page per sync interval. If it falls behind, it reads one page per commit, which keeps up with
+// writes and still bounds the length of a turn.
 #include "core/vnode/garbage_collector.h"
 
 #include <algorithm>
@@ -29,9 +29,10 @@ using crdt::Entry;
 
 namespace {
 
-// A retry with a request token that comes later is a new mutation.
+// A retry that arrives later than this is treated as a new mutation.
 constexpr uint64_t kAnswerLifeMs = 10 * 60 * 1000;
-// Answers have no index by time. This bounds how often each is read, whatever the sweep interval.
+// Stored results have no time index. This limits how often they are scanned, regardless of the
+// sweep interval.
 constexpr uint64_t kAnswerScanIntervalMs = kAnswerLifeMs / 4;
 constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 
@@ -154,7 +155,7 @@ void GarbageCollector::take_due(const ReadResult& result) {
     vnode.tasks.start(std::move(task));
   }
   if (!result.more) return;
-  // Entries beyond the stable time cannot be deleted yet, so there is no reason to hurry.
+  // Entries newer than the stable time cannot be deleted yet, so a fast scan would not help.
   const std::string_view last =
       std::string_view(result.records.back().key).substr(kTablePrefixBytes);
   if (last < due_name(vnode.stable.stable, {})) vnode.scans.set_behind(ScanTask::Kind::kDue);
@@ -178,7 +179,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
   const Entry* found = task.load.state.find(sweep.subkey);
   const Entry entry = found ? *found : Entry{};
   if (due_at(sweep.subkey, entry) != sweep.when) {
-    // The entry has changed since. If it still has a due time, there is another row for that.
+    // The index row is stale. If the entry still has a due time, it has another row.
     const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
     open().batch.erase(family(), record_key(vnode.id, Table::kDue, due_name(sweep.when, name)));
     return true;
@@ -200,8 +201,8 @@ bool GarbageCollector::sweep(KeyTask& task) {
   return true;
 }
 
-// Once a register is deleted, only the base keeps its older values away. The stable time shows that
-// the base covers them, unless they lie behind a gap that waits for its seal (D9).
+// After a register's entry is erased, only the clock base prevents older values from returning. The
+// stable time implies that the base covers them, unless they follow an unsealed gap (D9).
 bool GarbageCollector::has_unsealed_gaps() const {
   const auto& replicas = vnode.clock.replicas();
   return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
@@ -209,9 +210,10 @@ bool GarbageCollector::has_unsealed_gaps() const {
   });
 }
 
-// One step of purging an expired key (D12). The owners take turns, and the first one removes the
-// data at once. The deadline is removed once every owner has these removals and the deadline is
-// stable: an older element that is still on its way must find it. False: read the next page.
+// Performs one step of purging an expired key (D12). Returns false if another page must be read.
+// Owners are staggered by their position in the owner list, and the first one purges immediately.
+// The deadline is removed only once it is stable and every owner has the removals, because an older
+// element that is still in flight must expire with it.
 bool GarbageCollector::purge(KeyTask& task) {
   SweepTask& sweep = std::get<SweepTask>(task.what);
   const auto& owners = vnode.roles.owners;
@@ -242,10 +244,10 @@ bool GarbageCollector::purge(KeyTask& task) {
   return true;
 }
 
-// Where W+R > N the purging owner must know every acknowledged renewal of the deadline, or it would
-// remove what the renewal kept alive. W owners hold the renewal. So once all but W-1 owners have
-// announced a time after the deadline, one of these has announced the renewal too. A renewal that
-// is acknowledged later came when the key had expired.
+// If W+R > N, the purging owner must have every acknowledged renewal of the deadline, or it would
+// remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
+// have announced a time after the deadline, one of their announcements includes it. A renewal that
+// is acknowledged later arrived after the key had expired.
 bool GarbageCollector::knows_renewals(const Bucket& bucket, Hlc deadline) const {
   const size_t owners = vnode.roles.owners.size();
   const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);
@@ -288,7 +290,7 @@ void GarbageCollector::take_log(const Dot& last, const ReadResult& result) {
   }
   if (result.more) return vnode.scans.set_behind(kKind);
   vnode.log.set_trimmed(last);
-  begin(kKind);  // with the next replica
+  begin(kKind);  // continue with the next replica
 }
 
 void GarbageCollector::begin_strips() {
@@ -302,7 +304,7 @@ void GarbageCollector::begin_strips() {
   vnode.unstripped.begin_strips(names.size());
   for (const std::string& raw : names) {
     EntryName name;
-    VORDB_ASSERT(parse_entry_name(raw, &name), "our own entry names parse");
+    VORDB_ASSERT(parse_entry_name(raw, &name), "locally built entry names must be valid");
     KeyTask task = KeyTask::of(name.bucket, name.key);
     task.what = StripTask{std::string(name.subkey)};
     vnode.tasks.start(std::move(task));

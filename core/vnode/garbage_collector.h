@@ -1,7 +1,10 @@
-// The garbage collector. It deletes tombstones and expired registers once they are stable, expired
-// sets and counters by an ordinary mutation, counter entries that were reset once every owner knows
-// of the reset, old answers to request tokens, log records of dots that every owner has, and
-// contexts that the clock covers (D6, D10, D11, D12, D13 and D15).
+// A vnode's garbage collector (D6, D10 to D13, D15). It removes:
+// - register tombstones and expired registers, once they are older than the stable time;
+// - expired sets and counters, through an ordinary replicated mutation (a purge);
+// - counter entries that were reset, once every owner has the reset;
+// - old stored results of idempotent requests;
+// - dot log records that every owner has;
+// - causal contexts that the vnode clock covers.
 #pragma once
 
 #include "core/vnode/part.h"
@@ -13,26 +16,26 @@ class GarbageCollector : Part {
  public:
   explicit GarbageCollector(const Part& part) : Part(part) {}
 
-  // Begins a scan, if none of its kind is under way.
+  // Begins a scan, unless one of this kind is in progress.
   void begin(ScanTask::Kind kind);
-  // Begins the scan of the dot log, if all receivers have acknowledged some of its records.
+  // Begins trimming the dot log records that all receivers have acknowledged.
   void begin_log();
-  // Reads the next page of each scan that is under way.
+  // Reads the next page of each scan in progress.
   void go_on();
   // Reads the next page of each scan that is behind, if the shard's limit allows it.
   void continue_fast_scans();
-  // Examines a page of a scan.
+  // Processes one page of a scan.
   void take_page(const ScanTask& task, ReadResult result);
-  // Plans what a due entry needs, and once that is loaded, deletes or purges the entry. False: it
-  // needs another page.
+  // plan() lists the reads that a SweepTask needs. Once they are loaded, sweep() deletes or purges
+  // the entry, and returns false if another page must be loaded.
   void plan(KeyTask& task);
   bool sweep(KeyTask& task);
 
-  // Starts to strip unstripped entries (D6), if the clock's base covers any of their contexts. Each
-  // entry has a task of its own. This is called after each raise of the base, at start, and at each
-  // pulse, which repeats what a failed read or the limit has left undone.
+  // Starts one task for each unstripped entry (D6) whose context the clock base covers, up to a
+  // limit. Called whenever the base grows and at every pulse, which picks up entries left over by
+  // the limit or by a failed read.
   void begin_strips();
-  // Strips the entry, once it is loaded. Only redundant data is removed, so this need not share the
+  // Strips a loaded entry. This removes only redundant data, so it need not be atomic with the
   // batch that raised the base.
   void strip(KeyTask& task);
 

@@ -1,4 +1,3 @@
-// Gossip: sends what a peer's announced clock lacks.
 #include "core/vnode/gossip.h"
 
 #include <algorithm>
@@ -21,7 +20,7 @@ void Gossip::repair(NodeNumber to, const std::vector<crdt::ReplicaId>& streaming
 
 void Gossip::serve(NodeNumber to) { begin(to, true, {}); }
 
-// A vnode that is not complete sends nothing: its entries may show dots that it has not settled.
+// An incomplete vnode sends nothing, because its entries may contain dots that its clock lacks.
 void Gossip::begin(NodeNumber to, bool requested, const std::vector<crdt::ReplicaId>& streaming) {
   if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
@@ -64,10 +63,10 @@ void Gossip::begin(NodeNumber to, bool requested, const std::vector<crdt::Replic
 void Gossip::end(const GossipRound& round, const CausalDelta& causal_delta, bool complete) {
   vnode.progress.end_round(round.to, round.requested);
   if (!complete) return;
-  // None of the dots that were looked up is in the log: the next round begins after them.
+  // None of the dots looked up is in the log, so the next round starts after them.
   if (causal_delta.settled().empty() && round.last) vnode.progress.skip(round.to, *round.last);
   if (causal_delta.says_nothing()) return;
-  VORDB_ASSERT(vnode.durable.status.complete, "only an owner that is complete sends gossip");
+  VORDB_ASSERT(vnode.durable.status.complete, "only a complete owner may send gossip");
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_gossip());
   message.mutable_gossip()->set_unlogged(causal_delta.unlogged().has_value());

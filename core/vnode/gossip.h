@@ -1,5 +1,5 @@
-// Gossip, the anti-entropy protocol: sends a peer what its announced clock lacks, with the causal
-// delta of each dot (D3). The peer's next announcement is the acknowledgement.
+// Gossip, the anti-entropy protocol: sends a peer the mutations that its announced vnode clock
+// lacks, as a causal delta (D3). The peer's next announcement serves as the acknowledgement.
 #pragma once
 
 #include <vector>
@@ -13,12 +13,13 @@ class Gossip : Part {
  public:
   explicit Gossip(const Part& part) : Part(part) {}
 
-  // Begins a round if the peer lacks only a few dots. A larger backlog is left to the peer, which
-  // requests it at its own pace (catch_up.h). The peer is known to be receiving the deltas of the
-  // replicas in `streaming`, so their newest dots are not sent again.
+  // Begins a round if the peer lacks only a few dots. The peer requests a larger backlog itself
+  // (catch_up.h). It is known to be receiving the deltas of the replicas in `streaming`, so their
+  // newest dots are not resent.
   void repair(NodeNumber to, const std::vector<crdt::ReplicaId>& streaming);
-  // Begins the round that the peer has requested.
+  // Begins a round that the peer requested.
   void serve(NodeNumber to);
+  // Sends the collected causal delta. `ok` is false after a read error.
   void end(const GossipRound& round, const CausalDelta& causal_delta, bool complete);
 
  private:

@@ -1,4 +1,3 @@
-// How a vnode joins and leaves the owners of its placement.
 #include "core/vnode/handover.h"
 
 #include <algorithm>
@@ -9,10 +8,9 @@
 
 namespace vordb::vnode {
 
-// A vnode on an empty disk takes part once an owner that takes part has told it the retired lives
-// and the time (D8), or once it knows that no other owner holds anything either. An announcement
-// that does not name this life may be older than this life, and come from one that is retired by
-// now.
+// A vnode on an empty disk is activated once an active owner has sent it the fence and a timestamp
+// (D8), or once all other owners are known to be empty too. An announcement whose fence lacks this
+// generation is ignored: it may predate this vnode and come from a replica that is now retired.
 void Handover::learn_to_take_part(const PeerView& view) {
   if (vnode.superseded()) return;
   const crdt::ReplicaId* me = view.fence.latest(vnode.self.node);
@@ -35,8 +33,8 @@ void Handover::become_fenced(Hlc at_least) {
   change_status().fenced = true;
 }
 
-// The number of owners with an announcement, made under the placement's present version, that this
-// vnode durably covers. It counts itself if it is an owner.
+// Counts the owners whose announcement under the current placement version is covered by the
+// durable clock. This vnode counts too if it is an owner.
 size_t Handover::owners_held() const {
   size_t held = 0;
   for (const NodeNumber owner : vnode.roles.owners) {
@@ -48,8 +46,8 @@ size_t Handover::owners_held() const {
   return held;
 }
 
-// Whether this vnode durably holds all that a complete owner held when that owner already knew of
-// this life. Then it lacks nothing that was sent before this life (D16).
+// Whether the durable clock covers an announcement that a complete owner made after learning of
+// this generation. If so, this vnode has everything that was sent before it started (D16).
 bool Handover::holds_a_complete_owner() const {
   return std::any_of(vnode.roles.others.begin(), vnode.roles.others.end(), [&](NodeNumber node) {
     const PeerView* view = vnode.peers.counting(node, vnode.peer_context(turn.configuration));
@@ -59,9 +57,9 @@ bool Handover::holds_a_complete_owner() const {
   });
 }
 
-// Other owners answered request tokens before this one. It knows all their answers once each of
-// them has announced its clock under a configuration by which it answers none, and this vnode
-// durably covers these clocks: answers come with the dots of their mutations (D17).
+// Other owners may have handled idempotency keys before this one took over. Stored results are
+// replicated with their dots, so this vnode has all of them once it durably covers an announcement
+// of every peer that was made after the role changed (D17).
 void Handover::learn_answers() {
   const Roles& roles = vnode.roles;
   if (!roles.answers_tokens || vnode.knows_answers()) return;
@@ -89,7 +87,7 @@ void Handover::note_progress() {
   const size_t held = owners_held();
   if (vnode.roles.next_owner && vnode.roles.move != 0 && held >= needed)
     vnode.lifecycle.count_for(vnode.roles.move);
-  // To answer reads alone, this vnode must hold what enough of the other owners hold.
+  // To serve reads alone, this vnode must cover enough of the other owners.
   const size_t others_held = held - (vnode.roles.owner ? 1 : 0);
   const size_t others = vnode.roles.owners.size() - (vnode.roles.owner ? 1 : 0);
   if (!vnode.status.synced && others_held >= std::min(needed, others)) {
@@ -98,7 +96,7 @@ void Handover::note_progress() {
   consider_drop();
 }
 
-// An old owner that never held everything requests a snapshot before it hands over.
+// An incomplete former owner must fetch a snapshot before it can hand off its data.
 void Handover::fetch_the_rest() {
   for (const NodeNumber node : vnode.roles.receivers) {
     const PeerView* view = vnode.peers.counting(node, vnode.peer_context(turn.configuration));
@@ -106,8 +104,8 @@ void Handover::fetch_the_rest() {
   }
 }
 
-// Every present owner has announced, under the newest configuration, that it durably holds all that
-// is held here now.
+// Whether every receiver has announced, under the current placement version, that it durably has
+// all local data.
 bool Handover::all_is_received() const {
   const crdt::VnodeClock mine = vnode.durable.known();
   const std::vector<NodeNumber>& receivers = vnode.roles.receivers;
@@ -119,9 +117,8 @@ bool Handover::all_is_received() const {
          });
 }
 
-// C22: erases all data in one step, if nothing is pending here and every present owner holds
-// everything. Damaged data cannot be handed over. It counts as a lost disk (C23), and the move has
-// ended without it.
+// C22: erases all data in one batch if nothing is pending and the handoff is complete. Corrupt data
+// cannot be handed off. It is treated as a lost disk (C23), and the move has completed without it.
 void Handover::consider_drop() {
   if (!vnode.roles.draining || vnode.gone()) return;
   if (!vnode.idle() || vnode.progress.in_any_round() || !vnode.snapshot_sessions.empty()) return;

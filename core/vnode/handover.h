@@ -1,6 +1,6 @@
-// How a vnode joins and leaves the owners of its placement: it learns enough to take part, holds
-// enough data to count for a move, and as an old owner hands everything over before it erases its
-// data (C17 to C23).
+// Handoff: the steps by which a vnode joins or leaves the owners of its placement (C17 to C23). A
+// new vnode is activated once it has the fence, and then catches up for the move. A former owner
+// erases its data once the current owners have all of it.
 #pragma once
 
 #include "core/vnode/part.h"
@@ -11,7 +11,9 @@ class Handover : Part {
  public:
   explicit Handover(const Part& part) : Part(part) {}
 
+  // Activates an unfenced vnode if the peer's announcement allows it.
   void learn_to_take_part(const PeerView& view);
+  // Re-evaluates the vnode's progress after an announcement, a commit or a tick.
   void note_progress();
 
  private:

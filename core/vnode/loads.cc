@@ -1,5 +1,3 @@
-// Loads the newest state of a key for its task, with uncommitted writes. A read that fails marks
-// the load as failed; damage marks the vnode as corrupt.
 #include "core/vnode/loads.h"
 
 #include <string_view>
@@ -72,7 +70,7 @@ Progress Loads::load_token(KeyTask& task, ReadResult* arrived) {
   return Progress::kReady;
 }
 
-// Takes the whole state of a small key from the cache, and applies uncommitted writes to it.
+// Loads the key's complete state from the cache and applies uncommitted writes to it.
 bool Loads::load_cached(KeyTask& task) {
   const std::shared_ptr<const KeyState> cached = turn.cache.find(task.hash, task.bucket, task.key);
   if (!cached || turn.env.buggify(VnodeSite::kLoadsPastCache)) return false;
@@ -90,8 +88,8 @@ Progress Loads::load_range(KeyTask& task, ReadResult* arrived) {
     return Progress::kReady;
   }
   const auto request = [&] {
-    // The key is latched while the read is under way, so only writes that are uncommitted now can
-    // differ from the disk.
+    // The key is latched during the read, so only writes that are uncommitted now can differ from
+    // the disk.
     load.uncommitted = vnode.uncommitted.of_key(task.bucket, task.key);
     ReadRequest page =
         range(Table::kEntries,

@@ -1,5 +1,5 @@
-// Loads what a key task must know of its key: from the cache, from uncommitted writes, or from the
-// disk.
+// Loads the state that a key task needs from the cache, the uncommitted writes and the disk. A
+// failed read is recorded in Load::status, and corruption also marks the vnode as corrupt.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,11 @@ class Loads : Part {
  public:
   explicit Loads(const Part& part) : Part(part) {}
 
-  // Reads all that `task.load` names. `arrived`: the result that the task was parked for, if any.
-  // kWaiting: the disk does not answer at once, and the task was parked.
+  // Performs the reads planned in `task.load`, starting with the result `completed` if the task was
+  // parked for one. Returns kWaiting if the task was parked to wait for the disk.
   Progress load(KeyTask& task, ReadResult* arrived);
-  // Replaces planned reads by what the previous task of the key has loaded and kept up to date.
+  // Reuses the state that the previous task on the key loaded and kept up to date, instead of
+  // reading it again.
   void inherit(KeyTask& task, Load&& previous);
 
  private:

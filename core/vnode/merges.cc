@@ -1,4 +1,3 @@
-// Merges entries from other owners with those held here.
 #include "core/vnode/merges.h"
 
 #include <algorithm>
@@ -33,8 +32,8 @@ void Merges::take_in(const pb::Updates& updates, const ReplicaId& from, uint64_t
 }
 
 bool Merges::take_in_key(const pb::KeyUpdate& update, const MergeTask& common) {
-  VORDB_ASSERT(vnode.status.fenced, "a vnode that takes data knows which lives are retired");
-  // A bucket of a configuration that this node does not have yet: gossip brings its entries again.
+  VORDB_ASSERT(vnode.status.fenced, "a vnode must have the fence before it accepts data");
+  // The bucket is from a configuration that this node does not have yet. Gossip resends the data.
   if (update.bucket_id() > turn.configuration.epoch) return false;
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
   MergeTask merge = common;
@@ -43,7 +42,7 @@ bool Merges::take_in_key(const pb::KeyUpdate& update, const MergeTask& common) {
     crdt::EntryKind kind;
     const absl::Status decoded = from_pb(e.entry(), entry.get());
     if (!decoded.ok() || !crdt::parse_kind(e.subkey(), &kind)) {
-      turn.env.telemetry.log(LogLevel::kWarning, "an ill-formed entry from a peer was refused");
+      turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed entry from a peer");
       return false;
     }
     merge.entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
@@ -60,7 +59,7 @@ bool Merges::take_in_key(const pb::KeyUpdate& update, const MergeTask& common) {
 void Merges::apply(KeyTask& task) {
   MergeTask& merge = std::get<MergeTask>(task.what);
   if (!loaded(task)) return vnode.reception.note_failed(merge);
-  // It waited for the disk, and in the meantime its sender may have been retired.
+  // The sender may have been retired while the task waited for the disk.
   if (retired(merge.from, vnode.status.fence, turn.configuration)) return;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
   const bool dropped = turn.configuration.bucket(task.bucket) == nullptr;
@@ -77,8 +76,8 @@ void Merges::apply(KeyTask& task) {
     }
     Writes(*this).settle(logged.dot);
     if (logged.answer) Acknowledgements(*this).remember_answer(*logged.answer);
-    // In a catch-up, this owner is usually the last to get the dot, so no other will request it
-    // (D15).
+    // In a catch-up, this owner is usually the last to get the dot, so no peer will request it and
+    // it needs no log record (D15).
     if (merge.background &&
         vnode.peers.all_have(logged.dot, vnode.peer_context(turn.configuration))) {
       --open().unlogged;
@@ -99,8 +98,9 @@ void Merges::apply(KeyTask& task) {
           crdt::merge(kind, {before, seen.by(task, theirs.subkey)}, {*theirs.entry, merge.base});
       vnode.reception.shorten(merge, before.context, &after.context);
       if (kind == crdt::EntryKind::kRegister && !theirs.entry->live.empty() && merge.fetch == 0) {
-        // A live value wins over all that its sender had seen, so it needs no context to keep those
-        // away (D6). This saves stripping, and so rewriting, every register of a catch-up.
+        // A live value supersedes everything that its sender had seen, so it needs no context to
+        // suppress those values (D6). This avoids stripping, and thus rewriting, every register of
+        // a catch-up.
         after.context = before.context;
         for (const crdt::LiveDot& live : after.live) {
           if (!vnode.clock.contains(live.dot)) after.context.raise(live.dot);

@@ -1,5 +1,5 @@
-// Merges entries from other owners, one by one. A dot is settled only if all entries that it
-// touched came with it (D4, D5 and D6).
+// Merges entries received from other owners into the local state, key by key. A dot (mutation id)
+// is added to the vnode clock only if the message contains all entries that it touched (D4 to D6).
 #pragma once
 
 #include "core/vnode/part.h"
@@ -16,13 +16,13 @@ class Merges : Part {
  public:
   explicit Merges(const Part& part) : Part(part) {}
 
-  // `pv`: the placement's version at the sender.
+  // Starts a merge task for each key. `pv` is the placement version at the sender.
   void take_in(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
                bool background = false);
-  // Starts the task of one key; `common` has what all keys of the message share. False: the update
-  // cannot be merged.
+  // Starts the merge task of one key. `common` has the fields shared by all keys of the message.
+  // Returns false if the update is malformed or its bucket is not known yet.
   bool take_in_key(const pb::KeyUpdate& update, const MergeTask& common);
-  // Merges the entries, once those held here are loaded.
+  // Merges the received entries once the local ones are loaded.
   void apply(KeyTask& task);
 };
 

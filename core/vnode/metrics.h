@@ -1,5 +1,5 @@
-// Metrics of the vnodes of one shard, summed up since the node has started. They decide nothing, so
-// fingerprints leave them out.
+// Cumulative metrics of one shard's vnodes since the node started. They do not affect behavior, so
+// state fingerprints exclude them.
 #pragma once
 
 #include <cstdint>
@@ -11,24 +11,24 @@ namespace vordb::vnode {
 
 // Replication traffic.
 struct ExchangeFigures {
-  uint64_t received_bytes = 0;  // in snapshots
+  uint64_t received_bytes = 0;  // this and the next two: snapshots only
   uint64_t sent_bytes = 0;
   uint64_t received_entries = 0;
-  uint64_t received_snapshots = 0;  // complete ones
+  uint64_t received_snapshots = 0;  // completed ones
   uint64_t delta_messages = 0;      // sent
   uint64_t delta_keys = 0;
   uint64_t delta_bytes = 0;
-  uint64_t gossip_keys = 0;  // sent because an announcement lacked them
+  uint64_t gossip_keys = 0;  // sent by anti-entropy
   uint64_t gossip_bytes = 0;
   VORDB_FIELDS(ExchangeFigures, received_bytes, sent_bytes, received_entries, received_snapshots,
                delta_messages, delta_keys, delta_bytes, gossip_keys, gossip_bytes)
 };
 
 struct ScrubFigures {
-  uint64_t ranges = 0;       // that were equal
-  uint64_t entries = 0;      // in them
-  uint64_t differences = 0;  // ranges that were not
-  uint64_t given_up = 0;     // owners that did not answer, or never had an equal clock
+  uint64_t ranges = 0;  // ranges that matched
+  uint64_t entries = 0;  // entries in those ranges
+  uint64_t differences = 0;  // confirmed mismatches
+  uint64_t given_up = 0;  // peers skipped: no response, or never an equal clock
   VORDB_FIELDS(ScrubFigures, ranges, entries, differences, given_up)
 };
 
@@ -36,7 +36,7 @@ struct VnodeMetrics {
   ExchangeFigures exchanged;
   ScrubFigures scrubbed;
   uint64_t keys_purged = 0;
-  LagHistogram convergence;  // how long it took until all owners had a mutation
+  LagHistogram convergence;  // time until all owners had a mutation
   void add_to(Fingerprint&) const {}
   VORDB_FIELDS(VnodeMetrics, exchanged, scrubbed, keys_purged, convergence)
 };

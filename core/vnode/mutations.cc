@@ -1,4 +1,3 @@
-// A client's mutation of one key, from its admission until all that it needs is loaded.
 #include "core/vnode/mutations.h"
 
 #include <utility>
@@ -33,12 +32,12 @@ std::optional<ClientError> Mutations::refusal(const KeyMutation& mutation) const
   if (turn.disk_stalled) return disk_stalled();
   const FreeSpace space = turn.env.disk.free_space();
   if (space == FreeSpace::kLow && adds(mutation.operation)) {
-    return rejected(ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
-                    "free some space; reads, removals and deletions go on");
+    return rejected(ErrorCode::kDiskFull, "free disk space is below min_free_mb",
+                    "free up disk space; reads, removals and deletions still work");
   }
   if (space == FreeSpace::kLittle) {
-    return rejected(ErrorCode::kDiskFull, "the disk has less free space than half of min_free_mb",
-                    "free some space; reads go on, and buckets can be deleted");
+    return rejected(ErrorCode::kDiskFull, "free disk space is below half of min_free_mb",
+                    "free up disk space; reads and bucket deletions still work");
   }
   const CausalToken* seen = mutation.seen.get();
   if (seen && seen->placement == vnode.id &&
@@ -50,7 +49,7 @@ std::optional<ClientError> Mutations::refusal(const KeyMutation& mutation) const
 
 void Mutations::begin(KeyMutation&& mutation) {
   if (mutation.from != 0 && !vnode.requests.take(mutation.from, mutation.shard, mutation.op))
-    return;  // it was answered
+    return;  // a network duplicate
   if (std::optional<ClientError> error = refusal(mutation)) {
     return Acknowledgements(*this).refuse(mutation, *std::move(error));
   }
@@ -92,8 +91,8 @@ void Mutations::plan(KeyTask& task) {
     load.whole_range = true;
     load.range_after = mutate.purge_after;
     if (!mutate.purging && mutate.purge_after) load.points.push_back(*mutate.purge_after);
-    // Without some of its entries a counter would show a total that it never had. So a counter is
-    // deleted as a whole, unless its deadline hides it.
+    // With some entries removed, a counter would show a value that it never had. It is therefore
+    // deleted in one step, unless it has already expired.
     const bool whole = !mutate.purging && bucket->config.type == BucketType::kPnCounter;
     load.limit = whole ? 0 : uint32_t(turn.env.knobs.vnode.step_entries_max);
     return;
@@ -111,8 +110,8 @@ void Mutations::plan(KeyTask& task) {
       load.whole_range = true;
       return;
     default:
-      // A put that does not read the register leaves the row of an old deadline or tombstone in the
-      // due index. The garbage collector deletes that row.
+      // A blind put leaves the due-index row of an old deadline or tombstone behind. The garbage
+      // collector deletes that row.
       if (vnode.clean() && bucket->config.ttl_seconds == 0 && !m.seen) return;
       load.points.push_back(std::string(crdt::kRegisterSubkey));
   }
@@ -123,7 +122,7 @@ bool Mutations::apply(KeyTask& task) {
   const KeyMutation& m = mutate.mutation;
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   const auto refuse = [&](ClientError error) {
-    // A deletion that has begun is not undone.
+    // Earlier steps of a deletion are not rolled back.
     if (m.operation == Operation::kDelete && !mutate.dots.empty())
       error.outcome = Outcome::kUnknown;
     Acknowledgements(*this).refuse(m, std::move(error));
@@ -133,7 +132,7 @@ bool Mutations::apply(KeyTask& task) {
     // The bucket was dropped, or its creation has not reached this node yet.
     const bool ahead = task.bucket > turn.configuration.epoch;
     return refuse(
-        ahead ? rejected(ErrorCode::kUnavailable, "this node does not know the bucket yet", "retry")
+        ahead ? rejected(ErrorCode::kUnavailable, "the bucket is not known to this node yet", "retry")
               : bucket_gone());
   }
   if (vnode.corrupt()) return refuse(damaged());
@@ -143,7 +142,8 @@ bool Mutations::apply(KeyTask& task) {
     return refuse(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
                            "retry later"));
   }
-  // A coordinator that is ahead may know of owners that answered tokens in between.
+  // A coordinator with a newer placement version may know that another owner has handled
+  // idempotency keys in the meantime.
   if (!m.request_token.empty() && (!vnode.knows_answers() || m.pv > vnode.roles.pv))
     return refuse(unsure_of_token());
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
@@ -155,24 +155,24 @@ bool Mutations::apply(KeyTask& task) {
   return Effects(*this).apply(task, *bucket, hlc);
 }
 
-// The token was answered before. The same request gets the same answer once that is durable;
-// another request is refused.
+// The idempotency key has a stored result. A retry of the same request gets that result once it is
+// durable. A different request is rejected.
 bool Mutations::answered_before(KeyTask& task) {
   const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
   const Answer& answer = *task.load.answer;
   if (answer.fingerprint != fingerprint_of(m)) {
     Acknowledgements(*this).refuse(
-        m, rejected(ErrorCode::kTokenReused, "the request token stands for another request",
-                    "use a fresh token for each request"));
+        m, rejected(ErrorCode::kTokenReused, "the request token was already used for a different request",
+                    "use a new token for each request"));
     return true;
   }
   Acknowledgements(*this).acknowledge_unchanged(task, answer.hlc);
   return true;
 }
 
-// One step of clearing an expired key before it is written again. The deadline stays until the
-// write renews it: without it, an element that this vnode has not seen yet would never expire when
-// it arrives. False: read the next page.
+// Performs one step of clearing an expired key before it is written again. Returns false if more
+// must be loaded. The deadline is kept until the write renews it; otherwise an element that arrives
+// late would never expire.
 bool Mutations::purge_step(KeyTask& task, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.what);
   const KeyMutation& m = mutate.mutation;

@@ -1,5 +1,5 @@
-// Handles a client's mutation of one key: checks it, plans its reads, and refuses it or repeats an
-// earlier answer. How it changes the key is in effects.h.
+// Handles a client's mutation of one key: checks admission, plans the reads, and deduplicates
+// retries by idempotency key. MutationApplier then changes the key.
 #pragma once
 
 #include <optional>
@@ -13,11 +13,11 @@ class Mutations : Part {
  public:
   explicit Mutations(const Part& part) : Part(part) {}
 
-  // Refuses the mutation, or starts its task.
+  // Starts the mutation's task, or rejects the mutation.
   void begin(KeyMutation&& mutation);
-  // Plans what the mutation must read.
+  // Lists the reads that the mutation needs in `task.load`.
   void plan(KeyTask& task);
-  // Applies the mutation, once all of that is loaded. False: it needs another page.
+  // Applies one step of the loaded mutation. Returns false if more must be loaded first.
   bool apply(KeyTask& task);
 
  private:

@@ -1,4 +1,3 @@
-// What all parts of a vnode share.
 #include "core/vnode/part.h"
 
 #include <algorithm>
@@ -57,7 +56,7 @@ void Part::note_damage(const absl::Status& status) {
   turn.env.telemetry.log(LogLevel::kError,
                          "partition " + std::to_string(vnode.id.partition) +
                              " (n=" + std::to_string(vnode.id.n) +
-                             ") is damaged and serves nothing: " + std::string(status.message()));
+                             ") is corrupt and has stopped serving: " + std::string(status.message()));
 }
 
 CommitGroup& Part::open() {

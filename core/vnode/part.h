@@ -1,6 +1,6 @@
-// The base class of a vnode's parts. A part is created on the stack for one call and acts on the
-// vnode's state within a turn. All parts share reads of the disk, the open commit group, and
-// messages to the other owners.
+// The base class of a vnode's components (listed in vnode.h). A component has no state of its own.
+// It is created on the stack for one call and operates on the vnode's State within a Turn. The base
+// class provides disk reads, the open commit group, and messaging to the other owners.
 #pragma once
 
 #include <optional>
@@ -35,10 +35,10 @@ struct Part {
   ReadRequest point(Table table, std::string_view name) const;
   ReadRequest range(Table table, std::string_view begin, std::string_view end) const;
 
-  // The result, if the disk can answer at once; else nullopt, and the caller parks its task.
+  // Returns the result if it is available immediately. Otherwise the caller must park its task.
   std::optional<ReadResult> read(const ReadRequest& request);
-  // The result that the task waited for, if it has `arrived`; it is taken once. Otherwise the
-  // result of `request()`; nullopt: the disk does not answer at once, and the task was parked.
+  // Consumes and returns `completed` if it is non-null. Otherwise issues `request()` and returns
+  // its result, or parks the task and returns nullopt if the read has to wait for the disk.
   template <typename AnyTask, typename MakeRequest>
   std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& arrived,
                                         MakeRequest&& request) {
@@ -49,20 +49,22 @@ struct Part {
     if (!result) vnode.tasks.park(std::move(task));
     return result;
   }
-  // Everything that the task must read has come, and the data can be trusted.
+  // Whether the task's reads succeeded and the vnode is not corrupt.
   bool loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.corrupt(); }
-  // Null and a status if the record is damaged.
+  // Decodes an entry. If it is corrupt, returns null, updates `status` and calls
+  // check_corruption().
   SharedEntry decode(const Record& record, absl::Status* status);
-  // On data loss, marks the vnode as corrupt and logs that once.
+  // If `status` is DataLoss, marks the vnode as corrupt and logs that once.
   void note_damage(const absl::Status& status);
 
-  // The open commit group, which takes every change and is committed at the end of the turn.
+  // Returns the open commit group and schedules its commit for the end of the turn.
   CommitGroup& open();
+  // Returns the status for modification and schedules a write of the state record.
   ReplicaStatus& change_status();
 
-  // Adds a causal delta, with the time of the durable state.
+  // Fills `updates` with a causal delta and the timestamp of the durable state.
   void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;
-  // The time that may be announced now; every later tick is above it.
+  // Returns the timestamp to announce now. All later mutations get a higher one.
   Hlc announced_time();
   // Sends a message to other owners, after filling in the fields that describe the sender.
   void send(std::span<const NodeNumber> to, pb::PeerMessage& message);

@@ -1,10 +1,10 @@
-// Reads. The coordinator judges whether a key has expired, by one "now" for all replicas, so every
-// answer includes the entry with the deadline. An answer that shows an expiry waits until its time
-// is durable, so that no restart shows the key again (D14).
+// The coordinator evaluates expiry, with one timestamp for all replicas, so every reply includes
+// the deadline entry. A reply that exposes an expiry is held until its timestamp is durable, so
+// that the key cannot reappear after a restart (D14).
 //
-// The disk shows a batch shortly before the vnode is told that it is durable, and the cache is
-// updated only then. So a read of the disk drops the keys that are being changed from the cache:
-// otherwise the next read could show an older state.
+// A batch becomes readable on disk shortly before its commit event arrives and updates the cache. A
+// disk read therefore evicts keys with uncommitted writes from the cache. Otherwise the next read
+// could return an older state.
 #include "core/vnode/reads.h"
 
 #include <algorithm>
@@ -62,8 +62,8 @@ void Reads::begin(KeyRead&& read) {
   ReadTask task;
   task.reading_meta = !read.subkeys.empty() || read.after;
   task.begun_at = vnode.durable.groups();
-  // The base is taken before the read. If it covered more than what is read, dots that were not
-  // read yet would count as removed.
+  // The base is captured before the read. If it covered dots that the read did not see, they would
+  // be treated as removed.
   task.base = durable_base();
   task.token = vnode.durable.token(vnode.id);
   task.read = std::move(read);
@@ -104,8 +104,8 @@ void Reads::release(HeldReply held) {
   turn.outbox.push_back(std::move(held.envelope));
 }
 
-// Reads the deadline first where the entries asked for do not bring it, then those entries one by
-// one, or their range.
+// Reads the deadline first, unless the requested range includes it. Then reads the requested
+// entries, individually or as a range.
 ReadRequest Reads::next_read(const ReadTask& task) const {
   const KeyRead& read = task.read;
   // A register is a single entry, and only a point read can use the bloom filters.
@@ -121,7 +121,7 @@ ReadRequest Reads::next_read(const ReadTask& task) const {
       read.after ? entry_name(read.bucket, read.key, crdt::element_subkey(*read.after)) + '\0'
                  : key_begin(read.bucket, read.key);
   ReadRequest page = range(Table::kEntries, begin, key_end(read.bucket, read.key));
-  // One more for the deadline, which comes first.
+  // One extra record for the deadline, which sorts first.
   const bool all = read.limit == 0 || read.limit == UINT32_MAX;
   page.limit_records = all ? UINT32_MAX : read.limit + 1;
   page.limit_bytes = turn.options.max_reply_bytes * 2;
@@ -166,7 +166,7 @@ void Reads::answer(ReadTask& task, ReadResult result) {
   if (!status.ok() || too_large) {
     KeyReadReply reply;
     reply.op = read.op;
-    reply.error = too_large ? rejected(ErrorCode::kTooLarge, "the set does not fit one answer",
+    reply.error = too_large ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
                                        "read it in pages with limit and after")
                             : read_error(vnode.corrupt());
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
@@ -186,8 +186,8 @@ crdt::VersionVector Reads::durable_base() const {
   return vnode.roles.receivers.empty() ? crdt::VersionVector{} : vnode.durable.clock.base();
 }
 
-// An entry from another owner may show a dot that this vnode's clock does not have yet: the token
-// covers that too.
+// An entry from another owner may contain a dot that the local clock lacks. The token must cover
+// that dot too.
 std::string Reads::context_of(const KeyState& state, uint64_t now_ms, const ReadToken& token) {
   if (vnode.sole_owner() && now_ms == 0) return token.bytes;
   std::optional<CausalToken> more;
@@ -227,8 +227,8 @@ void Reads::answer_state(const KeyRead& read, std::shared_ptr<const KeyState> st
 }
 
 void Reads::begin_listing(KeyList list) {
-  // Only one owner is asked. One that lacks a snapshot, or has dropped its data, would leave out
-  // keys that all others have.
+  // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
+  // omit keys that all others have.
   if (vnode.gone() || !vnode.status.fenced || !vnode.status.synced || turn.disk_stalled) {
     KeyListReply refused;
     refused.op = list.op;
@@ -278,7 +278,7 @@ void Reads::go_on_listing(ListTask task, ReadResult* arrived) {
                                            task.list.now_ms);
       if (shown) task.keys.emplace_back(name.key);
       if (!shown && !expired) continue;
-      // The key's other entries do not matter: go on after the key.
+      // The key's other entries are irrelevant, so skip to the next key.
       task.from = key_end(task.list.bucket, name.key);
       skipped = bucket->config.type != BucketType::kLww;
       if (skipped || task.keys.size() >= task.list.limit) break;

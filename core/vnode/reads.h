@@ -1,5 +1,5 @@
-// Answers clients' reads: of one key, one element, a page of a set, or the keys of a bucket. They
-// show only durable data, so that no answer shows what a crash would undo.
+// Serves client reads of a key, an element, a page of a set, or a bucket's key list. Reads see only
+// durable data, so a response never exposes state that a crash could roll back.
 #pragma once
 
 #include <memory>
@@ -20,25 +20,26 @@ class Reads : Part {
   explicit Reads(const Part& part) : Part(part) {}
 
   void begin(KeyRead&& read);
-  // nullopt: the key is not cached, or the vnode may not answer this read alone and at once.
+  // Fast path. Returns nullopt if the key is not cached or this vnode cannot serve the read alone
+  // and immediately.
   std::optional<CachedKey> find_cached(const CachedRead& read);
   void go_on(ReadTask task, ReadResult* arrived);
   void begin_listing(KeyList list);
   void go_on_listing(ListTask task, ReadResult* arrived);
-  // Sends an answer that was held back until its time was durable.
+  // Sends a reply that was held until its timestamp became durable.
   void release(HeldReply held);
 
  private:
-  // Later requests are judged by no earlier time than this one's.
+  // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
   void take_time(uint64_t now_ms);
   void deliver(Envelope answer, uint64_t pv, bool shows_expiry);
   ReadRequest next_read(const ReadTask& task) const;
   void answer(ReadTask& task, ReadResult result);
-  // The base that fills the entries of an answer; empty if no other owner could answer too.
+  // The clock base that accompanies the entries of a reply; empty if there is no other replica.
   crdt::VersionVector durable_base() const;
-  // The causal token of an answer. `now_ms`: the time by which expiry is judged; 0: it is not.
+  // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.
   std::string context_of(const KeyState& state, uint64_t now_ms, const ReadToken& token);
-  // By its answer's time the key has expired, and a restart could show it again.
+  // Whether the key has expired at `now_ms` but could reappear after a restart.
   bool shows_expiry(const KeyState& state, uint64_t now_ms) const;
   void answer_state(const KeyRead& read, std::shared_ptr<const KeyState> state, bool more,
                     const ReadToken& token, crdt::VersionVector base);

@@ -1,6 +1,5 @@
-// Recovers a vnode's state at start: the record of the life before, and the indexes that are kept
-// in memory. A write that was durable but not sent yet needs nothing here: it is in the clock that
-// the vnode announces next, and gossip sends it to the owners that lack it.
+// A write that was durable but not yet replicated needs no recovery. It is in the clock that the
+// vnode announces next, and gossip sends it to the owners that lack it.
 #include "core/vnode/recovery.h"
 
 #include "core/base/assert.h"
@@ -21,11 +20,10 @@ absl::Status Recovery::recover(const StoredVnode& stored) {
   vnode.durable.status = vnode.status;
   vnode.durable.hlc = vnode.time.last();
   VORDB_ASSERT(before.incarnation == vnode.self.incarnation,
-               "a node gives up what it holds before it becomes another member");
-  VORDB_ASSERT(before < vnode.self, "a new life is above the one before");
+               "stored data must belong to this incarnation of the node");
+  VORDB_ASSERT(before < vnode.self, "a new generation must be higher than the previous one");
   vnode.status.fence.raise(vnode.self);
   if (vnode.sole_owner()) vnode.status.seals.close(vnode.status.fence, turn.configuration);
-  // Damage in the indexes makes only this vnode corrupt; the node starts all the same.
   absl::Status indexes = recover_unstripped();
   if (indexes.ok()) indexes = recover_log();
   note_damage(indexes);
@@ -52,7 +50,7 @@ absl::Status Recovery::recover_unstripped() {
     const ReadRequest entry_at = point(Table::kEntries, name);
     const ReadResult found = turn.env.disk.read_at_start(entry_at);
     if (!found.status.ok()) return found.status;
-    if (found.records.empty()) return absl::DataLossError("an indexed entry is missing");
+    if (found.records.empty()) return absl::DataLossError("an entry in the unstripped index is missing");
     Entry entry;
     const absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
     if (!decoded.ok()) return decoded;

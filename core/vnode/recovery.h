@@ -1,4 +1,4 @@
-// Recovers a vnode's state from the disk at start.
+// Recovers a vnode's state from disk at startup.
 #pragma once
 
 #include "absl/status/status.h"
@@ -12,8 +12,9 @@ class Recovery : Part {
  public:
   explicit Recovery(const Part& part) : Part(part) {}
 
-  // Loads the record and the indexes, by reads that are allowed only at start. Damage in the
-  // indexes makes only this vnode corrupt. An error means that the node cannot start.
+  // Restores the state from `stored` and rebuilds the in-memory indexes with blocking reads.
+  // Corruption in the indexes marks only this vnode as corrupt and returns OK. Other read errors
+  // (Unavailable) are returned, and the node cannot start.
   absl::Status recover(const StoredVnode& stored);
 
  private:

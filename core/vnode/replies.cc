@@ -8,11 +8,11 @@ ClientError rejected(ErrorCode code, std::string message, std::string hint) {
 
 ClientError not_owner() {
   return rejected(ErrorCode::kNotReady, "this node does not own the partition",
-                  "retry: the cluster is changing");
+                  "retry; cluster membership is changing");
 }
 
 ClientError damaged() {
-  return rejected(ErrorCode::kCorrupt, "this partition's data is damaged here",
+  return rejected(ErrorCode::kCorrupt, "the partition's data is corrupt on this node",
                   "restore the node from its peers or a backup");
 }
 
@@ -21,25 +21,25 @@ ClientError unreadable() {
 }
 
 ClientError unmet() {
-  return rejected(ErrorCode::kNotReady, "this partition has not met another owner yet",
-                  "retry at another node");
+  return rejected(ErrorCode::kNotReady, "this replica has not synchronized with the partition's other owners yet",
+                  "retry on another node");
 }
 
 ClientError behind() {
-  return rejected(ErrorCode::kUnavailable, "this replica has not seen all that the context names",
+  return rejected(ErrorCode::kUnavailable, "this replica has not received all writes in the request's context yet",
                   "retry");
 }
 
 ClientError unsure_of_token() {
   return rejected(
       ErrorCode::kUnavailable,
-      "another owner may have answered this request token, and this one cannot tell yet",
+      "this owner cannot determine yet whether a previous owner handled this request token",
       "retry with the same token");
 }
 
 ClientError clock_ahead() {
-  return rejected(ErrorCode::kNotReady, "the owner's clock is too far ahead of the others'",
-                  "set its clock right");
+  return rejected(ErrorCode::kNotReady, "the owner's clock is too far ahead of the other nodes' clocks",
+                  "correct the clock on that node");
 }
 
 ClientError disk_stalled() {

@@ -21,7 +21,7 @@ using crdt::Entry;
 
 namespace {
 
-// A different number for each vnode of a cluster.
+// A per-vnode pseudo-random value that staggers scrubs.
 uint64_t spread(PlacementId id, NodeNumber node) {
   Fingerprint fingerprint;
   fingerprint.add(id.partition);
@@ -115,8 +115,8 @@ void Scrubbing::judge_doubt() {
   turn.env.telemetry.log(
       LogLevel::kError,
       "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
-          "): node " + std::to_string(vnode.scrub.with()) +
-          " holds something else than this one though their clocks are equal, in a range of " +
+          "): scrub found that the data on node " + std::to_string(vnode.scrub.with()) +
+          " differs from the local data despite equal clocks, in a range of " +
           std::to_string(vnode.scrub.doubted_entries()) + " entries");
   advance();
 }
@@ -152,8 +152,8 @@ std::optional<ReadRequest> Scrubbing::next_read(const ScrubTask& task) const {
     stored.snapshot = task.view;
     return stored;
   }
-  // So many more entries than the other owner's are known to differ. The range has as many as that
-  // one compares at once, which may be far more than are compared at once here.
+  // Beyond this many entries the range is known to differ. The limit is relative to the peer's
+  // count, because the peer's range size may be much larger than the local one.
   const uint64_t entries_max = task.theirs.entries + 4 * turn.env.knobs.vnode.scrub_records;
   const bool wrong =
       task.asked && (task.clock != task.their_clock || task.digest.entries > entries_max);
@@ -186,8 +186,8 @@ absl::Status Scrubbing::take(const ReadResult& result, ScrubTask& task) {
   return absl::OkStatus();
 }
 
-// Adds an entry to the hash as it will be once it is stripped. What each owner deletes by itself is
-// left out.
+// Adds an entry to the hash in its stripped form. Entries that each owner garbage-collects
+// independently are excluded.
 absl::Status Scrubbing::add(const Record& record, ScrubTask& task) const {
   const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
   EntryName name;
@@ -196,7 +196,7 @@ absl::Status Scrubbing::add(const Record& record, ScrubTask& task) const {
   if (absl::Status decoded = decode_entry(record.key, record.value, &entry); !decoded.ok())
     return decoded;
   if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind))
-    return absl::DataLossError("an entry lies under a key that none has");
+    return absl::DataLossError("corrupt entry record: invalid key");
   entry.context.strip(task.base);
   const bool spent = kind == crdt::EntryKind::kRegister  ? crdt::register_spent(entry, task.hlc)
                      : kind == crdt::EntryKind::kCounter ? crdt::counter_spent(entry, task.hlc)

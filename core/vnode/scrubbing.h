@@ -1,4 +1,5 @@
-// The scrub: compares this vnode's entries with those of the other owners (state/scrub.h).
+// Runs scrubs, which detect silent divergence by comparing hashes of this vnode's entries with
+// those of the other owners, range by range (state/scrub.h).
 #pragma once
 
 #include "core/vnode/part.h"
@@ -16,10 +17,10 @@ class Scrubbing : Part {
  public:
   explicit Scrubbing(const Part& part) : Part(part) {}
 
-  // Every sync interval: begins a scrub that is due, and repeats requests.
+  // Called every sync interval. Begins a scrub if one is due, and sends pending requests.
   void tick();
-  // Begins a scrub now. If `urgent`, with all other owners; else with those of higher node numbers,
-  // so that each pair of owners is compared once.
+  // Begins a scrub now: with all other owners if `urgent`, otherwise only with those that have
+  // higher node numbers, so that each pair is compared once.
   void begin(bool urgent);
   void take_in(const pb::ScrubAsk& ask, NodeNumber from, uint64_t epoch);
   void take_in(const pb::ScrubAnswer& answer, NodeNumber from);

@@ -1,7 +1,7 @@
-// The receiver of a snapshot. Entries are merged as they come, and the dots that come with them are
-// settled. One batch at the end merges all entries that the snapshot lacks with an absent entry
-// filled by the snapshot's base, stores the rest of its dot log, and joins its clock. If the clock
-// were joined earlier, a removal that the snapshot contains would be lost with an aborted session.
+// Entries are merged as they arrive, and their dots are added to the clock. A final batch merges
+// each local entry that the snapshot lacks with an absent entry (as of the snapshot's clock base),
+// stores the rest of the snapshot's dot log, and joins its clock. If the clock were joined earlier,
+// an aborted session would lose the removals that the snapshot contains.
 #include "core/vnode/snapshot_receiver.h"
 
 #include <string_view>
@@ -39,7 +39,7 @@ void SnapshotReceiver::consider(NodeNumber from) {
     return reception.want(from);
   ++turn.fetches;
   VORDB_ASSERT(turn.fetches <= turn.env.knobs.vnode.fetches_max,
-               "a shard receives a limited number of snapshots at a time");
+               "the number of incoming snapshots per shard must not exceed fetches_max");
   reception.begin(from, new_session(turn.env.random));
   ask();
 }
@@ -65,7 +65,7 @@ void SnapshotReceiver::take_in(const pb::SnapshotPart& part, const ReplicaId& fr
   turn.metrics.exchanged.received_bytes += part.ByteSizeLong();
   for (const pb::KeyUpdate& key : part.updates().keys()) {
     turn.metrics.exchanged.received_entries += uint64_t(key.entries_size());
-    // As of a bucket that this node does not know yet: what it holds could not be kept.
+    // For example, the bucket is not known here yet, so its data cannot be stored.
     if (!Merges(*this).take_in_key(key, common)) return end();
   }
   for (const pb::TokenAnswer& answer : part.answers()) {
@@ -73,7 +73,7 @@ void SnapshotReceiver::take_in(const pb::SnapshotPart& part, const ReplicaId& fr
   }
   for (const pb::KeyUpdate& update : part.log()) settle_merged(update);
   if (!reception.take_log(part, vnode.roles.epoch, vnode.clock)) return end();
-  // The rate that the operator allows is shared by the fetches of this shard.
+  // The shard's incoming snapshots share the configured rate.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
   const uint64_t cost_us = rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.fetches / rate;
   reception.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
@@ -104,7 +104,7 @@ void SnapshotReceiver::pulse() {
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const bool gone = !contains(vnode.roles.others, reception.from());
-  // A damaged vnode takes no parts.
+  // A corrupt vnode accepts no parts.
   if (gone || vnode.corrupt() || reception.is_unanswered(now_us, knobs)) return end();
   if (reception.must_ask(now_us, knobs) || turn.env.buggify(VnodeSite::kPullsAtOnce)) ask();
 }
@@ -140,7 +140,7 @@ void SnapshotReceiver::go_on(FetchScanTask task, ReadResult* arrived) {
 }
 
 void SnapshotReceiver::finish() {
-  // What it sent has been refused since it was retired, and may be missing here.
+  // If the sender was retired meanwhile, some of its data may have been rejected.
   const bool refused = retired(vnode.reception.sender(), vnode.status.fence, turn.configuration);
   if (refused || !vnode.reception.is_whole()) return end();
   const SnapshotRest rest = vnode.reception.end();
@@ -152,8 +152,7 @@ void SnapshotReceiver::finish() {
   settle_log(rest);
   group.joined.join(rest.clock);
   vnode.clock.join(rest.clock);
-  // Also what the sender has sealed: of an entry that a removal took away there is nothing left but
-  // the base that covers it.
+  // Adopt the sender's seals too, because the clock base is the only trace of a removed entry.
   Agreement(*this).fill(rest.base);
   const crdt::VersionVector base_after = vnode.clock.base();
   static const Entry kAbsent;
@@ -171,9 +170,8 @@ void SnapshotReceiver::finish() {
   vnode.tasks.release();
 }
 
-// Settles the dots that came with no part: of removals without an entry, void dots, and dots of
-// keys that were too large. Without their log records this owner could not pass on the dots that
-// the clock brings (D16).
+// Adds and logs the dots that arrived without entries: removals, void dots, and dots of oversized
+// keys. Without their log records, this owner could not forward the dots in its new clock (D16).
 void SnapshotReceiver::settle_log(const SnapshotRest& rest) {
   for (const CausalDelta::Key& key : rest.log) {
     const KeyTask task = KeyTask::of(key.bucket, key.key);

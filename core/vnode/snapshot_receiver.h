@@ -1,5 +1,6 @@
-// The receiver of a snapshot (D16), which a vnode needs when it lacks dots that are in no log, so
-// that gossip cannot bring them.
+// Requests and merges a snapshot, a full copy of another owner's vnode (D16). A vnode needs one
+// when it lacks mutations that are no longer in the peer's dot log, so that gossip cannot supply
+// them.
 #pragma once
 
 #include "core/vnode/part.h"
@@ -16,14 +17,14 @@ class SnapshotReceiver : Part {
  public:
   explicit SnapshotReceiver(const Part& part) : Part(part) {}
 
-  // Requests a snapshot, if this vnode lacks anything that `from` has announced: some of it is in
-  // no log there.
+  // Requests a snapshot from `from`, or queues the request, if this vnode lacks any dot that `from`
+  // has announced.
   void consider(NodeNumber from);
   void take_in(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
-  // Every tick of the shard: sends requests that are due, and repeats those that were not answered.
+  // Called every shard tick. Sends requests that are due and retries those that timed out.
   void pulse();
-  // Once all parts have come and nothing is being committed: begins to compare the entries held
-  // here with the snapshot.
+  // Begins comparing the local entries with the snapshot, once all parts have arrived and no commit
+  // is pending.
   void advance();
   void go_on(FetchScanTask task, ReadResult* arrived);
 

@@ -1,4 +1,3 @@
-// The sender of a snapshot, part by part.
 #include "core/vnode/snapshot_sender.h"
 
 #include <optional>
@@ -50,7 +49,7 @@ void SnapshotSender::send_again(NodeNumber to) {
   const std::string& part = vnode.snapshot_sessions.of(to).sent;
   pb::PeerMessage message;
   const bool parsed = message.mutable_snapshot_part()->ParseFromString(part);
-  VORDB_ASSERT(parsed, "a part is kept as it was sent");
+  VORDB_ASSERT(parsed, "a stored snapshot part must parse");
   turn.metrics.exchanged.sent_bytes += part.size();
   send(to, message);
 }
@@ -108,14 +107,14 @@ absl::Status SnapshotSender::take_clock(NodeNumber to, const ReadResult& result)
   StoredVnode stored;
   const absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
-  if (!stored.any) return absl::DataLossError("the vnode's record is missing");
+  if (!stored.any) return absl::DataLossError("vnode state record is missing");
   vnode.snapshot_sessions.take_clock(to, decode_status(stored.record).seals.known(stored.clock),
                                      stored.clock.base());
   return absl::OkStatus();
 }
 
 void SnapshotSender::send_part(const ServeTask& task, const ReadResult& rows) {
-  VORDB_ASSERT(vnode.durable.status.complete, "only an owner that is complete sends a snapshot");
+  VORDB_ASSERT(vnode.durable.status.complete, "only a complete owner may send a snapshot");
   const SnapshotSession& session = vnode.snapshot_sessions.of(task.to);
   pb::PeerMessage message;
   pb::SnapshotPart* part = message.mutable_snapshot_part();
@@ -144,8 +143,7 @@ void SnapshotSender::send_part(const ServeTask& task, const ReadResult& rows) {
   send(task.to, message);
 }
 
-// Adds all records, also those that were sent with entries: the receiver skips dots that it has
-// settled.
+// Adds all records, including those already sent with entries. The receiver skips dots that it has.
 absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::SnapshotPart* part) {
   for (const Record& row : records) {
     Dot dot;
@@ -153,7 +151,7 @@ absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::Sna
     const absl::Status opened = open_record(row.key, row.value, &record);
     if (!opened.ok()) return opened;
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) {
-      return absl::DataLossError("a record of the dot log lies under a key that none has");
+      return absl::DataLossError("corrupt dot log record: invalid key");
     }
     if (record.is_void() || !turn.configuration.bucket(record.bucket_id())) {
       to_pb(dot, part->add_voids());
@@ -186,7 +184,7 @@ void SnapshotSender::end_idle() {
   const SnapshotSessions& sessions = vnode.snapshot_sessions;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const NodeNumber to : sessions.receivers()) {
-    // An old owner that never held all fetches the rest, too.
+    // `others` rather than `receivers`, because an incomplete former owner also fetches snapshots.
     const bool gone = !contains(vnode.roles.others, to);
     const bool quiet = sessions.is_quiet(to, now_us, turn.env.knobs.vnode.give_patience_us) ||
                        turn.env.buggify(VnodeSite::kGiverLosesPatience);

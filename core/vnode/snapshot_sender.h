@@ -1,5 +1,6 @@
-// The sender of a snapshot (D16). The receiver requests one part after the other. All parts and the
-// clock come from one view of the disk, and a part that was lost is sent again as it was.
+// Sends a snapshot, a full copy of the vnode, to another owner (D16). The receiver requests it one
+// part at a time. The clock and all parts are read from one disk snapshot, and a lost part is
+// resent unchanged.
 #pragma once
 
 #include <optional>
@@ -21,17 +22,18 @@ class SnapshotSender : Part {
   explicit SnapshotSender(const Part& part) : Part(part) {}
 
   void give(const pb::SnapshotPull& pull, NodeNumber from);
-  // The sender has no such session, or can send no snapshot: the receiver gives the session up.
+  // Responds that the session is unknown or no snapshot is available. The receiver then aborts.
   void refuse(const pb::SnapshotPull& pull, NodeNumber from);
   void go_on(ServeTask task, ReadResult* arrived);
+  // Ends the sessions that were delivered, have timed out, or whose receiver has left.
   void end_idle();
 
  private:
   absl::Status take_clock(NodeNumber to, const ReadResult& result);
   PartLimits part_limits() const;
-  // The next read of the part; nullopt: the part is complete, and in the task.
+  // Returns the next read, or nullopt if `task.page` is complete.
   std::optional<ReadRequest> next_read(const SnapshotSession& session, ServeTask& task);
-  // A part of entries is in the task; any other part consists of `rows`.
+  // Sends `task.page` if the part consists of entries, otherwise `rows`.
   void send_part(const ServeTask& task, const ReadResult& rows);
   void send_again(NodeNumber to);
   absl::Status add_log(const std::vector<Record>& records, pb::SnapshotPart* part);

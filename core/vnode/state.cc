@@ -1,4 +1,3 @@
-// The initial state of a vnode, and what is derived from its state.
 #include "core/vnode/state.h"
 
 #include <algorithm>
@@ -17,8 +16,8 @@ State::State(PlacementId placement, const Birth& birth, const Configuration& con
       log(placement),
       tasks(birth.first_op) {
   take_roles(configuration);
-  // There is no fence to learn (D8) where nothing was written before, because the owners are still
-  // those that the placement began with, or where no other node can hold data.
+  // There is no fence to learn (D8) if the placement still has its initial owners, so that nothing
+  // was written before, or if no other node can have data.
   const bool began_here = roles.owner && id.n > 0 && id.n <= kReplicationMax &&
                           roles.pv <= configuration.replication_since[id.n - 1];
   status.fenced = status.complete = status.synced = sole_owner() || began_here;
@@ -75,7 +74,7 @@ std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const 
 void State::take_roles(const Configuration& configuration) {
   const uint64_t pv_before = roles.pv;
   roles = roles_of(configuration, id, self.node);
-  // Announcements made under another version of the placement do not count for a move.
+  // Announcements made under another placement version do not count toward a move.
   if (roles.pv != pv_before) announced.hurry();
   peers.keep_only(roles.others);
   progress.keep_only(roles.others);
@@ -104,7 +103,7 @@ void State::add_to(Fingerprint& fingerprint) const {
 }
 
 void State::check() const {
-  VORDB_ASSERT(uncommitted.open().unlogged == 0, "a dot is committed with its log record");
+  VORDB_ASSERT(uncommitted.open().unlogged == 0, "every dot must be committed together with its log record");
   tasks.check();
   reception.check();
   snapshot_sessions.check();

@@ -1,5 +1,5 @@
-// The state of a vnode: its data structures, each with a header of its own, and the work under way.
-// The code that reads and changes the state is in the parts (part.h).
+// The complete state of a vnode (one replica of a partition): its data structures, each defined in
+// its own header, and its work in progress. The components (component.h) read and modify it.
 #pragma once
 
 #include <cstdint>
@@ -36,46 +36,46 @@ class VnodeState;
 
 namespace vordb::vnode {
 
-// The identity and the clock with which a vnode starts.
+// The identity and initial clock of a new vnode.
 struct Birth {
   NodeNumber node = 0;
   uint64_t incarnation = 0;
   uint64_t life = 0;
-  OpId first_op = 1;  // operations of earlier vnodes of this placement have lower ids
-  Hlc above;          // no earlier life used a later time
+  OpId first_op = 1;  // earlier vnodes of this placement used lower operation ids
+  Hlc above;  // upper bound on the timestamps of earlier generations
   VORDB_FIELDS(Birth, node, incarnation, life, first_op, above)
 };
 
 struct State {
-  // An empty vnode.
+  // Creates the state of an empty vnode.
   State(PlacementId placement, const Birth& birth, const Configuration& configuration);
 
   PlacementId id;
   crdt::ReplicaId self;
   Roles roles;
 
-  // The data, with all changes up to the open commit group.
+  // The current state, including uncommitted changes.
   crdt::VnodeClock clock;
   ReplicaStatus status;
   VnodeTime time;
   UnstrippedEntries unstripped;
   DotLog log;
   Lifecycle lifecycle;
-  // The durable part of that: clients and other nodes are told nothing else (D1).
+  // The durable part of that state. Clients and other nodes see only this (D1).
   DurableCut durable;
 
-  // The other owners: what they have announced, and what they were told.
+  // Replication with the other owners.
   Peers peers;
   StableTime stable;
   OwnAnnouncements announced;
   PeerProgress progress;
   CatchUpState catch_up;
 
-  // Moves of the placement, and snapshots.
+  // Snapshot transfers.
   SnapshotReception reception;
-  SnapshotSessions snapshot_sessions;  // of the snapshots being sent
+  SnapshotSessions snapshot_sessions;  // outgoing
 
-  // Work under way.
+  // Work in progress.
   UncommittedWrites uncommitted;
   TaskTable tasks;
   Scans scans;
@@ -83,32 +83,33 @@ struct State {
 
   ScrubProgress scrub;
 
-  // A former owner that never held all data: it cannot hand over its entries before it does (C22).
+  // Whether this is an incomplete former owner, which needs a snapshot before its handoff (C22).
   bool lacks_the_rest() const { return roles.draining && !status.complete; }
-  // The data is erased or being erased, and the vnode takes part in nothing.
+  // Whether the data has been or is being erased. The vnode then ignores all events.
   bool gone() const { return lifecycle.dropping() || lifecycle.dropped(); }
   bool corrupt() const { return lifecycle.corrupt(); }
-  // This owner knows every answer that was given, so an unknown request token is a new one (D17).
+  // Whether this owner has every stored result, so that an unknown idempotency key is new (D17).
   bool knows_answers() const {
     return roles.answers_tokens && status.answers_since == roles.answering_since;
   }
-  // This node no longer answers request tokens, and some answers that it gave are not durable yet.
-  // It announces nothing meanwhile: the present answering owner would take the announced clock for
-  // all that was answered (D17).
+  // Whether this node has lost the idempotency owner role but has stored results that are not
+  // durable yet. It must not announce meanwhile, because the new idempotency owner would assume
+  // that the announced clock includes all results (D17).
   bool owes_answers() const;
-  // No other node holds, or is to hold, data of this placement.
+  // Whether no other node has or will receive data of this placement.
   bool sole_owner() const { return roles.others.empty() && roles.owner; }
-  // Without unstripped entries and without gaps in the clock, a new mutation can be merged with an
-  // entry that was not read.
+  // Whether a mutation may overwrite an entry without reading it, which requires a clock without
+  // gaps and no unstripped entries.
   bool clean() const { return unstripped.empty() && clock.contiguous(); }
-  // Other owners may hold many writes that this one lacks: it is catching up, or has received no
-  // announcement since its start (D18).
+  // Whether this owner may lack many writes: it is catching up, or has received no announcement
+  // since it started (D18).
   bool stale() const { return catch_up.active() || (peers.empty() && !roles.others.empty()); }
-  // A newer life of this vnode is known: this one is a clone or a restored backup.
+  // Whether a newer generation of this vnode exists, so that this one is a clone or restored
+  // backup.
   bool superseded() const { return status.fence.retired(self); }
   size_t waiting() const { return tasks.size() + uncommitted.groups(); }
   bool idle() const { return tasks.idle() && uncommitted.empty(); }
-  // The time above which a restart begins. For a sole owner there is no limit, since no other owner
+  // The highest timestamp that may be announced. It is unlimited for a sole owner, because no peer
   // relies on it.
   Hlc hlc_upper_bound(const HlcUpperBound& of_shard) const {
     return sole_owner() ? Hlc{UINT64_MAX} : of_shard.durable();
@@ -116,20 +117,20 @@ struct State {
   PeerContext peer_context(const Configuration& configuration) const {
     return {roles, durable.status.fence, configuration};
   }
-  // What it tells of itself.
+  // The content of this vnode's announcement, without its HLC timestamp.
   PeerView own_view(const Configuration& configuration) const;
-  // As far as this owner knows, all owners hold the same data, and it waits for no stable time.
+  // Whether all owners have announced the same data and no stable time is awaited.
   bool settled(const Configuration& configuration) const;
-  // How many of the dots held here each receiver has not announced yet.
+  // For each receiver, the number of local dots that it has not announced yet.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
-  // The vnode's record on the disk. If the vnode `drops` its data, only the replica id is left.
+  // Builds the on-disk state record. If `dropped`, it contains only the replica id and that flag.
   pb::VnodeState record(bool drops) const;
 
   void take_roles(const Configuration& configuration);
-  // Adds all state that decides future behavior: no metrics, and operation ids only relative to the
-  // next one, since equal states differ in them.
+  // Hashes all state that affects future behavior. Metrics are excluded, and operation ids are
+  // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
-  // Asserts what holds between two steps.
+  // Asserts the invariants that hold between steps.
   void check() const;
   VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped, log, lifecycle, durable,
                peers, stable, announced, progress, catch_up, reception, snapshot_sessions,

@@ -49,7 +49,7 @@ void TaskRunner::resume(Task task, ReadResult result) {
   std::visit(go_on, std::move(task));
 }
 
-// When the task ends, the next ones of its key run until one waits.
+// When the task ends, the tasks queued for its key run until one has to wait.
 void TaskRunner::run(KeyTask& task, ReadResult* arrived) {
   if (!arrived) plan(task);
   while (run_steps(task, arrived)) {
@@ -66,8 +66,8 @@ void TaskRunner::run(KeyTask& task, ReadResult* arrived) {
   }
 }
 
-// A task of several steps processes one page of entries in each turn and batch. This bounds the
-// work of a turn and the size of a batch, however large the key is.
+// A multi-step task processes one page of entries per turn and batch. This bounds the work of a
+// turn and the size of a batch, however large the key is.
 bool TaskRunner::run_steps(KeyTask& task, ReadResult* arrived) {
   for (;; arrived = nullptr) {
     if (Loads(*this).load(task, arrived) == Progress::kWaiting) return false;

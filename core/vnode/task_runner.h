@@ -1,5 +1,6 @@
-// Runs the tasks of a vnode. Every task starts, loads what it needs, and acts once all of that has
-// come. A task that changes a key ends with writes to the open commit group.
+// Runs a vnode's tasks. A task plans its reads, loads them, and is then applied. It is parked
+// whenever a read has to wait for the disk. A task that changes a key writes to the open commit
+// group.
 #pragma once
 
 #include "core/vnode/part.h"
@@ -11,21 +12,21 @@ class TaskRunner : Part {
  public:
   explicit TaskRunner(const Part& part) : Part(part) {}
 
-  // Runs the tasks that this step has started, and those that they start.
+  // Runs the tasks started in this step, including those that they start.
   void run_started();
-  // Continues a task with the result of the read that it waited for.
+  // Resumes a parked task with the result of its read.
   void resume(Task task, ReadResult result);
-  // Continues a task of several steps: the batch of its last step is durable.
+  // Resumes a multi-step task once the batch of its previous step is durable.
   void continue_steps(KeyTask task) { run(task, nullptr); }
 
  private:
-  // `arrived`: the result that the task has waited for; null if it waited for none.
+  // `completed` is the read result that the task was parked for, or null.
   void run(KeyTask& task, ReadResult* arrived);
   void run(CollectTask& task, ReadResult* arrived);
-  // True: the task has ended; false: it waits, and its key is latched.
+  // Returns true if the task has ended, or false if it is waiting with its key latched.
   bool run_steps(KeyTask& task, ReadResult* arrived);
   void plan(KeyTask& task);
-  // Acts on what was loaded. False: the task needs another page.
+  // Applies one step. Returns false if more must be loaded first.
   bool apply(KeyTask& task);
 };
 

@@ -1,5 +1,5 @@
-// What a vnode may use during one turn of its shard: interfaces, configuration, and state that the
-// shard's vnodes share. A Turn lives on the stack.
+// The context of a vnode during one turn (event loop iteration) of its shard: the environment, the
+// configuration, and the state that the shard's vnodes share. A Turn lives on the stack.
 #pragma once
 
 #include <cstdint>
@@ -26,18 +26,18 @@ struct Turn {
   KeyCache& cache;
   uint16_t shard = 0;
   std::vector<Envelope>& outbox;        // messages to other actors
-  std::vector<PlacementId>& unflushed;  // vnodes with an open commit group, to flush() at the end
+  std::vector<PlacementId>& unflushed;  // vnodes to flush() at the end of the turn
   HlcUpperBound& hlc_upper_bound;
-  uint32_t& fetches;  // snapshots that vnodes of this shard are receiving
+  uint32_t& fetches;  // number of snapshots that this shard is receiving
   VnodeMetrics& metrics;
   BackgroundLimits& background;
-  bool clock_ahead = false;   // this node's clock is too far ahead: it takes no mutations
+  bool clock_ahead = false;  // the local clock is too far ahead; mutations are rejected
   bool disk_stalled = false;  // requests are rejected
   std::span<const NodeNumber> blocked_peers = {};    // see PeersSuspected::blocked
-  std::span<const NodeNumber> suspected_peers = {};  // and PeersSuspected::nodes
+  std::span<const NodeNumber> suspected_peers = {};  // see PeersSuspected::nodes
 };
 
-// How often pulse() comes.
+// The interval between calls of Vnode::pulse().
 inline constexpr uint64_t kPulseUs = kTickMs * 1000;
 
 }  // namespace vordb::vnode

@@ -1,4 +1,4 @@
-// Dispatches the events of a vnode to its parts.
+// Dispatches a vnode's events to its components.
 #include "core/vnode/vnode.h"
 
 #include <utility>
@@ -33,7 +33,7 @@ absl::Status Vnode::recover(const StoredVnode& stored, Turn& turn) {
   return Recovery({state_, turn}).recover(stored);
 }
 
-// A step ends when the tasks that it has started have run.
+// A step includes running all tasks that it starts.
 template <typename Step>
 void Vnode::act(Turn& turn, Step&& step) {
   const Part part(state_, turn);
@@ -73,10 +73,9 @@ void Vnode::receive(const pb::PeerMessage& message, const Part& part) {
   const crdt::ReplicaId from = from_pb(message.from_replica());
   if (from.node != message.from_node()) return;
   if (names_future_of(state_.self, state_.clock.highest_of(state_.self), message)) {
-    turn.env.telemetry.violated("PeerMessage: dots of the receiver that it has not taken");
+    turn.env.telemetry.violated("PeerMessage: dots that the receiver has not issued");
     turn.env.telemetry.log(LogLevel::kWarning,
-                           "a message that names dots which this vnode has yet to take was "
-                           "refused: its sender is not whole");
+                           "rejected a peer message with dots that this vnode has not issued yet; the sender's state is corrupt");
     return;
   }
   if (!Agreement(part).admit(from)) return;
@@ -90,11 +89,13 @@ void Vnode::receive(const pb::PeerMessage& message, const Part& part) {
     Scrubbing(part).take_in(message.scrub_answer(), from.node);
   } else if (!state_.status.fenced ||
              !(state_.roles.serves() || (fetching() && message.has_snapshot_part()))) {
-    return;  // an empty store takes nothing before it knows who is retired (D8), one that hands
-             // over takes only what it must hold for that; gossip brings the rest to who needs it
+    // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
+    // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
+    return;
   } else if (turn.env.disk.free_space() == FreeSpace::kLittle) {
-    return;  // gossip brings it again. While there is more space than this, a replica takes
-             // everything: stable time must grow, or no owner could delete anything and free space
+    // Gossip resends the data. With more free space than this, a replica accepts everything:
+    // otherwise the stable time would stall, and no owner could delete data to free space.
+    return;
   } else if (message.has_delta()) {
     Merges(part).take_in(message.delta(), from, message.pv());
   } else if (message.has_push()) {
@@ -104,7 +105,7 @@ void Vnode::receive(const pb::PeerMessage& message, const Part& part) {
     CatchUp(part).record_batch(from.node, updates);
     Merges(part).take_in(updates, from, message.pv(), true);
     if (!updates.unlogged()) return;
-    TaskRunner(part).run_started();  // what they bring need not be requested
+    TaskRunner(part).run_started();  // merge first, so that these dots do not trigger a snapshot
     SnapshotReceiver(part).consider(from.node);
   } else if (message.has_snapshot_part()) {
     SnapshotReceiver(part).take_in(message.snapshot_part(), from);

@@ -1,34 +1,34 @@
-// A vnode: one placement's state machine on one node. It mutates, merges, replicates, purges and
-// answers reads for the keys of its partition by the rules D1 to D18 of docs/protocol.md.
+// A vnode (virtual node) is one node's replica of a placement: a partition of the buckets that
+// share a replication factor. It applies mutations, serves reads, replicates and collects garbage
+// according to rules D1 to D18 of docs/protocol.md.
 //
-// An actor is a value: copyable, comparable by fingerprint, changed only in its step functions.
-// Only durable data leaves a vnode (D1). Until then a mutation is in a commit group, where only
-// later mutations see it.
+// A vnode is a deterministic state machine with value semantics: it can be copied and
+// fingerprinted, and changes only in its step functions. It exposes only durable data (D1). Until a
+// mutation is durable, it is in a commit group, where only later mutations see it.
 //
-// The state of a vnode is in state.h. Its behavior is in the parts, which read and change that
-// state within a turn:
+// The state is defined in state.h. The behavior is divided among stateless components:
 //
-//   tasks        task_runner          starts tasks, loads what they need, applies them
-//                loads                reads what a task that changes a key needs
+//   tasks        task_runner          plans, loads and applies tasks
+//                loads                reads the state that a key task needs
 //                writes               adds changes to the open commit group
-//   clients      mutations            checks a mutation and plans its reads
-//                effects              applies it to its key
-//                reads                answers reads of keys, and listings
-//                acknowledgements     answers coordinators once data is durable
-//   replication  deltas               sends each durable mutation at once, and repairs
-//                gossip               sends what a peer lacks
+//   clients      mutations            admits a mutation and plans its reads
+//                mutation_applier     applies it to its key
+//                reads                serves reads and key listings
+//                acknowledgements     replies to coordinators once data is durable
+//   replication  deltas               pushes durable mutations and read repairs
+//                gossip               sends the mutations that a peer lacks
 //                causal_delta_reader  reads the causal deltas for these two
 //                catch_up             requests a large backlog from one peer
-//                merges               merges what other owners send
-//                announcements        tells the other owners this one's clock and times
-//                agreement            fence, seals and stable time, which follow from announcements
-//                scrubbing            compares entries with those of the other owners
-//   cleaning     garbage_collector    deletes what no owner will need again
-//   moves        handover             joins and leaves the owners of the placement
-//                snapshot_sender      sends snapshots to owners that lack too much for gossip
-//                snapshot_receiver    requests and merges them
-//   disk         commits              group commit
-//                recovery             reads the state at start
+//                merges               merges entries from other owners
+//                announcements        exchanges clocks and timestamps with other owners
+//                agreement            derives fence, seals and stable time from announcements
+//                scrubber             compares entry hashes with other owners
+//   cleanup      garbage_collector    deletes data that no owner needs any more
+//   moves        handoff              joins and leaves the placement's owners
+//                snapshot_sender      sends a full copy where gossip is insufficient
+//                snapshot_receiver    requests and merges such a copy
+//   disk         commits              performs group commit
+//                recovery             restores the state at startup
 #pragma once
 
 #include <cstdint>
@@ -54,12 +54,13 @@ struct StoredVnode;
 
 class Vnode {
  public:
-  // An empty vnode. If an earlier one of the placement was dropped, `birth.life` is above that
-  // one's.
+  // Creates an empty vnode. If an earlier vnode of the placement was dropped, `init.generation`
+  // must be higher than that vnode's.
   Vnode(PlacementId id, const Birth& birth, const Configuration& configuration)
       : state_(id, birth, configuration) {}
 
-  // Loads what an earlier life left on the disk, by reads that are allowed only at start.
+  // Restores the state of the previous generation with blocking reads. Call only at startup.
+  // Returns Unavailable on an I/O error; a corrupt index only marks the vnode as corrupt.
   absl::Status recover(const StoredVnode& stored, Turn& turn);
 
   void step(KeyMutation&& mutation, Turn& turn);
@@ -68,29 +69,28 @@ class Vnode {
   void step(KeyList list, Turn& turn);
   void step(KeyPush push, Turn& turn);
   void step(const pb::PeerMessage& message, Turn& turn);
-  // The state of this vnode with regard to this message, which comes from another vnode or a
-  // coordinator.
+  // Classifies this vnode's state with respect to a message from another vnode or a coordinator.
   ReceiverState state_for(const pb::PeerMessage& message, const Configuration& configuration) const;
   void step(DiskEvent event, Turn& turn);
-  // The configuration has changed: takes up the new roles, and erases the data of dropped buckets.
+  // Adopts the roles in the new configuration and erases the data of dropped buckets.
   void configuration_changed(Turn& turn);
-  // Every sync interval: announces what has changed, collects garbage, and scrubs.
+  // Called every sync interval to announce changes, collect garbage and scrub.
   void tick(Turn& turn);
-  // Announces everything to all other owners, and asks for their announcements.
+  // Announces to all peers and requests their announcements.
   void announce_to_all(Turn& turn);
-  // This vnode's line in the shard's digest; nullopt if more than times has changed since the last
-  // announcement.
+  // Returns this vnode's item in the shard's digest, or nullopt if a full announcement is needed
+  // because more than the timestamps changed.
   std::optional<IdleDigest> idle_digest(Turn& turn) const;
   // Begins a scrub with every other owner now.
   void scrub(Turn& turn);
-  // `hlc` was announced: later mutations get a higher time.
+  // Records that `hlc` was announced, so that later mutations get a higher timestamp.
   void told(Hlc hlc, const Instant& now) { state_.time.promise(hlc, now); }
-  // The last announcement of `from` still holds, with the times of `word`. If its content was
-  // another one, a new announcement is requested.
+  // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
+  // the digest's hash does not match it.
   void on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch, Turn& turn);
-  // Every sweep interval: begins to collect entries that are due, and old answers.
+  // Called every sweep interval to begin collecting due entries and old stored results.
   void sweep(Turn& turn);
-  // Every tick of the shard, while has_pulse(): work that does not wait for the sync interval.
+  // Called every shard tick while has_pulse(), for work that cannot wait for the sync interval.
   void pulse(Turn& turn);
   bool has_pulse() const;
   // Continues a catch-up or a garbage collection that may be waiting for the shard's limits.
@@ -102,12 +102,11 @@ class Vnode {
   PlacementId id() const { return state_.id; }
   const crdt::ReplicaId& self() const { return state_.self; }
   const Roles& roles() const { return state_.roles; }
-  // It holds enough data to count for the placement's move (C19).
+  // Whether the vnode has enough data for the placement's move to complete (C19).
   bool counts() const { return state_.lifecycle.counts_for(roles().move); }
-  // All data was handed over and erased, durably: the vnode takes part in nothing and may be
-  // replaced.
+  // Whether all data was handed off and durably erased. The vnode may then be replaced.
   bool dropped() const { return state_.lifecycle.dropped(); }
-  // It holds nothing, and has no role in the configuration.
+  // Whether the vnode has neither data nor a role in the configuration.
   bool stranger() const {
     return !roles().serves() && !roles().draining && !has_data() && !dropped() && idle() &&
            !state_.durable.any;
@@ -121,18 +120,17 @@ class Vnode {
   bool synced() const { return state_.status.synced; }
   size_t unstripped_entries() const { return state_.unstripped.size(); }
   size_t waiting() const { return state_.waiting(); }
-  // As far as this vnode knows, all owners hold the same data, and it waits for no stable time.
+  // Whether all owners have announced the same data and no stable time is awaited.
   bool settled(const Configuration& configuration) const { return state_.settled(configuration); }
   bool fetching() const { return state_.reception.under_way(); }
   bool catching_up() const { return state_.catch_up.active(); }
-  // An upper bound: after a start, old dots count until all receivers have announced them.
+  // An upper bound: after a restart, old dots are counted until all receivers have announced them.
   uint64_t dot_log_records() const;
   bool scrubbing() const { return state_.scrub.under_way(); }
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
     return state_.unacknowledged_dots();
   }
-  // Entries that were due at the last complete scan. They are deleted once every owner knows of
-  // them.
+  // The number of entries that were due for garbage collection in the last complete scan.
   uint64_t due_entries() const { return state_.scans.due_entries(); }
   bool idle() const { return state_.idle(); }
   // The complete state, for comparisons.

@@ -1,5 +1,5 @@
-// Changes in the open commit group. An entry is always written together with its rows in the
-// indexes of due times and unstripped entries, and a dot together with its log record.
+// An entry is always written together with its rows in the due and unstripped indexes, and a dot
+// together with its log record.
 #include "core/vnode/writes.h"
 
 #include <algorithm>
@@ -39,9 +39,9 @@ SharedEntry Writes::write_entry(const KeyTask& task, std::string_view subkey, co
   }
   index_unstripped(name, after);
   VORDB_ASSERT(after.context.empty() || vnode.unstripped.contains(name),
-               "an entry with a context is indexed");
+               "an entry with a context must be in the unstripped index");
   VORDB_ASSERT(after.highest_hlc() <= vnode.time.last(),
-               "the clock has passed every time in the data");
+               "the HLC must not be behind any stored timestamp");
   note_bucket(task.bucket);
   auto entry = std::make_shared<const Entry>(std::move(after));
   vnode.uncommitted.write(name, entry);
@@ -58,7 +58,7 @@ void Writes::note_bucket(BucketId bucket) {
   buckets.insert(buckets.begin() + place, bucket);
 }
 
-// Updates the index of unstripped entries, in memory and on the disk.
+// Updates the index of unstripped entries, in memory and on disk.
 void Writes::index_unstripped(const std::string& name, const Entry& after) {
   const bool had = vnode.unstripped.contains(name);
   if (!had && after.context.empty()) return;
@@ -74,7 +74,7 @@ void Writes::index_unstripped(const std::string& name, const Entry& after) {
 Dot Writes::mint(KeyTask& task, Hlc hlc) {
   CommitGroup& group = open();
   const Dot dot{vnode.self, vnode.clock.highest_of(vnode.self) + 1};
-  VORDB_ASSERT(!vnode.clock.contains(dot), "a dot names one mutation");
+  VORDB_ASSERT(!vnode.clock.contains(dot), "a dot must not be assigned twice");
   if (auto* mutate = std::get_if<MutateTask>(&task.what)) mutate->dots.push_back(dot);
   vnode.clock.add(dot);
   group.dots.push_back(dot);
@@ -90,14 +90,14 @@ void Writes::settle(const Dot& dot) {
   vnode.clock.add(dot);
 }
 
-// A void dot gets a log record too, so that it can be passed on to a peer that lacks it (D15).
+// A void dot is logged too, so that it can be forwarded to a peer that lacks it (D15).
 void Writes::settle_void(const Dot& dot) {
   if (vnode.clock.contains(dot)) return;
   settle(dot);
   vnode.log.write_void(dot, family(), open());
 }
 
-// The dot log serves other owners; a sole owner needs none (D15).
+// The dot log exists for the other owners, so a sole owner keeps none (D15).
 void Writes::log_dot(const KeyTask& task, const Dot& dot, std::vector<std::string> touched,
                      bool purge) {
   if (vnode.sole_owner()) return;
@@ -105,10 +105,10 @@ void Writes::log_dot(const KeyTask& task, const Dot& dot, std::vector<std::strin
   Delta delta{task.bucket, task.key, {dot, std::move(touched), std::nullopt, purge}, std::nullopt};
   const bool mutates = std::holds_alternative<MutateTask>(task.what);
   delta.closed = mutates && !purge && (task.load.found || logs_undurably(task, &LoggedKey::purge));
-  // The client's mutation, if this is one, was acknowledged just before.
+  // For a client's mutation, the waiter was added just before this call.
   if (!group.waiters.empty() && group.waiters.back().dot == dot) {
     delta.waiter = group.waiters.back();
-    // Who waits for the last step of a deletion waits for all of them.
+    // Acknowledging the last step of a deletion must imply all earlier steps.
     delta.closed |= mutates && std::get<MutateTask>(task.what).dots.size() > 1;
   }
   if (!group.answers.empty() && group.answers.back().second.dot == dot) {

@@ -1,5 +1,5 @@
-// Adds changes to the open commit group: entries with their indexes, dots, and records of the dot
-// log.
+// Adds changes to a vnode's open commit group: entries with their index rows, dots (mutation ids),
+// and dot log records.
 #pragma once
 
 #include <string>
@@ -16,21 +16,21 @@ class Writes : Part {
  public:
   explicit Writes(const Part& part) : Part(part) {}
 
-  // Replaces the entry `before`, null if there is none. Returns the new one.
+  // Replaces the entry `before`, which is null if absent, and returns the new entry.
   SharedEntry write_entry(const KeyTask& task, std::string_view subkey, const crdt::Entry* before,
                           crdt::Entry after);
-  // The next dot of this vnode, for a mutation at this time.
+  // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
   crdt::Dot mint(KeyTask& task, Hlc hlc);
-  // Logs a dot of this vnode, and adds the delta that brings it to the other owners.
+  // Logs one of this vnode's dots and queues its delta for the other owners.
   void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> touched,
                bool purge);
-  // Adds another owner's dot to the clock.
+  // Settles another owner's dot, that is, adds it to the vnode clock.
   void settle(const crdt::Dot& dot);
-  // Adds a void dot to the clock: no owner has entries of it.
+  // Settles and logs a void dot, for which no owner has entries.
   void settle_void(const crdt::Dot& dot);
-  // Writes the log record of a dot, this vnode's or another's.
+  // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged);
-  // Whether a group that is not durable yet logs something of the task's key.
+  // Whether an uncommitted group has a log record for the task's key with `flag` set.
   bool logs_undurably(const KeyTask& task, bool LoggedKey::*what) const;
 
  private:

@@ -253,7 +253,7 @@ TEST_CASE("three nodes: one whose table file is damaged comes back with what the
     REQUIRE(put(client, fmt::format("k{}", i), noise(i, kValueBytes)).has_ok());
   }
   // A file may just have been compacted, and be read no more: then another one is damaged.
-  const auto noticed = [&] { return has(cluster.node(3).log(), "is damaged"); };
+  const auto noticed = [&] { return has(cluster.node(3).log(), "is corrupt"); };
   for (uint32_t key = 0; key < kKeys && !noticed(); key += 7) {
     const std::optional<Place> place =
         find_in_tables(cluster.node(3).data_dir(), noise(key, kValueBytes).substr(100, 100));
