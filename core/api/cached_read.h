@@ -1,5 +1,5 @@
-// A read of a whole key that needs neither the disk nor another owner. The coordinator asks the
-// vnode within its own step: most reads end there, without a message.
+// The fast path for reads of a whole key that need neither the disk nor another replica. The
+// coordinator calls the local vnode directly, without a message. Most reads take this path.
 #pragma once
 
 #include <cstdint>
@@ -15,24 +15,24 @@ struct KeyState;
 
 struct CachedRead {
   PlacementId placement;
-  uint64_t pv = 0;  // version of the placement
+  uint64_t pv = 0;  // placement version
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
   std::string_view key;
-  uint64_t now_ms = 0;  // for keys that expire: the vnode's own time does not stay behind it
+  uint64_t now_ms = 0;  // for keys with a TTL: the vnode advances its HLC to at least this time
 };
 
-// As in KeyReadReply. The state is there until the vnode is asked again.
+// The fields are as in KeyReadReply. `state` is valid until the next call to the vnode.
 struct CachedKey {
   const KeyState* state = nullptr;
   std::string context;
   uint64_t now_ms = 0;
 };
 
-// The vnodes of a shard, for its coordinator.
+// The coordinator's synchronous interface to the vnodes of its shard.
 class LocalVnodes {
  public:
-  // nullopt: the read takes a KeyRead, which is answered or refused.
+  // Returns nullopt if the read cannot be served from the cache. The caller then sends a KeyRead.
   virtual std::optional<CachedKey> find_cached(const CachedRead& read) = 0;
 
  protected:

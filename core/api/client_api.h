@@ -1,5 +1,5 @@
-// The requests and answers of clients, independent of the protocol. Both protocols decode into
-// ClientRequest and encode from ClientReply; everything between is the same code.
+// Protocol-independent client requests and replies. The HTTP and binary protocols both decode into
+// ClientRequest and encode from ClientReply, and share all code in between.
 #pragma once
 
 #include <cstdint>
@@ -15,12 +15,12 @@
 
 namespace vordb {
 
-// As a time to live: the node's default.
+// The value of `ttl_seconds` that selects the node's default TTL.
 inline constexpr uint64_t kDefaultTtl = UINT64_MAX;
 
 inline constexpr size_t kBucketNameBytesMax = 64;
 
-// A bucket as its creator described it, with every default filled in.
+// The settings of a bucket. Defaults are filled in when the bucket is created.
 struct BucketConfig {
   std::string name;
   BucketType type = BucketType::kLww;
@@ -34,65 +34,66 @@ struct BucketConfig {
 
 struct ClientRequest {
   ClientId client = 0;
-  // Requests of one connection reach one coordinator, and are in order for each key (coordinator/
-  // lock_table.h). 0: in order with no other request.
+  // All requests of a connection go to the same coordinator, which orders them per key
+  // (core/coordinator/lock_table.h). 0: not ordered with any other request.
   uint64_t connection = 0;
-  UserId user = kAdminUser;  // as its connection has authenticated it
+  UserId user = kAdminUser;  // the authenticated user of the connection
   Operation operation = Operation::kPing;
-  // GET over HTTP and `get` over TCP: the bucket's type decides what is read.
+  // Set for GET over HTTP and `get` over TCP: the bucket's type selects the read operation.
   bool by_bucket_type = false;
   std::string bucket;  // empty: the default bucket of the operation's type
   std::string key;
   std::string value;                  // put
   std::vector<std::string> elements;  // set_add, set_remove; one for set_contains
   uint64_t amount = 1;                // increments and decrements, 1..2^63-1
-  std::string context;                // causal token of an earlier answer, or empty
-  std::string request_token;          // makes retries idempotent for ten minutes, or empty
-  uint32_t w = 0;                     // 0: the bucket's own
+  std::string context;  // causal token from an earlier reply, or empty
+  std::string request_token;  // idempotency key, valid for ten minutes, or empty
+  uint32_t w = 0;  // 0: the bucket's write quorum
   uint32_t r = 0;
-  uint32_t limit = 0;                // a page of a set or of keys; 0: all (keys: 1,000)
-  std::optional<std::string> after;  // where the page before ended; none: from the beginning
-  BucketConfig config;  // create_bucket; replication_n and quorums of 0 ask for the node's defaults
+  uint32_t limit = 0;  // page size for a set or keys; 0: all (keys: 1,000)
+  std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
+  BucketConfig config;  // create_bucket; 0 for replication_n or a quorum: the node's default
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, by_bucket_type, bucket, key,
                value, elements, amount, context, request_token, w, r, limit, after, config)
 };
 
-// What is known of a request's effect. `kRejected`: this request applied nothing, and will not. An
-// earlier attempt with the same request token may have: its own outcome holds. `kUnknown`: it may
-// have been applied, or may yet be.
+// The effect of a request, as far as it is known.
+// - kRejected: this request was not applied and never will be. An earlier attempt with the same
+//   idempotency key may have been applied.
+// - kUnknown: the request may have been applied, or may still be.
 enum class Outcome : uint8_t { kOk, kRejected, kUnknown };
 
 enum class ErrorCode : uint8_t {
-  kBadRequest,  // ill-formed or out of range
+  kBadRequest,  // malformed or out of range
   kBucketNotFound,
   kBucketExists,
   kTypeMismatch,
   kOverflow,     // a counter would leave the range of int64
-  kTooLarge,     // an answer or a request over a limit
-  kTokenReused,  // a request token that stands for another request
-  kUnavailable,  // too few replicas, or none in time
+  kTooLarge,  // a request or reply exceeds a size limit
+  kTokenReused,  // the idempotency key was used for a different request
+  kUnavailable,  // too few replicas, or a timeout
   kDiskFull,
-  kCorrupt,          // the data is damaged here and is not served
-  kPurging,          // an expired key is still being cleared
+  kCorrupt,  // the local data is corrupt and is not served
+  kPurging,  // an expired key is still being purged
   kNotReady,         // this node is starting, joining, has left or is stopping
-  kForbidden,        // the user lacks a right, or a default bucket is to be deleted
+  kForbidden,  // the user lacks a right, or tried to delete a default bucket
   kLeft,             // this node has left its cluster
   kNotEmpty,         // a node that holds data cannot join another cluster
-  kConflict,         // a change of the cluster that its present state does not allow
-  kUndecodable,      // the bytes are no request at all
+  kConflict,  // the cluster's current state does not allow this change
+  kUndecodable,  // the bytes cannot be parsed as a request
   kUnauthenticated,  // credentials are missing or wrong; never sent between nodes
 };
 
-// The code of an error over TCP ("BAD_REQUEST") and the word over HTTP ("bad_request").
+// The name of an error in the binary protocol ("BAD_REQUEST") and in HTTP bodies ("bad_request").
 const char* tcp_code(ErrorCode code);
 const char* http_word(ErrorCode code);
 
 struct ClientError {
   ErrorCode code = ErrorCode::kBadRequest;
   Outcome outcome = Outcome::kRejected;
-  std::string message;        // what was wrong; holds no user data
-  std::string hint;           // what would be right
-  std::string expected = {};  // of a kTypeMismatch: the bucket's type
+  std::string message;  // the problem; contains no user data
+  std::string hint;  // the remedy, or empty
+  std::string expected = {};  // for kTypeMismatch: the bucket's type
   VORDB_FIELDS(ClientError, code, outcome, message, hint, expected)
 };
 
@@ -109,16 +110,16 @@ struct ClientReply {
     kError,
   };
   Kind kind = Kind::kOk;
-  // The operation of the request; if the request left it open, that of the bucket's type.
+  // The request's operation. For a generic get, the read operation of the bucket's type.
   Operation operation = Operation::kPing;
   uint64_t timestamp_ms = 0;
   std::string value;
   std::vector<std::string> items;   // members or keys, in byte order
-  std::optional<std::string> next;  // there is more: the `after` of the next page
+  std::optional<std::string> next;  // the `after` value for the next page; nullopt: last page
   bool contains = false;
   int64_t counter = 0;
-  bool saturated = false;  // the counter's true value lies beyond int64
-  std::string context;     // the causal token to give back
+  bool saturated = false;  // the counter's true value is outside int64
+  std::string context;  // causal token for the client's next request
   std::vector<BucketConfig> buckets;
   ClientError error;
 

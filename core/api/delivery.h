@@ -1,5 +1,5 @@
-// The addressing of messages between nodes by process: which life of a member sent a message, and
-// which member it was sent to.
+// Addressing information for messages between nodes: the member that a message is intended for, and
+// the process start that sent it (C24, C27).
 #pragma once
 
 #include <cstdint>
@@ -10,14 +10,14 @@
 
 namespace vordb {
 
-// How a message from another node was addressed.
+// The addressing of a message received from another node.
 struct Delivery {
-  NodeNumber to = 0;  // the member that it was sent to; 0: any node at the address
-  uint64_t life = 0;  // the sender's (core/cluster/lives.h); 0: its program names none
+  NodeNumber to = 0;  // the intended member; 0: any node at the address
+  uint64_t life = 0;  // the sender's start ID; 0: its version does not send one
   VORDB_FIELDS(Delivery, to, life)
 };
 
-// The life of another member that this node follows, and its address.
+// The start ID and address of another member, as accepted by this node.
 struct FoundMember {
   uint64_t life = 0;
   std::string address;

@@ -26,8 +26,8 @@ Features lacking(const Features& wanted, const Features& there) {
 }
 
 std::string switched_on_text(const Features& lacks) {
-  return absl::StrCat("the cluster has switched on ", absl::StrJoin(lacks, ", "),
-                      ", which this node's program does not have: start a program that has it");
+  return absl::StrCat("the cluster has enabled ", absl::StrJoin(lacks, ", "),
+                      ", which this node's version does not support; upgrade VorDB");
 }
 
 }  // namespace vordb

@@ -1,7 +1,7 @@
-// Feature flags for rolling upgrades: what a program can do beyond the first version of VorDB, by
-// name. An entry of the configuration chain switches a feature on once every member that stays has
-// it (C29). Until then nothing is sent or stored that needs it, and no feature is switched off
-// again (docs/operations.md).
+// Feature gates for rolling upgrades. A feature is a named capability that the first version of
+// VorDB lacks. A configuration log entry enables a feature once every member that is not leaving
+// supports it (C29). Until then, nothing that requires it is sent or stored. Features are never
+// disabled (docs/operations.md).
 #pragma once
 
 #include <string>
@@ -10,21 +10,20 @@
 
 namespace vordb {
 
-using Features = std::vector<std::string>;  // ascending
+using Features = std::vector<std::string>;  // sorted
 
 // The configuration holds users (core/cluster/user_changes.h).
 inline constexpr std::string_view kUsers = "users";
 
-// The features of this program, and the subset without kUsers with which upgrade tests begin.
+// The features of this binary, and the subset without kUsers from which upgrade tests start.
 Features program_features();
 Features former_features();
 
 bool has(const Features& features, std::string_view name);
-// The features in `wanted` that are not in `there`.
+// Returns the features in `required` that are not in `available`.
 Features lacking(const Features& wanted, const Features& there);
 
-// The error text for a program that lacks these features: why it cannot be a member, and what to
-// do.
+// Returns the error message for a node that cannot be a member because it lacks enabled features.
 std::string switched_on_text(const Features& lacks);
 
 }  // namespace vordb

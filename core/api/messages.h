@@ -1,6 +1,9 @@
-// The messages between the actors of a node. Messages between coordinators and vnodes may cross to
-// another node: the dispatch layer then carries them as pb::PeerMessage (core/wire/peer_codec.h).
-// Vnodes among themselves, and memberships among themselves, use pb::PeerMessage from the start.
+// The messages between the actors of a node: coordinators, vnodes and membership. Messages between
+// coordinators and vnodes may go to another node, in which case the dispatch layer encodes them as
+// pb::PeerMessage (core/wire/peer_codec.h). Vnode-to-vnode and membership-to-membership traffic
+// uses pb::PeerMessage directly.
+//
+// `pv` is the placement version under which the coordinator made the request (C11).
 #pragma once
 
 #include <cstdint>
@@ -28,15 +31,14 @@ struct Configuration;
 struct KeyState;
 struct CausalToken;
 
-// Coordinator -> vnode: change one key. The vnode answers once the change is durable here and the
-// placement's version is still `pv`; the other owners that its delta reaches acknowledge to the
-// coordinator directly (KeyAck).
+// Coordinator -> vnode: mutate one key. The vnode replies once the mutation is durable. Other
+// owners that receive its delta acknowledge directly to the coordinator (KeyAck).
 struct KeyMutation {
   OpId op = 0;
-  NodeNumber from = 0;  // the coordinator's node; 0: this one
-  uint16_t shard = 0;   // and shard
+  NodeNumber from = 0;  // the coordinator's node; 0: this node
+  uint16_t shard = 0;  // the coordinator's shard
   uint64_t pv = 0;
-  bool wants_acks = false;  // the other owners are to acknowledge too
+  bool wants_acks = false;  // the other owners must send a KeyAck
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -45,23 +47,24 @@ struct KeyMutation {
   std::string value;
   std::vector<std::string> elements;
   uint64_t amount = 0;
-  uint64_t now_ms = 0;  // for keys that expire: the vnode's own time does not stay behind it
-  std::shared_ptr<const CausalToken> seen;  // null: no token was given
+  uint64_t now_ms = 0;  // for keys with a TTL: the vnode advances its HLC to at least this time
+  std::shared_ptr<const CausalToken> seen;  // the client's causal token, or null
   std::string request_token;
-  uint32_t timeout_ms =
-      0;  // it is rejected unless applied this soon after its arrival; 0: no limit
+  // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
+  uint32_t timeout_ms = 0;
   VORDB_FIELDS(KeyMutation, op, from, shard, pv, wants_acks, placement, bucket, key_hash, operation,
                key, value, elements, amount, now_ms, seen, request_token, timeout_ms)
 };
 
 struct KeyMutationReply {
   OpId op = 0;
-  std::optional<ClientError> error;  // set: refused, and nothing was applied
+  std::optional<ClientError> error;  // if set, the mutation was rejected and not applied
   uint64_t timestamp_ms = 0;
   std::string context;
-  NodeNumber node = 0;  // the node of the vnode; 0: this node
-  crdt::Dot dot;        // of the mutation; counter 0: none, nothing had to change
-  // Durable, but under another version of the placement: this is no acknowledgement (C12).
+  NodeNumber node = 0;  // the vnode's node; 0: this node
+  crdt::Dot dot;  // the mutation's dot; counter 0: the mutation was a no-op
+  // The mutation is durable, but the placement version has changed, so this reply does not count
+  // toward the write quorum (C12).
   bool moved = false;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, moved)
 };
@@ -76,11 +79,11 @@ struct KeyRead {
   BucketId bucket = 0;
   uint64_t key_hash = 0;
   std::string key;
-  std::vector<std::string> subkeys;  // these entries only, sorted; empty: all
-  std::optional<std::string> after;  // elements of a set after this one
-  uint32_t limit = 0;                // entries at most; 0: all
+  std::vector<std::string> subkeys;  // the entries to read, sorted; empty: all
+  std::optional<std::string> after;  // read set elements after this one
+  uint32_t limit = 0;  // maximum number of entries; 0: all
   uint64_t now_ms = 0;               // as in KeyMutation
-  // No other owner is asked: an incomplete owner must refuse instead of answering.
+  // Only this replica is read, so it must reject the read if its data is incomplete.
   bool alone = false;
   std::shared_ptr<const CausalToken> seen;
   VORDB_FIELDS(KeyRead, op, from, shard, pv, placement, bucket, key_hash, key, subkeys, after,
@@ -90,20 +93,20 @@ struct KeyRead {
 struct KeyReadReply {
   OpId op = 0;
   std::optional<ClientError> error;
-  std::shared_ptr<const KeyState> state;  // the entries asked for; null: none
-  bool more = false;                      // a page ended before the set did
+  std::shared_ptr<const KeyState> state;  // the requested entries; null: none
+  bool more = false;  // the set continues after this page
   std::string context;
-  // The vnode's time: a key that had expired by then stays expired for every later read.
+  // The vnode's time. A key that had expired by then stays expired for every later read (D14).
   uint64_t now_ms = 0;
-  NodeNumber node = 0;       // the node of the vnode; 0: this node
-  crdt::VersionVector base;  // fills the entries; only where several owners are asked
-  bool moved = false;        // another version of the placement: the answer is void (C14)
+  NodeNumber node = 0;  // the vnode's node; 0: this node
+  crdt::VersionVector base;  // the vnode clock's base (D6); only if several replicas are read
+  bool moved = false;  // the placement version differs: ignore this reply (C14)
   bool stale = false;        // the replica is catching up (D18)
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, moved, stale)
 };
 
-// Coordinator -> vnode: live keys of one bucket after `after` (a raw key), in key order of the
-// partition.
+// Coordinator -> vnode: list the live keys of one bucket that follow the raw key `after`, in the
+// partition's key order.
 struct KeyList {
   OpId op = 0;
   NodeNumber from = 0;
@@ -124,8 +127,8 @@ struct KeyListReply {
   VORDB_FIELDS(KeyListReply, op, error, keys, more)
 };
 
-// Coordinator -> vnode: send entries of one key, with their causal delta (D3), to these owners.
-// Each acknowledges to the coordinator once it holds them durably.
+// Coordinator -> vnode: send entries of one key, with their causal delta (D3), to `targets`. Each
+// target acknowledges to the coordinator once the entries are durable.
 struct KeyPush {
   OpId op = 0;
   NodeNumber from = 0;
@@ -134,19 +137,20 @@ struct KeyPush {
   PlacementId placement;
   BucketId bucket = 0;
   std::string key;
-  std::vector<std::string> subkeys;  // sorted; empty with a dot: the entries that the dot touched
+  std::vector<std::string> subkeys;  // sorted; if empty and `dot` is set: the dot's entries
   crdt::Dot dot;
-  std::vector<NodeNumber> targets;  // may include this node: does it hold the dot?
+  // May include the receiver, which acknowledges if it has the dot.
+  std::vector<NodeNumber> targets;
   VORDB_FIELDS(KeyPush, op, from, shard, pv, placement, bucket, key, subkeys, dot, targets)
 };
 
-// Vnode -> coordinator: `node` holds durably what `source` sent to it for the operation, under the
-// version of the placement that the request named.
+// Vnode -> coordinator: `node` has durably stored the data that `source` sent for this operation,
+// under the placement version of the request.
 struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;    // 0: this node
-  NodeNumber source = 0;  // the sender of the delta or push that this answers
-  bool refused = false;   // another version, or the node could not store the entries
+  NodeNumber source = 0;  // the sender of the acknowledged delta or push
+  bool refused = false;  // the version differs, or the node could not store the entries
   VORDB_FIELDS(KeyAck, op, node, source, refused)
 };
 
@@ -155,7 +159,7 @@ struct BucketChange {
   OpId op = 0;
   uint16_t shard = 0;
   bool create = true;
-  BucketConfig config;  // of a deletion: the name only
+  BucketConfig config;  // for a deletion, only the name is set
   VORDB_FIELDS(BucketChange, op, shard, create, config)
 };
 
@@ -165,14 +169,14 @@ struct BucketChangeReply {
   VORDB_FIELDS(BucketChangeReply, op, error)
 };
 
-// An operator's change of the cluster, and its result (Network::reply_to_operator).
+// An operator's request to change the cluster, and its reply (Network::reply_to_operator).
 struct ClusterChange {
   enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce, kUser };
   Kind kind = Kind::kJoin;
-  uint64_t request = 0;  // repeated in the reply
-  std::string node;      // a node id; of a join: the seed's host:port or name@host[:port]
+  uint64_t request = 0;  // request ID, echoed in the reply
+  std::string node;  // a node ID; for kJoin, the seed's host:port or name@host[:port]
   bool accept_loss = false;
-  UserChange user = {};  // of kUser, which names no node
+  UserChange user = {};  // for kUser, which does not use `node`
   VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user)
 };
 struct ClusterChangeReply {
@@ -181,7 +185,8 @@ struct ClusterChangeReply {
   VORDB_FIELDS(ClusterChangeReply, request, error)
 };
 
-// Membership -> every shard: use this configuration from now on; acknowledged once it is in use.
+// Membership -> every shard: switch to this configuration. Each shard responds with
+// ConfigurationInUse.
 struct ConfigurationChosen {
   std::shared_ptr<const Configuration> configuration;
   VORDB_FIELDS(ConfigurationChosen, configuration)
@@ -192,7 +197,7 @@ struct ConfigurationInUse {
   VORDB_FIELDS(ConfigurationInUse, shard, epoch)
 };
 
-// Membership -> every shard: the life of each other member that counts, and its address.
+// Membership -> every shard: the accepted start ID and address of each other member.
 struct MembersFound {
   std::map<NodeNumber, FoundMember> members;
   VORDB_FIELDS(MembersFound, members)
@@ -201,44 +206,44 @@ struct MembersFound {
 // Membership -> every shard: the result of comparing the wall clock with those of the peers (C33).
 struct ClockJudged {
   bool ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
-  // The cluster time minus the local monotonic time; nullopt: there is only the local clock.
+  // Cluster time minus local monotonic time; nullopt: only the local clock is available.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
   bool uncompared = false;  // the node started while no peer was reachable
-  bool muted = false;       // no peer has confirmed the hybrid time: only membership may send (C35)
+  bool muted = false;  // no peer has confirmed the HLC yet: only membership may send (C35)
   VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms, uncompared, muted)
 };
 
-// Membership -> every shard: this node was admitted to another cluster and its store was emptied.
-// Every vnode of the node's earlier identity ends.
+// Membership -> every shard: this node has joined another cluster and its store was erased. All
+// vnodes of its previous identity are discarded.
 struct NodeReborn {
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
   VORDB_FIELDS(NodeReborn, configuration, node)
 };
 
-// Membership -> every shard.
+// Membership -> every shard: the node's service level has changed.
 struct ServiceChanged {
   Service service = Service::kFull;
   VORDB_FIELDS(ServiceChanged, service)
 };
 
-// Every shard -> membership, each interval: the progress of its vnodes (C19, C22).
+// Every shard -> membership, periodically: the progress of the shard's vnodes (C19, C22).
 struct ShardReport {
   uint16_t shard = 0;
-  uint16_t shards = 1;  // of the node
-  uint64_t epoch = 0;   // of the configuration in use there
-  bool paused = false;  // mutations are refused, and none is under way
+  uint16_t shards = 1;  // the node's shard count
+  uint64_t epoch = 0;  // of the configuration that the shard uses
+  bool paused = false;  // mutations are rejected, and none is in flight
   struct Counted {
     PlacementId placement;
     uint64_t move = 0;
     bool operator==(const Counted&) const = default;
     VORDB_FIELDS(Counted, placement, move)
   };
-  std::vector<Counted> counted;  // owners-to-be that hold enough for this move
-  std::vector<uint16_t>
-      drained;            // partitions that name this node as draining and hold nothing here
+  std::vector<Counted> counted;  // pending owners that are caught up for their move
+  // Partitions that list this node as draining and have no data left on it.
+  std::vector<uint16_t> drained;
   bool has_data = false;  // some vnode holds a live entry
-  bool damaged = false;   // some vnode has met damage, or the disk knows of some
+  bool damaged = false;  // a vnode or the disk has detected corruption
   VORDB_FIELDS(ShardReport, shard, shards, epoch, paused, counted, drained, has_data, damaged)
 };
 
@@ -247,7 +252,8 @@ using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadRepl
                              ConfigurationChosen, ConfigurationInUse, PeersSuspected, MembersFound,
                              ClockJudged, NodeReborn, ServiceChanged, ShardReport>;
 
-// `node` 0 is this node. Only messages between coordinators and vnodes may name another.
+// A message and its destination. `node` 0 is this node. Only messages between coordinators and
+// vnodes may be addressed to another node.
 struct Envelope {
   ActorId to;
   Message message;

@@ -10,15 +10,15 @@
 
 namespace vordb {
 
-// The options that an operator sets. Times in milliseconds.
+// The operator's settings that node logic uses. See docs/configuration.md.
 struct NodeOptions {
   std::string node_id = "node1";
   std::string address;  // host:port at which peers reach the node
   std::string zone;
-  Features features;                    // of the program, ascending
-  std::vector<std::string> seed_nodes;  // for a first start: the node joins through one of them
-  // For a first start, instead of seeds: these members, with this node, found one cluster
-  // (core/cluster/founding.h).
+  Features features;  // supported by the binary, sorted
+  std::vector<std::string> seed_nodes;  // first start only: the node joins through one of these
+  // First start only, as an alternative to seeds: the members, including this node, that bootstrap
+  // a new cluster together (C28).
   std::vector<std::string> initial_members;
   uint32_t ring_size = 256;  // partitions; fixed when the cluster is created
   uint16_t column_families = 16;
@@ -29,15 +29,15 @@ struct NodeOptions {
   uint64_t default_ttl_seconds = 0;
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;
-  uint32_t max_requests_in_flight = 512;  // of this shard; more wait for admission
+  uint32_t max_requests_in_flight = 512;  // per shard; further requests wait for admission
   uint64_t sync_interval_ms = 1000;
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t ttl_sweep_interval_ms = 60000;
-  uint64_t scrub_interval_ms = 86'400'000;   // with a placement's other owners; 0: when asked
+  uint64_t scrub_interval_ms = 86'400'000;  // between scrubs of a placement; 0: on request only
   uint64_t handoff_bytes_per_s = 32u << 20;  // 0: unlimited
   uint64_t max_clock_drift_ms = 5000;
-  uint64_t cache_bytes = 256ull << 20;     // of this shard's key cache
-  uint64_t max_reply_bytes = 16ull << 20;  // larger answers are refused with a hint to page
+  uint64_t cache_bytes = 256ull << 20;  // key cache size per shard
+  uint64_t max_reply_bytes = 16ull << 20;  // larger replies are rejected with a hint to paginate
   bool durability_buffered = false;
   // The interval between two heartbeats to each other member.
   uint64_t heartbeat_us() const { return ring_gossip_interval_ms * 1000 / 5; }

@@ -1,4 +1,4 @@
-// Bucket types, consistency levels and operations: one table each, with their names and fixed
+// Tables of the bucket types, operations and consistency levels, with their names and static
 // properties.
 #pragma once
 
@@ -14,7 +14,7 @@ namespace vordb {
 
 enum class BucketType : uint8_t { kLww, kOrswot, kPnCounter };
 
-// Nodes send these numbers to one another, so a new one comes last.
+// These values are sent between nodes. Add new ones at the end.
 enum class Operation : uint8_t {
   kPut,
   kGet,
@@ -37,10 +37,10 @@ inline constexpr int kOperations = 16;
 
 struct BucketTypeRow {
   BucketType type;
-  const char* name;            // as clients write it
-  const char* default_bucket;  // the bucket of this type that every cluster has
-  Operation read;              // the operation of a GET of a whole key
-  Operation write;             // the usual write to a key of this type
+  const char* name;  // the name in the client API
+  const char* default_bucket;  // the built-in bucket of this type
+  Operation read;  // the operation for a GET of a whole key
+  Operation write;  // the typical write operation for this type
 };
 
 inline constexpr BucketTypeRow kBucketTypes[] = {
@@ -52,41 +52,42 @@ inline constexpr BucketTypeRow kBucketTypes[] = {
 
 struct OperationRow {
   Operation operation;
-  const char* name;  // of its field in proto/client.proto; in metrics, errors and traces
-  // What its user needs. list_buckets and get_bucket also show a bucket to a user with any right on
-  // it (core/coordinator/authorize.cc).
+  // Its field name in proto/client.proto; also used in metrics, errors and traces.
+  const char* name;
+  // The required right. list_buckets and get_bucket also return a bucket to a user who has any
+  // right on it (core/coordinator/authorize.cc).
   Right right;
-  bool of_key;  // not of a bucket or the node
+  bool of_key;  // operates on a key, not on a bucket or the node
   bool mutates;
-  BucketType type = BucketType::kLww;  // of the keys that it is for; a delete is for all
+  BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any
 
-  const char* verb = nullptr;     // the last segment of its HTTP path; nullptr: the method says it
-  const char* command = nullptr;  // of vordb-cli; nullptr: none that only fills in the request
-  const char* meaning = nullptr;  // of the command, for its help
+  const char* verb = nullptr;  // last segment of the HTTP path; nullptr: implied by the method
+  const char* command = nullptr;  // vordb-cli command; nullptr: not generated from this table
+  const char* meaning = nullptr;  // help text of the command
 };
 
 inline constexpr OperationRow kOperationTable[kOperations] = {
     {Operation::kPut, "put", Right::kWrite, true, true, BucketType::kLww, nullptr, "put",
-     "Writes a register"},
+     "Write a register"},
     {Operation::kGet, "get", Right::kRead, true, false, BucketType::kLww, nullptr, "get",
-     "Reads a key, whatever the type of its bucket"},
+     "Read a key of any bucket type"},
     {Operation::kDelete, "delete", Right::kWrite, true, true, BucketType::kLww, nullptr, "delete",
-     "Deletes a key: a register, set or counter"},
+     "Delete a register, set or counter"},
     {Operation::kSetAdd, "set_add", Right::kWrite, true, true, BucketType::kOrswot, "add", "add",
-     "Adds elements to a set"},
+     "Add elements to a set"},
     {Operation::kSetRemove, "set_remove", Right::kWrite, true, true, BucketType::kOrswot, "remove",
-     "remove", "Removes elements from a set"},
+     "remove", "Remove elements from a set"},
     {Operation::kSetMembers, "set_members", Right::kRead, true, false, BucketType::kOrswot, nullptr,
      "members",
-     "Lists the elements of a set in byte order; without a key the members of the cluster"},
+     "List the elements of a set in byte order; without a key, list the cluster members"},
     {Operation::kSetContains, "set_contains", Right::kRead, true, false, BucketType::kOrswot,
-     "contains", "contains", "Whether a set holds an element"},
+     "contains", "contains", "Check whether a set contains an element"},
     {Operation::kCounterIncrement, "counter_increment", Right::kWrite, true, true,
-     BucketType::kPnCounter, "increment", "incr", "Adds to a counter"},
+     BucketType::kPnCounter, "increment", "incr", "Increment a counter"},
     {Operation::kCounterDecrement, "counter_decrement", Right::kWrite, true, true,
-     BucketType::kPnCounter, "decrement", "decr", "Subtracts from a counter"},
+     BucketType::kPnCounter, "decrement", "decr", "Decrement a counter"},
     {Operation::kCounterValue, "counter_value", Right::kRead, true, false, BucketType::kPnCounter,
-     nullptr, "value", "Reads a counter"},
+     nullptr, "value", "Read a counter"},
     {Operation::kListKeys, "list_keys", Right::kRead, false, false},
     {Operation::kCreateBucket, "create_bucket", Right::kBuckets, false, true},
     {Operation::kListBuckets, "list_buckets", Right::kMonitor, false, false},
@@ -95,7 +96,7 @@ inline constexpr OperationRow kOperationTable[kOperations] = {
     {Operation::kPing, "ping", Right::kNone, false, false},
 };
 
-// A named pair of quorums.
+// A consistency level: a named pair of write and read quorums.
 struct Consistency {
   const char* name;
   uint8_t write_quorum, read_quorum;
@@ -113,13 +114,13 @@ constexpr const char* to_string(BucketType type) { return row_of(type).name; }
 constexpr const char* to_string(Operation operation) { return row_of(operation).name; }
 constexpr bool mutates(Operation operation) { return row_of(operation).mutates; }
 
-// The row with that name; nullptr if there is none.
+// Return the row with this name, or nullptr.
 const BucketTypeRow* find_bucket_type(std::string_view name);
 const Consistency* find_consistency(std::string_view name);
 
 std::vector<std::string> bucket_type_names();
 std::vector<std::string> consistency_names();
-// "must be a, b or c".
+// Returns "must be a, b or c", for error messages.
 std::string must_be_one_of(const std::vector<std::string>& names);
 
 }  // namespace vordb

@@ -7,14 +7,14 @@
 namespace vordb::operations_test {
 namespace {
 
-TEST_CASE("operations: a name leads to the row that has it, and no other name to any") {
+TEST_CASE("operations: rows are found by their exact name only") {
   for (const BucketTypeRow& row : kBucketTypes) CHECK(find_bucket_type(row.name) == &row);
   for (const Consistency& row : kConsistencies) CHECK(find_consistency(row.name) == &row);
   for (const char* name : {"", "LWW", "lww ", "set"}) CHECK(find_bucket_type(name) == nullptr);
   CHECK(find_consistency("strong") == nullptr);
 }
 
-TEST_CASE("operations: what a type is read and written with belongs to it") {
+TEST_CASE("operations: the read and write operations of a bucket type belong to that type") {
   for (const BucketTypeRow& row : kBucketTypes) {
     CHECK(row_of(row.read).type == row.type);
     CHECK(row_of(row.write).type == row.type);
@@ -23,13 +23,13 @@ TEST_CASE("operations: what a type is read and written with belongs to it") {
   }
 }
 
-TEST_CASE("operations: no two have one name") {
+TEST_CASE("operations: names are unique") {
   std::set<std::string> names;
   for (const OperationRow& row : kOperationTable) names.insert(row.name);
   CHECK(names.size() == size_t(kOperations));
 }
 
-TEST_CASE("operations: what may be chosen is told in one sentence") {
+TEST_CASE("operations: must_be_one_of lists the allowed values") {
   CHECK(must_be_one_of(bucket_type_names()) == "must be lww, orswot or pn_counter");
   CHECK(must_be_one_of(consistency_names()) == "must be eventual, session, consistent or paranoid");
   CHECK(must_be_one_of({"one"}) == "must be one");

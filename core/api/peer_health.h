@@ -10,7 +10,7 @@
 
 namespace vordb {
 
-// Membership -> every shard. All lists are ascending.
+// Membership -> every shard. All lists are sorted.
 struct PeersSuspected {
   using Link = std::pair<NodeNumber, NodeNumber>;  // the lower number first
 
@@ -21,7 +21,7 @@ struct PeersSuspected {
   std::vector<NodeNumber> blocked;
   // Expected to respond late: they are starting, or their disk was slow recently.
   std::vector<NodeNumber> slow;
-  // Pairs of members that are not suspected, of which at least one cannot reach the other.
+  // Pairs of unsuspected members in which at least one cannot reach the other.
   std::vector<Link> broken_links;
 
   bool is_suspected(NodeNumber node) const {

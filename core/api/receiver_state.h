@@ -1,5 +1,6 @@
-// The state of a message's receiver, as far as its reaction depends on it. Each actor reports its
-// own state without changing anything; core/wire/message_table.h lists the reactions.
+// Classifies the state of an actor at the time it receives a message, as far as the state affects
+// how the message is handled. Computing the state has no side effects. core/wire/message_table.h
+// lists the handling of each message type in each state.
 #pragma once
 
 #include <cstddef>
@@ -8,42 +9,42 @@
 namespace vordb {
 
 enum class ReceiverState : uint8_t {
-  // ---- by the message and its sender alone: the message does not reach the actor
-  kIllFormed,         // breaks a rule of the schema, or names another sender than its envelope
-  kFromSelf,          // carries this node's own number, or none where only members may send
-  kMisplaced,         // is for a placement or a shard that no node of this cluster has
-  kHeld,              // this node has just started and serves nothing yet
-  kNoCluster,         // this node is in no cluster yet
-  kForeign,           // is of another cluster
-  kMisaddressed,      // was sent to another member, which this node's address belonged to before
-  kNoMember,          // the sender is no member (any more) of this node's configuration
-  kUnknownSender,     // of membership: the sender is not even a removed member there
-  kUnfollowedSender,  // is of a life of its sender that this node does not follow
-  kUnrelatedSender,   // of a vnode: the sender neither holds data of the placement nor is to
-  kRetiredSender,     // of a vnode: a newer life of the sender is known
-  kNamesFuture,       // of a vnode: names dots of the receiver that it has not issued yet (D7)
+  // ---- determined before dispatch: the message does not reach the actor
+  kIllFormed,  // violates the schema, or its sender differs from the envelope's
+  kFromSelf,  // from this node's own number, or from none where a member is required
+  kMisplaced,  // for a placement or shard that does not exist in this cluster
+  kHeld,  // this node has just started and is not serving yet
+  kNoCluster,  // this node is not in a cluster yet
+  kForeign,  // from another cluster
+  kMisaddressed,  // for another member, which previously had this node's address
+  kNoMember,  // the sender is not a member in this node's configuration
+  kUnknownSender,  // membership: the sender is not even a removed member
+  kUnfollowedSender,  // from a start of the sender that this node has not accepted
+  kUnrelatedSender,  // vnode: the sender has no role in the placement
+  kRetiredSender,  // vnode: a newer generation of the sender is known
+  kNamesFuture,  // vnode: refers to dots that the receiver has not issued yet (D7)
 
-  // ---- a vnode
+  // ---- vnode states
   kAbsent,      // no vnode, and this node does not serve the placement
-  kUnmade,      // no vnode yet
-  kDropped,     // all data was handed over and erased
-  kDropping,    // the batch that erases the data is on its way
-  kCorrupt,     // has met damage
-  kSuperseded,  // a newer life of this very vnode is known
-  kUnfenced,    // does not know yet which lives are retired (D8)
-  kDraining,    // no owner any more: hands over its data
-  kUncalled,    // no owner any more, and no owner waits for its data
-  kReceiving,   // an owner to be
-  kCounting,    // an owner to be that counts for the move (C19)
-  kIncomplete,  // an owner that lacks data which it must hold before others may take from it
+  kUnmade,  // the vnode has not been created yet
+  kDropped,  // all data was handed off and erased
+  kDropping,  // the batch that erases the data is in flight
+  kCorrupt,  // has detected corruption
+  kSuperseded,  // a newer generation of this vnode is known
+  kUnfenced,  // has not yet learned which generations are retired (D8)
+  kDraining,  // a former owner that is handing off its data
+  kUncalled,  // a former owner whose data no owner is waiting for
+  kReceiving,  // a pending owner
+  kCounting,  // a pending owner that is caught up (C19)
+  kIncomplete,  // an owner that lacks data and cannot yet be a source for others
   kOwner,
-  kShard,  // all vnodes of the shard at once
+  kShard,  // the message is for all vnodes of the shard
 
-  // ---- a coordinator: what the operation that the message names waits for
-  kNoOperation,     // the operation has ended, or is of an earlier life
-  kLocalOperation,  // the answer of an actor of this node
-  kListing,         // keys of one partition
-  kAsking,          // coordinator::Stage, from here on
+  // ---- coordinator states: the stage of the operation that the message refers to
+  kNoOperation,  // the operation has ended, or belongs to an earlier start
+  kLocalOperation,  // waits for a reply from a local actor
+  kListing,  // waits for the keys of one partition
+  kAsking,  // this and the following values mirror coordinator::Stage
   kGathering,
   kRepairingOwner,
   kWaiting,
@@ -51,13 +52,13 @@ enum class ReceiverState : uint8_t {
   kCollecting,
   kWritingBack,
 
-  // ---- membership
-  kSeeking,     // in no cluster: asks to be admitted
-  kFounding,    // in no cluster: founds one with the listed members
-  kStoring,     // the configuration that makes it a member is on its way to the disk
-  kMovingOver,  // alone in its cluster, and told by an operator to join another one
-  kRenewing,    // its disk is an older copy: asks to be admitted anew
-  kJoining,     // a member with this status, from here on
+  // ---- membership states
+  kSeeking,  // not in a cluster: requesting admission
+  kFounding,  // not in a cluster: bootstrapping one with the initial members
+  kStoring,  // persisting the configuration that admits it
+  kMovingOver,  // a single-node cluster that an operator has ordered to join another
+  kRenewing,  // its disk is a stale clone: requesting admission as a new member
+  kJoining,  // this and the following values: a member with that status
   kUp,
   kLeaving,
   kDown,
@@ -65,7 +66,7 @@ enum class ReceiverState : uint8_t {
 };
 inline constexpr size_t kReceiverStates = size_t(ReceiverState::kRemoved) + 1;
 
-// For example "retired sender".
+// Returns a name such as "retired sender".
 const char* to_string(ReceiverState state);
 
 }  // namespace vordb

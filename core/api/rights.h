@@ -1,38 +1,38 @@
-// Who makes a request, and the right that it needs.
+// User IDs, and the rights (permissions) that operations require.
 #pragma once
 
 #include <cstdint>
 
 namespace vordb {
 
-// Configurations hold these numbers, so a new one comes last.
+// These values are stored in the configuration. Add new ones at the end.
 enum class Right : uint8_t {
-  kNone,     // anybody has it, also without authentication
-  kRead,     // keys of a bucket
+  kNone,  // no right is required, not even authentication
+  kRead,  // read the keys of a bucket
   kWrite,    // does not include kRead
-  kBuckets,  // to create and delete a bucket
-  kMonitor,  // metrics, status, and the settings of all buckets
+  kBuckets,  // create and delete buckets
+  kMonitor,  // read metrics, status and the settings of all buckets
   kAdmin,    // includes all others
 };
 
-// As a grant spells it.
+// Returns the name used in grants.
 constexpr const char* to_string(Right right) {
   constexpr const char* kNames[] = {"none", "read", "write", "buckets", "monitor", "admin"};
   return kNames[uint8_t(right)];
 }
 
-// Whether the right is granted for buckets, not for the whole cluster.
+// Whether the right is granted per bucket rather than for the whole cluster.
 constexpr bool is_of_bucket(Right right) {
   return right == Right::kRead || right == Right::kWrite || right == Right::kBuckets;
 }
 
-// The epoch of the configuration entry that created a user. Never reused within a cluster; in
-// another cluster the same number is another user.
+// The epoch of the configuration entry that created the user. An ID is never reused within a
+// cluster, and has no meaning in another cluster.
 using UserId = uint64_t;
-// The built-in administrator, and every client of a node without authentication. Needs no
-// configuration.
+// The built-in administrator, which is not stored in the configuration. If authentication is
+// disabled, every client is this user.
 inline constexpr UserId kAdminUser = 0;
-// Has no right.
+// A user without any rights.
 inline constexpr UserId kNoUser = 1;
 
 }  // namespace vordb

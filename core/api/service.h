@@ -1,4 +1,5 @@
-// How far a node serves its clients and the other nodes. Membership decides it for all shards.
+// The service level of a node: which requests it accepts from clients and peers. Membership sets it
+// for all shards.
 #pragma once
 
 #include <cstdint>
@@ -6,15 +7,15 @@
 namespace vordb {
 
 enum class Service : uint8_t {
-  // After a start, until the other members have confirmed that they know this node's new
-  // incarnation (core/cluster/recognition.h). Requests wait for that.
+  // The node has started, and the other members have not yet accepted this start (C24). Requests
+  // are held until they do.
   kHeld,
-  kWaiting,  // The same, but it has taken long: requests are refused.
+  kWaiting,  // like kHeld, but it has taken too long: requests are rejected
   kFull,
-  kReading,  // no mutations: the node may give up its data to join another cluster
-  kNothing,  // the disk's data is given up: no vnode lives until the node is another member
-  kCopy,     // the disk is a copy of one that serves elsewhere, or has served since
-  // Like kWaiting, because the node's hybrid time is ahead of the other members' (C35).
+  kReading,  // the node may be about to discard its data to join another cluster
+  kNothing,  // the data was discarded: no vnodes until the node rejoins as a new member
+  kCopy,  // the disk is a clone of one that is serving elsewhere, or has served since
+  // Like kUnconfirmed, because the node's HLC is too far ahead of the other members' (C35).
   kQuarantined,
 };
 
@@ -22,7 +23,6 @@ inline bool is_held(Service service) {
   return service == Service::kHeld || service == Service::kWaiting ||
          service == Service::kQuarantined;
 }
-// Whether the node has no vnodes.
 inline bool is_without_vnodes(Service service) {
   return service == Service::kNothing || service == Service::kCopy;
 }

@@ -25,9 +25,9 @@ absl::Status unknown_right(const std::string& which) {
 absl::Status check_pattern(std::string_view pattern) {
   if (pattern.ends_with('*')) pattern.remove_suffix(1);
   if (pattern.find('*') != std::string_view::npos)
-    return absl::InvalidArgumentError("* stands only at the end of a grant, as in read:cart*");
+    return absl::InvalidArgumentError("* is allowed only at the end of a grant, as in read:cart*");
   if (pattern.size() > kBucketNameBytesMax || !is_utf8(pattern))
-    return absl::InvalidArgumentError("a grant's bucket or prefix is at most 64 bytes of UTF-8");
+    return absl::InvalidArgumentError("a grant's bucket or prefix must be at most 64 bytes of UTF-8");
   return absl::OkStatus();
 }
 
@@ -45,12 +45,12 @@ absl::Status check_grant(const Grant& grant) {
     known |= bit_of(right);
     const char* name = to_string(right);
     if (is_of_bucket(right) && grant.pattern.empty()) {
-      return absl::InvalidArgumentError(absl::StrCat(name, " needs a bucket or a prefix: ", name,
+      return absl::InvalidArgumentError(absl::StrCat(name, " requires a bucket or a prefix: ", name,
                                                      ":cart, ", name, ":cart* or ", name, ":*"));
     }
     if (!is_of_bucket(right) && !grant.pattern.empty()) {
       return absl::InvalidArgumentError(
-          absl::StrCat(name, " takes no bucket: make it a grant of its own, ", name));
+          absl::StrCat(name, " does not take a bucket; use a separate grant: ", name));
     }
   }
   if (known == 0 || known != grant.rights) return unknown_right("a grant's right");
@@ -66,13 +66,13 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
     const Right* right = std::find_if(std::begin(kGrantable), std::end(kGrantable),
                                       [&](Right each) { return name == to_string(each); });
     if (right == std::end(kGrantable))
-      return unknown_right(absl::StrCat("'", name, "' is no right: it"));
+      return unknown_right(absl::StrCat("'", name, "' is not a right: it"));
     grant.rights |= bit_of(*right);
   }
   if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;
-  // "admin:$BUCKET" with an empty variable must not make an administrator.
+  // "admin:$BUCKET" with an empty variable must not grant admin rights.
   if (colon != std::string_view::npos && grant.pattern.empty())
-    return absl::InvalidArgumentError(absl::StrCat(to_string(grant), " takes no colon"));
+    return absl::InvalidArgumentError(absl::StrCat(to_string(grant), " must not be followed by a colon"));
   return grant;
 }
 

@@ -1,4 +1,4 @@
-// Users, their grants, and an operator's changes of them, as plain values.
+// Value types for access control: users, their grants, and changes to them.
 #pragma once
 
 #include <cstddef>
@@ -13,18 +13,19 @@
 
 namespace vordb {
 
-// The name of kAdminUser, which no configuration holds.
+// The name of kAdminUser, which is not stored in the configuration.
 inline constexpr std::string_view kAdminName = "admin";
-// If a user has this name, clients without credentials are that user.
+// If a user with this name exists, clients without credentials act as that user.
 inline constexpr std::string_view kAnonymousName = "anonymous";
 
 inline constexpr size_t kSecretHashBytes = 32;
 
 constexpr uint32_t bit_of(Right right) { return 1u << uint8_t(right); }
 
+// A set of rights on the buckets that match a pattern, or on the cluster.
 struct Grant {
-  uint32_t rights = 0;  // bit_of() each
-  // A bucket's name, or a prefix of names and then '*'. Empty with monitor and admin.
+  uint32_t rights = 0;  // a mask of bit_of() values
+  // A bucket name, or a name prefix followed by '*'. Empty for monitor and admin.
   std::string pattern;
 
   bool gives(Right right) const { return (rights & bit_of(right)) != 0; }
@@ -33,29 +34,32 @@ struct Grant {
   VORDB_FIELDS(Grant, rights, pattern)
 };
 
-// From "read,write:cart*", "read:catalogue", "monitor". InvalidArgument says what would be right.
+// Parses a grant such as "read,write:cart*", "read:catalogue" or "monitor". Returns InvalidArgument
+// if the text is malformed.
 absl::StatusOr<Grant> parse_grant(std::string_view text);
-// Whether parse_grant() could have made the grant.
+// Returns InvalidArgument unless parse_grant() could have produced the grant.
 absl::Status check_grant(const Grant& grant);
 std::string to_string(const Grant& grant);
 
 struct User {
   UserId id = kNoUser;
   std::string name;
-  // SHA-256 of the secret; during a rotation the old one and then the new one. Anonymous has none.
+  // SHA-256 of the secret. During a rotation: the old hash, then the new one. Empty for the
+  // anonymous user.
   std::vector<std::string> secret_hashes;
-  std::vector<Grant> grants;  // one a pattern, ascending by it
+  std::vector<Grant> grants;  // one per pattern, sorted by pattern
   bool operator==(const User&) const = default;
   VORDB_FIELDS(User, id, name, secret_hashes, grants)
 };
 
+// An operator's change to one user. The comment on each kind lists the fields that it uses.
 struct UserChange {
   enum class Kind : uint8_t {
     kCreate,          // secret_hash, grants
     kGrant,           // grants
-    kRevoke,          // grants: each takes rights from the user's grant with the same pattern
-    kRotate,          // secret_hash: valid beside the old one
-    kFinishRotation,  // the old secret ends
+    kRevoke,  // grants: each removes rights from the user's grant with the same pattern
+    kRotate,  // secret_hash: valid in addition to the old one
+    kFinishRotation,  // invalidates the old secret
     kDelete,
   };
   Kind kind = Kind::kCreate;
@@ -65,7 +69,8 @@ struct UserChange {
   VORDB_FIELDS(UserChange, kind, name, secret_hash, grants)
 };
 
-// What a client shows. Only its connection sees the secret: requests carry a UserId.
+// The credentials that a client presents. Only the connection sees the secret; requests carry a
+// UserId.
 struct Credentials {
   std::string user, secret;
 };

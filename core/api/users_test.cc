@@ -7,23 +7,23 @@
 namespace vordb::users_test {
 namespace {
 
-TEST_CASE("grants: each is written as it is read") {
+TEST_CASE("grants: parsing and formatting round-trip") {
   for (const char* text : {"read,write:cart*", "read:catalogue", "buckets:tmp*", "read:*",
                            "monitor", "admin", "monitor,admin", "write:a:b,c"})
     CHECK(to_string(parse_grant(text).value()) == text);
   CHECK(to_string(parse_grant("write,read,read:a").value()) == "read,write:a");
 }
 
-TEST_CASE("grants: an error says what would be right") {
+TEST_CASE("grants: parse errors explain the valid syntax") {
   const std::pair<std::string, const char*> cases[] = {
       {"", "must be read, write, buckets, monitor or admin"},
-      {"reed:a", "'reed' is no right"},
-      {"none", "'none' is no right"},
-      {"read,:a", "'' is no right"},
+      {"reed:a", "'reed' is not a right"},
+      {"none", "'none' is not a right"},
+      {"read,:a", "'' is not a right"},
       {"read", "read:cart*"},
-      {"buckets:", "needs a bucket"},
-      {"read,admin:a", "admin takes no bucket"},
-      {"admin:", "takes no colon"},
+      {"buckets:", "requires a bucket"},
+      {"read,admin:a", "admin does not take a bucket"},
+      {"admin:", "must not be followed by a colon"},
       {"read:a*b", "only at the end"},
       {"read:\xff", "UTF-8"},
       {"read:" + std::string(65, 'a'), "64 bytes"}};
@@ -34,7 +34,7 @@ TEST_CASE("grants: an error says what would be right") {
   for (const uint32_t rights : {0u, 1u, 3u, 66u}) CHECK_FALSE(check_grant({rights, "a"}).ok());
 }
 
-TEST_CASE("grants: only a star makes a prefix") {
+TEST_CASE("grants: only a trailing star makes a pattern a prefix") {
   CHECK(parse_grant("read:cart")->covers("cart"));
   CHECK_FALSE(parse_grant("read:cart")->covers("carts"));
   CHECK(parse_grant("read:cart*")->covers("cart"));

@@ -67,7 +67,7 @@ TEST_CASE("three nodes are upgraded one by one under load, and nothing acknowled
   cluster.node(3).signal(SIGTERM);
   CHECK(cluster.node(3).wait() == 0);
   CHECK(has(refused_start(cluster.node(3)),
-            "the cluster has switched on users, which this node's program does not have"));
+            "the cluster has enabled users, which this node's version does not support"));
   cluster.start(3);
   cluster.settle({1, 2, 3});
 }
@@ -84,7 +84,7 @@ TEST_CASE("a node of the former version cannot join a cluster that has gone on, 
       "POST", "/admin/join", R"({"seed_node":")" + cluster.node(1).cluster_address() + R"("})",
       40000);
   CHECK(answer.status == 409);
-  CHECK_MESSAGE(has(answer.body, "has switched on users"), answer.body);
+  CHECK_MESSAGE(has(answer.body, "has enabled users"), answer.body);
 }
 
 }  // namespace

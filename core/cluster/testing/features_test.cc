@@ -108,7 +108,7 @@ TEST_CASE("features: a joiner that lacks what is on is refused by its name") {
   const size_t old = add(lab, "old", kSome);
   lab.run_ms(5'000);
   CHECK(lab.used(0).members.size() == 2);
-  CHECK(warned(lab, old, "has switched on later, which this node's program does not have"));
+  CHECK(warned(lab, old, "has enabled later, which this node's version does not support"));
   restart(lab, old, kNew);
   REQUIRE(lab.run_until(30'000, [&] { return lab.nodes[old]->status() == MemberStatus::kUp; }));
 }
@@ -122,8 +122,7 @@ TEST_CASE("features: a member that comes back without what is on does not start"
   Env env{*node.interfaces, *node.interfaces, *node.interfaces, *node.interfaces, *node.interfaces};
   const absl::StatusOr<StartState> started = start_node(0, node.options, env);
   CHECK(started.status().message() ==
-        "the cluster has switched on later, which this node's program does not have: start a "
-        "program that has it");
+        "the cluster has enabled later, which this node's version does not support; upgrade VorDB");
 }
 
 // The member was the last to have the feature, went away, and came back with the older program.
@@ -141,7 +140,7 @@ TEST_CASE("features: a member that hears of one that it lacks says so and goes n
   REQUIRE(lab.used(2).features_on == kSome);
   lab.run_ms(15'000);
   CHECK(lab.used(2).epoch == before);
-  CHECK(warned(lab, 2, "has switched on later"));
+  CHECK(warned(lab, 2, "has enabled later"));
   CHECK(lab.used(0).features_on == kNew);
 }
 
