@@ -1,5 +1,5 @@
-// An atomic write batch for the disk: the writes become durable as a whole or not at all. The batch
-// is one flat buffer: building it costs appends, and reading it back costs no copies.
+// An atomic write batch: either all of its writes become durable or none does. The batch is a
+// single flat buffer, so adding a write is an append and iteration copies nothing.
 #pragma once
 
 #include <algorithm>
@@ -13,24 +13,23 @@
 
 namespace vordb {
 
-// A column family of the disk. 0 holds the node's own records and the states of its vnodes; the
-// others hold data.
+// A column family. Family 0 holds the node's own records and vnode metadata; the others hold data.
 using Family = uint16_t;
 inline constexpr Family kMetaFamily = 0;
 
 class Batch {
  public:
   enum class Kind : uint8_t { kPut, kDelete, kDeleteRange };
-  // Every key of a data family lies between these: its first byte is a replication factor.
+  // Bounds of all keys in a data family, whose first byte is a replication factor.
   static constexpr std::string_view kFamilyBegin{"\0", 1};
   static constexpr std::string_view kFamilyEnd{"\xff", 1};
 
-  // Views into the batch; valid until it changes.
+  // The views point into the batch and are valid until it is modified.
   struct Write {
     Kind kind;
     Family family;
     std::string_view key;
-    std::string_view value;  // of a kDeleteRange: the end of the range, not included
+    std::string_view value;  // for kDeleteRange: the exclusive end of the range
 
     bool erases_family() const {
       return kind == Kind::kDeleteRange && key == kFamilyBegin && value == kFamilyEnd;
@@ -44,8 +43,8 @@ class Batch {
   void erase_range(Family family, std::string_view begin, std::string_view end) {
     append(Kind::kDeleteRange, family, begin, end);
   }
-  // Erases all that the family holds, damaged records included. Callers write nothing to the family
-  // until the batch is durable.
+  // Erases all records of the family, including corrupt ones. The caller must not write to the
+  // family until the batch is durable.
   void erase_family(Family family) { erase_range(family, kFamilyBegin, kFamilyEnd); }
   void append(const Batch& other) {
     rep_ += other.rep_;
@@ -61,7 +60,7 @@ class Batch {
     writes_ = 0;
   }
 
-  // Calls visit(Write) for each write in the order in which it was added.
+  // Calls visit(Write) for each write, in insertion order.
   template <typename Visitor>
   void for_each(Visitor&& visit) const {
     const char* at = rep_.data();
@@ -71,7 +70,7 @@ class Batch {
       std::memcpy(&header, at, sizeof header);
       at += sizeof header;
       VORDB_ASSERT(size_t(end - at) >= size_t{header.key_bytes} + header.value_bytes,
-                   "a batch is whole");
+                   "truncated write in batch");
       visit(Write{Kind(header.kind), header.family, std::string_view(at, header.key_bytes),
                   std::string_view(at + header.key_bytes, header.value_bytes)});
       at += size_t{header.key_bytes} + header.value_bytes;
@@ -90,7 +89,7 @@ class Batch {
 
   void append(Kind kind, Family family, std::string_view key, std::string_view value) {
     const Header header{uint32_t(value.size()), uint32_t(key.size()), family, uint16_t(kind)};
-    // The buffer grows at most once for a write.
+    // Reserve first, so that a write reallocates at most once.
     const size_t bytes = rep_.size() + sizeof header + key.size() + value.size();
     if (bytes > rep_.capacity()) rep_.reserve(std::max(bytes, 2 * rep_.capacity()));
     rep_.append(reinterpret_cast<const char*>(&header), sizeof header);

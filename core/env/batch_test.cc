@@ -1,4 +1,4 @@
-// Batches: writes in order, as they were given.
+// Tests of Batch.
 #include "core/env/batch.h"
 
 #include <string>
@@ -30,7 +30,7 @@ std::vector<Seen> writes_of(const Batch& batch) {
 
 }  // namespace
 
-TEST_CASE("batch: shows its writes in the order in which they came") {
+TEST_CASE("batch: writes are visited in insertion order") {
   Batch batch;
   CHECK(batch.empty());
   CHECK(writes_of(batch).empty());
@@ -50,7 +50,7 @@ TEST_CASE("batch: shows its writes in the order in which they came") {
                             });
 }
 
-TEST_CASE("batch: appending another adds its writes behind") {
+TEST_CASE("batch: appending a batch adds its writes at the end") {
   Batch first;
   first.put(1, "a", "1");
   Batch second;
@@ -68,7 +68,7 @@ TEST_CASE("batch: appending another adds its writes behind") {
   CHECK(first == same);
 }
 
-TEST_CASE("batch: cleared, it is as new") {
+TEST_CASE("batch: a cleared batch equals a new one") {
   Batch batch;
   batch.put(1, "a", "1");
   batch.clear();

@@ -1,22 +1,23 @@
-// Fault points ("sites") in the node's logic, where something rare but always allowed may happen: a
-// cache forgets, a page has one record, a message is sent twice or treated as lost, work is
-// postponed. In production none of it is injected. The simulator injects some of it in each run,
-// which finds code that depends on the usual course of things.
+// Fault points ("sites"): places in the node's logic where the simulator can force rare but legal
+// behavior, such as a cache miss, a page of one record, a duplicated or dropped message, or
+// postponed work. Each simulation run enables some of them, which exposes code that depends on the
+// common case. They never fire in production.
 //
-// The technique and its name come from FoundationDB's simulation.
+// The technique and the name "buggify" come from FoundationDB.
 #pragma once
 
 #include <cstdint>
 
 namespace vordb {
 
-// Each kind of actor has its fault points in a header of its own, such as core/env/vnode_sites.h: a
-// new one recompiles only code that has fault points of that kind.
+// Each kind of actor defines its fault points in its own header, such as core/env/vnode_sites.h, so
+// that adding one recompiles only that actor's code.
 enum class VnodeSite : uint8_t;
 enum class ShardSite : uint8_t;
 enum class CoordinatorSite : uint8_t;
 enum class MembershipSite : uint8_t;
 
+// A fault point of any kind of actor.
 struct Site {
   enum class Of : uint8_t { kVnode, kShard, kCoordinator, kMembership };
 
@@ -33,7 +34,7 @@ struct Site {
 class Buggify {
  public:
   virtual ~Buggify() = default;
-  // Whether the rare event happens this time.
+  // Returns whether the fault point fires this time.
   virtual bool strikes(Site site) = 0;
 };
 

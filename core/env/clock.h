@@ -1,4 +1,4 @@
-// The interface to time. One clock belongs to one shard and is called by its thread only.
+// The interface to time. Each Clock belongs to one shard and is called only by its thread.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +11,10 @@ class Clock {
  public:
   virtual ~Clock() = default;
 
-  // Wall time in milliseconds of the Unix epoch. May jump in either direction at any moment.
+  // Wall time in milliseconds since the Unix epoch. May jump in either direction at any time.
   virtual uint64_t wall_ms() = 0;
 
-  // Time since some fixed moment, in microseconds. Never runs backwards while the process lives.
+  // Microseconds since an arbitrary origin. Never decreases within a process.
   virtual uint64_t monotonic_us() = 0;
 
   Instant now() { return {wall_ms(), monotonic_us()}; }

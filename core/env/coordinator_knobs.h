@@ -6,15 +6,15 @@
 namespace vordb {
 
 struct CoordinatorKnobs {
-  uint64_t keys_ahead_max = 16;         // partitions that a listing asks at once
-  uint64_t keys_patience_us = 300'000;  // then another owner is asked for a listing's part
-  uint64_t read_patience_us = 300'000;  // then another owner is asked to read
-  uint64_t rounds_max = 3;              // then the client gets the error
-  uint64_t troubled_us = 1'000'000;     // a node asks itself last for so long, after it has refused
-  uint64_t retry_us = 250'000;          // until silent owners are asked again
-  uint64_t retry_max_us = 1'000'000;    // the wait doubles up to this
-  uint64_t retries_per_tick = 16;       // the retry budget's share that does not depend on the load
-  uint64_t queue_timeout_us = 1'000'000;  // a request that waits longer for admission is rejected
+  uint64_t keys_ahead_max = 16;  // partitions that a key listing queries concurrently
+  uint64_t keys_patience_us = 300'000;  // until a key listing tries another replica
+  uint64_t read_patience_us = 300'000;  // until an R=1 read tries another replica
+  uint64_t rounds_max = 3;  // retry rounds after all replicas reject a request
+  uint64_t troubled_us = 1'000'000;  // other replicas are preferred after a local rejection
+  uint64_t retry_us = 250'000;  // initial retry delay
+  uint64_t retry_max_us = 1'000'000;  // the retry delay doubles up to this
+  uint64_t retries_per_tick = 16;  // load-independent refill of the retry budget
+  uint64_t queue_timeout_us = 1'000'000;  // maximum wait for admission
   bool operator==(const CoordinatorKnobs&) const = default;
 };
 

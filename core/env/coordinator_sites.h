@@ -10,12 +10,12 @@ enum class CoordinatorSite : uint8_t {
   kReadsTwice,
   kIgnoresAnswer,
   kIgnoresAck,
-  kWaitsForNobody,  // owners are asked again at once
+  kWaitsForNobody,  // retries have no delay
   kRepairsNothing,
-  kMutatesTwice,  // a request to another node goes twice
+  kMutatesTwice,  // a mutation for another node is sent twice
   kListsOneByOne,
   kListAsksNext,
-  kGathersAgain,
+  kGathersAgain,  // a pending repair or write-back repeats the quorum read
 };
 
 }  // namespace vordb

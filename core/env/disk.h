@@ -1,14 +1,14 @@
 // The interface to durable storage: an ordered map of bytes in column families, with atomic
 // batches.
 //
-// One Disk belongs to one shard and is called by its thread only; an operation that completes later
-// arrives as a DiskEvent at that shard. What is committed on one shard's Disk can be read through
-// the Disk of another shard of the same node.
+// Each Disk belongs to one shard and is called only by its thread. An asynchronous operation
+// completes with a DiskEvent on that shard. Data committed through one shard's Disk can be read
+// through the Disk of another shard of the same node.
 //
 // Guarantees. A batch is durable as a whole or not at all, and batches of one shard become durable
-// in the order of commit(). No read shows a batch before it is durable (in `buffered` mode: before
-// a kill -9 would keep it). A commit or sync that fails ends the process and is never retried. A
-// read never returns bytes that the disk knows to be damaged.
+// in the order of commit(). No read returns data of a batch before it is durable (in `buffered`
+// mode: before it would survive a kill -9). A failed commit or sync terminates the process and is
+// never retried. A read never returns bytes that are known to be corrupt.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@
 
 namespace vordb {
 
-// A consistent view of the disk that reads may name; 0 is "now".
+// Identifies a consistent view of the disk. 0 is the latest durable state.
 using SnapshotId = uint64_t;
 
 // Reads one key (end empty) or the records of [begin, end) in key order.
@@ -47,10 +47,10 @@ struct Record {
 };
 
 struct ReadResult {
-  // Not ok: DataLoss (damaged bytes) or Unavailable (an I/O error); then `records` is empty.
+  // On error, DataLoss (corruption) or Unavailable (an I/O error), and `records` is empty.
   absl::Status status;
   std::vector<Record> records;
-  bool more = false;  // a limit ended the read before the range did
+  bool more = false;  // a limit was reached before the end of the range
 };
 
 // The completion of an operation that `actor` started as `op`.
@@ -59,7 +59,7 @@ struct DiskEvent {
   Kind kind = Kind::kCommitted;
   ActorId actor;
   OpId op = 0;
-  ReadResult result;  // of a kRead
+  ReadResult result;  // for kRead
 };
 
 // The free space of the device, compared with the configured reserve. Deleting data needs some
@@ -67,7 +67,7 @@ struct DiskEvent {
 enum class FreeSpace : uint8_t {
   kEnough,
   kLow,     // less than the reserve: clients may not add data
-  kLittle,  // less than half of the reserve: only what frees space is written
+  kLittle,  // less than half of the reserve: only writes that free space are allowed
 };
 
 // The incomplete operations of a node's disk, over all shards.
@@ -93,18 +93,19 @@ class Disk {
   // Ends a turn: batches queued since the last call may now be written. Cheap if there are none.
   virtual void end_turn() = 0;
 
-  // The result at once if it needs no wait for the device; otherwise nullopt, and the event kRead
-  // brings the result.
+  // Returns the result at once if it does not require waiting for the device. Otherwise returns
+  // nullopt, and a kRead event delivers the result.
   virtual std::optional<ReadResult> read(ActorId actor, OpId op, const ReadRequest& request) = 0;
 
-  // The same, blocking. Only while a shard starts, before it serves.
+  // A blocking read. Allowed only during shard startup.
   virtual ReadResult read_at_start(const ReadRequest& request) = 0;
 
-  // Makes `batch` durable before it returns. Only while a shard starts, before it serves. After a
-  // failure the batch may or may not be on the disk, and the node must not serve.
+  // Makes `batch` durable before it returns. Allowed only during shard startup. After a failure the
+  // batch may or may not be on the disk, and the node must not serve.
   virtual absl::Status commit_at_start(const Batch& batch) = 0;
 
-  // A view of what is durable now. It costs space until it is closed; a restart closes it too.
+  // Opens a view of the current durable state. It occupies space until it is closed or the node
+  // restarts.
   virtual SnapshotId open_snapshot() = 0;
   virtual void close_snapshot(SnapshotId snapshot) = 0;
 
@@ -113,13 +114,13 @@ class Disk {
   // Never waits for the device. A disk that does not model time has no backlog.
   virtual DiskBacklog backlog() { return {}; }
 
-  // Whether the disk has met damage in some data family, on behalf of any reader, and the family
-  // was not erased since. Other reads may still be right.
+  // Whether any read has detected corruption in a data family that has not been erased since. Other
+  // reads may still succeed.
   virtual bool damaged() = 0;
 
-  // How far the node's disk has got: a number that grows with every batch that no crash can undo
-  // any more, and never falls on one disk, across starts. A disk that shows a lower number than
-  // before is therefore an older copy.
+  // A sequence number that grows with every batch that can no longer be lost in a crash. It never
+  // decreases on one disk, even across restarts, so a lower number than before identifies a stale
+  // clone.
   virtual uint64_t position() = 0;
 };
 

@@ -1,6 +1,6 @@
-// The interfaces through which core acts. Node logic sees time, the network, the disk, randomness
-// and telemetry through these five and through nothing else, so the same code runs in the simulator
-// and in production. The tuning constants come with them.
+// The environment of the node logic. Code in core/ accesses time, the network, the disk, randomness
+// and telemetry only through these five interfaces, so the same code runs in the deterministic
+// simulator and in production. Env also carries the tuning constants and fault points.
 #pragma once
 
 #include "core/env/buggify.h"
@@ -22,6 +22,7 @@ struct Env {
   Tuning knobs;
   Buggify* sites = nullptr;  // null in production
 
+  // Whether the fault point fires this time (core/env/buggify.h).
   bool buggify(Site site) const { return sites != nullptr && sites->strikes(site); }
 };
 

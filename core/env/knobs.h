@@ -1,7 +1,7 @@
-// The tuning constants of a node, which no operator sets: how much one step does, and how long an
-// actor waits before it asks again. Production uses these defaults. The simulator starts nodes with
-// other values, since no answer may depend on them: pages of one record, or timeouts that are
-// always too short, lead to the same data.
+// Knobs: internal tuning constants, such as batch sizes and retry delays, that operators cannot
+// set. Production uses the defaults. The simulator also runs nodes with extreme values, because
+// correctness must not depend on them: pages of one record, or timeouts that are always too short,
+// must produce the same data.
 #pragma once
 
 #include "core/env/coordinator_knobs.h"

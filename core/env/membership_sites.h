@@ -7,11 +7,11 @@ namespace vordb {
 
 enum class MembershipSite : uint8_t {
   kSkipsHeartbeat,
-  kTellsNews,  // the configuration, unasked
+  kTellsNews,  // sends the configuration unrequested
   kAsksForNews,
   kSuspects,
   kReportsMoves,
-  kMovesToNext,  // the next member gets the report on moves
+  kMovesToNext,  // the report on moves goes to the next member
   kProposesAtOnce,
   kGivesUpBallot,
   kRequestsTwice,

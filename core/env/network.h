@@ -1,9 +1,9 @@
-// The interface to other actors and to clients.
+// The interface for sending messages to other actors and replies to clients.
 //
-// One Network belongs to one shard and is called by its thread only. Messages to other nodes may be
-// lost, delayed, duplicated and reordered; between shards of one node they arrive once and in
-// order. No call blocks: a message that does not fit into the queue to a peer is dropped, and
-// anti-entropy repeats its content.
+// Each Network belongs to one shard and is called only by its thread. Messages to other nodes may
+// be lost, delayed, duplicated and reordered. Messages between shards of one node arrive exactly
+// once and in order. No call blocks: if the send queue to a peer is full, the message is dropped,
+// and anti-entropy repairs the loss.
 #pragma once
 
 #include <cstdint>
@@ -26,12 +26,13 @@ class PeerMessage;
 
 // This node's identity in the cluster, and the address of each member.
 struct Peers {
-  uint64_t cluster = 0;  // hash of the cluster's id; 0: the node is in none
+  uint64_t cluster = 0;  // hash of the cluster ID; 0: not in a cluster
   uint64_t epoch = 0;
   NodeNumber self = 0;
   uint64_t incarnation = 0;
-  uint64_t life = 0;  // of this start (core/cluster/lives.h)
-  // Removed members too: they are told that they were removed, and may still have data for others.
+  uint64_t life = 0;  // this process's start ID
+  // Includes removed members, which must be notified of their removal and may still have data to
+  // hand off.
   std::map<NodeNumber, std::string> addresses;
 };
 
@@ -39,27 +40,27 @@ class Network {
  public:
   virtual ~Network() = default;
 
-  // To another member. Dropped when no address of it is known.
+  // Sends to another member. The message is dropped if the member's address is unknown.
   virtual void send(NodeNumber to, const pb::PeerMessage& message) = 0;
-  // The same message to several members.
+  // Sends the same message to several members.
   virtual void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) {
     for (const NodeNumber node : to) send(node, message);
   }
 
-  // To the node that listens for peers at this host:port, such as a seed that is no member yet, or
-  // a joiner.
+  // Sends to a peer address (host:port), for nodes that are not members, such as a seed or a
+  // joining node.
   virtual void send_to(std::string_view address, const pb::PeerMessage& message) = 0;
 
-  // For all messages from now on.
+  // Sets the identity and addresses for all later messages.
   virtual void set_peers(const Peers& peers) = 0;
 
-  // To an actor of this node that lives on another shard.
+  // Sends to an actor on another shard of this node.
   virtual void send_local(Envelope&& envelope) = 0;
 
-  // To the client that sent the request `client`; exactly once for each request.
+  // Replies to the client request `client`. Must be called exactly once per request.
   virtual void reply(ClientId client, ClientReply&& reply) = 0;
 
-  // The result of an operator's change of the cluster; exactly once for each change, on shard 0.
+  // Replies to an operator's ClusterChange. Must be called exactly once per change, on shard 0.
   virtual void reply_to_operator(ClusterChangeReply&& reply) = 0;
 };
 

@@ -7,7 +7,7 @@ namespace vordb {
 
 enum class ShardSite : uint8_t {
   kDigestAnyway,
-  kReportsAgain,  // a shard, to membership
+  kReportsAgain,  // an unchanged report is sent to membership
   kReportsLater,
 };
 

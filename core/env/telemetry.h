@@ -1,5 +1,5 @@
-// The interface to metrics and logs. The dispatch layer calls it for every event; it never changes
-// what a node does.
+// The interface to metrics and logs. The dispatch layer calls it for every event. It never affects
+// a node's behavior.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +15,16 @@ class Telemetry {
  public:
   virtual ~Telemetry() = default;
 
-  // An event of this tag (its index in the actor's message table) reached an actor.
+  // Records that an actor received an event. `tag` is its index in the actor's message table.
   virtual void received(ActorKind actor, uint8_t tag) = 0;
-  // An actor sent a message of this tag.
+  // Records that an actor sent a message.
   virtual void sent(ActorKind actor, uint8_t tag) = 0;
-  // A field in the actor's table of fields changed. Only drivers that compare states report it.
+  // Records a change of a field in the actor's field table. Called only by drivers that compare
+  // states.
   virtual void transition(ActorKind actor, uint8_t field) = 0;
-  // An input broke a constraint of its schema: "Message.field rule".
+  // Records that an input violated a schema constraint, given as "Message.field rule".
   virtual void violated(std::string_view constraint) = 0;
-  // A message for the operator. `text` holds no user data.
+  // Logs a message for the operator. `text` must not contain user data.
   virtual void log(LogLevel level, std::string_view text) = 0;
 };
 

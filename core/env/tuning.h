@@ -1,5 +1,5 @@
-// The tuning constants of a node, by kind of actor: a new constant recompiles only code of that
-// kind.
+// References to a node's tuning constants (core/env/knobs.h), split by kind of actor so that adding
+// a constant recompiles only that actor's code.
 #pragma once
 
 namespace vordb {
@@ -10,10 +10,10 @@ struct ShardKnobs;
 struct MembershipKnobs;
 struct VnodeKnobs;
 
-extern const Knobs kDefaultKnobs;  // those of production
+extern const Knobs kDefaultKnobs;  // the production values
 
 struct Tuning {
-  // Refers to `knobs`, which must outlive it.
+  // `knobs` must outlive this object.
   Tuning(const Knobs& knobs = kDefaultKnobs);
 
   const CoordinatorKnobs& coordinator;

@@ -6,27 +6,27 @@
 namespace vordb {
 
 enum class VnodeSite : uint8_t {
-  // ---- what is read
+  // ---- reads
   kLoadsPastCache,  // a mutation loads its key from the disk
-  kReadsPastCache,  // so does a read
-  kKeepsNoLoad,     // what a mutation has loaded is not cached,
-  kKeepsNoRead,     // what a read has,
-  kKeepsNoWrite,    // or what has just been written
-  kStepOfOne,       // one entry of a key is removed in a batch
+  kReadsPastCache,  // a read loads its key from the disk
+  kKeepsNoLoad,  // a key loaded for a mutation is not cached
+  kKeepsNoRead,  // a key loaded for a read is not cached
+  kKeepsNoWrite,  // a key that was just written is not cached
+  kStepOfOne,  // a deletion removes one entry of the key per batch
   kListPageOfOne,
-  // ---- what is written and told
-  kWritesForNothing,  // a batch without a change
-  kRecordAgain,       // the vnode's record goes along, though it is the same
+  // ---- writes and replication
+  kWritesForNothing,  // a batch is committed without any change
+  kRecordAgain,  // the vnode's record is rewritten although it is unchanged
   kAnnouncesLater,
   kAnnouncesAgain,
   kAnnouncementAsks,
-  kAnswersTwice,   // a coordinator is told twice of its mutation,
-  kAcksTwice,      // or of what another owner holds;
-  kRefusesAck,     // or the coordinator is told that the owner does not hold it,
-  kDropsEarlyAck,  // or nothing
+  kAnswersTwice,  // the reply to a mutation is sent twice
+  kAcksTwice,  // an acknowledgement is sent twice
+  kRefusesAck,  // an acknowledgement is sent as a rejection
+  kDropsEarlyAck,  // an ack for a future placement version is rejected instead of deferred
   kDeltaTwice,
   kDeltaEndsEarly,
-  kGossipsInFlight,  // dots whose deltas are probably still in flight
+  kGossipsInFlight,  // gossips dots whose deltas are probably still in flight
   kCatchesUpEarly,
   kGossipsLater,
   kGossipOfOneDot,
@@ -34,15 +34,15 @@ enum class VnodeSite : uint8_t {
   kRefusesPush,
   kPushTwice,
   // ---- snapshots
-  kFetchEnds,  // a transfer that is being received is given up
+  kFetchEnds,  // an incoming transfer is abandoned
   kFetchesLater,
-  kFetchesAnyway,  // though the vnode's clock covers the peer's
+  kFetchesAnyway,  // although the vnode's clock covers the peer's
   kPullTwice,
   kPullsAtOnce,
   kGiverForgets,
   kGiverLosesPatience,
   kPartOfOne,
-  // ---- what runs by itself
+  // ---- background work
   kSweepsLater,
   kSweepPageOfOne,
   kForgetsLater,
@@ -50,14 +50,14 @@ enum class VnodeSite : uint8_t {
   kKeepsAnswer,
   kPurgesOutOfTurn,
   kPurgesLater,
-  kKeepsSpent,  // an entry that has no effect any more
+  kKeepsSpent,  // an entry that no longer has any effect is kept
   kStripsLater,
   kStripsOne,
   kScrubsNow,
   kScrubGivesUp,
   kScrubIncomparable,
   kHandsOverLater,
-  kDropsLater,  // the data that was handed over
+  kDropsLater,  // data that was handed off is erased later
   kStableLater,
   kTicksLater,
 };
