@@ -58,11 +58,11 @@ TEST_CASE("compiled laws: a rule that is broken does not compile") {
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "return flowed > wall ?", "return true ?",
        "a tick is behind the wall clock"},
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "(wall > last_ ? wall : last_)", "wall",
-       "the time runs backwards"},
+       "the clock runs backwards"},
       {"core/crdt/dot.h", "core/crdt/dot.h", "(creation & 0xffff) << 16", "(creation & 0xff) << 16",
        "later_lives_are_higher()"},
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "Hlc{last_.word + 1}", "last_",
-       "a tick is not above all that was ticked and observed"},
+       "a tick does not exceed all issued and observed timestamps"},
   };
   for (const Case& c : cases) {
     const std::string said = compile(c.source, c.header, c.right, c.wrong);

@@ -1,6 +1,6 @@
-// A causal past: the dots of one placement that a client has seen. Of each node it has all dots of
-// the lives below some life, and a clock of the later lives. The first part keeps it small however
-// often nodes restart.
+// A causal past: the set of dots of one placement that a client has observed. For each node, it
+// contains all dots of the generations below some bound, plus a clock for the later generations.
+// The bound keeps it small no matter how often nodes restart.
 #pragma once
 
 #include <utility>
@@ -17,7 +17,7 @@ class CausalPast {
   explicit CausalPast(VnodeClock clock) : clock_(std::move(clock)) {}
 
   const VnodeClock& clock() const { return clock_; }
-  // At most one for each node, sorted.
+  // The generation bounds: at most one per node, sorted.
   const std::vector<ReplicaId>& full_below() const { return full_below_; }
 
   bool contains(const Dot& dot) const;
@@ -25,7 +25,7 @@ class CausalPast {
 
   void add(const Dot& dot);
   void join(const CausalPast& other);
-  // Adds all dots of the lives below `life` of the same node.
+  // Adds all dots of the same node's generations below `replica`.
   void fill_below(const ReplicaId& life);
 
   bool operator==(const CausalPast&) const = default;
@@ -33,7 +33,7 @@ class CausalPast {
  private:
   bool is_full(const ReplicaId& life) const;
 
-  VnodeClock clock_;  // holds no life that is covered in full
+  VnodeClock clock_;  // omits generations that are fully covered
   std::vector<ReplicaId> full_below_;
   VORDB_FIELDS(CausalPast, clock_, full_below_)
 };

@@ -1,4 +1,4 @@
-// Causal pasts with early lives in full: what they contain and cover, and that they stay small.
+// Tests of CausalPast, in particular of fully covered generations.
 #include "core/crdt/causal_past.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@ constexpr ReplicaId life(uint64_t number, vordb::NodeNumber node = 1) { return {
 
 }  // namespace
 
-TEST_CASE("causal past: contains the dots of its clock and all of the lives that are full") {
+TEST_CASE("causal past: contains the dots of its clock and of fully covered generations") {
   CausalPast past = seen({{life(3), 1}, {life(3), 4}, {life(1, 2), 1}});
   CHECK(past.contains({life(3), 4}));
   CHECK_FALSE(past.contains({life(3), 2}));
@@ -28,7 +28,7 @@ TEST_CASE("causal past: contains the dots of its clock and all of the lives that
   CHECK_FALSE(past.contains({life(0, 3), 1}));
 }
 
-TEST_CASE("causal past: full lives leave the clock, and no smaller claim takes them back") {
+TEST_CASE("causal past: fully covered generations leave the clock, and the bound never decreases") {
   CausalPast past = seen({{life(1), 1}, {life(2), 1}, {life(3), 1}, {life(1, 2), 1}});
   past.fill_below(life(3));
   past.fill_below(life(2));
@@ -38,7 +38,7 @@ TEST_CASE("causal past: full lives leave the clock, and no smaller claim takes t
   CHECK(past.full_below() == std::vector<ReplicaId>{life(3)});
 }
 
-TEST_CASE("causal past: only who knows early lives in full covers that somebody does") {
+TEST_CASE("causal past: a generation bound is covered only by an equal or higher bound") {
   CausalPast full = seen({{life(5), 1}});
   full.fill_below(life(5));
   const CausalPast counted = seen({{life(4), 1}, {life(5), 1}});
@@ -50,11 +50,11 @@ TEST_CASE("causal past: only who knows early lives in full covers that somebody 
   CHECK_FALSE(full.covers(fuller));
   CHECK(full.covers(CausalPast{}));
   CHECK_FALSE(full.covers(seen({{life(5), 2}})));
-  // Dots of a full life do not hide the missing ones behind it.
+  // Dots of a fully covered generation do not mask missing dots that sort after them.
   CHECK_FALSE(full.covers(seen({{life(4), 1}, {life(1, 2), 1}})));
 }
 
-TEST_CASE("causal past: a join has seen what either has") {
+TEST_CASE("causal past: a join covers both operands and is commutative") {
   CausalPast one = seen({{life(2), 1}, {life(4), 2}, {life(1, 2), 3}});
   CausalPast other = seen({{life(4), 1}, {life(7, 2), 1}});
   other.fill_below(life(4));
@@ -69,7 +69,7 @@ TEST_CASE("causal past: a join has seen what either has") {
   CHECK(turned == joined);
 }
 
-TEST_CASE("causal past: a claim of dots without end is judged at once") {
+TEST_CASE("causal past: covering a huge range of dots is checked without enumerating them") {
   VnodeClock claimed;
   claimed.raise_base(life(2), kDotCounterMax);
   CausalPast past = seen({{life(3), 1}});

@@ -42,8 +42,8 @@ CounterShare counter_share(const Entry& entry) {
   if (!last) return {};
   const Payload& totals = last->payload;
   if (entry.baseline.birth != totals.birth) return {totals.p, totals.n};
-  // A baseline never passes totals that it has observed; a smaller total is an older state still on
-  // its way.
+  // A baseline never exceeds the totals that it observed. Smaller totals are an older state whose
+  // update is still in flight.
   return {totals.p - std::min(totals.p, entry.baseline.p),
           totals.n - std::min(totals.n, entry.baseline.n)};
 }

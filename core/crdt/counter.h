@@ -1,7 +1,11 @@
-// The counter type (pn_counter): one entry for each replica id, written by that replica alone, with
-// the cumulative totals of one birth. Every owner may reset it. A reset raises the baseline of the
-// totals that it observed, beside the dot and never inside its payload (D13): an increment that the
-// reset has not seen survives, and one that it has seen does not come back.
+// The PN-counter (pn_counter). It has one entry per replica ID, which holds cumulative totals of
+// increments (p) and decrements (n) that only this replica raises. Any owner may reset the counter
+// by raising each entry's baseline to the totals that it has observed. The baseline is stored
+// beside the dot, never in its payload (D13), so a concurrent increment survives the reset and an
+// observed one does not reappear.
+//
+// An entry that was dropped and is written again starts a new counter epoch, with totals from zero.
+// A baseline applies only to the totals of its own counter epoch.
 #pragma once
 
 #include <cstdint>
@@ -12,33 +16,32 @@
 
 namespace vordb::crdt {
 
-// The delta that raises the totals of `dot`'s own replica by (p, n); on a vacant entry it begins a
-// new birth.
+// Returns the delta that adds (p, n) to the totals of `dot`'s replica. If the entry has no live
+// dot, this starts a new counter epoch.
 Entry counter_raise(const Entry& current, const Dot& dot, Number p, Number n);
 
-// The delta of a reset of everything that `current` shows. It equals `current` if the reset changes
-// nothing and can be skipped.
+// Returns the delta that resets the totals in `current`. It equals `current` if the reset is a
+// no-op and can be skipped.
 Entry counter_reset(const Entry& current, Hlc hlc);
 
-// The totals that `current` shows beyond its baseline.
+// An entry's contribution to the counter: its totals minus its baseline.
 struct CounterShare {
   CounterTotal p = 0;
   CounterTotal n = 0;
 };
 CounterShare counter_share(const Entry& entry);
 
-// Whether the entry shows something that no reset has observed.
+// Whether the entry has increments or decrements that no reset has observed.
 inline bool counter_present(const Entry& entry) {
   const CounterShare share = counter_share(entry);
   return share.p != 0 || share.n != 0;
 }
 
-// Whether the entry may be dropped: all that it shows was reset, and every owner knows that
-// (`global_stable`).
+// Whether the entry is fully reset and every owner has merged the reset (`global_stable`).
 bool counter_spent(const Entry& entry, Hlc global_stable);
 
-// The sum of several entries' shares, exact. Reads saturate, increments that would leave int64 are
-// refused.
+// The exact sum of the shares of several entries. Reads saturate at the limits of int64, and
+// increments that would exceed them are rejected.
 class CounterSum {
  public:
   void add(const Entry& entry);
@@ -46,15 +49,15 @@ class CounterSum {
     sum_ += static_cast<__int128>(p) - static_cast<__int128>(n);
   }
   bool fits() const { return sum_ >= INT64_MIN && sum_ <= INT64_MAX; }
-  // The sum, or the limit of int64 that it exceeds.
+  // Returns the sum, clamped to the range of int64.
   int64_t saturated() const;
 
  private:
   __int128 sum_ = 0;
 };
 
-// The largest total: 2^33 of the largest increments, by one replica in one birth. The sum of any
-// 2^31 of them cannot overflow.
+// The largest total. It allows 2^33 maximal increments per replica and counter epoch, and the sum
+// of 2^31 such totals cannot overflow.
 inline constexpr CounterTotal kCounterTotalMax = (CounterTotal{1} << 96) - 1;
 
 }  // namespace vordb::crdt

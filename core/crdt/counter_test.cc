@@ -1,4 +1,4 @@
-// Counters: cumulative totals of one birth, baselines of resets, sums without overflow.
+// Tests of counters: totals, counter epochs, resets and overflow.
 #include "core/crdt/counter.h"
 
 #include <doctest/doctest.h>
@@ -25,7 +25,7 @@ Entry raise(const Entry& state, uint64_t counter, uint64_t p, uint64_t n) {
 
 }  // namespace
 
-TEST_CASE("counter: totals are cumulative and a vacant entry begins a birth") {
+TEST_CASE("counter: totals are cumulative, and a vacant entry starts a counter epoch") {
   const Entry one = raise({}, 7, 5, 0);
   CHECK(one.live[0].payload.birth == 7);
   const Entry two = raise(one, 8, 1, 4);
@@ -43,7 +43,7 @@ TEST_CASE("counter: applying a delta twice counts it once") {
   CHECK(counter_share(apply(apply(one, delta), delta)).p == 8);
 }
 
-TEST_CASE("counter: a reset takes away what it saw and leaves a concurrent increment") {
+TEST_CASE("counter: a reset removes observed increments and keeps a concurrent one") {
   const Entry ten = raise({}, 1, 10, 2);
   const Entry reset = apply(ten, counter_reset(ten, Hlc{5}));
   CHECK_FALSE(counter_present(reset));
@@ -54,14 +54,14 @@ TEST_CASE("counter: a reset takes away what it saw and leaves a concurrent incre
   CHECK(counter_share(raise(reset, 2, 4, 0)).p == 4);
 }
 
-TEST_CASE("counter: a reset that would change nothing changes nothing") {
+TEST_CASE("counter: resetting a reset or empty entry is a no-op") {
   const Entry ten = raise({}, 1, 10, 0);
   const Entry reset = apply(ten, counter_reset(ten, Hlc{5}));
   CHECK(counter_reset(reset, Hlc{99}) == reset);
   CHECK(counter_reset({}, Hlc{99}) == Entry{});
 }
 
-TEST_CASE("counter: a value back at zero is still a counter") {
+TEST_CASE("counter: a counter whose value returns to zero still exists") {
   const Entry zero = raise(raise({}, 1, 3, 0), 2, 0, 3);
   CHECK(counter_present(zero));
   CounterSum sum;
@@ -69,15 +69,15 @@ TEST_CASE("counter: a value back at zero is still a counter") {
   CHECK(sum.saturated() == 0);
 }
 
-TEST_CASE("counter: a baseline of another birth says nothing about these totals") {
+TEST_CASE("counter: a baseline of another counter epoch is ignored") {
   Entry entry = raise({}, 4, 3, 0);
   entry.baseline = {1, 3, 0, Hlc{5}};
   CHECK(counter_share(entry).p == 3);
-  entry.baseline = {4, 9, 0, Hlc{5}};  // has seen more than this older state
+  entry.baseline = {4, 9, 0, Hlc{5}};  // observed a newer state than these totals
   CHECK(counter_share(entry).p == 0);
 }
 
-TEST_CASE("counter: a spent entry is dropped only once its reset is known everywhere") {
+TEST_CASE("counter: a reset entry can be dropped only once the reset is globally stable") {
   const Entry ten = raise({}, 1, 10, 0);
   CHECK_FALSE(counter_spent(ten, Hlc{UINT64_MAX}));
   const Entry reset = apply(ten, counter_reset(ten, Hlc{5}));
@@ -86,7 +86,7 @@ TEST_CASE("counter: a spent entry is dropped only once its reset is known everyw
   CHECK_FALSE(counter_spent({}, Hlc{UINT64_MAX}));
 }
 
-TEST_CASE("counter: totals may pass 64 bits while the value stays within") {
+TEST_CASE("counter: totals may exceed 64 bits while the value fits") {
   Entry entry;
   for (uint64_t c = 1; c <= 8; c += 2) {
     entry = raise(entry, c, INT64_MAX, 0);
@@ -100,7 +100,7 @@ TEST_CASE("counter: totals may pass 64 bits while the value stays within") {
   CHECK(sum.saturated() == 2);
 }
 
-TEST_CASE("counter: the sum of many of the largest totals is exact") {
+TEST_CASE("counter: the sum of many maximal totals is exact") {
   Entry entry = raise({}, 1, 1, 0);
   entry.live[0].payload.p = kCounterTotalMax;
   CounterSum sum;
@@ -113,7 +113,7 @@ TEST_CASE("counter: the sum of many of the largest totals is exact") {
   CHECK(sum.saturated() == 70'000);
 }
 
-TEST_CASE("counter: sums are exact, say when they leave int64, and saturate") {
+TEST_CASE("counter: sums are exact, report int64 overflow, and saturate") {
   CounterSum sum;
   sum.add(INT64_MAX, 0);
   CHECK(sum.fits());

@@ -1,5 +1,6 @@
-// Dots: the unique names of mutations. A replica id lives from one start of a vnode to the next, so
-// that a crash, a lost tail, a restored backup or a cloned disk can never mint a dot twice.
+// Dots: unique identifiers of mutations, each a replica ID and a counter. A vnode gets a new
+// replica ID at every start, so no dot is issued twice, even after a crash, a lost log tail, a
+// restored backup or a cloned disk (D7).
 #pragma once
 
 #include <compare>
@@ -10,17 +11,18 @@
 
 namespace vordb::crdt {
 
-// One life of one vnode on one disk. Ordered by node, then by age.
+// Identifies one generation (start) of one vnode on one disk. Ordered by node, then oldest first.
 struct ReplicaId {
   NodeNumber node = 0;
-  Number incarnation = 0;  // one disk: the epoch of the configuration entry that admitted it
-  Number life = 0;         // make_life()
+  Number incarnation = 0;  // identifies the disk: the epoch of the entry that admitted it
+  Number life = 0;  // see make_generation()
   constexpr auto operator<=>(const ReplicaId&) const = default;
   VORDB_FIELDS(ReplicaId, node, incarnation, life)
 };
 
-// 32 bits of boot number, raised durably at each start; 16 that count the creations of the vnode
-// within the boot; 16 random ones, which tell clones of one disk apart. Later lives are higher.
+// A generation consists of a 32-bit boot number, which is durably incremented at each start; 16
+// bits that count the creations of the vnode within that boot; and 16 random bits, which
+// distinguish clones of a disk. Later generations compare higher.
 constexpr Number make_life(Number boot, Number creation, Number random) {
   return boot << 32 | (creation & 0xffff) << 16 | (random & 0xffff);
 }
@@ -41,7 +43,7 @@ static_assert(later_lives_are_higher());
 
 inline constexpr Number kDotCounterMax = Number{1} << 62;
 
-// The counter-th mutation of a replica. Counters start at 1.
+// Identifies mutation number `counter` of a replica. Counters start at 1.
 struct Dot {
   ReplicaId replica;
   Number counter = 0;

@@ -10,7 +10,7 @@ namespace vordb::crdt {
 
 namespace {
 
-// The first byte of a subkey. A register's subkey is empty. Meta sorts first, so that a scan meets
+// The first byte of a subkey. A register's subkey is empty. Meta sorts first, so that a scan reads
 // the deadline before the data.
 constexpr char kMetaTag = 0;
 constexpr char kElementTag = 1;
@@ -73,12 +73,12 @@ bool parse_kind(std::string_view subkey, EntryKind* kind) {
 }
 
 std::string_view element_of(std::string_view subkey) {
-  VORDB_ASSERT(!subkey.empty() && subkey[0] == kElementTag, "the subkey of an element");
+  VORDB_ASSERT(!subkey.empty() && subkey[0] == kElementTag, "not an element subkey");
   return subkey.substr(1);
 }
 
 ReplicaId replica_of(std::string_view subkey) {
-  VORDB_ASSERT(subkey.size() == 1 + kReplicaKeyBytes, "the subkey of a counter entry");
+  VORDB_ASSERT(subkey.size() == 1 + kReplicaKeyBytes, "not a counter subkey");
   return read_replica(subkey.substr(1));
 }
 

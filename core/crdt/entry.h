@@ -1,6 +1,7 @@
-// An entry: the unit of storage, replication, merge and repair. It holds the live dots with their
-// payloads, and a context of the other dots that it has merged. Only the part of the context that
-// the vnode's own clock does not cover is kept.
+// An entry is the unit of storage, replication, merge and repair: a register's value, one set
+// element, one replica's share of a counter, or the expiry deadline of a set or counter ("meta").
+// It holds the live dots with their payloads, and a causal context of the other dots that it has
+// merged. Only the part of the context that the vnode clock does not cover is stored.
 #pragma once
 
 #include <cstdint>
@@ -16,16 +17,16 @@
 
 namespace vordb::crdt {
 
-// The kind of an entry follows from its subkey alone.
+// The subkey determines the kind of an entry.
 enum class EntryKind : uint8_t { kRegister, kElement, kCounter, kMeta };
 
-// The payload of a live dot. An element has none.
+// The payload of a live dot. Set elements have none.
 struct Payload {
   Hlc hlc;                   // registers
   Number expires_at_ms = 0;  // registers and meta entries; 0 = never
-  Number birth = 0;          // counters: which series of totals this is (D13)
-  CounterTotal p = 0;        // counters: increments of this birth, cumulative
-  CounterTotal n = 0;        // counters: decrements of this birth, cumulative
+  Number birth = 0;  // counters: identifies this series of totals (D13)
+  CounterTotal p = 0;  // counters: cumulative increments in this counter epoch
+  CounterTotal n = 0;  // counters: cumulative decrements in this counter epoch
   bool tombstone = false;    // registers
   std::string value;         // registers
   auto operator<=>(const Payload&) const = default;
@@ -39,13 +40,13 @@ struct LiveDot {
   VORDB_FIELDS(LiveDot, dot, payload)
 };
 
-// What resets of a counter entry have observed. Merged by max among equal births; a later birth
-// replaces it.
+// The totals that resets of a counter entry have observed. Baselines of the same counter epoch
+// merge by maximum; otherwise the later epoch wins.
 struct Baseline {
   Number birth = 0;
   CounterTotal p = 0;
   CounterTotal n = 0;
-  Hlc reset_hlc;  // of the last reset merged here
+  Hlc reset_hlc;  // time of the latest merged reset
   auto operator<=>(const Baseline&) const = default;
   VORDB_FIELDS(Baseline, birth, p, n, reset_hlc)
 };
@@ -55,28 +56,28 @@ struct Entry {
   VersionVector context;
   Baseline baseline;  // counters only
 
-  // Whether nothing is left to store: an absent entry means the same under the vnode's clock.
+  // Whether the entry is equivalent to an absent one and need not be stored.
   bool vacant() const { return live.empty() && context.empty() && baseline == Baseline{}; }
   const LiveDot* find(const Dot& dot) const;
-  // The context of a mutation that has seen this entry: every live dot.
+  // Returns the context for a mutation that has observed this entry. It covers every live dot.
   VersionVector observed() const;
-  // The highest hlc anywhere inside; a receiver's clock must not stay below it (D4).
+  // Returns the highest timestamp in the entry. A receiver must advance its HLC to it (D4).
   Hlc highest_hlc() const;
 
   bool operator==(const Entry&) const = default;
   VORDB_FIELDS(Entry, live, context, baseline)
 };
 
-// ---- subkeys: the name of an entry within its key ----
+// ---- subkeys, which identify an entry within its key ----
 
 inline constexpr std::string_view kRegisterSubkey = {};
 std::string meta_subkey();
 std::string element_subkey(std::string_view element);
 std::string counter_subkey(const ReplicaId& replica);
 
-// False for malformed subkeys.
+// Returns false if the subkey is malformed.
 bool parse_kind(std::string_view subkey, EntryKind* kind);
-// The element or the replica that a well-formed subkey names.
+// Extract the element or replica ID from a well-formed subkey of that kind.
 std::string_view element_of(std::string_view subkey);
 ReplicaId replica_of(std::string_view subkey);
 

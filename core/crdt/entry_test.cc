@@ -1,4 +1,4 @@
-// Entries, and the kinds that their subkeys name.
+// Tests of entries, subkeys and replica IDs.
 #include "core/crdt/entry.h"
 
 #include <doctest/doctest.h>
@@ -26,7 +26,7 @@ bool well_formed(std::string_view subkey) {
 
 }  // namespace
 
-TEST_CASE("subkeys tell their kind") {
+TEST_CASE("subkeys determine the entry kind") {
   CHECK(kind_of(kRegisterSubkey) == EntryKind::kRegister);
   CHECK(kind_of(meta_subkey()) == EntryKind::kMeta);
   CHECK(kind_of(element_subkey("")) == EntryKind::kElement);
@@ -34,7 +34,7 @@ TEST_CASE("subkeys tell their kind") {
   CHECK(kind_of(counter_subkey(kA)) == EntryKind::kCounter);
 }
 
-TEST_CASE("subkeys that none of ours has are refused") {
+TEST_CASE("malformed subkeys are rejected") {
   CHECK_FALSE(well_formed(meta_subkey() + "x"));
   CHECK_FALSE(well_formed(counter_subkey(kA) + "x"));
   CHECK_FALSE(well_formed(counter_subkey(kA).substr(0, 20)));
@@ -42,7 +42,7 @@ TEST_CASE("subkeys that none of ours has are refused") {
   CHECK_FALSE(well_formed("\xff"));
 }
 
-TEST_CASE("subkeys name their element or replica and sort like it") {
+TEST_CASE("subkeys round-trip their element or replica and preserve its order") {
   const std::string element("a\0b", 3);
   CHECK(element_of(element_subkey(element)) == element);
   CHECK(element_of(element_subkey("")) == "");
@@ -52,12 +52,12 @@ TEST_CASE("subkeys name their element or replica and sort like it") {
   CHECK(element_subkey("\x7f") < element_subkey("\x80"));
   CHECK(counter_subkey(kA) < counter_subkey(kB));
   CHECK(counter_subkey({1, 255, 9}) < counter_subkey({1, 256, 0}));
-  // A scan of a key meets the deadline before the data.
+  // A scan of a key reads the deadline before the data.
   CHECK(meta_subkey() < element_subkey(""));
   CHECK(meta_subkey() < counter_subkey({}));
 }
 
-TEST_CASE("an entry is vacant only when nothing of it is left") {
+TEST_CASE("an entry is vacant only without live dots, context and baseline") {
   CHECK(Entry{}.vacant());
   Entry live;
   live.live.push_back({{kA, 1}, {}});
@@ -70,7 +70,7 @@ TEST_CASE("an entry is vacant only when nothing of it is left") {
   CHECK_FALSE(baseline.vacant());
 }
 
-TEST_CASE("an entry finds its live dots and has observed the highest of each replica") {
+TEST_CASE("an entry finds its live dots, and observed() has the highest of each replica") {
   Entry entry;
   entry.live.push_back({{kA, 1}, {}});
   entry.live.push_back({{kA, 4}, {}});
@@ -83,7 +83,7 @@ TEST_CASE("an entry finds its live dots and has observed the highest of each rep
   CHECK(entry.observed().get(kB) == 2);
 }
 
-TEST_CASE("the highest hlc of an entry is that of any dot or of the last reset") {
+TEST_CASE("highest_hlc covers all live dots and the last reset") {
   Entry entry;
   CHECK(entry.highest_hlc() == Hlc{});
   entry.live.push_back({{kA, 1}, {.hlc = Hlc{7}}});
@@ -93,7 +93,7 @@ TEST_CASE("the highest hlc of an entry is that of any dot or of the last reset")
   CHECK(entry.highest_hlc() == Hlc{9});
 }
 
-TEST_CASE("lives of one node are ordered by boot, whatever their random bits") {
+TEST_CASE("generations of a node are ordered by boot, regardless of their random bits") {
   CHECK(make_life(1, 0xffff, 0xffff) < make_life(2, 0, 0));
   CHECK(make_life(1, 1, 0xffff) < make_life(1, 2, 0));
   CHECK(make_life(1, 2, 0x1ffff) == make_life(1, 2, 0xffff));

@@ -1,5 +1,5 @@
-// The laws of the hybrid logical clock, checked at compile time for the times at which they are
-// most likely to break. vordb-proofs proves them for all times.
+// Compile-time checks of the HLC's invariants at boundary values. vordb-proofs proves them for all
+// values.
 #include "core/crdt/hlc.h"
 
 #include <initializer_list>
@@ -10,8 +10,8 @@ namespace {
 
 constexpr Number kTimes[] = {0, 1, 0xffff, 0x10000, 0x20001, Hlc::kWordMax - 1, Hlc::kWordMax};
 
-// Checks law(clock, observed, now) for clocks that were started and then observed a time, at a
-// moment `now` that is not earlier.
+// Checks law(clock, observed, now) for clocks that were constructed and then observed a timestamp,
+// with `now` at or after that observation.
 template <typename Law>
 constexpr bool holds(Law law) {
   for (const Number start : kTimes) {
@@ -35,7 +35,7 @@ static_assert(holds([](HlcClock clock, Hlc observed, const Instant& now) {
                 const Hlc tick = clock.tick(now);
                 return (tick > last && tick > observed) || tick.word == Hlc::kWordMax;
               }),
-              "a tick is not above all that was ticked and observed");
+              "a tick does not exceed all issued and observed timestamps");
 static_assert(holds([](HlcClock clock, Hlc, const Instant& now) {
                 return clock.tick(now) >= Hlc::from_ms(now.wall_ms);
               }),
@@ -44,7 +44,7 @@ static_assert(holds([](HlcClock clock, Hlc, const Instant& now) {
                 const Hlc last = clock.last();
                 return clock.at(now) >= last && clock.at(now) == clock.advance(now);
               }),
-              "the time runs backwards");
+              "the clock runs backwards");
 
 }  // namespace
 

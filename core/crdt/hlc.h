@@ -1,6 +1,6 @@
-// Hybrid logical clocks: 48 bits of wall milliseconds and 16 bits of counter in one ordered word.
-// Times end at 2^47 milliseconds (in the year 6429): later ones are refused from clients and peers,
-// and no clock goes beyond, so that no step and no sum can overflow.
+// Hybrid logical clocks (HLC). A timestamp packs 48 bits of wall-clock milliseconds and a 16-bit
+// counter into one ordered word. Timestamps end at 2^47 milliseconds (in the year 6429). Later ones
+// from clients and peers are rejected and clocks saturate there, so arithmetic cannot overflow.
 // (Kulkarni, Demirbas, Madappa, Avva, Leone: "Logical Physical Clocks", OPODIS 2014.)
 #pragma once
 
@@ -18,51 +18,53 @@ struct Hlc {
   static constexpr Number kMsMax = (Number{1} << 47) - 1;
   static constexpr Number kWordMax = (Number{1} << 63) - 1;
 
-  // Milliseconds above kMsMax give the last time.
+  // Saturates at the maximum timestamp if `ms` exceeds kMsMax.
   static constexpr Hlc from_ms(Number ms) { return Hlc{ms > kMsMax ? kWordMax : ms << 16}; }
   constexpr Number ms() const { return word >> 16; }
   constexpr auto operator<=>(const Hlc&) const = default;
   VORDB_FIELDS(Hlc, word)
 };
 
-// The readings of a machine's clocks at one moment.
+// A simultaneous reading of a machine's wall clock and monotonic clock.
 struct Instant {
-  Number wall_ms = 0;       // of the Unix epoch; may jump in either direction
-  Number monotonic_us = 0;  // since some fixed moment; never runs backwards
+  Number wall_ms = 0;  // since the Unix epoch; may jump in either direction
+  Number monotonic_us = 0;  // since an arbitrary origin; never decreases
 };
 
-// The clock itself. Each tick is above all earlier ticks and observed times, even if the wall clock
-// steps back. The clock never stands still: while the wall clock is behind, because it was set back
-// or because another node's clock was ahead, time flows at 7/8 of the machine's own pace. So a time
-// to live holds within a seventh of its length, and a wrong lead shrinks. At the last time the
-// clock stays: ticks repeat, and only dots order later mutations.
+// Issues HLC timestamps. Each tick is greater than all earlier ticks and observed timestamps, even
+// if the wall clock steps back.
+//
+// The clock keeps advancing while the wall clock is behind it (because the wall clock was set back,
+// or another node's clock was ahead), at 7/8 of the rate of the monotonic clock. A TTL therefore
+// lasts at most a seventh too long, and the lead over the wall clock shrinks. At the maximum
+// timestamp the clock saturates: ticks repeat, and only dots order later mutations.
 class HlcClock {
  public:
-  // `start`: at or above all earlier times.
+  // `start` must be at least as high as all earlier timestamps.
   constexpr explicit HlcClock(Hlc start = {})
       : last_(no_later_than_the_last(start)), anchor_us_(last_.ms() * 1000) {}
 
-  // What advance() would give.
+  // Returns the result of advance() without modifying the clock.
   constexpr Hlc at(const Instant& now) const {
     const Hlc flowed = Hlc::from_ms(flowed_us(now) / 1000);
     const Hlc wall = Hlc::from_ms(now.wall_ms);
     return flowed > wall ? (flowed > last_ ? flowed : last_) : (wall > last_ ? wall : last_);
   }
 
-  // The time now; the previous one again if no time has passed.
+  // Advances to the current time and returns it. Unlike tick(), it may repeat a timestamp.
   constexpr Hlc advance(const Instant& now) {
     observe(at(now), now);
     return last_;
   }
 
-  // A new time, above all earlier ones and not behind the wall clock.
+  // Returns a new timestamp that is greater than all earlier ones and not behind the wall clock.
   constexpr Hlc tick(const Instant& now) {
     const Hlc reached = at(now);
     observe(reached > last_ ? reached : Hlc{last_.word + 1}, now);
     return last_;
   }
 
-  // Later ticks will be above `seen`.
+  // Ensures that later ticks are greater than `seen`.
   constexpr void observe(Hlc seen, const Instant& now) {
     if (seen > last_) last_ = no_later_than_the_last(seen);
     if (anchored_at_us_ == kNever || last_.ms() * 1000 > flowed_us(now)) {
@@ -71,7 +73,7 @@ class HlcClock {
     }
   }
 
-  // The highest time ticked or observed.
+  // Returns the highest timestamp issued or observed.
   constexpr Hlc last() const { return last_; }
 
   constexpr bool operator==(const HlcClock&) const = default;
@@ -89,9 +91,9 @@ class HlcClock {
   }
 
   Hlc last_;
-  // Time flows from this anchor. Only a time that is ahead of the flow moves the anchor, so that
-  // many small steps lose nothing to rounding.
-  Number anchor_us_ = 0;  // of the Unix epoch
+  // The time is extrapolated from this anchor. The anchor moves only for a timestamp that is ahead
+  // of the extrapolation, so that many small steps do not accumulate rounding errors.
+  Number anchor_us_ = 0;  // since the Unix epoch
   Number anchored_at_us_ = kNever;
   VORDB_FIELDS(HlcClock, last_, anchor_us_, anchored_at_us_)
 };

@@ -1,4 +1,4 @@
-// The hybrid logical clock: always forwards, near the wall clock when that moves, and never still.
+// Tests of the hybrid logical clock.
 #include "core/crdt/hlc.h"
 
 #include <doctest/doctest.h>
@@ -13,19 +13,19 @@ using vordb::Instant;
 
 namespace {
 
-// The wall clock shows `wall_ms`, and no monotonic time has passed.
+// A reading with this wall time and no elapsed monotonic time.
 Instant wall(uint64_t wall_ms) { return {wall_ms, 0}; }
 
 }  // namespace
 
-TEST_CASE("hlc: follows a wall clock that moves on") {
+TEST_CASE("hlc: follows an advancing wall clock") {
   HlcClock clock;
   CHECK(clock.tick(wall(1000)) == Hlc::from_ms(1000));
   CHECK(clock.tick(wall(1001)) == Hlc::from_ms(1001));
   CHECK(clock.last().ms() == 1001);
 }
 
-TEST_CASE("hlc: ticks within a millisecond and under a clock set back still rise") {
+TEST_CASE("hlc: ticks increase within a millisecond and when the wall clock steps back") {
   HlcClock clock;
   const Hlc first = clock.tick(wall(1000));
   const Hlc second = clock.tick(wall(1000));
@@ -36,7 +36,7 @@ TEST_CASE("hlc: ticks within a millisecond and under a clock set back still rise
   CHECK(third.word == first.word + 2);
 }
 
-TEST_CASE("hlc: ticks are above what was observed, also from far ahead") {
+TEST_CASE("hlc: ticks exceed observed timestamps, even ones far ahead") {
   HlcClock clock;
   clock.tick(wall(1000));
   clock.observe(Hlc{Hlc::from_ms(9000).word + 5}, wall(1000));
@@ -46,17 +46,17 @@ TEST_CASE("hlc: ticks are above what was observed, also from far ahead") {
   CHECK(clock.last().ms() == 9000);
 }
 
-TEST_CASE("hlc: a restart begins above its lease") {
+TEST_CASE("hlc: after a restart, ticks exceed the stored upper bound") {
   HlcClock clock(Hlc::from_ms(5000));
   CHECK(clock.tick(wall(100)) > Hlc::from_ms(5000));
 }
 
-TEST_CASE("hlc: the counter runs over into the milliseconds") {
+TEST_CASE("hlc: the counter carries into the milliseconds") {
   HlcClock clock(Hlc{Hlc::from_ms(7).word + 0xffff});
   CHECK(clock.tick(wall(7)) == Hlc::from_ms(8));
 }
 
-TEST_CASE("hlc: to advance is no tick") {
+TEST_CASE("hlc: advance does not increment the counter") {
   HlcClock clock;
   const Hlc first = clock.tick(wall(1000));
   CHECK(clock.advance(wall(1000)) == first);
@@ -64,36 +64,36 @@ TEST_CASE("hlc: to advance is no tick") {
   CHECK(clock.advance(wall(3)) == Hlc::from_ms(1001));
 }
 
-TEST_CASE("hlc: with the wall clock set back an hour, time flows at 7/8 of its pace") {
+TEST_CASE("hlc: with the wall clock set back an hour, time advances at 7/8 of the normal rate") {
   constexpr uint64_t kHourMs = 3'600'000;
   HlcClock clock;
   clock.tick({2 * kHourMs, 5'000'000});
   clock.tick({kHourMs, 5'000'000});
   CHECK(clock.at({kHourMs + 8'000, 13'000'000}) == Hlc::from_ms(2 * kHourMs + 7'000));
-  // Frequent ticks, less than a millisecond apart, lose nothing.
+  // Ticks less than a millisecond apart do not accumulate rounding errors.
   for (uint64_t us = 0; us < 8'000'000; us += 700) clock.tick({kHourMs, 5'000'000 + us});
   const uint64_t flowed_ms = clock.advance({kHourMs, 13'000'000}).ms() - 2 * kHourMs;
   CHECK(flowed_ms == 7'000);
 }
 
-TEST_CASE("hlc: a lead that was observed flows on and melts away") {
+TEST_CASE("hlc: an observed lead over the wall clock shrinks to zero") {
   HlcClock clock;
   clock.tick({1'000, 1'000'000});
   clock.observe(Hlc::from_ms(2'000), {1'000, 1'000'000});
   CHECK(clock.at({1'800, 1'800'000}) == Hlc::from_ms(2'700));
-  // A clock that is a second ahead meets the wall clock after eight seconds.
+  // The wall clock catches up with a lead of one second after eight seconds.
   CHECK(clock.at({9'000, 9'000'000}) == Hlc::from_ms(9'000));
   CHECK(clock.at({9'100, 9'100'000}) == Hlc::from_ms(9'100));
 }
 
-TEST_CASE("hlc: after a restart time flows from the first look, not from the machine's start") {
+TEST_CASE("hlc: after a restart, time is extrapolated from the first reading, not from boot") {
   HlcClock clock(Hlc::from_ms(5'000));
   CHECK(clock.at({100, 777'000'000}) == Hlc::from_ms(5'000));
   clock.advance({100, 777'000'000});
   CHECK(clock.at({100, 777'800'000}) == Hlc::from_ms(5'700));
 }
 
-TEST_CASE("hlc: at the end of times a clock stays, whoever brought it there") {
+TEST_CASE("hlc: the clock saturates at the maximum timestamp") {
   constexpr Hlc kLast{Hlc::kWordMax};
   for (const Hlc seen : {kLast, Hlc{uint64_t{1} << 63}, Hlc{UINT64_MAX}}) {
     HlcClock clock;

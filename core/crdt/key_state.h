@@ -1,5 +1,5 @@
-// The durable entries of one key, or some of them, in the form that reads and the cache share.
-// Immutable once shared.
+// The durable entries of one key, or a subset of them, as shared between reads and the key cache. A
+// KeyState is immutable once it is shared.
 #pragma once
 
 #include <memory>
@@ -26,17 +26,17 @@ struct KeyState {
   const crdt::Entry* find(std::string_view subkey) const;
   // Sets the entry of `subkey`; a vacant or null entry removes it.
   void set(std::string_view subkey, SharedEntry entry);
-  // The approximate memory that this takes.
+  // Returns the approximate memory usage.
   size_t bytes() const;
   VORDB_FIELDS(KeyState, entries)
 };
 
-// Whether the entry shows a value, an element or a count; a deadline shows nothing. `now_ms` is for
-// registers: sets and counters have their deadline in another entry.
+// Whether the entry contributes a value, an element or a count to a read. Always false for a
+// deadline entry. `now_ms` applies only to registers; sets and counters keep their deadline in a
+// separate entry.
 bool shows(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms);
-// Whether something that is visible at `earlier_ms` has expired at `later_ms`: what the entry
-// shows, or, if the entry is a deadline, what its key shows. The second form asks the same of a
-// whole key.
+// Whether a register or deadline entry is unexpired at `earlier_ms` and expired at `later_ms`. The
+// second overload checks a whole key.
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms);
 bool expires_between(const KeyState& state, uint64_t earlier_ms, uint64_t later_ms);

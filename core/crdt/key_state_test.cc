@@ -1,4 +1,4 @@
-// A key's durable entries: sorted, never vacant.
+// Tests of KeyState.
 #include "core/crdt/key_state.h"
 
 #include <doctest/doctest.h>
@@ -17,7 +17,7 @@ SharedEntry entry(std::string value) {
 
 }  // namespace
 
-TEST_CASE("key state: entries stay sorted by subkey in whatever order they come") {
+TEST_CASE("key state: entries are sorted by subkey regardless of insertion order") {
   KeyState state;
   for (const char* subkey : {"m", "a", "z", "", "b"}) state.set(subkey, entry(subkey));
   REQUIRE(state.entries.size() == 5);
@@ -32,7 +32,7 @@ TEST_CASE("key state: entries stay sorted by subkey in whatever order they come"
   CHECK_FALSE(state.find("zz"));
 }
 
-TEST_CASE("key state: setting again replaces, a vacant or null entry takes away") {
+TEST_CASE("key state: set replaces an entry, and a vacant or null entry removes it") {
   KeyState state;
   state.set("a", entry("one"));
   state.set("b", entry("two"));
@@ -56,7 +56,7 @@ TEST_CASE("key state: an entry with only a context is kept") {
   CHECK(state.find("e"));
 }
 
-TEST_CASE("key state: its size counts every value and every entry") {
+TEST_CASE("key state: the size includes every value and entry") {
   KeyState state;
   const size_t empty = state.bytes();
   state.set("a", entry(std::string(10'000, 'v')));

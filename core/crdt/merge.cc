@@ -7,8 +7,8 @@ namespace vordb::crdt {
 
 namespace {
 
-// Keeps one live dot: the highest of a register by (hlc, dot), of a counter entry by dot. Elements
-// and meta keep all.
+// Keeps only the highest live dot: by (hlc, dot) for a register, and by dot for a counter entry.
+// Element and meta entries keep all their dots.
 void keep_highest(EntryKind kind, Entry& entry) {
   if (entry.live.size() < 2 || kind == EntryKind::kElement || kind == EntryKind::kMeta) return;
   const auto highest = std::max_element(
@@ -27,9 +27,9 @@ Baseline join(const Baseline& a, const Baseline& b) {
                   std::max(a.reset_hlc, b.reset_hlc)};
 }
 
-// A baseline whose totals are gone, or of an earlier birth than they, says nothing any more. An
-// owner that had dropped the entry has none, so to keep it here would leave two owners with
-// different bytes: for ever, when a copy of the reset comes late.
+// A baseline is obsolete if the entry has no totals, or has totals of a later counter epoch. An
+// owner that has dropped the entry has no baseline, so keeping it here would make the replicas
+// diverge permanently if a duplicate of the reset arrives late.
 void forget_stale_baseline(Entry& entry) {
   if (entry.live.empty() || entry.baseline.birth < entry.live.back().payload.birth)
     entry.baseline = {};
@@ -51,7 +51,7 @@ Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs) {
       if (!ours.has_seen(b->dot)) merged.live.push_back(*b);
       ++b;
     } else {
-      // One dot has one payload; should two ever differ, both sides still choose the same one.
+      // A dot has only one payload. If the two ever differ, both sides still pick the same one.
       merged.live.push_back(LiveDot{a->dot, std::max(a->payload, b->payload)});
       ++a;
       ++b;

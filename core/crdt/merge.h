@@ -1,7 +1,7 @@
-// The merge of two copies of an entry, the only way in which replicated state changes. A dot stays
-// live if both sides hold it live, or one side holds it live and the other has not seen it.
-// Commutative, associative, idempotent. The first pages of docs/protocol.md explain it with an
-// example and have the rules that comments cite (D6).
+// The CRDT merge of two replicas of an entry, which is the only way replicated state changes. A dot
+// stays live if it is live on both sides, or if it is live on one side and the other has not seen
+// it. The merge is commutative, associative and idempotent. docs/protocol.md has an example, and
+// defines the numbered rules that comments cite (such as D6).
 #pragma once
 
 #include "core/crdt/entry.h"
@@ -9,8 +9,8 @@
 
 namespace vordb::crdt {
 
-// An entry together with the contiguous clock of the vnode that holds it: "filled". Dots above the
-// base never count (D6).
+// An entry together with the contiguous base of its vnode's clock, which restores the part of the
+// context that was stripped for storage. Dots above the base are never used for this (D6).
 struct Filled {
   const Entry& entry;
   const VersionVector& base;
@@ -18,8 +18,8 @@ struct Filled {
   bool has_seen(const Dot& dot) const { return entry.context.covers(dot) || base.covers(dot); }
 };
 
-// The join of both sides. Its context holds everything that either entry or `theirs.base` covers;
-// the caller strips it by its own base.
+// Returns the join of both sides. Its context covers both entries' contexts and `theirs.base`; the
+// caller strips it with its own base.
 Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs);
 
 }  // namespace vordb::crdt

@@ -1,4 +1,4 @@
-// The merge: which dots stay, case by case. Its laws over arbitrary states are in
+// Example-based tests of the merge. Its algebraic laws are tested on arbitrary states in
 // properties/crdt_laws_test.cc.
 #include "core/crdt/merge.h"
 
@@ -35,7 +35,7 @@ Entry removed(const Dot& dot) {
 
 }  // namespace
 
-TEST_CASE("merge: a dot that the other side has not seen stays") {
+TEST_CASE("merge: a dot that the other side has not seen is kept") {
   const Entry a = live({{{kA, 1}, {}}});
   const Entry b = live({{{kB, 1}, {}}});
   const Entry merged = merge(EntryKind::kElement, {a, kNothing}, {b, kNothing});
@@ -43,7 +43,7 @@ TEST_CASE("merge: a dot that the other side has not seen stays") {
   CHECK(merge(EntryKind::kElement, {b, kNothing}, {a, kNothing}) == merged);
 }
 
-TEST_CASE("merge: a dot that the other side saw and no longer holds goes") {
+TEST_CASE("merge: a dot that the other side has seen and removed is dropped") {
   const Entry a = live({{{kA, 1}, {}}});
   CHECK(merge(EntryKind::kElement, {a, kNothing}, {removed({kA, 1}), kNothing}).live.empty());
   CHECK(merge(EntryKind::kElement, {removed({kA, 1}), kNothing}, {a, kNothing}).live.empty());
@@ -53,7 +53,7 @@ TEST_CASE("merge: a dot that the other side saw and no longer holds goes") {
   CHECK(merge(EntryKind::kElement, {Entry{}, base}, {a, kNothing}).live.empty());
 }
 
-TEST_CASE("merge: exact dots decide, not their replicas") {
+TEST_CASE("merge: dots are compared individually, not by replica") {
   // The other side holds a newer dot of the same replica; it has seen and replaced the older.
   const Entry older = live({{{kA, 1}, {}}});
   const Entry newer = live({{{kA, 2}, {}}});
@@ -63,11 +63,11 @@ TEST_CASE("merge: exact dots decide, not their replicas") {
     e.context = base;
     return e;
   }());
-  // Both hold the dot: it stays although both have seen it.
+  // A dot that is live on both sides is kept although both have seen it.
   CHECK(merge(EntryKind::kElement, {newer, base}, {newer, base}).live == newer.live);
 }
 
-TEST_CASE("merge: the context holds both entries' and the other clock's") {
+TEST_CASE("merge: the context covers both contexts and the other side's base") {
   Entry a = removed({kA, 3});
   Entry b = removed({kB, 2});
   const VersionVector ours = up_to({kA, 9});
@@ -86,7 +86,7 @@ TEST_CASE("merge: a register keeps the highest hlc, then the highest dot") {
   CHECK(merge(EntryKind::kRegister, {late, kNothing}, {tied, kNothing}) == tied);
 }
 
-TEST_CASE("merge: a counter entry keeps its newest dot, whatever the totals") {
+TEST_CASE("merge: a counter entry keeps its newest dot, regardless of the totals") {
   const Entry older = live({{{kA, 1}, {.birth = 1, .p = 100}}});
   const Entry newer = live({{{kA, 2}, {.birth = 2, .p = 1}}});
   CHECK(merge(EntryKind::kCounter, {older, kNothing}, {newer, kNothing}) == newer);
@@ -100,7 +100,7 @@ TEST_CASE("merge: elements and meta entries keep every concurrent dot") {
   CHECK(merge(EntryKind::kElement, {a, kNothing}, {b, kNothing}).live.size() == 2);
 }
 
-TEST_CASE("merge: baselines of one birth join, a later birth replaces them") {
+TEST_CASE("merge: baselines of one counter epoch are joined, and a later epoch replaces them") {
   Entry a = live({{{kA, 4}, {.birth = 3, .p = 9, .n = 9}}});
   Entry b = a;
   a.baseline = {3, 5, 1, Hlc{10}};
@@ -112,7 +112,7 @@ TEST_CASE("merge: baselines of one birth join, a later birth replaces them") {
   CHECK(merge(EntryKind::kCounter, {b, kNothing}, {a, kNothing}).baseline == a.baseline);
 }
 
-TEST_CASE("merge: a baseline of an earlier birth goes with the totals that it spoke of") {
+TEST_CASE("merge: a baseline of an earlier counter epoch is dropped with its totals") {
   Entry reset = live({{{kA, 1}, {.birth = 1, .p = 2}}});
   reset.baseline = {1, 2, 0, Hlc{5}};
   const Entry reborn = live({{{kA, 3}, {.birth = 3, .n = 1}}});

@@ -1,6 +1,6 @@
-// The number type of the merge and its clocks: counters of dots, times, totals. vordb-proofs
-// compiles the same sources with numbers of unknown value (properties/proofs/core/crdt/number.h),
-// and so proves their laws for every value.
+// The integer types that the CRDTs use for dot counters, timestamps and totals. vordb-proofs
+// compiles the same sources with symbolic integers (properties/proofs/core/crdt/number.h) to prove
+// their laws for all values.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@ using Number = uint64_t;
 
 namespace vordb::crdt {
 
-// One replica's total of increments, or of decrements. A counter of 64 bits can be moved through
-// its whole range any number of times, so its totals need more.
+// One replica's total of increments or decrements. A 64-bit counter can traverse its whole range
+// any number of times, so the totals need more bits.
 using CounterTotal = unsigned __int128;
 
 }  // namespace vordb::crdt

@@ -1,6 +1,6 @@
-// The last-writer-wins register: one entry, with its value in the live dot with the highest (hlc,
-// dot). A deletion writes a tombstone, which is garbage-collected once it is stable (D11). A
-// deadline is part of the payload.
+// The last-writer-wins register. It is a single entry, whose value is in the live dot with the
+// highest (hlc, dot). A deletion writes a tombstone, which is garbage-collected once it is stable
+// (D11). The expiry deadline is part of the payload.
 #pragma once
 
 #include <string>
@@ -10,17 +10,18 @@
 
 namespace vordb::crdt {
 
-// The delta of a put over `current`. `expires_at_ms` 0: never.
+// Returns the delta of a put that overwrites `current`. `expires_at_ms` 0: never expires.
 Entry register_put(const Entry& current, const Dot& dot, Hlc hlc, std::string value,
                    Number expires_at_ms);
 
-// The delta of a deletion over `current`.
+// Returns the delta of a deletion that overwrites `current`.
 Entry register_delete(const Entry& current, const Dot& dot, Hlc hlc);
 
-// The register's value as of `now_ms`, null when absent, deleted or expired.
+// Returns the value as of `now_ms`, or null if it is absent, deleted or expired.
 const Payload* register_read(const Entry& entry, Number now_ms);
 
-// Whether the entry may be dropped locally by the stable time (D11).
+// Whether the entry is a tombstone or expired value older than the stable time, which each replica
+// may drop locally (D11).
 bool register_spent(const Entry& entry, Hlc stable);
 
 }  // namespace vordb::crdt

@@ -1,4 +1,4 @@
-// Registers: put, delete and read, and when an entry may be dropped.
+// Tests of registers: put, delete, read and garbage collection.
 #include "core/crdt/register.h"
 
 #include <doctest/doctest.h>
@@ -22,18 +22,18 @@ Entry apply(const Entry& state, const Entry& delta) {
 
 }  // namespace
 
-TEST_CASE("register: a put replaces what it has seen") {
+TEST_CASE("register: a put replaces the observed value") {
   const Entry first = register_put({}, {kA, 1}, Hlc{5}, "one", 0);
   const Entry second = apply(first, register_put(first, {kB, 1}, Hlc{6}, "two", 0));
   REQUIRE(register_read(second, 0));
   CHECK(register_read(second, 0)->value == "two");
   CHECK(second.live.size() == 1);
   CHECK(second.context.covers(Dot{kA, 1}));
-  // The old state changes nothing when it is merged again.
+  // Merging the old state again has no effect.
   CHECK(apply(second, first).live == second.live);
 }
 
-TEST_CASE("register: of two concurrent puts the later wins, also when it is the older dot") {
+TEST_CASE("register: of two concurrent puts the later timestamp wins, even with the lower dot") {
   const Entry a = register_put({}, {kA, 1}, Hlc{9}, "a", 0);
   const Entry b = register_put({}, {kB, 7}, Hlc{8}, "b", 0);
   CHECK(register_read(apply(a, b), 0)->value == "a");
@@ -49,7 +49,7 @@ TEST_CASE("register: a read of a state with several dots finds the winner") {
   CHECK(register_read(both, 0)->value == "a");
 }
 
-TEST_CASE("register: absent, deleted and expired all read as nothing") {
+TEST_CASE("register: absent, deleted and expired values all read as null") {
   CHECK_FALSE(register_read({}, 0));
   CHECK_FALSE(register_read(register_delete({}, {kA, 1}, Hlc{5}), 0));
   const Entry expiring = register_put({}, {kA, 1}, Hlc{5}, "v", 1000);
@@ -66,7 +66,7 @@ TEST_CASE("register: an older put does not undo a deletion") {
   CHECK(register_read(apply(deleted, register_put({}, {kB, 1}, Hlc{10}, "new", 0)), 0));
 }
 
-TEST_CASE("register: a tombstone is kept until it is stable, a value for ever") {
+TEST_CASE("register: a tombstone is kept until it is stable, and a value indefinitely") {
   const Entry deleted = register_delete({}, {kA, 1}, Hlc{9});
   CHECK_FALSE(register_spent(deleted, Hlc{9}));
   CHECK(register_spent(deleted, Hlc{10}));

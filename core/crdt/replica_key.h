@@ -1,4 +1,4 @@
-// The encoding of a ReplicaId in record keys: bytes that sort as the ids do.
+// The order-preserving encoding of a ReplicaId in record keys.
 #pragma once
 
 #include <string>
@@ -17,9 +17,9 @@ inline void append_replica(std::string& out, const ReplicaId& replica) {
   append_big_endian(out, replica.life);
 }
 
-// The id in the first kReplicaKeyBytes of `in`, which has at least that many.
+// Decodes the first kReplicaKeyBytes of `in`, which must be at least that long.
 inline ReplicaId read_replica(std::string_view in) {
-  VORDB_ASSERT(in.size() >= kReplicaKeyBytes, "enough bytes for a replica");
+  VORDB_ASSERT(in.size() >= kReplicaKeyBytes, "too few bytes for a replica ID");
   return {read_big_endian<uint32_t>(in), read_big_endian<uint64_t>(in.substr(4)),
           read_big_endian<uint64_t>(in.substr(12))};
 }

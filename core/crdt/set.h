@@ -1,7 +1,7 @@
-// The observed-remove set (ORSWOT): one entry for each element, and in buckets with a TTL one meta
-// entry with the key's deadline. An addition wins over a concurrent removal; a removal takes away
-// exactly what it has observed. (Bieniusa, Zawirski, Preguica, Shapiro, Baquero, Balegas, Duarte:
-// "An optimized conflict-free replicated set", 2012.)
+// The observed-remove set (ORSWOT). It has one entry per element and, in buckets with a TTL, one
+// meta entry with the key's expiry deadline. An addition wins over a concurrent removal; a removal
+// removes exactly the additions that it has observed. (Bieniusa, Zawirski, Preguica, Shapiro,
+// Baquero, Balegas, Duarte: "An optimized conflict-free replicated set", 2012.)
 #pragma once
 
 #include "core/crdt/causal_past.h"
@@ -10,22 +10,22 @@
 
 namespace vordb::crdt {
 
-// The delta of an addition: one new live dot in place of all that `current` shows.
+// Returns the delta of an addition: `dot` replaces all live dots of `current`.
 Entry element_add(const Entry& current, const Dot& dot);
 
-// The delta of a removal of everything that `current` shows.
+// Returns the delta that removes all live dots of `current`.
 Entry element_remove(const Entry& current);
 
-// The delta of a removal of what `current` shows and `seen` covers: a client removes what it has
-// read.
+// Returns the delta that removes the live dots of `current` that are in `seen`, so that a client
+// removes only additions that it has read.
 Entry element_remove_seen(const Entry& current, const CausalPast& seen);
 
 inline bool element_present(const Entry& entry) { return !entry.live.empty(); }
 
-// The delta that renews the deadline; never earlier than the deadline that `current` shows.
+// Returns the delta that renews the deadline. The deadline never moves earlier.
 Entry meta_renew(const Entry& current, const Dot& dot, Number expires_at_ms);
 
-// The key's deadline, 0 when it has none.
+// Returns the key's deadline, or 0 if it has none.
 Number meta_deadline(const Entry& meta);
 
 // Whether the key of this meta entry has expired at `now_ms`.

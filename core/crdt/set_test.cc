@@ -1,4 +1,4 @@
-// Sets: additions win over what they did not see, removals take away exactly what was observed.
+// Tests of observed-remove sets and of deadlines.
 #include "core/crdt/set.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ Entry added(const Dot& dot) { return element_add({}, dot); }
 
 }  // namespace
 
-TEST_CASE("set: an addition holds one dot in place of all that it saw") {
+TEST_CASE("set: an addition replaces all observed dots with one") {
   const Entry both = apply(added({kA, 1}), added({kB, 1}));
   CHECK(both.live.size() == 2);
   const Entry again = apply(both, element_add(both, {kA, 2}));
@@ -33,7 +33,7 @@ TEST_CASE("set: an addition holds one dot in place of all that it saw") {
   CHECK(element_present(again));
 }
 
-TEST_CASE("set: a removal takes what it observed and leaves a concurrent addition") {
+TEST_CASE("set: a removal removes observed additions and keeps a concurrent one") {
   const Entry seen = added({kA, 1});
   const Entry removal = element_remove(seen);
   CHECK_FALSE(element_present(apply(seen, removal)));
@@ -44,14 +44,14 @@ TEST_CASE("set: a removal takes what it observed and leaves a concurrent additio
   CHECK(apply(concurrent, apply(seen, removal)).live == merged.live);
 }
 
-TEST_CASE("set: an addition after a removal stays") {
+TEST_CASE("set: an element can be added again after a removal") {
   const Entry empty = apply(added({kA, 1}), element_remove(added({kA, 1})));
   const Entry back = apply(empty, element_add(empty, {kA, 2}));
   CHECK(element_present(back));
   CHECK(element_present(apply(back, empty)));
 }
 
-TEST_CASE("set: a removal of what a client has read leaves what it has not") {
+TEST_CASE("set: a removal with a client context keeps additions that the client has not read") {
   const Entry both = apply(added({kA, 1}), added({kB, 1}));
   const Entry left = apply(both, element_remove_seen(both, seen({{kA, 1}})));
   REQUIRE(left.live.size() == 1);

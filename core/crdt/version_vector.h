@@ -1,5 +1,5 @@
-// A version vector: for each replica the counter up to which all dots are covered. Sorted and
-// without zeros, so equal vectors are equal bytes.
+// A version vector: for each replica, the counter up to which all dots are covered. Components are
+// sorted and never zero, so equal vectors have equal encodings.
 #pragma once
 
 #include <vector>
@@ -22,12 +22,12 @@ class VersionVector {
   bool empty() const { return components_.empty(); }
   const std::vector<Component>& components() const { return components_; }
 
-  // 0 when the replica is not named.
+  // Returns 0 if the replica is absent.
   Number get(const ReplicaId& replica) const;
   bool covers(const Dot& dot) const { return dot.counter <= get(dot.replica); }
   bool covers(const VersionVector& other) const;
 
-  // Covers the replica's dots up to `counter`, if it did not yet.
+  // Raises the replica's component to at least `counter`.
   void raise(const ReplicaId& replica, Number counter);
   void raise(const Dot& dot) { raise(dot.replica, dot.counter); }
   void join(const VersionVector& other);

@@ -1,4 +1,4 @@
-// Version vectors: sorted, without zeros, and ordered by what they cover.
+// Tests of VersionVector.
 #include "core/crdt/version_vector.h"
 
 #include <doctest/doctest.h>
@@ -23,7 +23,7 @@ VersionVector of(std::initializer_list<VersionVector::Component> components) {
 
 }  // namespace
 
-TEST_CASE("version vector: components are sorted, and zeros leave no trace") {
+TEST_CASE("version vector: components are sorted, and zeros are omitted") {
   const VersionVector v = of({{kC, 3}, {kA, 1}, {kB, 0}, {kB, 2}});
   REQUIRE(v.components().size() == 3);
   CHECK(v.components()[0].replica == kA);
@@ -34,7 +34,7 @@ TEST_CASE("version vector: components are sorted, and zeros leave no trace") {
   CHECK(of({{kA, 0}}) == VersionVector{});
 }
 
-TEST_CASE("version vector: raising never lowers") {
+TEST_CASE("version vector: raise never lowers a component") {
   VersionVector v = of({{kA, 5}});
   v.raise(kA, 3);
   CHECK(v.get(kA) == 5);
@@ -68,7 +68,7 @@ TEST_CASE("version vector: a join takes the higher of each component") {
   CHECK(v == of({{kA, 4}, {kB, 7}, {kC, 1}}));
 }
 
-TEST_CASE("version vector: stripping removes what is covered and keeps what is higher") {
+TEST_CASE("version vector: strip removes covered components and keeps higher ones") {
   VersionVector v = of({{kA, 4}, {kB, 2}, {kC, 1}});
   v.strip(of({{kA, 3}, {kB, 2}}));
   CHECK(v == of({{kA, 4}, {kC, 1}}));

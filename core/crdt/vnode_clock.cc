@@ -85,7 +85,7 @@ bool VnodeClock::covers(const Replica& theirs) const {
 bool VnodeClock::add(const Dot& dot) { return add(dot.replica, {dot.counter, dot.counter}); }
 
 bool VnodeClock::add(const ReplicaId& id, const Range& range) {
-  VORDB_ASSERT(range.first > 0 && range.first <= range.last, "counters start at 1");
+  VORDB_ASSERT(range.first > 0 && range.first <= range.last, "dot range is empty or starts at 0");
   Replica& r = find_or_insert(id);
   if (range.last <= r.base) return false;
   if (range.first <= r.base + 1) {

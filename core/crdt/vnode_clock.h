@@ -1,7 +1,7 @@
-// The clock of a vnode: the dots that it has merged, as a contiguous base for each replica and
-// ranges of dots above the base. A dot enters the clock once its effect on all its entries is
-// merged here, and never before (D5). Clocks only grow. (Server-wide dotted version vectors:
-// Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
+// The vnode clock: the set of dots that a vnode has merged, stored per replica as a contiguous base
+// plus ranges of dots above it. A dot enters the clock only after its effect on all of its entries
+// has been merged (D5). Clocks only grow. (Server-wide dotted version vectors: Goncalves, Almeida,
+// Baquero, Fonte, SRDS 2017.)
 #pragma once
 
 #include <vector>
@@ -16,7 +16,7 @@ namespace vordb::crdt {
 class VnodeClock {
  public:
   // The counters from `first` to `last`, inclusive. A replica that misses a dot keeps receiving
-  // later ones, so the size of a clock must follow the number of gaps and not that of the dots.
+  // later ones, so a clock's size must depend on the number of gaps, not the number of dots.
   struct Range {
     Number first = 0;
     Number last = 0;
@@ -55,13 +55,13 @@ class VnodeClock {
   // Returns whether the base of the dot's replica grew.
   bool add(const Dot& dot);
   bool add(const ReplicaId& id, const Range& range);
-  // Covers everything up to `counter`. Returns whether the base grew.
+  // Adds all dots of `id` up to `counter`. Returns whether the base grew.
   bool raise_base(const ReplicaId& id, Number counter);
   // Returns whether any base grew.
   bool join(const VnodeClock& other);
   bool join(const Replica& theirs);
 
-  // Removes the lives below `life` of the same node.
+  // Removes the same node's generations below `bound`.
   void drop_below(const ReplicaId& life);
 
   // Calls visit(Dot) for the dots of this clock that `other` lacks, in order, until visit returns

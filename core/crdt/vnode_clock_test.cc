@@ -1,4 +1,4 @@
-// Vnode clocks: a contiguous base and the dots above it, growing only.
+// Tests of VnodeClock.
 #include "core/crdt/vnode_clock.h"
 
 #include <vector>
@@ -34,7 +34,7 @@ std::vector<Dot> missing(const VnodeClock& have, const VnodeClock& other) {
 
 }  // namespace
 
-TEST_CASE("vnode clock: its size follows the gaps, not the dots behind them") {
+TEST_CASE("vnode clock: its size depends on the number of gaps, not of dots") {
   VnodeClock clock;
   for (uint64_t counter = 2; counter <= 1000; ++counter) {
     if (counter != 500) clock.add({{1, 1, 1}, counter});
@@ -73,7 +73,7 @@ TEST_CASE("vnode clock: a gap keeps later dots above the base until it fills") {
   CHECK(clock.contiguous());
 }
 
-TEST_CASE("vnode clock: a raised base takes in what it reaches") {
+TEST_CASE("vnode clock: raising the base absorbs overlapping and adjacent ranges") {
   VnodeClock clock = of({{kA, 3}, {kA, 5}, {kA, 8}});
   CHECK(clock.raise_base(kA, 4));
   CHECK(clock.base_of(kA) == 5);
@@ -85,7 +85,7 @@ TEST_CASE("vnode clock: a raised base takes in what it reaches") {
   CHECK(clock.replicas().size() == 1);
 }
 
-TEST_CASE("vnode clock: equal sets of dots are equal clocks, in whatever order they came") {
+TEST_CASE("vnode clock: equal sets of dots give equal clocks, regardless of insertion order") {
   const VnodeClock expected = of({{kA, 1}, {kA, 2}, {kA, 4}, {kB, 1}});
   CHECK(of({{kB, 1}, {kA, 4}, {kA, 2}, {kA, 1}}) == expected);
   VnodeClock joined = of({{kA, 2}, {kA, 4}});
@@ -94,13 +94,13 @@ TEST_CASE("vnode clock: equal sets of dots are equal clocks, in whatever order t
   CHECK_FALSE(joined.join(expected));
 }
 
-TEST_CASE("vnode clock: a join tells whether a base grew, not whether a dot came above one") {
+TEST_CASE("vnode clock: a join returns true only if a base grew") {
   VnodeClock clock = of({{kA, 1}});
   CHECK_FALSE(clock.join(of({{kA, 5}})));
   CHECK(clock.contains({kA, 5}));
 }
 
-TEST_CASE("vnode clock: covering looks at every dot, below and above the base") {
+TEST_CASE("vnode clock: covers checks every dot, below and above the base") {
   const VnodeClock gap = of({{kA, 1}, {kA, 3}});
   CHECK(of({{kA, 1}, {kA, 2}, {kA, 3}}).covers(gap));
   CHECK_FALSE(of({{kA, 1}, {kA, 2}}).covers(gap));
@@ -109,7 +109,7 @@ TEST_CASE("vnode clock: covering looks at every dot, below and above the base") 
   CHECK_FALSE(gap.covers(of({{kB, 1}})));
 }
 
-TEST_CASE("vnode clock: missing dots come in order, each once, until the visitor stops") {
+TEST_CASE("vnode clock: missing dots are visited once each, in order, until the visitor stops") {
   const VnodeClock have = of({{kA, 1}, {kA, 2}, {kA, 3}, {kA, 6}, {kB, 2}});
   const VnodeClock other = of({{kA, 2}, {kA, 6}});
   CHECK(missing(have, other) == std::vector<Dot>{{kA, 1}, {kA, 3}, {kB, 2}});
@@ -120,7 +120,7 @@ TEST_CASE("vnode clock: missing dots come in order, each once, until the visitor
   CHECK(visited == 2);
 }
 
-TEST_CASE("vnode clock: the base as a version vector leaves out what lies above it") {
+TEST_CASE("vnode clock: the base omits dots above a gap") {
   const VnodeClock clock = of({{kA, 1}, {kA, 2}, {kA, 4}, {kB, 3}});
   CHECK(clock.base().get(kA) == 2);
   CHECK(clock.base().get(kB) == 0);

@@ -1,4 +1,4 @@
-// A causal past of these dots, for tests.
+// A test helper that builds a CausalPast from a list of dots.
 #pragma once
 
 #include <initializer_list>
