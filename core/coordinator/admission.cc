@@ -14,7 +14,7 @@ void AdmissionQueue::push(ClientRequest&& request, uint64_t deadline_us) {
 }
 
 ClientRequest AdmissionQueue::pop() {
-  VORDB_ASSERT(!empty(), "a request is queued");
+  VORDB_ASSERT(!empty(), "the admission queue is empty");
   auto queue = queues_.find(current_);
   if (queue == queues_.end() || served_ == kQuantum) {
     queue = queues_.upper_bound(current_);

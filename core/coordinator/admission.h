@@ -77,7 +77,7 @@ class RetryBudget {
 
   void record_request() { debt_ -= debt_ > 0; }
   void refill(uint64_t retries) { debt_ -= std::min(debt_, retries * kRequestsPerRetry); }
-  // False: the retry must wait.
+  // Spends one retry. Returns false if the budget is exhausted and the retry must wait.
   bool take() {
     if (debt_ + kRequestsPerRetry > kBurst * kRequestsPerRetry) return false;
     debt_ += kRequestsPerRetry;

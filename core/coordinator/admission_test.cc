@@ -16,7 +16,7 @@ struct Lab : CoordinatorLab {
   explicit Lab(uint32_t limit) : CoordinatorLab({1, 2, 3}) {
     options().max_requests_in_flight = limit;
   }
-  // Each put has a key of its own.
+  // Each put uses a different key.
   ClientId put(uint64_t connection, const std::string& bucket = "lww 1,1") {
     ClientRequest put = request(Operation::kPut, bucket);
     put.connection = connection;
@@ -86,7 +86,7 @@ TEST_CASE("admission: requests that wait for an unreachable replica do not block
   CHECK(lab.count<KeyMutation>() == (responds ? 0 : 1));
 }
 
-TEST_CASE("concurrency limit: it follows the capacity, and not the distance to the replicas") {
+TEST_CASE("concurrency limit: it follows the capacity, not the distance to the replicas") {
   // Runs a saturated server for 20 s, and returns the final limit.
   const auto run = [](uint64_t round_trip_us, uint64_t service_us) {
     constexpr size_t kMax = 512;

@@ -1,4 +1,4 @@
-// From the entries of a key to what a client is told about it.
+// Builds the client's reply to a read from the entries of a key.
 #include "core/coordinator/coordinator.h"
 #include "core/crdt/counter.h"
 #include "core/crdt/key_state.h"
@@ -39,8 +39,8 @@ ClientReply counter_reply(const KeyState& state, bool expired) {
   return reply;
 }
 
-// Members in byte order. If a page ends before the set does, `next` is its last element: the one at
-// which the answer was cut, or the last subkey that the owners have read (`end`).
+// Returns the members in byte order. If the set continues after this page, `next` is the element at
+// which `limit` truncated the reply, or else the last subkey that the replicas read (`end`).
 ClientReply members_reply(const KeyState& state, bool expired, uint32_t limit, bool more,
                           std::string_view end) {
   ClientReply reply;

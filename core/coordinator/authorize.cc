@@ -1,4 +1,4 @@
-// Whether a request's user may make it (C31).
+// Authorization of client requests (C31).
 #include <utility>
 
 #include "core/cluster/access.h"
@@ -8,7 +8,8 @@ namespace vordb::coordinator {
 
 namespace {
 
-// The name of the bucket that the request will act on, from the field that its handler reads.
+// Returns the name of the bucket that the request will act on. It must come from the same field
+// that the request's handler reads.
 std::string_view bucket_acted_on(const ClientRequest& request) {
   const OperationRow& row = row_of(request.operation);
   if (row.of_key && request.bucket.empty()) return row_of(row.type).default_bucket;
@@ -23,7 +24,7 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
   if (may(configuration, request.user, row_of(request.operation).right, bucket)) return true;
   if (request.operation == Operation::kGetBucket)
     return may_see(configuration, request.user, bucket);
-  // The list holds only what the user may see.
+  // The list is filtered to the buckets that the user may see.
   return request.operation == Operation::kListBuckets && configuration.user(request.user);
 }
 

@@ -1,4 +1,4 @@
-// Admission, refusal and timeout of requests; changes of the configuration; operations on buckets.
+// Admission, rejection, timeouts and retries of requests; configuration changes; bucket operations.
 #include "core/coordinator/coordinator.h"
 
 #include <algorithm>
@@ -56,7 +56,8 @@ bool needs_admission(Operation operation) {
   return row_of(operation).of_key || operation == Operation::kListKeys;
 }
 
-// Asking another replica is cheap and bounded by their number. These retries are neither.
+// Trying another replica is cheap and bounded by the number of replicas, so it needs no budget.
+// Retries in these stages are neither.
 bool needs_retry_budget(const Pending& pending) {
   if (!pending.work) return false;
   const Stage stage = pending.work->stage;
@@ -64,7 +65,7 @@ bool needs_retry_budget(const Pending& pending) {
          stage == Stage::kRepairingOwner || stage == Stage::kWritingBack;
 }
 
-// 0 for a healthy node that is connected to all replicas in `among`.
+// Returns 0 for a healthy node that is connected to all replicas in `candidates`.
 int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, int link_penalty,
                     const Turn& turn) {
   if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
@@ -124,7 +125,7 @@ OwnerMask preferred_quorum(const Work& work, const Turn& turn) {
       worst = sets.bit(node);
       worst_penalty = penalty;
     }
-    // A suspected member that responds has recovered, so asking it does no harm.
+    // Querying suspected members is harmless: one that responds has recovered.
     if (worst == 0 || !sets.reached(preferred & ~worst, work.needed)) return preferred | suspected;
     preferred &= ~worst;
   }
@@ -234,35 +235,35 @@ void Coordinator::run(Admitted&& request, Turn& turn) {
   }
 }
 
-// A node without a cluster serves nothing. A node that is about to join another cluster refuses
-// mutations, because it would lose them.
+// A node outside a cluster serves nothing. A node that is about to join another cluster rejects
+// mutations, because it would lose them. Returns true if the request was rejected.
 bool Coordinator::refuse_unready(const Admitted& request, Turn& turn) {
   if (turn.configuration.epoch == 0) {
     const bool founds = !turn.options.initial_members.empty();
-    refuse(request, ErrorCode::kNotReady, founds ? "founding" : "joining",
-           founds ? "retry once the listed members have founded their cluster"
+    refuse(request, ErrorCode::kNotReady, founds ? "the cluster is still bootstrapping" : "the node is still joining its cluster",
+           founds ? "retry once the initial members have bootstrapped the cluster"
                   : "retry once the node has joined its cluster",
            turn);
   } else if (!turn.configuration.is_member(turn.node)) {
-    refuse(request, ErrorCode::kLeft, "this node has left its cluster", "ask a node of the cluster",
+    refuse(request, ErrorCode::kLeft, "this node has left its cluster", "send the request to a member of the cluster",
            turn);
   } else if (turn.service == Service::kWaiting) {
-    refuse(request, ErrorCode::kNotReady, "the node has started and waits for other members",
-           "retry at another node", turn);
+    refuse(request, ErrorCode::kNotReady, "the node has just started and is waiting for other members",
+           "retry on another node", turn);
   } else if (turn.service == Service::kQuarantined) {
-    refuse(request, ErrorCode::kNotReady, "the node is quarantined: its time is too far ahead",
-           "retry at another node; this node's log names the remedy", turn);
+    refuse(request, ErrorCode::kNotReady, "the node is quarantined: its timestamps are too far ahead",
+           "retry on another node; see this node's log for the remedy", turn);
   } else if (is_without_vnodes(turn.service)) {
-    refuse(request, ErrorCode::kNotReady, "this node's disk is an older copy and is not served",
-           "retry at another node", turn);
+    refuse(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
+           "retry on another node", turn);
   } else if (turn.service != Service::kFull && mutates(request.operation)) {
     refuse(request, ErrorCode::kNotReady, "the node is joining another cluster",
-           "retry at another node", turn);
+           "retry on another node", turn);
   } else if (turn.clock_ahead && mutates(request.operation)) {
     refuse(request, ErrorCode::kUnavailable,
-           "this node's clock is further ahead of the other members' than max_clock_drift_ms, " +
+           "this node's clock is ahead of the other members by more than max_clock_drift_ms=" +
                std::to_string(turn.options.max_clock_drift_ms),
-           "retry at another node; set the clock of this one right", turn);
+           "retry on another node, and correct this node's clock", turn);
   } else {
     return false;
   }
@@ -319,7 +320,7 @@ void Coordinator::answer_buckets(const Admitted& request, Turn& turn) {
   } else {
     const Bucket* bucket = turn.configuration.bucket(bucket_named(request));
     if (!bucket) {
-      return refuse(request, ErrorCode::kBucketNotFound, "no bucket has this name",
+      return refuse(request, ErrorCode::kBucketNotFound, "bucket not found",
                     "create it with POST /buckets", turn);
     }
     reply.buckets.push_back(bucket->config);
@@ -344,7 +345,7 @@ void Coordinator::change_bucket(Admitted&& request, Turn& turn) {
   }
   if (change.create && turn.env.disk.free_space() != FreeSpace::kEnough) {
     return refuse(request, ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
-                  "free some space; reads go on", turn);
+                  "free some disk space; reads are still served", turn);
   }
   Pending pending;
   pending.client = request.client;
@@ -377,7 +378,7 @@ ReceiverState Coordinator::state_for(const pb::PeerMessage& answer) const {
   return ReceiverState(uint8_t(ReceiverState::kAsking) + uint8_t(pending->work->stage));
 }
 
-// ---- time
+// ---- timeouts and retries
 
 void Coordinator::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -412,7 +413,7 @@ void Coordinator::expire(OpId op, Turn& turn) {
   if (pending.listing) {
     return end_listing(op,
                        ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected,
-                                            "no answer from the replicas in time", "retry"}),
+                                            "timed out waiting for replicas", "retry"}),
                        turn);
   }
   const Work* work = pending.work ? &*pending.work : nullptr;
@@ -434,8 +435,8 @@ void Coordinator::expire(OpId op, Turn& turn) {
   }
   const bool of_members = pending.operation == Operation::kCreateBucket ||
                           pending.operation == Operation::kDeleteBucket;
-  const char* const who = of_members ? "a majority of the members did not agree in time"
-                                     : "no answer from the replicas in time";
+  const char* const who = of_members ? "timed out waiting for a majority of the members"
+                                     : "timed out waiting for replicas";
   fail(op,
        ClientError{ErrorCode::kUnavailable, unknown ? Outcome::kUnknown : Outcome::kRejected, who,
                    "retry"},
@@ -456,25 +457,25 @@ void Coordinator::wake(OpId op, Turn& turn) {
     case Stage::kAsking:
       return work.answers.empty() ? ask(op, turn) : gathered(op, turn);
     case Stage::kGathering:
-      // All have answered, and it was not enough. They are asked again, because they may have
-      // received more since.
+      // All replicas have responded, but the responses were insufficient. Read them again, because
+      // they may have received more data since.
       if ((work.sets.members & ~work.answered) == 0) return gather(renew(op), turn);
       return send_reads(op, ~work.answered, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
-      // A sender may be gone, and gossip may have brought what it had: now and then the owners are
-      // read again.
+      // A sender may be down, and gossip may have delivered its data anyway, so every other round
+      // repeats the read.
       if (work.answered == 0 ||
           (work.round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kGathersAgain)))
         return push_names(op, turn);
-      // Nothing was handed over: another owner may take what this one does not.
+      // The mutation has not been sent yet, so another owner may execute it instead.
       if (work.stage == Stage::kRepairingOwner) work.tried |= work.sets.bit(work.mutator);
       return gather(renew(op), turn);
     }
     case Stage::kWaiting:
       return begin_mutation(renew(op), turn);
     case Stage::kMutating:
-      // A request token makes it safe to ask the same owner again, and nobody else.
+      // An idempotency key makes it safe to resend the mutation, but only to the same owner.
       if (!work.mutation->request_token.empty()) {
         work.sent_twice = true;
         work.mutation->timeout_ms = apply_timeout_ms(*pending, turn);
@@ -486,7 +487,7 @@ void Coordinator::wake(OpId op, Turn& turn) {
   }
 }
 
-// ---- the configuration
+// ---- configuration changes
 
 void Coordinator::configuration_changed(Turn& turn) {
   std::vector<OpId> concerned;
@@ -496,8 +497,7 @@ void Coordinator::configuration_changed(Turn& turn) {
   for (const OpId op : concerned) adopt(op, turn);
 }
 
-// Gives the operation a new id, so that answers and acknowledgements of the last attempt are
-// ignored.
+// Gives the operation a new ID, so that responses to the previous attempt are ignored.
 OpId Coordinator::renew(OpId op) { return pending_.insert(pending_.take(op)); }
 
 void Coordinator::adopt(OpId op, Turn& turn) {
@@ -508,7 +508,7 @@ void Coordinator::adopt(OpId op, Turn& turn) {
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
   if (sets == work.sets) return;
   if (sets.pv == work.sets.pv) {
-    // A member was removed: its answers no longer count.
+    // A member was removed: its responses no longer count.
     work.sets.members = sets.members;
     return;
   }
@@ -549,7 +549,7 @@ void Coordinator::bucket_dropped(OpId op, Turn& turn) {
   if (mutates(pending.operation) && pending.work->may_be_applied()) {
     return fail(op,
                 ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
-                            "the bucket was deleted while this was under way", ""},
+                            "the bucket was deleted while the request was in flight", ""},
                 turn);
   }
   fail(op,

@@ -1,26 +1,27 @@
-// The coordinator: leads each client request through the cluster. It finds the bucket, the
-// placement and its owners, waits for a quorum, and makes the answer. Each shard has one, for the
-// requests of its own connections.
+// The coordinator executes client requests against the cluster. It resolves the bucket, the
+// placement and its owners (replicas), waits for a quorum, and builds the reply. Each shard has one
+// coordinator for the requests of its own connections.
 //
 //   admission.h     the queue of requests that exceed the concurrency limit
-//   lock_table.h         locks that order the requests of a connection
-//   coordinator.cc  admission, refusals and timeouts; operations on buckets
-//   authorize.cc    whether a request's user may make it
-//   data.cc         requests on one key: checks, and the quorum that they need
-//   read.cc         quorum reads
-//   write.cc        mutations: one owner executes, W owners hold the result
-//   spread.cc       read repair and write-back
-//   answer.cc       from the entries of a key to the client's answer
-//   keys.cc         the listing of keys
+//   lock_table.h    locks that order the requests of a connection
+//   coordinator.cc  admission, rejection, timeouts and retries; bucket operations
+//   authorize.cc    authorization
+//   key_request.cc  validation and dispatch of single-key requests
+//   read.cc         single-replica and quorum reads
+//   write.cc        mutations: one owner executes, W owners store the result
+//   repair.cc       read repair and write-back
+//   reply.cc        builds the client's reply from the entries of a key
+//   list_keys.cc    key listing
 //
 // Invariants (C11 to C16):
-// - An attempt belongs to one version of the placement and has an operation id of its own, so that
-//   late messages of an earlier attempt are ignored. Only the mutation itself, which is sent once,
-//   keeps its id while the version changes: until it is answered all acknowledgements are ignored.
+// - Each attempt belongs to one placement version and has its own operation ID, so late messages of
+//   an earlier attempt are ignored. The exception is a mutation, which is sent only once and keeps
+//   its ID across a version change; all acknowledgements are then ignored until its reply arrives.
 // - Quorums count distinct members of the owner sets (owner_sets.h) and are never lowered.
-// - Requests of one connection on one key take effect in their order.
-// - Each request is answered once. Refused means: nothing was applied and nothing will be. Unknown
-//   is answered from the moment at which the mutation was handed to an owner.
+// - Requests of one connection on one key take effect in order.
+// - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
+//   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
+//   rejects it.
 #pragma once
 
 #include <cstdint>
@@ -53,7 +54,7 @@ class PeerMessage;
 
 namespace vordb::coordinator {
 
-// What the coordinator may use during one turn of its shard.
+// The state and interfaces that the coordinator may use during one turn of its shard's event loop.
 struct Turn {
   Env& env;
   const Configuration& configuration;
@@ -63,20 +64,20 @@ struct Turn {
   NodeNumber node = 0;  // this node
   const PeersSuspected& peers;
   Service service = Service::kFull;
-  bool clock_ahead = false;  // mutations are refused
+  bool clock_ahead = false;  // mutations are rejected (C33)
   LocalVnodes& vnodes;
   bool disk_stalled = false;  // this node's vnodes reject requests
 };
 
 class Coordinator {
  public:
-  // `first_op` is random, so that an answer or acknowledgement for an earlier start of the node
-  // names no operation of this one.
+  // `first_op` must be random, so that responses meant for an earlier start of the node do not
+  // match an operation of this one.
   Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_(first_op) {}
 
   void submit(ClientRequest&& request, Turn& turn);
-  // Whether a request that waited for admission, or for earlier ones of its connection
-  // (lock_table.h), may go ahead. Each call of run_ready() starts one, and its timeout begins then.
+  // Whether a request that was waiting for admission or for locks (lock_table.h) can proceed. Each
+  // call to run_ready() starts one such request, and its timeout begins then.
   bool has_ready() const {
     return next_ready_ < ready_.size() || (!admission_.empty() && has_room());
   }
@@ -86,17 +87,18 @@ class Coordinator {
   void step(KeyListReply reply, Turn& turn);
   void step(KeyAck ack, Turn& turn);
   void step(BucketChangeReply reply, Turn& turn);
-  // The state of the operation that this answer of another node names.
+  // Returns the state of the operation that a response from another node refers to.
   ReceiverState state_for(const pb::PeerMessage& answer) const;
-  // Operations begin a new attempt if their placement has other owners now, or fewer members.
+  // Applies a new configuration to pending operations. An operation starts a new attempt if its
+  // placement version has changed, and stops counting members that were removed.
   void configuration_changed(Turn& turn);
-  // Repeats requests, asks other owners, and ends operations that have timed out.
+  // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);
 
-  // Discards the hybrid time. Only for a node that has joined another cluster.
+  // Resets the HLC. Only for a node that has joined another cluster.
   void reset_clock() { hlc_ = HlcClock(); }
 
-  // Requests that were not answered yet.
+  // The number of requests that have not been replied to yet.
   size_t waiting() const {
     return admission_.size() + pending_.size() + locks_.waiting() + (ready_.size() - next_ready_);
   }
@@ -107,9 +109,9 @@ class Coordinator {
   const AdmissionQueue& admission() const { return admission_; }
   uint64_t shed_requests() const { return load_.shed_requests; }
   uint64_t deferred_retries() const { return load_.deferred_retries; }
-  // Answers with a causal context that was too large to be given.
+  // The number of replies whose causal context was omitted because it was too large.
   uint64_t contexts_withheld() const { return contexts_withheld_; }
-  // Reads that found an owner with older data, and had it repaired.
+  // The number of reads that found a stale replica and triggered read repair.
   uint64_t repairs() const { return repairs_; }
 
  private:
@@ -153,7 +155,7 @@ class Coordinator {
   // ---- authorize.cc
   void refuse_forbidden(const Admitted& request, Turn& turn);
 
-  // ---- data.cc
+  // ---- key_request.cc
   bool answer_cached(const ClientRequest& request, Turn& turn);
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
   void access_key(Admitted&& request, Turn& turn);
@@ -194,19 +196,19 @@ class Coordinator {
   void settle_untouched(OpId op, Turn& turn);
   void take_own(KeyMutationReply&& reply, Turn& turn);
 
-  // ---- spread.cc
+  // ---- repair.cc
   void push_names(OpId op, Turn& turn);
   void push_dot(OpId op, Turn& turn);
   void check_spread(OpId op, Turn& turn);
   static OwnerMask holding(const Work& work);
 
-  // ---- answer.cc
-  // `now_ms`: the time by which expiry is judged. Of a page: `limit`, whether there is `more`, and
-  // the `last` subkey that the owners have read.
+  // ---- reply.cc
+  // Expiry is evaluated at `now_ms`. For a page of a set, `limit` is the page size, `more` is
+  // whether the set continues, and `last` is the last subkey that the replicas read.
   static ClientReply to_reply(Operation operation, const KeyState& state, uint64_t now_ms,
                               uint32_t limit = 0, bool more = false, std::string_view last = {});
 
-  // ---- keys.cc
+  // ---- list_keys.cc
   void list_keys(Admitted&& request, Turn& turn);
   void list_ahead(OpId op, std::string after, Turn& turn);
   void ask_part(OpId op, Turn& turn);
@@ -228,31 +230,31 @@ class Coordinator {
   size_t next_ready_ = 0;
   uint64_t contexts_withheld_ = 0;
   uint64_t repairs_ = 0;
-  // Placements with a vnode on this node that has refused lately: until this time other owners are
-  // asked first.
+  // Placements whose local vnode recently rejected a request. Other replicas are preferred until
+  // the given time.
   std::map<PlacementId, uint64_t> troubled_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_, admission_, window_, released_, retry_budget_,
                load_, locks_, ready_, next_ready_, contexts_withheld_, repairs_, troubled_until_us_)
 };
 
-// The bucket that an operation on buckets names.
+// Returns the bucket name in the request's `config`, or else its `bucket`.
 std::string_view bucket_named(const ClientRequest& request);
 
 // Whether the grants of the request's user allow it.
 bool is_granted(const ClientRequest& request, const Configuration& configuration);
-// The same, at the cost of one comparison on a node without authentication.
+// Like is_granted(), but costs only one comparison when authentication is disabled.
 inline bool is_allowed(const ClientRequest& request, const Turn& turn) {
   return request.user == kAdminUser || is_granted(request, turn.configuration);
 }
 
-// The node to ask first, among the members in `among` and not in `without`: this one unless
-// `self_last`, then healthy nodes, then slow or partly connected ones, then suspected ones (C34).
-// 0: there is none.
+// Returns the best member that is in `candidates` and not in `excluded`, or 0 if there is none. The
+// order of preference is this node (unless `self_last`), healthy nodes, slow or partly connected
+// nodes, and suspected nodes (C34).
 NodeNumber first_choice(const OwnerSets& sets, OwnerMask among, OwnerMask without, bool self_last,
                         const Turn& turn);
 
-// The members to ask first for a read quorum. Slow and partly connected ones are left out
-// while the others suffice: a response may oblige its sender to repair other replicas.
+// Returns the members to query first for a read quorum. Slow and partly connected members are
+// omitted if the others suffice, because a replica that responds may have to repair other replicas.
 OwnerMask preferred_quorum(const Work& work, const Turn& turn);
 
 // Addresses `message` to the vnode of its placement on `node`.
@@ -266,7 +268,7 @@ Envelope to_owner(NodeNumber node, M message, const Turn& turn) {
 // the response, so that the client of an overdue mutation learns that it was rejected.
 uint32_t apply_timeout_ms(const Pending& pending, const Turn& turn);
 
-// The delay before the retry number `round`, with exponential back-off.
+// The delay before retry number `round`, with exponential backoff.
 uint64_t retry_delay_us(uint8_t round, const Turn& turn);
 
 }  // namespace vordb::coordinator

@@ -1,5 +1,5 @@
-// Checks and begins requests on one key. A request that a vnode of this node can answer alone goes
-// to it at once; any other becomes Work.
+// Validates and dispatches single-key requests. A request that a local vnode can serve alone is
+// sent to it directly. Any other request gets a Work (work.h) and involves other replicas.
 #include <algorithm>
 #include <utility>
 
@@ -20,7 +20,7 @@ namespace vordb::coordinator {
 
 namespace {
 
-// The bucket of a request that names none: the default one of its operation's type.
+// The bucket for a request that does not specify one: the default bucket of the operation's type.
 BucketId default_bucket(Operation operation) { return default_bucket(row_of(operation).type); }
 
 const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
@@ -28,7 +28,7 @@ const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
                                 : turn.configuration.bucket(std::string_view(request.bucket));
 }
 
-// This node answers reads, and its vnodes hold data (refuse_unready() tells why it does not).
+// Whether this node serves reads. If not, reject_if_unready() reports the reason.
 bool serves_reads(const Turn& turn) {
   return turn.configuration.is_member(turn.node) &&
          (turn.service == Service::kFull || turn.service == Service::kReading);
@@ -38,26 +38,26 @@ bool is_set_update(Operation operation) {
   return operation == Operation::kSetAdd || operation == Operation::kSetRemove;
 }
 
-// Every read quorum of the bucket meets every write quorum.
+// Whether every read quorum of the bucket overlaps every write quorum (W+R > N).
 bool is_strict(const Bucket& bucket) {
   return quorums_meet(bucket.config.write_quorum, bucket.config.read_quorum,
                       bucket.config.replication_n);
 }
 
-// This node is the only owner of the placement.
+// Whether this node is the only owner of the placement.
 bool is_sole_owner(PlacementId placement, const Turn& turn) {
   const auto owners = turn.configuration.owners(placement);
   return owners.size() == 1 && owners[0] == turn.node &&
          turn.configuration.next_owners(placement).empty();
 }
 
-// This node is an owner, and its own vnode makes a quorum of 1.
+// Whether the local vnode alone forms a quorum of 1.
 bool is_owned_here(PlacementId placement, const Turn& turn) {
   return turn.configuration.next_owners(placement).empty() &&
          contains(turn.configuration.owners(placement), turn.node);
 }
 
-// C16: what acts on the state of a key learns it from a read quorum first.
+// Whether the mutation depends on the key's state and must read it from a quorum first (C16).
 bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
   if (!is_strict(bucket)) return false;
   if (bucket.config.type == BucketType::kLww || bucket.config.ttl_seconds != 0) return true;
@@ -71,7 +71,7 @@ bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
   }
 }
 
-// The read of all entries that a mutation acts on; without subkeys, of all entries of the key.
+// Returns the read of the entries that a mutation acts on. Without subkeys, it reads the whole key.
 KeyRead what_to_read(const KeyMutation& mutation, const Bucket& bucket) {
   KeyRead read;
   read.shard = mutation.shard;
@@ -103,7 +103,7 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
   return token + request.request_token;
 }
 
-// What a mutation needs that involves other owners.
+// Returns the initial state for a mutation that involves other replicas.
 Work plan(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool reads,
           const Turn& turn) {
   Work work;
@@ -114,7 +114,7 @@ Work plan(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool rea
   work.read = what_to_read(mutation, bucket);
   if (bucket.config.type != BucketType::kLww && mutation.operation == Operation::kDelete) {
     // If nothing is left to delete, W owners must agree on that. W owners are read, because an
-    // owner that has removed an entry cannot name it.
+    // owner that has removed an entry no longer knows its subkey.
     work.needed = std::max(work.needed, bucket.config.write_quorum);
   }
   return work;
@@ -122,7 +122,7 @@ Work plan(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool rea
 
 }  // namespace
 
-// Locks are named by the bucket's name, because the bucket may not exist yet.
+// Locks use the bucket's name rather than its ID, because the bucket may not exist yet.
 LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& turn) const {
   if (request.connection == 0) return {};
   std::string_view name = bucket_named(request);
@@ -130,15 +130,15 @@ LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& tur
     const Bucket* bucket = turn.configuration.bucket(default_bucket(request.operation));
     if (bucket) name = bucket->config.name;
   }
-  // In a cluster of one node without a recent refusal, mutate() sends every mutation to its vnode
-  // at once.
+  // In a single-node cluster without a recent rejection, mutate() sends every mutation directly to
+  // its vnode.
   const bool in_order =
       turn.configuration.members.size() == 1 && troubled_until_us_.empty() && !turn.disk_stalled;
   return locks_of(request, name, in_order);
 }
 
-// Answers a read of a whole key that the vnode of this node may answer alone, and has at hand.
-// False: nothing has happened. The read takes no locks, because it is over when this returns.
+// Serves a read of a whole key from the cache, if the local vnode may serve it alone. Returns false
+// if the read must take the normal path. It takes no locks, because it completes within this call.
 bool Coordinator::answer_cached(const ClientRequest& request, Turn& turn) {
   const bool of_whole_key = row_of(request.operation).of_key && !mutates(request.operation) &&
                             request.elements.empty() && request.limit == 0 && !request.after;
@@ -175,12 +175,12 @@ bool Coordinator::answer_cached(const ClientRequest& request, Turn& turn) {
 void Coordinator::access_key(Admitted&& request, Turn& turn) {
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) {
-    return refuse(request, ErrorCode::kBucketNotFound, "no bucket has this name",
+    return refuse(request, ErrorCode::kBucketNotFound, "bucket not found",
                   "create it with POST /buckets", turn);
   }
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (request.key.empty()) {
-    return refuse(request, ErrorCode::kBadRequest, "the key is empty", "a key has at least 1 byte",
+    return refuse(request, ErrorCode::kBadRequest, "the key is empty", "a key must have at least 1 byte",
                   turn);
   }
   if (!check_type(request, *bucket, turn)) return;
@@ -197,7 +197,7 @@ bool Coordinator::check_type(const Admitted& request, const Bucket& bucket, Turn
     return true;
   ClientReply reply = ClientReply::failed(
       ClientError{ErrorCode::kTypeMismatch, Outcome::kRejected,
-                  absl::StrCat("the bucket is of type ", to_string(type), " and does not take ",
+                  absl::StrCat("the bucket has type ", to_string(type), " and does not support ",
                                to_string(request.operation)),
                   ""});
   reply.error.expected = to_string(type);
@@ -212,8 +212,8 @@ bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, Pl
   const uint32_t asked = changes ? request.w : request.r;
   const uint8_t n = bucket.config.replication_n;
   if (asked > n) {
-    refuse(request, ErrorCode::kBadRequest, absl::StrCat(changes ? "w" : "r", " is ", asked),
-           absl::StrCat("1 to the bucket's replication_n, which is ", int(n)), turn);
+    refuse(request, ErrorCode::kBadRequest, absl::StrCat(changes ? "w" : "r", " is too large: ", asked),
+           absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)), turn);
     return false;
   }
   const uint32_t own = changes ? bucket.config.write_quorum : bucket.config.read_quorum;
@@ -232,7 +232,7 @@ bool Coordinator::check_present(const Admitted& request, const Work& work, Turn&
   const size_t have = staying_members(turn.configuration).size();
   if (work.needed <= have) return true;
   refuse(request, ErrorCode::kUnavailable,
-         absl::StrCat("this needs ", int(work.needed), " replicas and the cluster has ", have),
+         absl::StrCat("the request needs ", int(work.needed), " replicas, but the cluster has ", have),
          "add nodes", turn);
   return false;
 }
@@ -253,7 +253,7 @@ Pending Coordinator::begin(const Admitted& request, const Bucket& bucket, Placem
   return pending;
 }
 
-// The vnode of this node answers alone.
+// Sends a request that the local vnode serves alone.
 template <typename Asked>
 void Coordinator::send_to_vnode(Asked&& asked, Pending&& pending, Turn& turn) {
   asked.op = pending_.insert(std::move(pending));
@@ -261,7 +261,8 @@ void Coordinator::send_to_vnode(Asked&& asked, Pending&& pending, Turn& turn) {
   turn.outbox.push_back(Envelope{to, std::forward<Asked>(asked)});
 }
 
-// Takes the context that the client gives back, if any. False: it was refused.
+// Verifies and decodes the request's causal context, if any. Returns false if the request was
+// rejected.
 bool Coordinator::take_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen,
                                Turn& turn) {
   if (request.context.empty()) return true;
@@ -275,25 +276,25 @@ bool Coordinator::take_context(const Admitted& request, std::shared_ptr<const Ca
   return true;
 }
 
-// False: the mutation was refused.
+// Returns false if the mutation was rejected.
 bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
                                  const KeyMutation& mutation, Turn& turn) {
   size_t bytes = 0;
   for (const std::string& element : request.elements) bytes += element.size();
   if (bytes > vnode::kDotBytesMax) {
-    refuse(request, ErrorCode::kTooLarge, "the elements of one request are at most 4 MiB",
+    refuse(request, ErrorCode::kTooLarge, "the elements of a request must not exceed 4 MiB in total",
            "send them in several requests", turn);
     return false;
   }
   if (is_set_update(request.operation) && request.elements.empty()) {
-    refuse(request, ErrorCode::kBadRequest, "no element was given", "1 to 1,000 elements", turn);
+    refuse(request, ErrorCode::kBadRequest, "no element was given", "send 1 to 1,000 elements", turn);
     return false;
   }
   const bool takes_away =
       request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
   if (takes_away && mutation.seen && mutation.seen->placement != mutation.placement) {
-    refuse(request, ErrorCode::kBadRequest, "the context is of another key's partition",
-           "a removal takes the context of an answer about its own key", turn);
+    refuse(request, ErrorCode::kBadRequest, "the context belongs to a key in another partition",
+           "use the context from a response for the same key", turn);
     return false;
   }
   return check_quorum(request, bucket, mutation.placement, turn);
@@ -321,8 +322,8 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
   const bool reads = !sole && reads_first(mutation, bucket);
-  // A mutation with a context or a request token may need another owner than this node: one that
-  // has seen all that the context names, or the one that answers request tokens.
+  // A mutation with a context or an idempotency key may need another owner: one that has seen every
+  // dot of the context, or the one that is responsible for idempotency keys (D17).
   const bool anywhere = sole || (!mutation.seen && mutation.request_token.empty());
   if (w == 1 && !reads && anywhere && is_owned_here(mutation.placement, turn) &&
       !troubled(mutation.placement, turn)) {
@@ -344,7 +345,7 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
     take_token_time(*read.seen, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
   }
   if (request.operation == Operation::kSetContains && request.elements.size() != 1) {
-    return refuse(request, ErrorCode::kBadRequest, "no element was given", "exactly 1 element",
+    return refuse(request, ErrorCode::kBadRequest, "no element was given", "send exactly 1 element",
                   turn);
   }
   read.bucket = bucket.id;
@@ -353,7 +354,7 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
   read.placement = placement_of(read.key_hash, bucket, turn);
   if (!check_quorum(request, bucket, read.placement, turn)) return;
   Pending pending = begin(request, bucket, read.placement, turn);
-  // Times stamped here never run backwards, or an expired key could be seen again.
+  // HLC timestamps never decrease, so an expired key cannot become visible again.
   if (bucket.config.ttl_seconds != 0) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   if (request.operation == Operation::kSetMembers) pending.limit = request.limit;
   read.pv = pending.pv;
@@ -366,14 +367,14 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
   }
   if (request.operation == Operation::kSetMembers) read.after = std::move(request.after);
   const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
-  // A page may need a second read (seek_set).
+  // A page may need a second read (probe_set).
   if (r == 1 && is_sole_owner(read.placement, turn) && !read.after) {
     send_to_vnode(std::move(read), std::move(pending), turn);
     return;
   }
   Work work;
   work.sets = OwnerSets::of(turn.configuration, read.placement);
-  // A request that asks for fewer than the bucket's own R is promised nothing.
+  // A request with an r below the bucket's R gets no consistency guarantee.
   work.strict = is_strict(bucket) && r >= bucket.config.read_quorum;
   work.w = work.strict ? bucket.config.write_quorum : 0;
   work.needed = std::max(r, work.w);

@@ -1,8 +1,8 @@
-// Lists the keys of a bucket, in partition order, until the page is full. A page names where the
-// next one begins: four hexadecimal digits of the partition, a colon, and the last key.
+// Lists the keys of a bucket in partition order, one page at a time. The cursor for the next page
+// consists of the partition as four hexadecimal digits, a colon, and the last key.
 //
-// For each partition one owner is asked, and the next one if that fails. In a cluster of several
-// nodes, several partitions are asked at a time.
+// Each partition is read from one owner, with failover to the next. In a multi-node cluster,
+// several partitions are queried concurrently.
 #include <algorithm>
 #include <utility>
 
@@ -44,19 +44,19 @@ bool parse_page_end(std::string_view end, uint32_t* partition, std::string* key)
 void Coordinator::list_keys(Admitted&& request, Turn& turn) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
   if (!bucket) {
-    return refuse(request, ErrorCode::kBucketNotFound, "no bucket has this name",
+    return refuse(request, ErrorCode::kBucketNotFound, "bucket not found",
                   "create it with POST /buckets", turn);
   }
   Listing listing;
   std::string after;
-  const std::string end = request.after.value_or("");  // the end of a page is never empty
+  const std::string end = request.after.value_or("");  // a valid cursor is never empty
   if (!end.empty() && (!parse_page_end(end, &listing.next_partition, &after) ||
                        listing.next_partition >= turn.configuration.ring_size)) {
-    return refuse(request, ErrorCode::kBadRequest, "`after` is none that a page has given",
-                  "give back the `next` of the page before unchanged", turn);
+    return refuse(request, ErrorCode::kBadRequest, "`after` is not a valid page cursor",
+                  "pass the `next` value of the previous page unchanged", turn);
   }
   if (request.limit > kLargestPage) {
-    return refuse(request, ErrorCode::kBadRequest, "`limit` is too large", "1 to 10000", turn);
+    return refuse(request, ErrorCode::kBadRequest, "`limit` is too large", "use a value from 1 to 10000", turn);
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
@@ -71,7 +71,7 @@ void Coordinator::list_keys(Admitted&& request, Turn& turn) {
   list_ahead(pending_.insert(std::move(pending)), std::move(after), turn);
 }
 
-// Asks for further partitions; `after` is for the first of them.
+// Queries further partitions, up to the concurrency limit. `after` applies to the first of them.
 void Coordinator::list_ahead(OpId op, std::string after, Turn& turn) {
   const bool one_by_one =
       turn.configuration.members.size() == 1 || turn.env.buggify(CoordinatorSite::kListsOneByOne);
@@ -128,7 +128,7 @@ void Coordinator::step(KeyListReply reply, Turn& turn) {
     const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
     const bool all_tried = first_choice(sets, sets.owners, part.tried, false, turn) == 0;
     if (!all_tried) return ask_part(reply.op, turn);
-    // An owner that receives a snapshot will be ready soon: tick() asks again until the deadline.
+    // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
     if (reply.error->code == ErrorCode::kNotReady) return;
     return end_listing(listing, ClientReply::failed(*std::move(reply.error)), turn);
   }
@@ -137,7 +137,7 @@ void Coordinator::step(KeyListReply reply, Turn& turn) {
   gather_parts(listing, turn);
 }
 
-// Takes the parts that have come, in the order of partitions.
+// Consumes the completed parts, in partition order.
 void Coordinator::gather_parts(OpId op, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Listing& listing = *pending.listing;

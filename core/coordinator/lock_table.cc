@@ -42,7 +42,7 @@ constexpr uint8_t conflicts(LockMode mode) {
   return 0;
 }
 
-// Locks of different kinds never have the same name, and none is 0.
+// The low bits of a lock ID, so that locks of different kinds never collide and no ID is 0.
 enum LockKind : uint64_t { kTable = 1, kBucket, kKey };
 
 uint64_t lock_name(uint64_t parent, LockKind kind, std::string_view name) {
@@ -143,7 +143,7 @@ void LockTable::release(const LockRequest& use, std::vector<Admitted>& ready) {
 void LockTable::grant(Lock& lock, std::vector<Admitted>& ready) {
   std::vector<Waiter>& waiters = lock.waiters;
   uint8_t in = granted(lock);
-  uint8_t blocked = 0;  // modes that conflict with one that goes on waiting
+  uint8_t blocked = 0;  // modes that conflict with a waiter that remains queued
   uint8_t wanted = 0;
   size_t kept = lock.first;
   size_t at = lock.first;
@@ -162,8 +162,8 @@ void LockTable::grant(Lock& lock, std::vector<Admitted>& ready) {
       ready.push_back(waiting_.take(waiter.request).request);
     }
   }
-  // The modes of waiters that were not looked at stay in `wanted`, so that no later request
-  // overtakes them.
+  // The modes of unvisited waiters stay in `waiting_modes`, so that no later request overtakes
+  // them.
   lock.wanted = at == waiters.size() ? wanted : uint8_t(lock.wanted | wanted);
   const auto looked_at = waiters.begin() + ptrdiff_t(at);
   const size_t still = kept - lock.first;

@@ -1,17 +1,16 @@
-// A lock table that orders the requests of one connection. A request takes up to two locks as it
-// comes. It waits for earlier requests that it conflicts with, also for those that still wait
-// themselves. No request waits for a later one, so there is no deadlock.
+// A lock table that orders the requests of one connection. A request takes up to two locks on
+// arrival. It waits for every earlier request that it conflicts with, including those that are
+// still waiting. No request waits for a later one, so there is no deadlock.
 //
 //   lock on     held by                          conflicts
 //   a key       its reads and mutations          reads with mutations; mutations with each other,
-//                                                unless all go straight to the only vnode there is
+//                                                unless all go directly to the key's only vnode
 //   a bucket    operations on its keys,          listings with mutations, and an operation on the
 //               listings, operations on itself   bucket itself with everything
 //   the table   changes and listings of buckets  changes with listings
 //
-// A lock is named by a hash of connection, bucket and key. Requests on two keys with the same hash
-// wait for each other without need, which costs only time. A lock exists while a request holds it
-// or waits for it.
+// A lock is identified by a hash of connection, bucket and key. A hash collision causes unnecessary
+// waiting but is otherwise harmless. A lock exists only while a request holds it or waits for it.
 #pragma once
 
 #include <array>
@@ -31,7 +30,7 @@ namespace vordb::coordinator {
 enum class LockMode : uint8_t {
   kRead = 0,
   kMutation,
-  kMutationInOrder,  // compatible with itself: one vnode takes them all in the order of arrival
+  kMutationInOrder,  // compatible with itself: a single vnode applies them in arrival order
   kKeyRead = 4,
   kKeyMutation,
   kListing,
@@ -40,7 +39,7 @@ enum class LockMode : uint8_t {
   kTableList,
 };
 
-// The locks of one request; a lock of 0 is none.
+// The locks of one request. Lock ID 0 marks an unused item.
 struct LockRequest {
   struct Item {
     uint64_t lock = 0;
@@ -51,12 +50,12 @@ struct LockRequest {
   VORDB_FIELDS(LockRequest, items)
 };
 
-// The locks of a request to `bucket`, a name that is not empty. A ping, or a request without a
-// connection, has none. `in_order`: a mutation that may go ahead now goes straight to the only
-// vnode there is.
+// Returns the locks for a request on `bucket`, which must not be empty. Pings and requests without
+// a connection take none. `in_order`: a mutation that can proceed now goes directly to the key's
+// only vnode.
 LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool in_order);
 
-// A request, and the locks that it holds until it is answered.
+// A request and the locks that it holds until its reply is sent.
 struct Admitted : ClientRequest {
   Admitted() = default;
   Admitted(ClientRequest&& request, const LockRequest& locks)
@@ -67,14 +66,14 @@ struct Admitted : ClientRequest {
 
 class LockTable {
  public:
-  // Takes the request's locks. True: it may go ahead. False: it was moved from, and is kept until
-  // it has its locks. A mutation that must wait overlaps no other one, because there may be another
-  // vnode by the time it goes ahead.
+  // Acquires the request's locks. Returns true if the request can proceed. Otherwise the request is
+  // moved into the table until its locks are granted. A mutation that has to wait becomes
+  // exclusive, because the key may have more than one vnode by the time it proceeds.
   bool acquire(Admitted& request);
-  // Whether acquire() would give the request these locks now.
+  // Whether acquire() would grant these locks immediately.
   bool free(const LockRequest& use) const;
-  // Releases the locks. Requests that may go ahead now are appended to `ready`, in the order of
-  // arrival for each lock.
+  // Releases the locks. Requests that can now proceed are appended to `ready`, in arrival order for
+  // each lock.
   void release(const LockRequest& use, std::vector<Admitted>& ready);
 
   size_t waiting() const { return waiting_.size(); }
@@ -87,21 +86,22 @@ class LockTable {
     VORDB_FIELDS(Waiter, request, mode)
   };
   struct Lock {
-    std::array<uint32_t, 4> granted{};  // holders by mode; some of them wait for their other lock
-    uint8_t wanted = 0;                 // modes of the waiters, a bit each
-    std::vector<Waiter> waiters;        // from `first` on, in order of arrival
+    // Holders per mode; some may be waiting for their other lock.
+    std::array<uint32_t, 4> granted{};
+    uint8_t wanted = 0;  // bit mask of the waiters' modes
+    std::vector<Waiter> waiters;  // valid from index `first`, in arrival order
     size_t first = 0;
     VORDB_FIELDS(Lock, granted, wanted, waiters, first)
   };
   struct Waiting {
     Admitted request;
-    uint8_t lacking = 0;  // locks
+    uint8_t lacking = 0;  // the number of locks not yet granted
     VORDB_FIELDS(Waiting, request, lacking)
   };
 
   static uint8_t granted(const Lock& lock);
   static bool free(const Lock& lock, LockMode mode);
-  // False: the request must wait for holders or earlier waiters.
+  // Returns false if the request must wait for holders or earlier waiters.
   bool take(const LockRequest::Item& item);
   bool keep(Admitted& request);
   void grant(Lock& lock, std::vector<Admitted>& ready);

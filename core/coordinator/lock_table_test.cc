@@ -1,4 +1,4 @@
-// The lock table of a connection: which requests wait for which others, and that each wait ends.
+// Tests of the lock table: which requests conflict, and that every wait ends.
 #include "core/coordinator/lock_table.h"
 
 #include <doctest/doctest.h>
@@ -14,7 +14,7 @@ using namespace vordb::coordinator;
 
 namespace {
 
-// Requests by number, running or waiting.
+// Tracks running and waiting requests by number.
 class Lab {
  public:
   bool ask(int number, Operation operation, const std::string& bucket, const std::string& key = "",
@@ -30,7 +30,7 @@ class Lab {
     if (goes) running_[number] = use;
     return goes;
   }
-  // The requests that go ahead once this one is answered.
+  // Completes the request, and returns the requests that can now proceed.
   std::vector<int> end(int number) {
     REQUIRE(running_.contains(number));
     std::vector<Admitted> ready;
@@ -58,7 +58,7 @@ constexpr Operation kGet = Operation::kGet, kPut = Operation::kPut, kList = Oper
 
 }  // namespace
 
-TEST_CASE("locks: reads of a key overlap, and wait for a mutation before them") {
+TEST_CASE("locks: reads of a key run concurrently, and wait for an earlier mutation") {
   Lab lab;
   CHECK(lab.ask(1, kGet, "b", "k"));
   CHECK(lab.ask(2, kGet, "b", "k"));
@@ -89,7 +89,7 @@ TEST_CASE("locks: other keys, buckets and connections do not wait") {
   CHECK(lab.ask(8, Operation::kPing, "b", "k"));
 }
 
-TEST_CASE("locks: mutations overlap where one vnode takes them in order, and only if none waits") {
+TEST_CASE("locks: in-order mutations run concurrently only while no request is waiting") {
   Lab lab;
   CHECK(lab.ask(1, kPut, "b", "k", true));
   CHECK(lab.ask(2, kPut, "b", "k", true));
@@ -98,14 +98,14 @@ TEST_CASE("locks: mutations overlap where one vnode takes them in order, and onl
   CHECK_FALSE(lab.ask(5, kPut, "b", "k", true));
   CHECK(lab.end(1).empty());
   CHECK(lab.end(2) == Numbers{3});
-  // There may be another vnode by the time that these go ahead.
+  // The key may have another vnode by the time these proceed.
   CHECK(lab.end(3) == Numbers{4});
   CHECK_FALSE(lab.ask(6, kPut, "b", "k", true));
   CHECK(lab.end(4) == Numbers{5});
   CHECK(lab.end(5) == Numbers{6});
 }
 
-TEST_CASE("locks: one that waits for its bucket keeps its place at its key") {
+TEST_CASE("locks: a request waiting for its bucket lock keeps its position for the key lock") {
   Lab lab;
   CHECK(lab.ask(1, kCreate, "b"));
   CHECK_FALSE(lab.ask(2, kPut, "b", "k", true));
@@ -116,7 +116,7 @@ TEST_CASE("locks: one that waits for its bucket keeps its place at its key") {
   CHECK(lab.end(3) == Numbers{4});
 }
 
-TEST_CASE("locks: a listing waits for mutations before it, and those after it for the listing") {
+TEST_CASE("locks: a listing waits for earlier mutations, and later mutations wait for it") {
   Lab lab;
   CHECK(lab.ask(1, kPut, "b", "k"));
   CHECK(lab.ask(2, kPut, "b", "l"));
@@ -126,13 +126,13 @@ TEST_CASE("locks: a listing waits for mutations before it, and those after it fo
   CHECK_FALSE(lab.ask(6, kList, "b"));
   CHECK(lab.end(2).empty());
   CHECK(lab.end(1) == Numbers{3});
-  // Past 4, which waits for 3 and is before 6.
+  // Request 6 stays behind 4, which arrived earlier.
   CHECK(lab.end(3) == Numbers{4});
   CHECK(lab.end(4) == Numbers{6});
   CHECK(lab.ask(7, kGet, "b", "k"));
 }
 
-TEST_CASE("locks: what is done to a bucket waits for all of the bucket, and all for it") {
+TEST_CASE("locks: a bucket operation conflicts with every request on that bucket") {
   Lab lab;
   CHECK(lab.ask(1, kGet, "b", "k"));
   CHECK_FALSE(lab.ask(2, kDrop, "b"));
@@ -148,7 +148,7 @@ TEST_CASE("locks: what is done to a bucket waits for all of the bucket, and all 
   CHECK(lab.end(5) == Numbers{6});
 }
 
-TEST_CASE("locks: the list of buckets and changes of any bucket keep their order") {
+TEST_CASE("locks: bucket listings and bucket changes keep their order") {
   Lab lab;
   CHECK(lab.ask(1, kCreate, "b"));
   CHECK(lab.ask(2, kCreate, "c"));
@@ -162,9 +162,9 @@ TEST_CASE("locks: the list of buckets and changes of any bucket keep their order
   CHECK(lab.end(4) == Numbers{5});
 }
 
-// Compares with the rule itself: a request that is neither running nor done waits for an earlier
-// one that it conflicts with.
-TEST_CASE("locks: random requests go ahead as soon as they may, and no sooner") {
+// Checks against the specification: a request waits if and only if it conflicts with an earlier
+// unfinished one.
+TEST_CASE("locks: random requests proceed exactly when no earlier request conflicts") {
   struct Asked {
     Operation operation;
     std::string bucket, key;

@@ -16,7 +16,7 @@ using crdt::VersionVector;
 
 namespace {
 
-// The earliest end of a page that is not the last one: up to there every answer is complete.
+// Returns the lowest last subkey among the truncated pages. All responses are complete up to it.
 std::optional<std::string> common_end(std::span<const OwnerAnswer> answers) {
   std::optional<std::string> end;
   for (const OwnerAnswer& answer : answers) {
@@ -56,7 +56,7 @@ SharedEntry find(const OwnerAnswer& answer, const std::string& subkey) {
   return at != entries.end() && at->subkey == subkey ? at->entry : kAbsent;
 }
 
-// One entry, as each answer has it.
+// The versions of one entry across all responses.
 struct Column {
   EntryKind kind;
   std::span<const OwnerAnswer> answers;
@@ -76,8 +76,8 @@ struct Column {
     return std::make_shared<const Entry>(std::move(result));
   }
 
-  // Whether an owner has seen every dot that the result no longer has. Registers and counters keep
-  // only their highest dot, so this matters for elements and deadlines only.
+  // Whether owner `i` has seen every dot that the merge removed. Registers and counters keep only
+  // their highest dot, so this matters only for elements and deadlines.
   bool has_seen_what_went(size_t i, const Entry& result) const {
     if (kind != EntryKind::kElement && kind != EntryKind::kMeta) return true;
     for (const SharedEntry& other : entries) {

@@ -1,19 +1,19 @@
-// Merges the answers of several owners to a read of one key, and finds out which of them hold the
-// result already.
+// Merges the responses of several owners to a read of one key, and determines which of them already
+// hold the result.
 //
-// An answer consists of an owner's durable entries and the contiguous clock that fills them (D6):
-// an entry that it lacks means "nothing is live, as of that clock".
+// A response consists of an owner's durable entries and the contiguous base of its clock (D6). A
+// missing entry means that no dot is live in it as of that base.
 //
-// An owner holds a merged entry if it shows the same live dots and the same baseline, and has seen
-// every dot that another answer shows live and the result does not. Merging its entry with any
-// other answer then gives the result again. So if a read is answered once W owners hold the result,
-// or have durably merged it from an owner that holds it, no later read shows less. This is what
-// write-back (C15) must prove.
+// An owner holds a merged entry if it has the same live dots and baseline, and has seen every dot
+// that is live in another response but not in the result. Merging its entry with any other response
+// then yields the result again. So if a read completes only once W owners hold the result, or have
+// durably merged it from an owner that does, no later read returns an older state. Write-back (C15)
+// establishes this condition.
 //
-// One case is not detected: an element was added and removed, and one owner knows both while
-// another knows neither. Both answers then say "absent". `exact_absence` detects this for entries
-// that were asked for by name, by comparing the clocks, which differ more often than the entries
-// do.
+// One case goes undetected: an element was added and removed, and one owner has seen both while
+// another has seen neither. Both then report the element as absent. `exact_absence` detects this
+// for explicitly requested entries by comparing the clocks, which differ more often than the
+// entries.
 #pragma once
 
 #include <memory>
@@ -32,16 +32,17 @@ struct OwnerAnswer {
   OwnerMask owner = 0;                    // one bit
   std::shared_ptr<const KeyState> state;  // null: no entries
   crdt::VersionVector base;
-  bool more = false;  // a page that ended before the set did
+  bool more = false;  // the set continues after this page
   VORDB_FIELDS(OwnerAnswer, owner, state, base, more)
 };
 
 struct MergedAnswers {
   std::shared_ptr<const KeyState> state;
-  // For pages: entries after the earliest end of a page were not compared, and are left out.
+  // For pages: entries beyond the shortest page were not compared and are omitted.
   bool more = false;
   std::string last;  // if `more`: the last subkey that was compared
-  // Every entry that an answer shows or that was asked for by name, in order, and its holders.
+  // An entry that was requested or appears in a response, and the owners that hold its merged
+  // state.
   struct Name {
     std::string subkey;
     OwnerMask holders = 0;
@@ -49,6 +50,8 @@ struct MergedAnswers {
   std::vector<Name> names;
 };
 
+// `requested` lists the explicitly requested subkeys, sorted. The result's `entries` are sorted by
+// subkey.
 MergedAnswers merge_answers(std::span<const OwnerAnswer> answers,
                             std::span<const std::string> asked, bool exact_absence);
 

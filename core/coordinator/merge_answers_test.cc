@@ -1,4 +1,4 @@
-// The answers of several owners merged, and which owners hold the result.
+// Tests of merge_responses(): the merged state and its holders.
 #include "core/coordinator/merge_answers.h"
 
 #include <doctest/doctest.h>
@@ -26,7 +26,7 @@ OwnerMask holders(const MergedAnswers& merged, const std::string& subkey) {
   for (const MergedAnswers::Name& name : merged.names) {
     if (name.subkey == subkey) return name.holders;
   }
-  FAIL("the entry is named");
+  FAIL("the subkey is missing from the result");
   return 0;
 }
 
@@ -35,7 +35,7 @@ const crdt::Dot d1 = Lab::dot(1, 1), d2 = Lab::dot(2, 1);
 
 }  // namespace
 
-TEST_CASE("merged answers: the newer register wins, and who has it holds it") {
+TEST_CASE("merged responses: the newer register wins, and its owner is the holder") {
   const OwnerAnswer answers[] = {says(kA, Lab::value("old", d1, 10), {d1}),
                                  says(kB, Lab::value("new", d2, 20), {d1, d2}),
                                  says(kC, nullptr, {})};
@@ -47,9 +47,9 @@ TEST_CASE("merged answers: the newer register wins, and who has it holds it") {
   CHECK(holders(merged, "") == kB);
 }
 
-TEST_CASE("merged answers: a lacking entry is judged by the clock that fills it") {
+TEST_CASE("merged responses: a missing entry is interpreted with its owner's clock base") {
   const auto x = Lab::members({{"x", d1}});
-  SUBCASE("seen and gone") {
+  SUBCASE("seen and removed") {
     const OwnerAnswer answers[] = {says(kA, x, {d1}), says(kB, nullptr, {d1, d2})};
     const MergedAnswers merged = merge_answers(answers, {}, false);
     CHECK_FALSE((merged.state->find(kX) && !merged.state->find(kX)->live.empty()));
@@ -64,9 +64,9 @@ TEST_CASE("merged answers: a lacking entry is judged by the clock that fills it"
   }
 }
 
-// B shows what the merged result shows, but has not seen the dot that C knows to be removed:
-// merging B's entry, A would show both elements.
-TEST_CASE("merged answers: a holder has seen every dot that went") {
+// B has the same live dots as the result, but has not seen the dot that C has removed. After
+// merging B's entry, A would have both dots.
+TEST_CASE("merged responses: a holder must have seen every removed dot") {
   const OwnerAnswer answers[] = {says(kA, Lab::members({{"x", d1}}), {d1}),
                                  says(kB, Lab::members({{"x", d2}}), {d2}),
                                  says(kC, Lab::members({{"x", d2}}), {d1, d2})};
@@ -77,40 +77,40 @@ TEST_CASE("merged answers: a holder has seen every dot that went") {
   CHECK(holders(merged, kX) == kC);
 }
 
-TEST_CASE("merged answers: equal answers are held by all, contexts and clocks aside") {
+TEST_CASE("merged responses: equal entries are held by all, regardless of contexts and clocks") {
   const OwnerAnswer answers[] = {says(kA, Lab::members({{"x", d1}}), {d1}),
                                  says(kB, Lab::members({{"x", d1}}), {d1, d2})};
   CHECK(holders(merge_answers(answers, {}, false), kX) == (kA | kB));
 }
 
-TEST_CASE("merged answers: an entry asked for by name is named, also where it is absent") {
+TEST_CASE("merged responses: a requested entry is listed even if it is absent") {
   const std::string asked[] = {kX};
   const OwnerAnswer answers[] = {says(kA, nullptr, {d1}), says(kB, nullptr, {})};
   CHECK(holders(merge_answers(answers, asked, false), kX) == (kA | kB));
-  // One may know of a removal that the other has not seen.
+  // One owner may have seen a removal that the other has not.
   CHECK(holders(merge_answers(answers, asked, true), kX) == kA);
   const OwnerAnswer apart[] = {says(kA, nullptr, {d1}), says(kB, nullptr, {d2})};
   CHECK(holders(merge_answers(apart, asked, true), kX) == 0);
 }
 
-TEST_CASE("merged answers: pages are compared up to where the shortest ends") {
+TEST_CASE("merged responses: pages are compared up to the end of the shortest") {
   const auto abc = Lab::members({{"a", d1}, {"b", d1}, {"c", d1}});
   const auto acd = Lab::members({{"a", d1}, {"c", d1}, {"d", d1}});
   const OwnerAnswer answers[] = {says(kA, abc, {d1}, true), says(kB, acd, {d1}, true)};
   const MergedAnswers merged = merge_answers(answers, {}, false);
   CHECK(merged.more);
   CHECK(merged.last == crdt::element_subkey("c"));
-  CHECK(merged.names.size() == 3);  // a, b and c; `d` lies behind the first page's end
+  CHECK(merged.names.size() == 3);  // a, b and c; d is beyond the first page
   CHECK(holders(merged, crdt::element_subkey("b")) == kB);  // removed there
   const OwnerAnswer whole[] = {says(kA, abc, {d1}), says(kB, acd, {d1})};
   CHECK(merge_answers(whole, {}, false).names.size() == 4);
   CHECK_FALSE(merge_answers(whole, {}, false).more);
-  // A page that ends the set says that nothing is behind it.
+  // A final page does not limit the comparison.
   const OwnerAnswer last[] = {says(kA, abc, {d1}, true), says(kB, Lab::members({}), {d1})};
   CHECK(merge_answers(last, {}, false).more);
 }
 
-TEST_CASE("merged answers: counters keep each replica's highest") {
+TEST_CASE("merged responses: counters keep the newest totals of each replica") {
   const std::string subkey = crdt::counter_subkey(d1.replica);
   const auto counter = [&](uint64_t counter, uint64_t p) {
     crdt::Entry entry;

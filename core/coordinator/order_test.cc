@@ -1,5 +1,5 @@
-// Requests of one connection through the coordinator: each that must wait runs once, with a timeout
-// of its own.
+// Tests of per-connection ordering in the coordinator: a request that has to wait runs exactly
+// once, with its own timeout.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_lab.h"
@@ -21,7 +21,7 @@ ClientId submit(Lab& lab, uint64_t connection, Operation operation, const std::s
 
 }  // namespace
 
-TEST_CASE("order: a read is sent out when the mutation before it was answered") {
+TEST_CASE("order: a read is sent once the preceding mutation has completed") {
   Lab lab({1, 2, 3});
   const ClientId put = submit(lab, 7, Operation::kPut, "lww 1,1");
   const ClientId get = submit(lab, 7, Operation::kGet, "lww 1,1");
@@ -30,15 +30,15 @@ TEST_CASE("order: a read is sent out when the mutation before it was answered") 
   CHECK(lab.count<KeyRead>() == 2);
   CHECK(lab.waiting() == 4);
   const KeyMutation mutation = lab.take<KeyMutation>(1);
-  SUBCASE("as done") {
+  SUBCASE("the mutation succeeds") {
     lab.deliver(lab.done(mutation, 1));
     CHECK(lab.succeeded(put));
   }
-  SUBCASE("as refused by its owner") {
+  SUBCASE("the owner rejects the mutation") {
     lab.deliver(lab.refused(mutation, 1, ErrorCode::kOverflow));
     CHECK(lab.failed(put, Outcome::kRejected));
   }
-  SUBCASE("as unknown, for the bucket is gone") {
+  SUBCASE("the bucket was deleted") {
     lab.configuration().buckets.clear();
     lab.configuration().bucket_names.clear();
     lab.deliver(lab.refused(mutation, 1, ErrorCode::kBucketNotFound));
@@ -52,7 +52,7 @@ TEST_CASE("order: a read is sent out when the mutation before it was answered") 
   CHECK(lab.waiting() == 0);
 }
 
-TEST_CASE("order: who was refused before anything was sent holds nobody up") {
+TEST_CASE("order: a request that is rejected before being sent does not block others") {
   Lab lab({1, 2, 3});
   ClientRequest bad = lab.request(Operation::kSetAdd, "lww 1,1");
   bad.connection = 7;
@@ -69,7 +69,7 @@ TEST_CASE("order: who was refused before anything was sent holds nobody up") {
   CHECK(lab.succeeded(get));
 }
 
-TEST_CASE("order: time to be answered begins when it is a request's turn") {
+TEST_CASE("order: a request's timeout begins when it starts to run") {
   Lab lab({1, 2, 3});
   const ClientId put = submit(lab, 7, Operation::kPut, "lww 1,1");
   const ClientId get = submit(lab, 7, Operation::kGet, "lww 1,1");
@@ -84,32 +84,32 @@ TEST_CASE("order: time to be answered begins when it is a request's turn") {
   CHECK(lab.waiting() == 0);
 }
 
-TEST_CASE("order: mutations of a key overlap in a cluster of one member only") {
+TEST_CASE("order: mutations of a key run concurrently only in a single-node cluster") {
   const auto two_puts = [](Lab& lab) {
     submit(lab, 7, Operation::kPut, "lww 1,1");
     submit(lab, 7, Operation::kPut, "lww 1,1");
     return lab.count<KeyMutation>(1);
   };
-  SUBCASE("one") {
+  SUBCASE("one member") {
     Lab lab({1});
     lab.configuration().members.resize(1);
     CHECK(two_puts(lab) == 2);
-    // After a refusal by the vnode, the next mutation may be sent twice.
+    // After a rejection by the vnode, the next mutation may be sent twice.
     lab.deliver(lab.refused(lab.take<KeyMutation>(1), 1, ErrorCode::kNotReady));
     lab.deliver(lab.done(lab.take<KeyMutation>(1), 1));
     CHECK(two_puts(lab) == 1);
   }
-  SUBCASE("the only owner, of several members") {
+  SUBCASE("one owner among several members") {
     Lab lab({1});
     CHECK(two_puts(lab) == 1);
   }
-  SUBCASE("three") {
+  SUBCASE("three owners") {
     Lab lab({1, 2, 3});
     CHECK(two_puts(lab) == 1);
   }
 }
 
-TEST_CASE("order: no name of a bucket is the name of the default one") {
+TEST_CASE("order: an empty bucket name shares locks with the default bucket") {
   Lab lab({1, 2, 3});
   BucketConfig config;
   config.name = "default";

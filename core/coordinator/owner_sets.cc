@@ -5,7 +5,7 @@
 
 namespace vordb::coordinator {
 
-static_assert(2 * kReplicationMax <= 32, "a mask has a bit for every owner of both sets");
+static_assert(2 * kReplicationMax <= 32, "OwnerMask is too narrow for both owner sets");
 
 OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placement) {
   OwnerSets sets;

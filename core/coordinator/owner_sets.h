@@ -1,9 +1,9 @@
-// Counts quorums in the owner sets of one placement, under one configuration (C11, C13 and C14). A
-// quorum consists of distinct owners, and while the placement moves also of as many new owners.
+// Quorum counting over the owner sets of one placement under one configuration (C11, C13, C14). A
+// quorum consists of distinct owners. While the placement moves, it must be reached in both the
+// current and the next owner set.
 //
-// Removed members keep their places, so that no quorum is lowered, and never count. A node that
-// came back with another disk has another number, so acknowledgements of its earlier disk do not
-// count.
+// Removed members keep their positions, so that no quorum is lowered, but never count. A node that
+// returns with another disk has a new number, so acknowledgements from its old disk do not count.
 #pragma once
 
 #include <cstdint>
@@ -15,24 +15,24 @@
 
 namespace vordb::coordinator {
 
-// Some of OwnerSets::nodes, a bit each.
+// A subset of OwnerSets::nodes, with one bit per index.
 using OwnerMask = uint32_t;
 
 struct OwnerSets {
   uint64_t pv = 0;
-  // The owners in ring order, then the new owners that are not among them.
+  // The current owners in ring order, followed by the pending owners that are not among them.
   absl::InlinedVector<NodeNumber, 6> nodes;
   OwnerMask owners = 0;
-  OwnerMask next = 0;     // 0: the placement does not move
-  OwnerMask members = 0;  // those that were not removed
+  OwnerMask next = 0;  // the next owner set; 0: the placement is not moving
+  OwnerMask members = 0;  // the nodes that have not been removed
 
   static OwnerSets of(const Configuration& configuration, PlacementId placement);
 
-  // 0: of neither set.
+  // Returns the node's bit, or 0 if it is in neither set.
   OwnerMask bit(NodeNumber node) const;
-  // Whether the mask has `needed` members of each set.
+  // Whether `mask` contains `needed` members of each set.
   bool reached(OwnerMask who, unsigned needed) const;
-  // How many members the smaller set has: the largest quorum that can be reached.
+  // Returns the number of members in the smaller set, which is the largest reachable quorum.
   unsigned present() const;
 
   bool operator==(const OwnerSets&) const = default;

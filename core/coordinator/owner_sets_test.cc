@@ -1,4 +1,4 @@
-// Quorums count distinct owners of each set, and members only.
+// Tests of quorum counting in OwnerSets.
 #include "core/coordinator/owner_sets.h"
 
 #include <doctest/doctest.h>
@@ -43,7 +43,7 @@ TEST_CASE("owner sets: one set") {
   CHECK(sets.present() == 3);
 }
 
-TEST_CASE("owner sets: both sets while the placement moves, kept owners in both") {
+TEST_CASE("owner sets: a move needs a quorum in both sets, and a remaining owner counts in both") {
   const OwnerSets sets = OwnerSets::of(cluster({1, 2, 3}, {2, 4, 5}), kPlace);
   CHECK(sets.nodes.size() == 5);
   CHECK_FALSE(sets.reached(of(sets, {1, 2, 3}), 2));
@@ -53,7 +53,7 @@ TEST_CASE("owner sets: both sets while the placement moves, kept owners in both"
   CHECK_FALSE(sets.reached(of(sets, {1}), 1));
 }
 
-TEST_CASE("owner sets: removed members keep their places and never count") {
+TEST_CASE("owner sets: removed members keep their positions and never count") {
   Configuration configuration = cluster({1, 2, 3});
   configuration.members[1].status = MemberStatus::kRemoved;
   configuration.members[2].status = MemberStatus::kDown;
@@ -63,7 +63,7 @@ TEST_CASE("owner sets: removed members keep their places and never count") {
   CHECK(sets.reached(of(sets, {1, 3}), 2));
 }
 
-TEST_CASE("owner sets: a placement is the first n of its partition") {
+TEST_CASE("owner sets: a placement uses the first n owners of its partition") {
   const OwnerSets sets = OwnerSets::of(cluster({1, 2, 3}, {4, 2, 3}), PlacementId{1, 0});
   CHECK(sets.present() == 1);
   CHECK_FALSE(sets.reached(of(sets, {1}), 1));

@@ -1,7 +1,7 @@
-// A random test of linearizability: many clients use one register of a strict bucket, while
-// messages are lost, doubled and reordered and owners learn of new versions late. Each operation
-// must take effect after all that ended before it began. This is judged by the times that the
-// owners stamp on values, which only grow.
+// A randomized linearizability test. Many clients use one register in a bucket with W+R > N, while
+// messages are lost, duplicated and reordered, and owners learn of new placement versions late.
+// Each operation must take effect after all operations that completed before it began. The check
+// uses the timestamps that the owners assign to values, which only increase.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -28,7 +28,7 @@ class RandomRegister {
 
   void run(int steps) {
     for (int i = 0; i < steps; ++i) step();
-    // No message is lost any more: every client is answered.
+    // Stop losing messages: every client must now get a reply.
     calm_ = true;
     for (int i = 0; i < 150; ++i) {
       for (NodeNumber node = 1; node <= kNodes; ++node) owner(node).pv = version();
@@ -64,7 +64,7 @@ class RandomRegister {
   };
   struct Call {
     bool put = false;
-    uint64_t floor = 0;  // the newest time of all operations that had ended when this one began
+    uint64_t floor = 0;  // the highest timestamp of all operations completed before this one began
   };
 
   uint64_t random(uint64_t below) {
@@ -96,19 +96,20 @@ class RandomRegister {
 
   bool lost() { return !calm_ && random(8) == 0; }
 
-  // One message from the coordinator, to it, or between owners arrives or is lost.
+  // Delivers or drops one message: from the coordinator, to it, or between owners.
   void move_message() {
     const uint64_t where = random(3);
     if (where == 0 && !lab_.sent().empty()) {
       const size_t at = random(lab_.sent().size());
       auto [node, message] = std::move(lab_.sent()[at]);
       lab_.sent().erase(lab_.sent().begin() + ptrdiff_t(at));
-      // A mutation arrives once or never.
+      // A mutation is delivered at most once.
       if (!lost()) std::visit([&, to = node](auto& m) { take(to, m); }, message);
     } else if (where == 1 && !replies_.empty()) {
       const size_t at = random(replies_.size());
       Message message = replies_[at];
-      if (calm_ || random(10) != 0) replies_.erase(replies_.begin() + ptrdiff_t(at));  // else again
+      // Else duplicate.
+      if (calm_ || random(10) != 0) replies_.erase(replies_.begin() + ptrdiff_t(at));
       if (lost()) return;
       if (auto* m = std::get_if<KeyMutationReply>(&message)) lab_.deliver(*m);
       if (auto* r = std::get_if<KeyReadReply>(&message)) lab_.deliver(*r);
@@ -141,7 +142,7 @@ class RandomRegister {
     transfers_.push_back({from, to, owner(from).value, owner(from).pv, op});
   }
 
-  // The owners' clocks are far apart: only by merging does an owner learn of higher times.
+  // The owners' clocks are far apart, so an owner learns of higher timestamps only by merging.
   void take(NodeNumber node, KeyMutation& m) {
     Owner& at = owner(node);
     at.clock = std::max(at.clock + 1, uint64_t(1000 / node));
@@ -172,10 +173,10 @@ class RandomRegister {
   }
   template <typename Other>
   void take(NodeNumber, Other&) {
-    FAIL("no such message goes to a vnode here");
+    FAIL("unexpected message type for a vnode");
   }
 
-  // Checks the answers.
+  // Checks the replies that have arrived.
   void look() {
     for (auto call = open_.begin(); call != open_.end();) {
       if (!lab_.answered(call->first)) {
@@ -213,7 +214,7 @@ class RandomRegister {
 
 }  // namespace
 
-TEST_CASE("coordinator: strict registers are linearizable whatever the network does") {
+TEST_CASE("coordinator: registers with W+R > N are linearizable under network faults") {
   for (const std::string bucket : {"lww 2,2", "lww 3,1", "lww 1,3"}) {
     CAPTURE(bucket);
     int acknowledged = 0, read = 0, unknown = 0;

@@ -1,14 +1,15 @@
-// Reads. Where W+R <= N and R is 1, one owner's answer is enough: the owners are asked one after
-// the other. If that owner is catching up, another one is asked and both answers are merged (D18).
-// Otherwise all owners are asked at once, and the first R answers of each owner set are
+// Reads. If W+R <= N and R is 1, one response is enough, and the owners are tried one at a time. If
+// the responding owner is catching up, another one is read and both responses are merged (D18).
+// Otherwise the owners are read in parallel, and the first R responses of each owner set are
 // merged.
 //
-// Where W+R > N the client is answered once W owners hold every merged entry (C15): at once if W of
-// the answers show that, otherwise after a write-back (spread.cc). So at least W owners are read,
-// even if R is lower: reading W owners takes one round, writing back to them takes two.
+// If W+R > N, the client gets its reply once W owners hold every merged entry (C15): immediately if
+// W of the responses show that, and otherwise after a write-back (repair.cc). At least W owners are
+// therefore read even if R is lower, since reading them takes one round trip and writing back to
+// them takes two.
 //
-// A mutation that acts on state begins with the same read (C16). Its result is sent to the owner
-// that will execute the mutation.
+// A mutation that depends on the key's state begins with the same read (C16). The result is sent to
+// the owner that will execute the mutation.
 #include <algorithm>
 
 #include "core/base/prefetch.h"
@@ -24,7 +25,7 @@ namespace vordb::coordinator {
 
 namespace {
 
-constexpr uint32_t kElementsSought = 100;  // at a time
+constexpr uint32_t kElementsSought = 100;  // page size for probe_set()
 
 const KeyState& or_absent(const std::shared_ptr<const KeyState>& state) {
   static const KeyState kAbsent;
@@ -41,7 +42,7 @@ bool is_there(const KeyState& state, const std::string& subkey) {
   return entry && (deadline ? !entry->live.empty() : shows(subkey, *entry, 0));
 }
 
-// One owner of the mask: this node, if it is among them.
+// Picks one owner from the mask, preferring this node.
 OwnerMask one_of(OwnerMask who, const OwnerSets& sets, const Turn& turn) {
   const OwnerMask self = sets.bit(turn.node) & who;
   return self != 0 ? self : who & (~who + 1);
@@ -101,7 +102,7 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
   record_response(reply.node, turn);
   Pending* pending = pending_.find(reply.op);
   if (!pending) return;
-  // Where only this node's vnode was asked, or for keys and no key at all, no other node answers.
+  // Ignore responses from other nodes to a local-only request or a key listing.
   if (!pending->work && reply.node != 0 && reply.node != turn.node) return;
   if (!reply.error && pending->now_ms != 0) {
     hlc_.observe(Hlc::from_ms(reply.now_ms), turn.env.clock.now());
@@ -115,7 +116,7 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
   }
 }
 
-// Takes the answer to a read for which one owner is enough.
+// Handles the response to a single-replica read.
 void Coordinator::take_one(OpId op, KeyReadReply&& reply, Turn& turn) {
   Pending& pending = *pending_.find(op);
   if (reply.moved && !reply.error) {
@@ -128,7 +129,7 @@ void Coordinator::take_one(OpId op, KeyReadReply&& reply, Turn& turn) {
   }
   if (reply.error) return fail(op, *std::move(reply.error), turn);
   if (pending.work && (reply.stale || !pending.work->answers.empty())) {
-    // A stale answer is kept: it has the replica's own recent writes, and no other may come.
+    // Keep a stale response: it has the replica's own recent writes, and may be the only one.
     Work& work = *pending.work;
     const OwnerMask from = work.sets.bit(reply.node == 0 ? turn.node : reply.node);
     if (from == 0 || (work.answered & from) != 0) return;
@@ -154,8 +155,8 @@ void Coordinator::record_answer(Work& work, OwnerMask from, KeyReadReply&& reply
   }
 }
 
-// Takes one of the answers that are merged. Answers under another version of the placement are
-// ignored, and asked for again.
+// Handles one response to a quorum read. Responses under another placement version are ignored and
+// requested again.
 void Coordinator::take_answer(OpId op, KeyReadReply&& reply, Turn& turn) {
   if (turn.env.buggify(CoordinatorSite::kIgnoresAnswer)) return;
   Pending& pending = *pending_.find(op);
@@ -166,7 +167,7 @@ void Coordinator::take_answer(OpId op, KeyReadReply&& reply, Turn& turn) {
   if (reply.error) {
     if (reply.error->code == ErrorCode::kTooLarge) return fail(op, *reply.error, turn);
     work.error = *std::move(reply.error);
-    work.tried |= bit;  // it would refuse a mutation too
+    work.tried |= bit;  // it would reject a mutation too
     return;
   }
   record_answer(work, bit, std::move(reply));
@@ -174,7 +175,7 @@ void Coordinator::take_answer(OpId op, KeyReadReply&& reply, Turn& turn) {
   const CausalToken* seen = work.seen.get();
   if (seen && seen->placement == pending.placement && !work.known.past.covers(seen->past)) {
     work.error = ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
-                             "the replicas have not seen all that the context names", "retry"};
+                             "the replicas have not caught up with the request's causal context", "retry"};
     return;
   }
   gathered(op, turn);
@@ -197,8 +198,8 @@ void Coordinator::gathered(OpId op, Turn& turn) {
 void Coordinator::answer_read(OpId op, MergedAnswers merged, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Work& work = *pending.work;
-  // One owner's clock is ahead, and by its time the key has expired. A quorum must know this time,
-  // or a later read through other owners would show the key again.
+  // One owner's clock is ahead, and the key has expired by that clock. A quorum must learn this
+  // time, or a later read from other owners would return the key again (D14).
   if (work.strict && expires_between(*merged.state, work.read.now_ms, pending.now_ms)) {
     work.read.now_ms = pending.now_ms;
     return gather(renew(op), turn);
@@ -223,9 +224,9 @@ void Coordinator::answer_read(OpId op, MergedAnswers merged, Turn& turn) {
   push_names(op, turn);
 }
 
-// A page after the last element does not show whether the set exists. So the set is read from its
-// first element on until one is found, and the answer says only that the set exists. False: `reply`
-// is final.
+// An empty page after the last element does not reveal whether the set exists. In that case the set
+// is read from the beginning until an element is found, and the reply reports only its existence.
+// Returns true if another read was started, and false if `reply` is final.
 bool Coordinator::seek_set(OpId op, ClientReply& reply, Turn& turn) {
   Pending& pending = *pending_.find(op);
   if (pending.operation != Operation::kSetMembers || !pending.work) return false;
@@ -242,7 +243,7 @@ bool Coordinator::seek_set(OpId op, ClientReply& reply, Turn& turn) {
     reply.next.reset();
     return false;
   }
-  // The owners must have seen what the page has shown.
+  // The next read must be at least as recent as this page.
   if (absl::StatusOr<CausalToken> shown = decode_token(reply.context); shown.ok())
     (work.read.alone ? work.read.seen : work.seen) =
         std::make_shared<const CausalToken>(*std::move(shown));
@@ -256,8 +257,8 @@ bool Coordinator::seek_set(OpId op, ClientReply& reply, Turn& turn) {
   return true;
 }
 
-// Read repair: owners with incomplete answers are sent what they lack. The client does not wait for
-// that.
+// Sends missing entries to the owners whose responses were stale. The client does not wait for
+// this.
 void Coordinator::repair(const Pending& pending, const MergedAnswers& merged, Turn& turn) {
   if (turn.env.buggify(CoordinatorSite::kRepairsNothing)) return;
   const Work& work = *pending.work;
@@ -287,8 +288,8 @@ void Coordinator::repair(const Pending& pending, const MergedAnswers& merged, Tu
   }
 }
 
-// Sends what the quorum knows to the owner that will execute the mutation, unless it holds that
-// already.
+// Sends the merged result of the quorum read to the owner that will execute the mutation, unless
+// that owner already holds it.
 void Coordinator::prepare_mutation(OpId op, MergedAnswers merged, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Work& work = *pending.work;
@@ -296,7 +297,7 @@ void Coordinator::prepare_mutation(OpId op, MergedAnswers merged, Turn& turn) {
   if (meta && !work.read.subkeys.empty()) {
     const uint64_t now_ms = hlc_.at(turn.env.clock.now()).ms();
     if (crdt::meta_expired(*meta, now_ms)) {
-      // The mutation first clears the expired key, so its owner must know all entries of the key.
+      // The mutation first purges the expired key, so its owner needs all entries of the key.
       work.read.subkeys.clear();
       return gather(renew(op), turn);
     }

@@ -1,4 +1,4 @@
-// Reads: one owner after the other, or a quorum that is merged, written back and answered.
+// Tests of single-replica reads, quorum reads, write-back and key listing.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_lab.h"
@@ -15,7 +15,7 @@ const crdt::Dot d1 = Lab::dot(1, 1), d2 = Lab::dot(2, 1), d3 = Lab::dot(3, 1);
 
 }  // namespace
 
-TEST_CASE("coordinator: a weak read asks one owner, this node's first") {
+TEST_CASE("coordinator: an R=1 read goes to one owner, preferably the local one") {
   Lab lab({2, 1, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 1,1");
   CHECK(lab.count<KeyRead>() == 1);
@@ -24,35 +24,35 @@ TEST_CASE("coordinator: a weak read asks one owner, this node's first") {
   CHECK(lab.waiting() == 0);
 }
 
-TEST_CASE("coordinator: a weak read goes on to the next owner") {
+TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
   Lab lab({2, 3, 4});
   const ClientId client = lab.submit(Operation::kGet, "lww 1,1");
   const KeyRead first = lab.take<KeyRead>(2);
   CHECK(first.alone);
-  SUBCASE("when the first says nothing") {
+  SUBCASE("when the first does not respond") {
     lab.advance(350);
     lab.answer_read(3, Lab::value("v", d1, 5));
   }
-  SUBCASE("when the first refuses") {
+  SUBCASE("when the first rejects it") {
     KeyReadReply refused = lab.answer(first, 2);
     refused.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected, "", ""};
     lab.deliver(refused);
     lab.answer_read(3, Lab::value("v", d1, 5));
   }
-  SUBCASE("when the first has moved on") {
+  SUBCASE("when the first has another placement version") {
     KeyReadReply moved = lab.answer(first, 2);
     moved.moved = true;
     lab.deliver(moved);
     lab.answer_read(3, Lab::value("v", d1, 5));
   }
-  SUBCASE("and takes the first's answer if it comes after all") {
+  SUBCASE("and accepts a late response from the first") {
     lab.advance(350);
     lab.deliver(lab.answer(first, 2, Lab::value("v", d1, 5)));
   }
   CHECK(lab.reply(client).value == "v");
 }
 
-TEST_CASE("coordinator: a replica that is catching up does not answer a weak read alone (D18)") {
+TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read alone (D18)") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 1,1");
   KeyReadReply stale = lab.answer(lab.take<KeyRead>(1), 1, Lab::value("local", d1, 5), {d1});
@@ -78,7 +78,7 @@ TEST_CASE("coordinator: a replica that is catching up does not answer a weak rea
   CHECK(lab.reply(client).value == expected);
 }
 
-TEST_CASE("coordinator: a read that nobody answers is rejected in time") {
+TEST_CASE("coordinator: a read without responses is rejected at its timeout") {
   Lab lab({2, 3, 4});
   const ClientId weak = lab.submit(Operation::kGet, "lww 1,1");
   const ClientId strict = lab.submit(Operation::kGet, "lww 2,2");
@@ -88,7 +88,7 @@ TEST_CASE("coordinator: a read that nobody answers is rejected in time") {
   CHECK(lab.waiting() == 0);
 }
 
-TEST_CASE("coordinator: R that agree, and W of them, are answered at once") {
+TEST_CASE("coordinator: a quorum read completes at once if W responses agree") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   CHECK(lab.count<KeyRead>() == 3);
@@ -99,7 +99,7 @@ TEST_CASE("coordinator: R that agree, and W of them, are answered at once") {
   CHECK(lab.count<KeyPush>() == 0);
 }
 
-TEST_CASE("coordinator: R that differ are written back before the answer") {
+TEST_CASE("coordinator: differing responses are written back before the reply") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   lab.answer_read(1, Lab::value("old", d1, 5), {d1});
@@ -109,7 +109,7 @@ TEST_CASE("coordinator: R that differ are written back before the answer") {
   CHECK(lab.count<KeyPush>() == 0);
   CHECK(push.subkeys == std::vector<std::string>{""});
   CHECK(push.targets == std::vector<NodeNumber>{1, 3});
-  lab.deliver(lab.ack(push.op, 2, 1));  // node 2 was not asked to hold anything of node 1
+  lab.deliver(lab.ack(push.op, 2, 1));  // node 1 is not a sender, so this does not count
   CHECK_FALSE(lab.answered(client));
   lab.deliver(lab.ack(push.op, 3, 2));
   CHECK(lab.reply(client).value == "new");
@@ -121,7 +121,7 @@ TEST_CASE("coordinator: a write-back counts W in both sets while the placement m
   const ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   lab.answer_read(1, Lab::value("new", d1, 9), {d1});
   lab.answer_read(2, Lab::value("new", d1, 9), {d1});
-  CHECK(lab.count<KeyPush>() == 0);  // no answer of the owners to be yet
+  CHECK(lab.count<KeyPush>() == 0);  // no pending owner has responded yet
   lab.answer_read(4);
   lab.answer_read(5);
   CHECK_FALSE(lab.answered(client));
@@ -133,7 +133,7 @@ TEST_CASE("coordinator: a write-back counts W in both sets while the placement m
   CHECK(lab.reply(client).value == "new");
 }
 
-TEST_CASE("coordinator: where nobody holds the merged state, each that knows something sends it") {
+TEST_CASE("coordinator: if no owner holds the merged state, every responder pushes its own") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kSetMembers, "orswot 2,2");
   lab.answer_read(1, Lab::members({{"x", d1}}), {d1});
@@ -151,7 +151,7 @@ TEST_CASE("coordinator: where nobody holds the merged state, each that knows som
   CHECK(lab.reply(client).items == std::vector<std::string>{"x"});
 }
 
-TEST_CASE("coordinator: W=3, R=1 is answered once three owners hold it") {
+TEST_CASE("coordinator: a read with W=3, R=1 completes once three owners hold the result") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 3,1");
   lab.answer_read(1, Lab::value("v", d1, 5), {d1});
@@ -163,7 +163,7 @@ TEST_CASE("coordinator: W=3, R=1 is answered once three owners hold it") {
   CHECK(lab.reply(client).value == "v");
 }
 
-TEST_CASE("coordinator: a lost push is sent again, and the read begins anew now and then") {
+TEST_CASE("coordinator: a lost push is retried, and the read is periodically repeated") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   lab.answer_read(1, Lab::value("old", d1, 5), {d1});
@@ -179,7 +179,7 @@ TEST_CASE("coordinator: a lost push is sent again, and the read begins anew now 
   CHECK(lab.reply(client).value == "new");
 }
 
-TEST_CASE("coordinator: answers under another version are dropped, the read restarts") {
+TEST_CASE("coordinator: responses under another version are dropped, and the read restarts") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   const KeyRead late = lab.take<KeyRead>(2);
@@ -198,7 +198,7 @@ TEST_CASE("coordinator: answers under another version are dropped, the read rest
   CHECK(lab.reply(client).value == "new");
 }
 
-TEST_CASE("coordinator: a write-back under way begins anew under another version") {
+TEST_CASE("coordinator: a version change during a write-back restarts the read") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   lab.answer_read(1, Lab::value("old", d1, 5), {d1});
@@ -210,7 +210,7 @@ TEST_CASE("coordinator: a write-back under way begins anew under another version
   CHECK(lab.count<KeyRead>() >= 3);
 }
 
-TEST_CASE("coordinator: a quorum must know the time by which a key has expired") {
+TEST_CASE("coordinator: a quorum must learn the time at which a key was seen to be expired") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kSetMembers, "orswot 2,2 ttl");
   const uint64_t deadline_ms = lab.wall_ms() + 500;
@@ -231,7 +231,7 @@ TEST_CASE("coordinator: a quorum must know the time by which a key has expired")
   CHECK(lab.reply(client).kind == ClientReply::Kind::kNotFound);
 }
 
-TEST_CASE("coordinator: R>1 without a promise answers at once and repairs behind") {
+TEST_CASE("coordinator: an R>1 read with W+R <= N replies at once and repairs in the background") {
   Lab lab({1, 2, 3});
   ClientRequest get = lab.request(Operation::kGet, "lww 1,1");
   get.r = 2;
@@ -245,7 +245,7 @@ TEST_CASE("coordinator: R>1 without a promise answers at once and repairs behind
   CHECK(lab.count<KeyPush>() == 0);
 }
 
-TEST_CASE("coordinator: r below the bucket's own asks fewer and promises nothing") {
+TEST_CASE("coordinator: an r below the bucket's R reads fewer owners, without a write-back") {
   Lab lab({1, 2, 3});
   ClientRequest get = lab.request(Operation::kGet, "lww 2,2");
   get.r = 1;
@@ -255,7 +255,7 @@ TEST_CASE("coordinator: r below the bucket's own asks fewer and promises nothing
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: a quorum's token covers what each answer covers, and is waited for") {
+TEST_CASE("coordinator: a quorum read's token covers all responses, and a later read waits for it") {
   Lab lab({1, 2, 3});
   ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   lab.answer_read(1, Lab::value("v", d1, 5), {d1, d2});
@@ -275,7 +275,7 @@ TEST_CASE("coordinator: a quorum's token covers what each answer covers, and is 
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: a page of several owners ends where the first of theirs does") {
+TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
   Lab lab({1, 2, 3});
   ClientRequest page = lab.request(Operation::kSetMembers, "orswot 2,2");
   page.limit = 2;
@@ -296,7 +296,7 @@ TEST_CASE("coordinator: a page of several owners ends where the first of theirs 
   CHECK(lab.reply(client).next == "c");
 }
 
-// Whether the set is there is another question, put to owners that know what the page has shown.
+// A second read from the beginning determines whether the set exists.
 void check_page_behind_the_end(const std::string& bucket, std::vector<NodeNumber> asked) {
   CAPTURE(bucket);
   Lab lab({1, 2, 3});
@@ -319,25 +319,25 @@ void check_page_behind_the_end(const std::string& bucket, std::vector<NodeNumber
   }
 }
 
-TEST_CASE("coordinator: a page behind the last element tells a set from none") {
+TEST_CASE("coordinator: a page after the last element distinguishes an existing set from a missing one") {
   check_page_behind_the_end("orswot 1,1", {1});
   check_page_behind_the_end("orswot 2,2", {1, 2});
 }
 
-TEST_CASE("coordinator: the listing of keys asks one owner a partition, then the next") {
+TEST_CASE("coordinator: a key listing queries one owner per partition, and fails over") {
   Lab lab({2, 3, 4});
   ClientRequest list = lab.request(Operation::kListKeys, "lww 1,1");
   const ClientId client = lab.submit(list);
   CHECK(lab.count<KeyList>() == 1);
   const KeyList first = lab.take<KeyList>(2);
-  SUBCASE("which refused") {
+  SUBCASE("when the owner rejects it") {
     KeyListReply refused;
     refused.op = first.op;
     refused.error = ClientError{ErrorCode::kCorrupt, Outcome::kRejected, "", ""};
     lab.deliver(refused);
   }
-  SUBCASE("which said nothing") { lab.advance(350); }
-  SUBCASE("and all again, while they are not ready") {
+  SUBCASE("when the owner does not respond") { lab.advance(350); }
+  SUBCASE("and retries all owners while they are not ready") {
     KeyListReply refused;
     refused.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected, "", ""};
     refused.op = first.op;
@@ -360,7 +360,7 @@ TEST_CASE("coordinator: the listing of keys asks one owner a partition, then the
   CHECK(lab.waiting() == 0);
 }
 
-TEST_CASE("coordinator: slow and partly connected replicas are asked last (C34)") {
+TEST_CASE("coordinator: slow and partly connected replicas are tried last (C34)") {
   for (const PeersSuspected& peers :
        {PeersSuspected{.slow = {2}}, PeersSuspected{.broken_links = {{2, 3}, {2, 4}}}}) {
     CoordinatorLab lab({2, 3, 4});

@@ -1,5 +1,6 @@
-// Mutations that act on the state of a key (C16): the owner that executes one first learns what a
-// read quorum knows, and if nothing had to change, W owners must hold that too.
+// Tests of mutations that depend on the state of a key (C16). The executing owner first receives
+// the state of a read quorum, and if the mutation is a no-op, W owners must hold the observed
+// state.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_lab.h"
@@ -19,17 +20,17 @@ void changes_what_a_quorum_knows(Operation operation) {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(operation, "lww 2,2");
   CHECK(lab.count<KeyMutation>() == 0);
-  SUBCASE("which its owner knows") {
+  SUBCASE("the executing owner has the quorum's state") {
     lab.answer_read(1, Lab::value("v", d1, 5), {d1});
     lab.answer_read(2, Lab::value("v", d1, 5), {d1});
     CHECK(lab.count<KeyPush>() == 0);
   }
-  SUBCASE("which is older than what its owner knows") {
+  SUBCASE("the executing owner has a newer state") {
     lab.answer_read(1, Lab::value("new", d2, 9), {d1, d2});
     lab.answer_read(2, Lab::value("v", d1, 5), {d1});
     CHECK(lab.count<KeyPush>() == 0);
   }
-  SUBCASE("which is brought to its owner first") {
+  SUBCASE("the executing owner is repaired first") {
     lab.answer_read(1, Lab::value("v", d1, 5), {d1});
     lab.answer_read(2, Lab::value("new", d2, 9), {d1, d2});
     CHECK(lab.count<KeyMutation>() == 0);
@@ -39,10 +40,10 @@ void changes_what_a_quorum_knows(Operation operation) {
     CHECK(lab.count<KeyMutation>() == 0);
     lab.deliver(lab.ack(push.op, 1, 2));
     REQUIRE(lab.count<KeyMutation>(1) == 1);
-    lab.deliver(lab.ack(push.op, 1, 2));  // doubled: says nothing of the mutation
+    lab.deliver(lab.ack(push.op, 1, 2));  // a duplicate, which must not count for the mutation
     lab.deliver(lab.ack(push.op, 3, 2));
   }
-  SUBCASE("which its owner did not answer about") {
+  SUBCASE("the executing owner is not in the read quorum") {
     lab.answer_read(2, Lab::value("v", d1, 5), {d1});
     lab.answer_read(3, Lab::value("v", d1, 5), {d1});
     lab.pass_push(2, {1});
@@ -54,7 +55,7 @@ void changes_what_a_quorum_knows(Operation operation) {
   CHECK(lab.succeeded(client));
 }
 
-// Nodes 2 and 3 hold the same.
+// Nodes 2 and 3 respond with the same value.
 void others_answer(Lab& lab) {
   lab.answer_read(2, Lab::value("v", d1, 5), {d1});
   lab.answer_read(3, Lab::value("v", d1, 5), {d1});
@@ -69,15 +70,15 @@ void check_second_mutates(Lab& lab, ClientId client) {
 
 }  // namespace
 
-TEST_CASE("coordinator: a put with W+R > N acts on what a read quorum knows") {
+TEST_CASE("coordinator: a put with W+R > N acts on the state of a read quorum") {
   changes_what_a_quorum_knows(Operation::kPut);
 }
 
-TEST_CASE("coordinator: so does the deletion of a register, and its dot says all") {
+TEST_CASE("coordinator: a register deletion reads a quorum first and needs no write-back") {
   changes_what_a_quorum_knows(Operation::kDelete);
 }
 
-TEST_CASE("coordinator: which mutations read first") {
+TEST_CASE("coordinator: only state-dependent mutations with W+R > N read first") {
   Lab lab({1, 2, 3});
   ClientRequest with_context = lab.request(Operation::kSetRemove, "orswot 2,2");
   with_context.context = encode_token({{3, 0}, {}, {}});
@@ -107,7 +108,7 @@ TEST_CASE("coordinator: which mutations read first") {
   CHECK_FALSE(reads(lab.request(Op::kSetRemove, "orswot 2,1")));
 }
 
-TEST_CASE("coordinator: an addition to an expired key knows all that is to be cleared") {
+TEST_CASE("coordinator: an addition to an expired key first reads all entries to purge") {
   Lab lab({1, 2, 3});
   lab.submit(Operation::kSetAdd, "orswot 2,2 ttl");
   const auto expired = Lab::members({{"y", d1}}, lab.wall_ms() - 10);
@@ -125,38 +126,38 @@ TEST_CASE("coordinator: an addition to an expired key knows all that is to be cl
   CHECK(lab.count<KeyMutation>(1) == 1);
 }
 
-TEST_CASE("coordinator: a removal that finds nothing waits until W owners hold what it saw") {
+TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed state") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kSetRemove, "orswot 2,2");
   lab.answer_read(1, nullptr, {d1});
   lab.answer_read(2, nullptr, {});
   const KeyMutation m = lab.take<KeyMutation>(1);
   lab.deliver(lab.done(m, 1, 0));
-  SUBCASE("and is answered then") {
+  SUBCASE("it succeeds once they do") {
     CHECK_FALSE(lab.answered(client));
     const KeyPush push = lab.pass_push(1, {2});
     CHECK(push.subkeys == std::vector<std::string>{kX});
     CHECK(push.targets == std::vector<NodeNumber>{2, 3});
     CHECK(lab.succeeded(client));
   }
-  SUBCASE("or is rejected: it has changed nothing") {
+  SUBCASE("it is rejected on timeout, since nothing changed") {
     lab.advance(5100);
     CHECK(lab.failed(client, Outcome::kRejected));
   }
-  SUBCASE("also under another version") {
+  SUBCASE("the placement version changes") {
     lab.change_owners({1, 3, 4});
     const KeyPush before = lab.take<KeyPush>(1);
     lab.deliver(lab.ack(before.op, 2, 1));
     const KeyPush after = lab.take<KeyPush>(1);
     CHECK(after.pv == 21);
     lab.deliver(lab.ack(after.op, 3, 1));
-    CHECK_FALSE(lab.answered(client));  // node 1 itself has not said so under it
+    CHECK_FALSE(lab.answered(client));  // node 1 has not acknowledged under the new version
     lab.deliver(lab.ack(after.op, 1, 1));
     CHECK(lab.succeeded(client));
   }
 }
 
-TEST_CASE("coordinator: deleting a set names every entry that an owner showed") {
+TEST_CASE("coordinator: deleting a set writes back every entry that an owner reported") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kDelete, "orswot 2,2");
   lab.answer_read(1, nullptr, {d1, d2});
@@ -168,8 +169,8 @@ TEST_CASE("coordinator: deleting a set names every entry that an owner showed") 
   CHECK(lab.succeeded(client));
 }
 
-// An owner that has removed an entry cannot name it: with W=3, R=1 all owners are read.
-TEST_CASE("coordinator: deleting a set hears as many owners as must agree that it is empty") {
+// An owner that has removed an entry no longer knows its subkey, so W=3, R=1 reads all owners.
+TEST_CASE("coordinator: deleting a set reads at least W owners") {
   Lab lab({1, 2, 3});
   lab.submit(Operation::kDelete, "orswot 3,1");
   lab.answer_read(1, nullptr, {d1, d2});
@@ -179,17 +180,17 @@ TEST_CASE("coordinator: deleting a set hears as many owners as must agree that i
   CHECK(lab.count<KeyMutation>(1) == 1);
 }
 
-TEST_CASE("coordinator: an owner that cannot read is not the one to mutate") {
+TEST_CASE("coordinator: an owner whose read fails does not execute the mutation") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 2,2");
   KeyReadReply damaged = lab.answer(lab.take<KeyRead>(1), 1);
-  damaged.error = ClientError{ErrorCode::kCorrupt, Outcome::kRejected, "damaged", ""};
+  damaged.error = ClientError{ErrorCode::kCorrupt, Outcome::kRejected, "corrupt", ""};
   lab.deliver(damaged);
   others_answer(lab);
   check_second_mutates(lab, client);
 }
 
-TEST_CASE("coordinator: an owner that does not take what the quorum knows is replaced") {
+TEST_CASE("coordinator: an owner that does not acknowledge its repair is replaced") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 2,2");
   others_answer(lab);
@@ -200,7 +201,7 @@ TEST_CASE("coordinator: an owner that does not take what the quorum knows is rep
   check_second_mutates(lab, client);
 }
 
-TEST_CASE("coordinator: nothing was handed over: a mutation that could not read is rejected") {
+TEST_CASE("coordinator: a mutation whose quorum read times out is rejected") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 2,2");
   lab.answer_read(1);

@@ -1,15 +1,15 @@
-// Read repair and write-back: makes owners send entries and dots to each other on behalf of a
-// request, and keeps track of the owners that hold them.
+// Read repair and write-back: instructs owners to push entries and dots to each other on behalf of
+// a request, and tracks which owners hold them.
 //
-// What an acknowledgement proves. An owner that acknowledges a push of entries by `source` holds
-// durably, under the attempt's version of the placement, at least what `source` held of them when
-// it answered, removals included: a push is made from durable state, which only grows, and each
-// entry carries the clock that fills it. So an owner holds the merged entries once it has
-// acknowledged every sender's push; one sender is enough where its own answer was the merged result
-// already (merge_answers.h says when). A sender has what it sent.
+// An owner that acknowledges a push of entries from `source` durably holds, under the attempt's
+// placement version, at least the state that `source` returned for the read, including removals.
+// This is because a push is built from durable state, which only grows, and each entry is sent with
+// its clock base. An owner therefore holds the merged entries once it has acknowledged the push of
+// every sender. One sender is enough if its response already equaled the merged result (see
+// merge_responses.h). A sender holds the entries that it sent.
 //
-// An owner that acknowledges a dot has it in its durable clock: the mutation's effect on all of its
-// entries is merged there.
+// An owner that acknowledges a dot has it in its durable clock, so it has merged the mutation's
+// effect on all entries.
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_sites.h"
 
@@ -55,7 +55,7 @@ void Coordinator::check_spread(OpId op, Turn& turn) {
   Work& work = *pending_.find(op)->work;
   const OwnerMask who = holding(work);
   if (work.stage == Stage::kRepairingOwner && (who & work.sets.bit(work.mutator)) != 0) {
-    // The mutation gets a new id: a late acknowledgement of the push must not count for it.
+    // The mutation gets a new ID, so that a late acknowledgement of the push does not count for it.
     return send_mutation(renew(op), turn);
   }
   if (work.stage == Stage::kWritingBack && work.sets.reached(who, work.w)) {
@@ -63,8 +63,8 @@ void Coordinator::check_spread(OpId op, Turn& turn) {
   }
 }
 
-// Asks each owner that is not known to hold the dot whether it does, and asks the owner that
-// executed the mutation to send the dot to them.
+// Queries each owner that has not acknowledged the dot yet, and instructs the owner that executed
+// the mutation to send the dot to them.
 void Coordinator::push_dot(OpId op, Turn& turn) {
   const Pending& pending = *pending_.find(op);
   Work& work = *pending_.find(op)->work;

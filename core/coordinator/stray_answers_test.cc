@@ -1,5 +1,5 @@
-// Unexpected answers of other nodes are ignored: answers of another kind than the request, and
-// answers to requests that only this node's own vnode was sent.
+// Tests that unexpected responses from other nodes are ignored: responses of the wrong type, and
+// responses to requests that were sent only to the local vnode.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_lab.h"
@@ -26,7 +26,7 @@ void answer_otherwise(CoordinatorLab& lab, OpId op, NodeNumber node) {
 
 }  // namespace
 
-TEST_CASE("coordinator: a peer that answers a listing with something else is not listened to") {
+TEST_CASE("coordinator: a response of the wrong type to a key listing is ignored") {
   CoordinatorLab lab({2, 3, 4});
   const ClientId client = lab.submit(Operation::kListKeys, "lww 1,1");
   const KeyList list = lab.take<KeyList>(2);
@@ -39,7 +39,7 @@ TEST_CASE("coordinator: a peer that answers a listing with something else is not
   CHECK(lab.reply(client).items == std::vector<std::string>{"k"});
 }
 
-TEST_CASE("coordinator: what only the own vnode was asked nobody else answers") {
+TEST_CASE("coordinator: a peer's response to a local-only request is ignored") {
   CoordinatorLab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
   const KeyMutation put = lab.take<KeyMutation>(1);

@@ -1,6 +1,5 @@
-// The state of a request at its coordinator. Most requests take one message to a vnode of this node
-// and one back, and have only a Pending. Requests that involve more than one owner also have a
-// Work.
+// The coordinator's per-request state. Most requests take one round trip to a local vnode and need
+// only a Pending. Requests that involve other replicas also have a Work.
 #pragma once
 
 #include <algorithm>
@@ -21,28 +20,29 @@
 
 namespace vordb::coordinator {
 
-// The stages of a request. Before kMutating nothing was applied.
+// The stages of a request. Nothing is applied before kMutating.
 enum class Stage : uint8_t {
-  kAsking,          // a read: one owner after the other, until one answers
-  kGathering,       // a read quorum's answers are coming
-  kRepairingOwner,  // read repair: what the quorum knows goes to the owner that will mutate
-  kWaiting,         // every owner has refused the mutation: they will be asked again
-  kMutating,        // the mutation was sent to one owner, and will go to no other
-  kCollecting,      // acknowledgements of its dot
-  kWritingBack,     // write-back: acknowledgements by W owners of what the answer shows
+  kAsking,  // trying one owner at a time until one responds
+  kGathering,  // waiting for the responses of a read quorum
+  kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
+  kWaiting,  // no owner has accepted the mutation; waiting to retry
+  kMutating,  // the mutation was sent to one owner; waiting for its reply
+  kCollecting,  // waiting for W acknowledgements of the mutation's dot
+  kWritingBack,  // waiting until W owners hold the state that the reply reports
 };
 
+// The quorum state of a request that involves other replicas.
 struct Work {
   Stage stage = Stage::kAsking;
-  OwnerSets sets;            // of the attempt
-  uint8_t needed = 1;        // owners that must answer
-  uint8_t w = 1;             // owners that must hold it before the answer
-  bool strict = false;       // a read of W+R > N
-  bool seeks_set = false;    // the requested page is empty: does the set exist?
-  bool reads_first = false;  // a mutation that needs a read quorum before it (C16)
+  OwnerSets sets;  // of the current attempt
+  uint8_t needed = 1;  // read responses required per owner set
+  uint8_t w = 1;  // owners per set that must hold the result before the reply
+  bool strict = false;  // a read with W+R > N
+  bool seeks_set = false;  // the page was empty: checking whether the set exists
+  bool reads_first = false;  // a mutation that needs a quorum read first (C16)
 
-  KeyRead read;                             // the read that owners are sent
-  std::shared_ptr<const CausalToken> seen;  // what the answer must not be older than
+  KeyRead read;  // the read that is sent to owners
+  std::shared_ptr<const CausalToken> seen;  // the result must cover this token; may be null
   Box<KeyMutation> mutation;
 
   // The largest quorum that any stage of the request needs.
@@ -50,38 +50,38 @@ struct Work {
   // True if the placement has too few replicas for the request until a handoff completes.
   bool awaits_handoff() const { return sets.present() < largest_quorum(); }
 
-  // ---- asking and gathering
-  OwnerMask tried = 0;  // owners that were asked in vain; a mutation goes to another one
+  // ---- reads
+  OwnerMask tried = 0;  // owners that were tried without success; a mutation goes to another one
   OwnerMask answered = 0;
   std::vector<OwnerAnswer> answers;
-  CausalToken known;                 // of all answers
-  std::optional<ClientError> error;  // the last one that an owner gave
+  CausalToken known;  // join of the responses' causal tokens
+  std::optional<ClientError> error;  // the last error from an owner
   void clear_answers() {
     answered = 0;
     answers.clear();
     known = CausalToken{read.placement, {}, {}};
   }
 
-  // ---- read repair and write-back: `senders` push `names`. An owner holds these if it did before,
-  // or has acknowledged the pushes of all senders.
+  // ---- read repair and write-back: `senders` push the entries in `subkeys`. An owner holds them
+  // if it did before, or has acknowledged the pushes of all senders.
   std::vector<std::string> names;
   OwnerMask senders = 0;
-  OwnerMask holders = 0;  // owners that held `names` before any push, or that acknowledged the dot
-  std::vector<OwnerMask> taken;  // by owner: the senders of the pushes that it acknowledged
+  OwnerMask holders = 0;  // owners that held `subkeys` before any push, or acknowledged the dot
+  std::vector<OwnerMask> taken;  // per owner: the senders whose pushes it acknowledged
 
   // ---- the mutation
   NodeNumber mutator = 0;
-  bool sent_twice = false;  // a refusal says nothing about the other copy
-  bool void_acks = false;   // the placement's version changed since it was sent
-  // For deleting a set or counter: every entry that an owner showed, and those of them that the
-  // mutation's dot may not touch though other owners still show them.
+  bool sent_twice = false;  // if so, a rejection does not prove that nothing was applied
+  bool void_acks = false;  // the placement version changed after the mutation was sent
+  // For the deletion of a set or counter: all entries that any owner reported, and those among them
+  // that the mutation's dot may not touch although other owners still have them.
   std::vector<std::string> shown;
   std::vector<std::string> unsure;
   crdt::Dot dot;
-  bool applied() const { return dot.counter != 0; }  // it has changed something
+  bool applied() const { return dot.counter != 0; }  // false for a no-op
   bool may_be_applied() const { return stage == Stage::kMutating || applied(); }
 
-  ClientReply reply;  // to be given at the end
+  ClientReply reply;  // sent when the request completes
 
   uint64_t next_us = UINT64_MAX;  // when to retry
   uint8_t round = 0;
@@ -90,7 +90,7 @@ struct Work {
                sent_twice, void_acks, shown, unsure, dot, reply, next_us, round)
 };
 
-// The keys of a bucket being listed (keys.cc): each partition is an operation of its own.
+// The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).
 struct Listing {
   BucketId bucket = 0;
   uint8_t replication_n = 0;
@@ -104,25 +104,26 @@ struct ListingPart {
   OpId listing = 0;
   std::string after;
   uint32_t limit = 0;
-  OwnerMask tried = 0;  // owners that were asked in vain
+  OwnerMask tried = 0;  // owners that were already tried
   uint64_t next_us = 0;
   bool done = false;
   std::vector<std::string> keys;
   VORDB_FIELDS(ListingPart, listing, after, limit, tried, next_us, done, keys)
 };
 
+// The state of a request in flight.
 struct Pending {
   ClientId client = 0;
-  LockRequest locks;  // held until the answer
+  LockRequest locks;  // held until the reply is sent
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
   PlacementId placement;
-  uint32_t limit = 0;        // of a page
+  uint32_t limit = 0;  // page size
   bool uncontended = false;  // see ConcurrencyLimit
   bool released = false;     // see Coordinator::release_stuck()
   uint64_t deadline_us = 0;
-  uint64_t now_ms = 0;  // reads: the time by which expiry is judged
-  uint64_t pv = 0;      // version of the placement in the message to the vnode
+  uint64_t now_ms = 0;  // reads: the time at which expiry is evaluated
+  uint64_t pv = 0;  // placement version in the message to the vnode
   Box<Work> work;
   Box<Listing> listing;
   Box<ListingPart> part;

@@ -1,9 +1,9 @@
-// Mutations. One owner executes a mutation, once. The resulting state is replicated from there, and
-// W owners of each set must hold it durably before the client is answered (C13).
+// Mutations. One owner executes a mutation exactly once and replicates the resulting state. W
+// owners of each owner set must store it durably before the client gets its reply (C13).
 //
-// A mutation that an owner refuses was not applied there and never will be, so another owner is
-// asked. A mutation that was sent and not answered may have been applied, so no other owner is
-// asked. Only one with a request token is sent again, to the same owner, which knows the token.
+// A mutation that an owner rejects was not applied there and never will be, so the next owner is
+// tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
+// only if it has an idempotency key, and only to the same owner, which detects the duplicate.
 #include <algorithm>
 #include <utility>
 
@@ -25,8 +25,8 @@ ClientError rejected(ErrorCode code, std::string message, std::string hint) {
   return ClientError{code, Outcome::kRejected, std::move(message), std::move(hint)};
 }
 
-// The entries that the client is told about though no dot of the mutation touches them; all of
-// them, if nothing had to change.
+// Returns the entries that the reply makes a claim about although the mutation's dot does not touch
+// them. For a no-op, these are all entries of the request.
 std::vector<std::string> untouched(const Pending& pending) {
   const Work& work = *pending.work;
   if (work.applied()) return work.unsure;
@@ -44,8 +44,8 @@ std::vector<std::string> untouched(const Pending& pending) {
 
 }  // namespace
 
-// The owner that will execute the mutation; 0: none can be reached. Only one owner answers request
-// tokens.
+// Returns the owner that will execute the mutation, or 0 if none is available. Only one owner
+// handles idempotency keys (D17).
 NodeNumber Coordinator::choose_mutator(const Pending& pending, Turn& turn) const {
   const Work& work = *pending.work;
   if (work.mutation->request_token.empty()) {
@@ -61,7 +61,7 @@ void Coordinator::begin_mutation(OpId op, Turn& turn) {
   Work& work = *pending.work;
   if (work.awaits_handoff()) {
     work.stage = Stage::kWaiting;
-    work.next_us = UINT64_MAX;  // adopt() resumes the request
+    work.next_us = UINT64_MAX;  // apply_configuration() resumes the request
     return;
   }
   work.mutator = choose_mutator(pending, turn);
@@ -73,14 +73,14 @@ void Coordinator::begin_mutation(OpId op, Turn& turn) {
   }
 }
 
-// Every owner has refused: they are asked again a little later, a few times.
+// No owner accepted the mutation. Retries after a delay, for a limited number of rounds.
 void Coordinator::wait_for_owner(OpId op, Turn& turn) {
   Work& work = *pending_.find(op)->work;
   if (!work.mutation->request_token.empty() && !work.error) {
     return fail(op,
                 rejected(ErrorCode::kUnavailable,
-                         "the one owner that answers this request token is not reachable",
-                         "retry later with the same token"),
+                         "the replica responsible for this idempotency key is unreachable",
+                         "retry later with the same idempotency key"),
                 turn);
   }
   const bool may_pass = !work.error || work.error->code == ErrorCode::kUnavailable ||
@@ -96,7 +96,7 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
   if (turn.service != Service::kFull) {
     return fail(op,
                 rejected(ErrorCode::kNotReady, "the node is joining another cluster",
-                         "retry at another node"),
+                         "retry on another node"),
                 turn);
   }
   Pending& pending = *pending_.find(op);
@@ -121,9 +121,9 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
 void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
   record_response(reply.node, turn);
   Pending* pending = pending_.find(reply.op);
-  if (!pending) return;  // answered as unknown already
+  if (!pending) return;  // the request has already completed or timed out
   if (!pending->work) {
-    // Only this node's vnode was asked.
+    // The mutation was sent only to the local vnode.
     if (reply.node == 0 || reply.node == turn.node) take_own(std::move(reply), turn);
     return;
   }
@@ -157,7 +157,7 @@ void Coordinator::mutation_refused(OpId op, ClientError error, Turn& turn) {
   begin_mutation(renew(op), turn);
 }
 
-// W=1, and this node's own vnode was asked.
+// Handles the reply to a W=1 mutation that was sent directly to the local vnode.
 void Coordinator::take_own(KeyMutationReply&& reply, Turn& turn) {
   const OpId op = reply.op;
   Pending& pending = *pending_.find(op);
@@ -177,8 +177,8 @@ void Coordinator::take_own(KeyMutationReply&& reply, Turn& turn) {
   if ((current && !reply.moved) || reply.dot.counter == 0) {
     return finish(op, std::move(out), turn);
   }
-  // The mutation is durable under a version of the placement that has ended: it must be held under
-  // the new one.
+  // The mutation is durable under an outdated placement version. It must be acknowledged again
+  // under the current one.
   Work work;
   work.stage = Stage::kCollecting;
   work.sets = OwnerSets::of(turn.configuration, pending.placement);
@@ -194,11 +194,10 @@ void Coordinator::collect(OpId op, Turn& turn) {
   if (work.sets.reached(work.holders, work.w)) settle_untouched(op, turn);
 }
 
-// Where W is more than 1 the answer also speaks of what the owner observed without changing it,
-// such as that an element is not there: W owners must hold that, and no dot tells them. It is
-// pushed to them like a read's write-back. (A set or counter of a bucket with W+R <= N that shows
-// nothing at all has no entry to push: then the answer says no more than that this owner had
-// nothing to delete.)
+// With W > 1, the reply also vouches for state that the owner observed without changing it, such as
+// the absence of an element. W owners must hold that state, and no dot replicates it, so it is
+// pushed to them like the write-back of a read. (If W+R <= N, an entirely empty set or counter has
+// no entry to push. The reply then means only that this owner had nothing to delete.)
 void Coordinator::settle_untouched(OpId op, Turn& turn) {
   Pending* pending = pending_.find(op);
   Work* work = &*pending->work;
@@ -214,7 +213,7 @@ void Coordinator::settle_untouched(OpId op, Turn& turn) {
   work = &*pending_.find(op)->work;
   work->stage = Stage::kWritingBack;
   work->void_acks = false;
-  work->answered = 0;  // nothing to gather again
+  work->answered = 0;  // there is no read to repeat
   work->taken.clear();
   work->holders = held;
   work->senders = mutator;

@@ -1,5 +1,5 @@
-// Mutations: executed once by one owner, acknowledged by W distinct owners of each set, under one
-// version of the placement.
+// Tests of mutations, which are executed once by one owner and acknowledged by W distinct owners of
+// each set under one placement version.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_lab.h"
@@ -13,7 +13,7 @@ namespace {
 
 using Lab = CoordinatorLab;
 
-// A write with W=2 that node 1 has applied: the answer waits for one more owner.
+// A W=2 write that node 1 has applied. The reply waits for one more owner.
 struct Applied {
   explicit Applied(Lab& lab, const std::string& bucket = "lww 2,1") {
     client = lab.submit(Operation::kPut, bucket);
@@ -27,7 +27,7 @@ struct Applied {
 
 }  // namespace
 
-TEST_CASE("coordinator: W=1 is this node's own vnode and one message each way") {
+TEST_CASE("coordinator: a W=1 write takes one round trip to the local vnode") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
   CHECK(lab.count<KeyMutation>() == 1);
@@ -36,11 +36,11 @@ TEST_CASE("coordinator: W=1 is this node's own vnode and one message each way") 
   lab.deliver(lab.done(m, 1));
   CHECK(lab.succeeded(client));
   CHECK(lab.count<KeyPush>() == 0);
-  lab.deliver(lab.ack(m.op, 2, 1));  // from a receiver of the delta: the request has ended
+  lab.deliver(lab.ack(m.op, 2, 1));  // from a receiver of the delta, after the request completed
   CHECK(lab.waiting() == 0);
 }
 
-TEST_CASE("coordinator: who owns nothing hands the mutation to one owner") {
+TEST_CASE("coordinator: a node that is not an owner forwards the mutation to one owner") {
   Lab lab({2, 3, 4});
   lab.suspect({2});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
@@ -49,7 +49,7 @@ TEST_CASE("coordinator: who owns nothing hands the mutation to one owner") {
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: a suspected owner is asked if there is no other, and counts") {
+TEST_CASE("coordinator: a suspected owner is used if there is no other, and counts toward W") {
   Lab lab({2});
   lab.suspect({2});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
@@ -62,7 +62,7 @@ TEST_CASE("coordinator: W counts distinct owners") {
   const Applied write(lab);
   lab.deliver(lab.ack(write.mutation.op, 1, 1));  // counted already
   CHECK_FALSE(lab.answered(write.client));
-  lab.deliver(lab.ack(write.mutation.op, 5, 1));  // no owner
+  lab.deliver(lab.ack(write.mutation.op, 5, 1));  // not an owner
   CHECK_FALSE(lab.answered(write.client));
   KeyAck refused = lab.ack(write.mutation.op, 2, 1);
   refused.refused = true;
@@ -72,31 +72,31 @@ TEST_CASE("coordinator: W counts distinct owners") {
   CHECK(lab.succeeded(write.client));
 }
 
-TEST_CASE("coordinator: acknowledgements that overtake the owner's answer count with it") {
+TEST_CASE("coordinator: acknowledgements that arrive before the owner's reply are counted") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
   const KeyMutation m = lab.take<KeyMutation>(1);
   lab.deliver(lab.ack(m.op, 2, 1));
   lab.deliver(lab.ack(m.op, 3, 1));
-  CHECK_FALSE(lab.answered(client));  // the time to answer with is not known
+  CHECK_FALSE(lab.answered(client));  // the reply's timestamp is not known yet
   lab.deliver(lab.done(m, 1));
   CHECK(lab.succeeded(client));
   CHECK(lab.reply(client).timestamp_ms == 1000);
 }
 
-TEST_CASE("coordinator: while the placement moves, W in both sets") {
+TEST_CASE("coordinator: during a move, a write needs W owners of both sets") {
   Lab lab({1, 2, 3});
   lab.change_owners({1, 2, 3}, {3, 4, 5});
   const Applied write(lab);
   lab.deliver(lab.ack(write.mutation.op, 2, 1));
-  CHECK_FALSE(lab.answered(write.client));  // two of the owners, none of those to be
+  CHECK_FALSE(lab.answered(write.client));  // two current owners, no pending owner
   lab.deliver(lab.ack(write.mutation.op, 4, 1));
   CHECK_FALSE(lab.answered(write.client));
-  lab.deliver(lab.ack(write.mutation.op, 3, 1));  // of both
+  lab.deliver(lab.ack(write.mutation.op, 3, 1));  // in both sets
   CHECK(lab.succeeded(write.client));
 }
 
-TEST_CASE("coordinator: W=1 while the placement moves needs one of each set") {
+TEST_CASE("coordinator: during a move, a W=1 write needs one owner of each set") {
   Lab lab({1, 2, 3});
   lab.change_owners({1, 2, 3}, {4, 5, 6});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
@@ -107,9 +107,9 @@ TEST_CASE("coordinator: W=1 while the placement moves needs one of each set") {
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: a removed incarnation counts for nothing") {
+TEST_CASE("coordinator: a removed member does not count toward W") {
   Lab lab({1, 2, 3});
-  SUBCASE("its acknowledgement comes after the removal") {
+  SUBCASE("its acknowledgement arrives after the removal") {
     const Applied write(lab);
     lab.remove(3);
     lab.deliver(lab.ack(write.mutation.op, 3, 1));
@@ -117,7 +117,7 @@ TEST_CASE("coordinator: a removed incarnation counts for nothing") {
     lab.deliver(lab.ack(write.mutation.op, 2, 1));
     CHECK(lab.succeeded(write.client));
   }
-  SUBCASE("or had come before the answer of the owner") {
+  SUBCASE("its acknowledgement arrived before the removal") {
     const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
     const KeyMutation m = lab.take<KeyMutation>(1);
     lab.deliver(lab.ack(m.op, 3, 1));
@@ -125,7 +125,7 @@ TEST_CASE("coordinator: a removed incarnation counts for nothing") {
     lab.deliver(lab.done(m, 1));
     CHECK_FALSE(lab.answered(client));
   }
-  SUBCASE("and quorums are not lowered") {
+  SUBCASE("quorums are not lowered") {
     lab.remove(2);
     lab.remove(3);
     const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
@@ -135,7 +135,7 @@ TEST_CASE("coordinator: a removed incarnation counts for nothing") {
   }
 }
 
-TEST_CASE("coordinator: a change of version voids acknowledgements, the dot is sent again") {
+TEST_CASE("coordinator: a version change invalidates acknowledgements, and the dot is resent") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 3,1");
   for (const NodeNumber node : {1, 2, 3}) lab.answer_read(node);
@@ -143,11 +143,11 @@ TEST_CASE("coordinator: a change of version voids acknowledgements, the dot is s
   lab.deliver(lab.done(m, 1));
   lab.deliver(lab.ack(m.op, 2, 1));
   lab.change_owners({1, 2, 4});
-  lab.deliver(lab.ack(m.op, 3, 1));  // late, of the version before
+  lab.deliver(lab.ack(m.op, 3, 1));  // late, from the previous version
   lab.deliver(lab.ack(m.op, 4, 1));
   CHECK_FALSE(lab.answered(client));
   CHECK(lab.count<KeyMutation>() == 0);
-  // Each owner is asked whether it holds the dot, and the one that took it to send it on.
+  // Each owner is queried for the dot, and the executing owner is instructed to push it.
   const KeyPush own = lab.take<KeyPush>(1);
   CHECK(own.pv == 21);
   CHECK(own.op != m.op);
@@ -161,17 +161,17 @@ TEST_CASE("coordinator: a change of version voids acknowledgements, the dot is s
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: the version changes before the owner answers") {
+TEST_CASE("coordinator: the version changes before the owner replies") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
   const KeyMutation m = lab.take<KeyMutation>(1);
   lab.deliver(lab.ack(m.op, 2, 1));
   lab.change_owners({2, 3, 4});
   lab.deliver(lab.ack(m.op, 3, 1));
-  CHECK(lab.count<KeyMutation>() == 0);  // it may be applied already: no other owner is asked
+  CHECK(lab.count<KeyMutation>() == 0);  // it may already be applied: no other owner is tried
   lab.deliver(lab.done(m, 1));
   CHECK_FALSE(lab.answered(client));
-  const KeyPush push = lab.take<KeyPush>(1);  // node 1 owns nothing any more, and still sends it
+  const KeyPush push = lab.take<KeyPush>(1);  // node 1 is no longer an owner, but still pushes
   CHECK(push.targets == std::vector<NodeNumber>{2, 3, 4});
   lab.deliver(lab.ack(push.op, 1, 1));
   lab.deliver(lab.ack(push.op, 2, 1));
@@ -180,7 +180,7 @@ TEST_CASE("coordinator: the version changes before the owner answers") {
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: an owner that has moved on does not count, the new version asks anew") {
+TEST_CASE("coordinator: a W=1 write applied under another version is acknowledged again") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
   KeyMutationReply moved = lab.done(lab.take<KeyMutation>(1), 1);
@@ -197,7 +197,7 @@ TEST_CASE("coordinator: an owner that has moved on does not count, the new versi
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: an owner that has moved on is none of the W") {
+TEST_CASE("coordinator: an owner with another placement version does not count toward W") {
   Lab lab({1, 2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 2,1");
   const KeyMutation m = lab.take<KeyMutation>(1);
@@ -210,7 +210,7 @@ TEST_CASE("coordinator: an owner that has moved on is none of the W") {
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: missing acknowledgements are asked for again, less and less often") {
+TEST_CASE("coordinator: missing acknowledgements are requested again with backoff") {
   Lab lab({1, 2, 3});
   const Applied write(lab);
   lab.advance(200);
@@ -229,7 +229,7 @@ TEST_CASE("coordinator: missing acknowledgements are asked for again, less and l
   CHECK(lab.succeeded(write.client));
 }
 
-TEST_CASE("coordinator: without a quorum in time the outcome is unknown, and answered once") {
+TEST_CASE("coordinator: a quorum timeout gives exactly one reply, with an unknown outcome") {
   Lab lab({1, 2, 3});
   const Applied write(lab);
   lab.advance(5100);
@@ -238,7 +238,7 @@ TEST_CASE("coordinator: without a quorum in time the outcome is unknown, and ans
   lab.deliver(lab.ack(write.mutation.op, 2, 1));
 }
 
-TEST_CASE("coordinator: a mutation is never sent twice, whoever does not answer") {
+TEST_CASE("coordinator: a mutation without a reply is never resent") {
   Lab lab({2, 3, 4});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
   CHECK(lab.count<KeyMutation>() == 1);
@@ -250,7 +250,7 @@ TEST_CASE("coordinator: a mutation is never sent twice, whoever does not answer"
   CHECK(lab.failed(client, Outcome::kUnknown));
 }
 
-TEST_CASE("coordinator: an owner that refuses has not applied it: the next one is asked") {
+TEST_CASE("coordinator: after an owner rejects a mutation, the next owner is tried") {
   Lab lab({2, 3, 4});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
   lab.deliver(lab.refused(lab.take<KeyMutation>(2), 2, ErrorCode::kNotReady));
@@ -259,7 +259,7 @@ TEST_CASE("coordinator: an owner that refuses has not applied it: the next one i
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: what every owner refuses is rejected, after a few rounds") {
+TEST_CASE("coordinator: a mutation that all owners reject fails after a few rounds") {
   Lab lab({2, 3});
   const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
   for (int round = 0; round < 10 && !lab.answered(client); ++round) {
@@ -272,14 +272,14 @@ TEST_CASE("coordinator: what every owner refuses is rejected, after a few rounds
   CHECK(lab.reply(client).error.code == ErrorCode::kNotReady);
 }
 
-TEST_CASE("coordinator: a refusal that would be the same everywhere is the answer") {
+TEST_CASE("coordinator: a rejection that no other owner could avoid is returned at once") {
   Lab lab({2, 3, 4});
   const ClientId client = lab.submit(Operation::kCounterIncrement, "pn_counter 1,1");
   lab.deliver(lab.refused(lab.take<KeyMutation>(2), 2, ErrorCode::kOverflow));
   CHECK(lab.failed(client, Outcome::kRejected));
 }
 
-TEST_CASE("coordinator: this node's own vnode refuses: others are asked first for a while") {
+TEST_CASE("coordinator: after a local rejection, other owners are preferred for a while") {
   Lab lab({1, 2, 3});
   const ClientId first = lab.submit(Operation::kPut, "lww 1,1");
   lab.deliver(lab.refused(lab.take<KeyMutation>(1), 1, ErrorCode::kNotReady));
@@ -292,11 +292,11 @@ TEST_CASE("coordinator: this node's own vnode refuses: others are asked first fo
   CHECK(lab.count<KeyMutation>(1) == 1);
 }
 
-TEST_CASE("coordinator: a request token goes to the first owner only") {
+TEST_CASE("coordinator: a mutation with an idempotency key goes only to the first owner") {
   Lab lab({2, 1, 3});
   ClientRequest put = lab.request(Operation::kPut, "lww 1,1");
   put.request_token = "token";
-  SUBCASE("and is sent there again while nothing is heard") {
+  SUBCASE("it is resent until the owner replies") {
     const ClientId client = lab.submit(put);
     const KeyMutation m = lab.take<KeyMutation>(2);
     lab.advance(700);
@@ -306,12 +306,12 @@ TEST_CASE("coordinator: a request token goes to the first owner only") {
     lab.deliver(lab.done(m, 2));
     CHECK(lab.succeeded(client));
   }
-  SUBCASE("nothing is sent to one that is suspected") {
+  SUBCASE("it is not sent if the owner is suspected") {
     lab.suspect({2});
     CHECK(lab.failed(lab.submit(put), Outcome::kRejected));
     CHECK(lab.count<KeyMutation>() == 0);
   }
-  SUBCASE("no other is asked when it refuses") {
+  SUBCASE("no other owner is tried after a rejection") {
     const ClientId client = lab.submit(put);
     lab.deliver(lab.refused(lab.take<KeyMutation>(2), 2, ErrorCode::kNotReady));
     lab.advance(400);
@@ -319,7 +319,7 @@ TEST_CASE("coordinator: a request token goes to the first owner only") {
     lab.deliver(lab.done(lab.take<KeyMutation>(2), 2));
     CHECK(lab.succeeded(client));
   }
-  SUBCASE("sent twice, a refusal of one copy says nothing of the other") {
+  SUBCASE("after a resend, a rejection leaves the outcome unknown") {
     const ClientId client = lab.submit(put);
     const KeyMutation m = lab.take<KeyMutation>(2);
     lab.advance(700);
@@ -331,7 +331,7 @@ TEST_CASE("coordinator: a request token goes to the first owner only") {
     }
     CHECK(lab.failed(client, Outcome::kUnknown));
   }
-  SUBCASE("nobody answers: unknown") {
+  SUBCASE("without a reply, the outcome is unknown") {
     const ClientId client = lab.submit(put);
     lab.advance(5100);
     CHECK(lab.count<KeyMutation>(2) == lab.count<KeyMutation>());
@@ -339,12 +339,12 @@ TEST_CASE("coordinator: a request token goes to the first owner only") {
   }
 }
 
-TEST_CASE("coordinator: more replicas than there are is refused and says so") {
+TEST_CASE("coordinator: a quorum larger than the cluster is rejected with an explanation") {
   Lab lab({1});
   lab.configuration().members.resize(1);
   const ClientId client = lab.submit(Operation::kPut, "lww 2,2");
   CHECK(lab.failed(client, Outcome::kRejected));
-  CHECK(lab.reply(client).error.message == "this needs 2 replicas and the cluster has 1");
+  CHECK(lab.reply(client).error.message == "the request needs 2 replicas, but the cluster has 1");
   ClientRequest put = lab.request(Operation::kPut, "lww 1,1");
   put.w = 4;
   CHECK(lab.reply(lab.submit(put)).error.code == ErrorCode::kBadRequest);
@@ -353,7 +353,7 @@ TEST_CASE("coordinator: more replicas than there are is refused and says so") {
   CHECK(lab.count<KeyMutation>() == 0);
 }
 
-TEST_CASE("coordinator: w of a request is how many are waited for") {
+TEST_CASE("coordinator: a request's w overrides the bucket's write quorum") {
   Lab lab({1, 2, 3});
   ClientRequest put = lab.request(Operation::kPut, "lww 1,1");
   put.w = 3;
@@ -366,14 +366,14 @@ TEST_CASE("coordinator: w of a request is how many are waited for") {
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: a node in no cluster, or out of it, serves nothing") {
+TEST_CASE("coordinator: a node that is not ready rejects requests") {
   Lab lab({1, 2, 3});
   SUBCASE("joining") {
     lab.configuration() = Configuration{};
     for (const Operation operation : {Operation::kPut, Operation::kGet, Operation::kListBuckets}) {
       const ClientId client = lab.submit(operation, "lww 1,1");
       CHECK(lab.failed(client, Outcome::kRejected));
-      CHECK(lab.reply(client).error.message == "joining");
+      CHECK(lab.reply(client).error.message == "the node is still joining its cluster");
     }
   }
   SUBCASE("left") {
@@ -382,12 +382,12 @@ TEST_CASE("coordinator: a node in no cluster, or out of it, serves nothing") {
     CHECK(lab.failed(client, Outcome::kRejected));
     CHECK(lab.reply(client).error.code == ErrorCode::kLeft);
   }
-  SUBCASE("leaving goes on") {
+  SUBCASE("a leaving node still serves") {
     lab.configuration().members[0].status = MemberStatus::kLeaving;
     lab.submit(Operation::kPut, "lww 1,1");
     CHECK(lab.count<KeyMutation>(1) == 1);
   }
-  SUBCASE("the clock is far ahead: no changes") {
+  SUBCASE("the clock is far ahead: mutations are rejected") {
     lab.set_clock_ahead(true);
     const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
     CHECK(lab.failed(client, Outcome::kRejected));
@@ -396,7 +396,7 @@ TEST_CASE("coordinator: a node in no cluster, or out of it, serves nothing") {
     lab.submit(Operation::kGet, "lww 1,1");
     CHECK(lab.count<KeyRead>(1) == 1);
   }
-  SUBCASE("paused: no changes, also none that was being prepared") {
+  SUBCASE("read-only: mutations are rejected, including those being prepared") {
     const ClientId prepared = lab.submit(Operation::kPut, "lww 2,2");
     lab.pause(true);
     CHECK(lab.failed(lab.submit(Operation::kPut, "lww 1,1"), Outcome::kRejected));

@@ -1,6 +1,6 @@
-// A test harness for one coordinator, in which the test plays the vnodes: every message that the
-// coordinator sends is kept until the test takes it, and the test makes every answer. There is one
-// partition, so that all keys have the same owners.
+// A test harness for one coordinator, in which the test acts as the vnodes. Every message that the
+// coordinator sends is queued until the test takes it, and the test constructs every response.
+// There is a single partition, so all keys have the same owners.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -21,8 +21,8 @@ namespace vordb::coordinator {
 
 class CoordinatorLab {
  public:
-  // Buckets, each of one type and N=3, named "<type> <w>,<r>": "lww 2,2", "orswot 2,2",
-  // "orswot 1,1 ttl".
+  // The harness creates buckets with N=3, named "<type> <w>,<r>[ ttl]", such as "lww 2,2" and
+  // "orswot 1,1 ttl". This is the TTL of the latter.
   static constexpr uint64_t kTtlSeconds = 60;
 
   explicit CoordinatorLab(std::vector<NodeNumber> owners, NodeNumber self = 1) : node_(self) {
@@ -81,7 +81,7 @@ class CoordinatorLab {
   }
   bool succeeded(ClientId client) const { return reply(client).kind != ClientReply::Kind::kError; }
 
-  // ---- messages of the coordinator
+  // ---- messages sent by the coordinator
   template <typename M>
   size_t count(NodeNumber to = 0) const {
     size_t found = 0;
@@ -90,7 +90,7 @@ class CoordinatorLab {
     }
     return found;
   }
-  // The oldest such message to this node, taken away.
+  // Removes and returns the oldest message of type M that was sent to `to`.
   template <typename M>
   M take(NodeNumber to) {
     for (auto at = sent_.begin(); at != sent_.end(); ++at) {
@@ -103,10 +103,10 @@ class CoordinatorLab {
     return M{};
   }
   void lose_all() { sent_.clear(); }
-  // All messages, in order, with the nodes that they are for.
+  // All queued messages in order, with their destination nodes.
   std::deque<std::pair<NodeNumber, Message>>& sent() { return sent_; }
 
-  // ---- answers of vnodes
+  // ---- vnode responses
   template <typename M>
   void deliver(M message) {
     Turn c = turn();
@@ -125,7 +125,7 @@ class CoordinatorLab {
     KeyMutationReply out;
     out.op = m.op;
     out.node = node == node_ ? 0 : node;
-    out.error = ClientError{code, Outcome::kRejected, "refused", ""};
+    out.error = ClientError{code, Outcome::kRejected, "rejected", ""};
     return out;
   }
   KeyAck ack(OpId op, NodeNumber node, NodeNumber source) {
@@ -146,7 +146,7 @@ class CoordinatorLab {
     out.context = encode_token({r.placement, Hlc::from_ms(clock_.wall), crdt::CausalPast(clock)});
     return out;
   }
-  // Takes the read sent to `node` and answers it.
+  // Takes the read that was sent to `node` and responds to it.
   void answer_read(NodeNumber node, std::shared_ptr<KeyState> state = nullptr,
                    const std::vector<crdt::Dot>& seen = {}) {
     deliver(answer(take<KeyRead>(node), node, std::move(state), seen));
@@ -188,7 +188,8 @@ class CoordinatorLab {
 
   // ---- the cluster
   Configuration& configuration() { return configuration_; }
-  // Begins a move, or ends one: {} for `next`. The version is the new epoch.
+  // Starts a move, or completes one if `next` is empty. The placement version becomes the new
+  // epoch.
   void change_owners(std::vector<NodeNumber> owners, std::vector<NodeNumber> next = {}) {
     Partition& partition = configuration_.partitions[0];
     partition.pv = ++configuration_.epoch;
@@ -241,7 +242,7 @@ class CoordinatorLab {
     void set_peers(const Peers&) override {}
     void send_local(Envelope&&) override {}
     void reply(ClientId client, ClientReply&& reply) override {
-      REQUIRE_MESSAGE(!replies.contains(client), "each request is answered once");
+      REQUIRE_MESSAGE(!replies.contains(client), "a request got a second reply");
       replies.emplace(client, std::move(reply));
     }
     void reply_to_operator(ClusterChangeReply&&) override {}
@@ -269,7 +270,7 @@ class CoordinatorLab {
     void log(LogLevel, std::string_view) override {}
   };
 
-  // The tests see every read as a message.
+  // Always misses, so that tests see every read as a message.
   struct NoneCached final : LocalVnodes {
     std::optional<CachedKey> find_cached(const CachedRead&) override { return std::nullopt; }
   };
