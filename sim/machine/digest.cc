@@ -119,8 +119,7 @@ void add(Mixer& mixer, const ShardReport& m) {
   mixer.add(m.has_data);
 }
 
-// A configuration's contents show in everything that follows from it; its arrival is what counts
-// here.
+// Only the arrival is hashed: the contents of a configuration affect all later events anyway.
 void add(Mixer& mixer, const ConfigurationChosen&) { mixer.add(1); }
 
 void add(Mixer& mixer, const ConfigurationInUse& m) {

@@ -1,4 +1,4 @@
-// 64 bits of what an event carries, for the trace: equal on every platform for equal values.
+// Platform-independent 64-bit digests of event payloads, which feed the trace hash.
 #pragma once
 
 #include <cstdint>

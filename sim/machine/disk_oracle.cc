@@ -20,7 +20,7 @@ std::string label_of(uint32_t node, PlacementId id) {
          std::to_string(node);
 }
 
-// The placement and table of a record outside of the meta family.
+// Parses the placement and table from the key of a record outside the meta family.
 bool parse_prefix(std::string_view key, PlacementId* id, vnode::Table* table) {
   if (key.size() < vnode::kTablePrefixBytes) return false;
   id->n = uint8_t(key[0]);
@@ -46,7 +46,7 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
     PlacementId id;
     if (!vnode::parse_stored_key(record->key, &id)) continue;
     if (record->rot != Rot::kNone) {
-      // Known to be damaged: what is left of it is no clock.
+      // The simulator corrupted this record, so the clock cannot be read.
       found.erase(id);
       vnodes_[{node, id}].outdated = true;
       continue;
@@ -68,8 +68,8 @@ void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode s
   Vnode& before = vnodes_[{node, id}];
   Vnode now{std::move(stored.clock), stored.record.self().node(), stored.record.self().life(),
             stored.record.synced(), stored.record.dropped()};
-  // What was handed over to others was erased; a vnode made anew on that place begins from
-  // nothing and says so by its life.
+  // A handoff erases the vnode. If it is created again, it starts with an empty clock and a new
+  // generation.
   const bool anew = now.dropped || before.dropped || now.member != before.member ||
                     (now.life != before.life && !now.synced);
   findings_->evaluated(Property::kClockGrows, !anew && !before.clock.empty());
@@ -107,9 +107,9 @@ void DiskOracle::check_dot(const crdt::Dot& dot, uint32_t node, PlacementId plac
   const std::string text = "dot " + std::to_string(dot.replica.node) + ":" +
                            std::to_string(dot.replica.life) + ":" + std::to_string(dot.counter) +
                            " of " + label_of(node, placement);
-  // What comes from others may be in an entry before the rest of its dot has come, and the dot with
-  // it: also what an earlier life of this member minted, which comes back in parts of a snapshot.
-  // What was minted in this life is whole.
+  // A dot from another replica may be in an entry before all of its entries have arrived, and thus
+  // before it is in the clock. So may a dot of this member's earlier generations, which returns in
+  // snapshot parts. Only dots issued in the current generation must be in the clock.
   const bool own = vnode != vnodes_.end() && vnode->second.member == dot.replica.node &&
                    vnode->second.life == dot.replica.life;
   if (vnode == vnodes_.end() ||

@@ -1,10 +1,10 @@
-// Looks at the nodes' disks behind their backs: what is durable must be sound whatever the nodes
-// say about it.
+// Checks invariants of durable state by reading the simulated disks directly, bypassing the nodes.
 //
-// Checked on every look: each record has its checksum; a dot belongs to one key, on all nodes; a
-// dot that an entry holds is in its vnode's clock, which never shrinks. Checked at an
-// acknowledgement: the value, or a later one, is on as many disks as the bucket's write quorum. Not
-// checked: records that the simulator itself has let rot, and counters' sums.
+// Every inspection checks that records have valid checksums, that each dot belongs to one key
+// across all nodes, that a vnode's clock contains the dots it issued, and that the clock never
+// shrinks. Every acknowledged put is checked for durability: the value, or a later one, must be on
+// a write quorum of disks. Records that the simulator corrupted, and the sums of counters, are not
+// checked.
 #pragma once
 
 #include <cstdint>
@@ -27,21 +27,20 @@ namespace vordb::sim {
 class DiskOracle {
  public:
   explicit DiskOracle(Findings& findings) : findings_(findings) {}
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Findings& findings) { findings_.bind(findings); }
 
   void look(uint32_t node, const SimDiskImage& disk);
-  // The node's disk was replaced by another one, or by an older copy of itself.
+  // Discards the state kept for a node whose disk was wiped or restored from an older copy.
   void disk_changed(uint32_t node);
 
-  // A put of `value` under `key` of a default bucket was acknowledged with this timestamp: it must
-  // be on `copies` of these disks.
+  // Checks that an acknowledged put to a default bucket is on at least `copies` of `disks`.
   void acknowledged(std::span<const SimDiskImage* const> disks, uint32_t copies, BucketId bucket,
                     const std::string& key, const std::string& value, uint64_t timestamp_ms);
 
  private:
   enum class Held : uint8_t { kNo, kYes, kUnreadable };
-  struct Vnode {  // as it was last seen
+  struct Vnode {  // as of the last inspection
     crdt::VnodeClock clock;
     NodeNumber member = 0;
     uint64_t life = 0;
@@ -62,10 +61,10 @@ class DiskOracle {
 
   Bound<Findings> findings_;
   std::map<std::pair<uint32_t, PlacementId>, Vnode> vnodes_;
-  // Whose each dot is: of the key, not of the entry, for one mutation may touch several entries of
-  // a key. Dots of one replica id belong to one placement.
+  // The hash of the bucket and key of each dot. The subkey is excluded, because one mutation may
+  // touch several entries of a key. Replica IDs are unique only within a placement.
   std::map<std::pair<PlacementId, crdt::Dot>, uint64_t>
-      owners_;  // replica ids are a placement's own
+      owners_;
 };
 
 }  // namespace vordb::sim

@@ -1,5 +1,5 @@
-// What the oracle of the disks says of an entry whose dot the clock does not have: nothing where
-// the dot came from elsewhere, a violation where this vnode minted it.
+// An entry whose dot is missing from the vnode clock is a violation only if the vnode issued the
+// dot in its current generation.
 #include "sim/machine/disk_oracle.h"
 
 #include <doctest/doctest.h>
@@ -14,7 +14,7 @@ namespace {
 constexpr PlacementId kPlace{3, 1};
 constexpr crdt::ReplicaId kSelf{4, 1, 20};
 
-// Whether the oracle takes an entry with this replica's dot, on the disk of kSelf.
+// Whether the oracle accepts an entry with a dot of this replica on the disk of kSelf.
 bool passes(const crdt::ReplicaId& minted_by) {
   Chooser chooser(1);
   uint64_t now_us = 0;
@@ -43,7 +43,7 @@ bool passes(const crdt::ReplicaId& minted_by) {
   return findings.clean();
 }
 
-TEST_CASE("disk oracle: a dot minted in this life is in the clock, of others it may come later") {
+TEST_CASE("disk oracle: only dots issued in the current generation must be in the clock") {
   CHECK_FALSE(passes(kSelf));
   CHECK(passes({5, 1, 20}));
   CHECK(passes({kSelf.node, 1, 10}));

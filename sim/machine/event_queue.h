@@ -1,6 +1,5 @@
-// What is going to happen in a simulated world, ordered by virtual time and, at equal times, by
-// when it was planned. Events are small plain values in one flat 4-ary heap; what they carry lies
-// in the world's pools.
+// The pending events of a simulation, ordered by virtual time, then by scheduling order. Events are
+// small plain values in a flat 4-ary heap; their payloads are stored separately, in pools.
 #pragma once
 
 #include <algorithm>
@@ -16,18 +15,18 @@ namespace vordb::sim {
 enum class EventKind : uint8_t {
   kBoot,          // a node starts
   kTick,          // a shard's timer
-  kEndTurn,       // a shard finishes a group of calls
+  kEndTurn,  // a shard ends its turn (a batch of calls)
   kLocalMessage,  // between shards of a node
   kPeerMessage,   // between nodes
-  kDisk,          // a node's device has something to do
-  kCompletion,    // what a disk completed reaches its shard
-  kRequest,       // bytes of a client reach a node
-  kReply,         // bytes of a node reach a client
-  kDisconnect,    // a client notices that its connection is gone
-  kThink,         // a client decides what to do next
-  kFault,         // the fault injector decides
-  kCheck,         // oracles look at durable state
-  kOperator,      // what a node says to an operator reaches him
+  kDisk,  // a disk operation is due
+  kCompletion,  // a disk completion reaches its shard
+  kRequest,  // a client request reaches a node
+  kReply,  // a response reaches a client
+  kDisconnect,  // a client detects that its connection is closed
+  kThink,  // a client chooses its next action
+  kFault,  // a fault starts or ends
+  kCheck,  // oracles inspect durable state
+  kOperator,  // a node's response reaches an operator
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
 };
@@ -35,7 +34,7 @@ inline constexpr int kEventKinds = int(EventKind::kOpenLoop) + 1;
 
 const char* to_string(EventKind kind);
 
-// Whose number Event::actor is: a client's, else a node's.
+// True if Event::actor is a client number, false if it is a node number.
 constexpr bool is_of_client(EventKind kind) {
   return kind == EventKind::kReply || kind == EventKind::kDisconnect || kind == EventKind::kThink;
 }
@@ -43,18 +42,18 @@ constexpr bool is_of_client(EventKind kind) {
 struct Event {
   uint64_t time_us = 0;
   uint64_t sequence = 0;
-  uint64_t digest = 0;   // of what it carries: part of the trace
-  uint64_t payload = 0;  // a slot in the pool of its kind, or a number
-  uint64_t cause = 0;    // the number of the event that planned it; 0: the beginning of the run
+  uint64_t digest = 0;  // of the payload; part of the trace hash
+  uint64_t payload = 0;  // a pool slot or a plain number, depending on the kind
+  uint64_t cause = 0;  // the number of the event that scheduled it; 0: the start of the run
   uint32_t actor = 0;    // a node or a client, by kind
-  uint32_t life = 0;     // of the node: events of an earlier life come to nothing
+  uint32_t life = 0;  // the node's start ID: events for an earlier process are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
 };
 
 class EventQueue {
  public:
-  // What is planned from now on is planned by this event.
+  // Sets Event::cause for the events that are pushed from now on.
   void during(uint64_t event) { during_ = event; }
 
   void push(Event event) {
@@ -72,7 +71,7 @@ class EventQueue {
   }
 
   Event pop() {
-    VORDB_ASSERT(!heap_.empty(), "nothing is planned");
+    VORDB_ASSERT(!heap_.empty(), "pop() on an empty event queue");
     const Event first = heap_[0];
     const Event last = heap_.back();
     heap_.pop_back();
@@ -96,9 +95,9 @@ class EventQueue {
   bool empty() const { return heap_.empty(); }
   size_t size() const { return heap_.size(); }
   uint64_t next_time_us() const { return heap_[0].time_us; }
-  // Nothing is planned: null.
+  // Null if the queue is empty.
   const Event* next() const { return heap_.empty() ? nullptr : &heap_[0]; }
-  // All that is planned, in the order in which it is to come.
+  // All pending events, in delivery order.
   std::vector<Event> planned() const {
     std::vector<Event> events = heap_;
     std::sort(events.begin(), events.end(), before);
@@ -115,7 +114,7 @@ class EventQueue {
   uint64_t during_ = 0;
 };
 
-// Values by slot number; a slot is used again once its value is taken.
+// Stores values in numbered slots. A slot is reused after take().
 template <typename T>
 class Pool {
  public:

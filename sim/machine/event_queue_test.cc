@@ -11,7 +11,7 @@
 namespace vordb::sim::event_queue_test {
 namespace {
 
-TEST_CASE("event queue: events come in order of time, equal times in order of planning") {
+TEST_CASE("event queue: events are ordered by time, then by scheduling order") {
   Chooser chooser(1);
   EventQueue queue;
   std::vector<std::pair<uint64_t, uint64_t>> planned;
@@ -34,12 +34,12 @@ TEST_CASE("event queue: events come in order of time, equal times in order of pl
     const Event event = queue.pop();
     popped.push_back({event.time_us, event.payload});
   }
-  // Nothing was planned before what had been popped, so the whole order is that of a stable sort.
+  // No event was scheduled in the past, so the overall order equals that of a stable sort.
   std::sort(planned.begin(), planned.end());
   CHECK(popped == planned);
 }
 
-TEST_CASE("pool: slots are used again, values are not mixed up") {
+TEST_CASE("pool: slots are reused without mixing up values") {
   Pool<std::string> pool;
   const uint64_t a = pool.put("a"), b = pool.put("b");
   CHECK(pool.take(a) == "a");
@@ -49,7 +49,7 @@ TEST_CASE("pool: slots are used again, values are not mixed up") {
   CHECK(pool.take(c) == "c");
 }
 
-TEST_CASE("trace: the hash tells runs apart by any field of any event, and by their order") {
+TEST_CASE("trace: the hash depends on the fields and the order of events") {
   const auto hash_of = [](std::vector<Event> events, uint64_t draws) {
     Trace trace;
     for (const Event& event : events) trace.event(event, draws);
@@ -75,11 +75,11 @@ TEST_CASE("trace: the hash tells runs apart by any field of any event, and by th
   Trace noted;
   noted.note(0, Voice::node(0), "text");
   CHECK_FALSE(noted.hash() == TraceHash{});
-  // Fixed for ever: a change of the hash makes all recorded runs worthless.
+  // The hash must not change: that would invalidate all recordings.
   CHECK(both.hex().size() == 32);
 }
 
-TEST_CASE("trace: a line an event goes to the sink") {
+TEST_CASE("trace: the sink receives one line per event") {
   std::string text;
   Trace trace([&](std::string_view line) { text += line; });
   Event event;

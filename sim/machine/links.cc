@@ -10,7 +10,7 @@ namespace {
 
 constexpr uint64_t kDelayUsMin = 40;
 constexpr uint64_t kDelayUsMax = 300;
-// One message in a hundred waits for a busy switch or a retransmission.
+// One message in a hundred is delayed by a congested switch or a retransmission.
 constexpr uint32_t kTailPerMillion = 10'000;
 constexpr uint64_t kTailUsMax = 20'000;
 constexpr uint64_t kReorderUsMax = 50'000;
@@ -34,7 +34,7 @@ Links::Links(uint32_t machines, Chooser& chooser, const uint64_t& now_us)
       links_(size_t(machines) * machines) {}
 
 Links::Sending Links::send(uint32_t from, uint32_t to, uint64_t bytes) {
-  VORDB_ASSERT(from < machines_ && to < machines_, "a link joins two machines");
+  VORDB_ASSERT(from < machines_ && to < machines_, "link endpoint is out of range");
   Link& link = at(from, to);
   const Choices choices = chooser_->stream(StreamKind::kLink, from * machines_ + to);
   ++figures_.sent;
@@ -69,7 +69,7 @@ Links::Sending Links::send(uint32_t from, uint32_t to, uint64_t bytes) {
     const uint64_t from_us = std::max(*now_us_, link.held_until_us) + slow_us;
     uint64_t& at_us = sending.at_us[copy];
     if (copy > 0 || happens(choices, Decision::kReorder, link.chances.reordering)) {
-      // Out of order: not before and not after its neighbours, but whenever it comes.
+      // This copy is scheduled independently of the messages before and after it.
       const uint64_t delay_us = draw_delay_us(choices);
       at_us = from_us + delay_us + choices.below(Decision::kReorderDelay, kReorderUsMax);
       ++figures_.reordered;
@@ -85,13 +85,13 @@ Links::Sending Links::send(uint32_t from, uint32_t to, uint64_t bytes) {
 
 Fate Links::arrived(uint32_t from, uint32_t to, uint32_t connection) {
   Link& link = at(from, to);
-  VORDB_ASSERT(link.queued > 0, "what arrives was sent");
+  VORDB_ASSERT(link.queued > 0, "a message arrived on an empty link");
   --link.queued;
   if (link.connection != connection) {
     ++figures_.broken;
     return Fate::kBroken;
   }
-  // Always; a place at which one message can be taken out of a run.
+  // Always true unless a script overrides it, which lets a script drop a single message.
   if (!chooser_->stream(StreamKind::kArrival, from * machines_ + to).yes(Decision::kPasses)) {
     ++figures_.lost;
     return Fate::kLost;
@@ -100,7 +100,7 @@ Fate Links::arrived(uint32_t from, uint32_t to, uint32_t connection) {
 }
 
 void Links::cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us) {
-  VORDB_ASSERT(cause < kCauses, "causes are few");
+  VORDB_ASSERT(cause < kCauses, "cut cause is out of range");
   if (from == to) return;
   Link& link = at(from, to);
   link.causes |= 1u << cause;

@@ -1,16 +1,15 @@
-// The wires between the machines of a simulated world: one link for each ordered pair. A link has a
-// delay and keeps its order unless a fault reorders; it may lose, double and hold back messages,
-// and its queue is bounded.
+// The simulated network: one link for each ordered pair of machines. A link has a delay and a
+// bounded queue, and delivers in order unless a fault reorders messages.
 //
-// The fault model, and the real behaviour that each fault stands for:
-// - a cut link drops what is sent (a firewall, a pulled cable with both ends noticing), or holds it
-//   until it heals, in order, as far as its queue goes (TCP that retransmits);
-// - a clogged link holds everything for a while, then brings it in one burst;
-// - loss, doubling and reordering by chance (connections that are reset and made anew, several
-//   connections of one pair);
-// - what is under way outlives the process that sent it; it dies, as a connection does, with the
-//   one that it was sent to.
-// Not modelled: bytes damaged on the way (TCP and TLS refuse them), bandwidth.
+// The fault model, with the real behavior that each fault represents:
+// - A cut link either drops messages (a firewall, or a pulled cable that both ends detect), or
+//   holds them in order, up to its queue limit, until it heals (TCP retransmission).
+// - A clogged link holds all messages for a while, then delivers them in one burst.
+// - Messages are randomly lost, duplicated and reordered (connections that are reset and reopened,
+//   or several connections between one pair).
+// - A message in flight survives a crash of its sender, but not of its receiver.
+//
+// Not modeled: corruption in transit (TCP and TLS reject it) and bandwidth.
 #pragma once
 
 #include <array>
@@ -28,20 +27,20 @@ struct NetworkFigures {
   uint64_t sent = 0;
   uint64_t bytes = 0;
   uint64_t arrived = 0;
-  uint64_t lost = 0;  // by chance
-  uint64_t cut = 0;   // the link was cut
-  uint64_t full = 0;  // the queue was
+  uint64_t lost = 0;  // dropped at random
+  uint64_t cut = 0;  // dropped by a cut link
+  uint64_t full = 0;  // dropped by a full queue
   uint64_t doubled = 0;
-  uint64_t reordered = 0;  // came before something sent earlier, or after something sent later
+  uint64_t reordered = 0;  // scheduled regardless of the send order
   uint64_t held = 0;       // waited for a cut to heal or a clog to clear
-  uint64_t slow = 0;       // went over a slow link
-  uint64_t resets = 0;     // broke their connection
-  uint64_t broken = 0;     // were under way when it broke
-  uint64_t nobody = 0;     // no process listened, or no machine has the address
-  uint64_t orphans = 0;    // arrived after the process that sent them had ended
+  uint64_t slow = 0;  // delayed by a slow link
+  uint64_t resets = 0;  // caused a connection reset
+  uint64_t broken = 0;  // in flight during a connection reset
+  uint64_t nobody = 0;  // the receiver was down, or no machine has the address
+  uint64_t orphans = 0;  // arrived after the sending process had ended
 };
 
-// The fields by their names in reports.
+// Maps the fields of NetworkStats to their names in reports.
 struct NetworkField {
   const char* name;
   uint64_t NetworkFigures::*field;
@@ -55,25 +54,25 @@ inline constexpr NetworkField kNetworkFields[] = {
     {"resets", &NetworkFigures::resets},   {"broken", &NetworkFigures::broken},
     {"nobody", &NetworkFigures::nobody},   {"orphans", &NetworkFigures::orphans}};
 
-// What a link does by chance.
+// The random faults of one link. Rates are per million messages.
 struct LinkChances {
-  uint32_t loss = 0;  // of a million messages; so the next ones
+  uint32_t loss = 0;
   uint32_t doubling = 0;
   uint32_t reordering = 0;
   uint32_t reset = 0;
-  uint32_t delay_us_max = 0;  // on top of what a link takes anyway
+  uint32_t delay_us_max = 0;  // in addition to the normal delay
 };
 
 class Links {
  public:
-  // Several causes may cut one link; it is whole when none does.
+  // A link may be cut by several causes at once. It is connected when none is left.
   static constexpr uint32_t kCauses = 32;
-  static constexpr uint32_t kQueueMax = 512;  // messages under way on one link
+  static constexpr uint32_t kQueueMax = 512;  // messages in flight per link
 
   // `now_us` is the world's virtual time.
   Links(uint32_t machines, Chooser& chooser, const uint64_t& now_us);
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Chooser& chooser, const uint64_t& now_us) {
     chooser_.bind(chooser);
     now_us_.bind(now_us);
@@ -81,26 +80,27 @@ class Links {
 
   uint32_t machines() const { return machines_; }
 
-  // When the copies of a message that is sent now arrive: none, one or two.
+  // The arrival times of the copies of one message: none if it is dropped, two if it is duplicated.
   struct Sending {
     uint32_t copies = 0;
-    Fate fate = Fate::kArrived;  // of a message of which no copy is sent
+    Fate fate = Fate::kArrived;  // the reason, if `copies` is 0
     uint32_t connection = 0;
     std::array<uint64_t, 2> at_us{};
   };
   Sending send(uint32_t from, uint32_t to, uint64_t bytes);
-  // What becomes of a copy that has left the link. Its connection may have broken meanwhile.
+  // Removes one copy from the link at its arrival time. Returns kBroken if its connection has been
+  // reset since it was sent.
   Fate arrived(uint32_t from, uint32_t to, uint32_t connection);
 
-  // `until_us` 0: what is sent is dropped; else held until then.
+  // Messages are held until `until_us`, or dropped if it is 0.
   void cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us);
   void heal(uint32_t cause);
   bool whole(uint32_t from, uint32_t to) const { return at(from, to).causes == 0; }
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
   LinkChances& chances(uint32_t from, uint32_t to) { return at(from, to).chances; }
-  // When the last copy arrives that is under way now, or earlier.
+  // The latest arrival time of all messages sent so far.
   uint64_t last_arrival_us() const { return last_arrival_us_; }
-  // Every link is whole from now on; what is held already comes when it would have.
+  // Clears all faults. Messages that are already held keep their arrival times.
   void repair();
 
   NetworkFigures& figures() { return figures_; }
@@ -108,11 +108,11 @@ class Links {
 
  private:
   struct Link {
-    uint32_t causes = 0;      // that cut it, by bit
-    uint32_t connection = 0;  // how many there were before this one
+    uint32_t causes = 0;  // bit set of the causes that cut the link
+    uint32_t connection = 0;  // incremented by each reset
     uint32_t queued = 0;
     uint64_t held_until_us = 0;
-    uint64_t last_us = 0;  // when the last message arrives
+    uint64_t last_us = 0;  // the arrival time of the last in-order message
     LinkChances chances;
   };
 

@@ -1,4 +1,4 @@
-// Links: what a whole link does, what each fault does to it, and that cuts heal by cause.
+// Tests of healthy links, of each network fault, and of healing cuts by cause.
 #include "sim/machine/links.h"
 
 #include <doctest/doctest.h>
@@ -16,7 +16,7 @@ constexpr uint32_t kMachines = 5;
 struct Net {
   explicit Net(uint64_t seed) : chooser(seed), links(kMachines, chooser, now_us) {}
 
-  // Sends at 100 us from one another; the arrivals of first copies.
+  // Sends messages 100 us apart and returns the arrival time of the first copy of each.
   std::vector<uint64_t> send(uint32_t count) {
     std::vector<uint64_t> arrivals;
     for (uint32_t i = 0; i < count; ++i) {
@@ -35,7 +35,7 @@ struct Net {
   Links links;
 };
 
-TEST_CASE("links: a whole link brings everything once, later and in order") {
+TEST_CASE("links: a healthy link delivers each message once, in order, after a delay") {
   Net net(1);
   const std::vector<uint64_t> arrivals = net.send(5000);
   REQUIRE(arrivals.size() == 5000);
@@ -45,7 +45,7 @@ TEST_CASE("links: a whole link brings everything once, later and in order") {
   CHECK(net.links.last_arrival_us() == arrivals.back());
 }
 
-TEST_CASE("links: a slow link brings everything in order, later") {
+TEST_CASE("links: a slow link adds delay but keeps the order") {
   Net net(4);
   net.links.chances(0, 1).delay_us_max = 100'000;
   const std::vector<uint64_t> arrivals = net.send(1000);
@@ -56,7 +56,7 @@ TEST_CASE("links: a slow link brings everything in order, later") {
   CHECK(arrivals[999] < 1001 * 100 + 130'000);
 }
 
-TEST_CASE("links: a connection that breaks loses its last message and what is under way") {
+TEST_CASE("links: a connection reset drops the current message and those in flight") {
   Net net(5);
   const Links::Sending before = net.links.send(0, 1, 10);
   const Links::Sending back = net.links.send(1, 0, 10);
@@ -71,7 +71,7 @@ TEST_CASE("links: a connection that breaks loses its last message and what is un
   CHECK(net.links.figures().broken == 1);
 }
 
-TEST_CASE("links: loss, doubling and reordering come as often as they are set") {
+TEST_CASE("links: loss, duplication and reordering occur at the configured rates") {
   Net net(2);
   net.links.chances(0, 1) = {.loss = 200'000, .doubling = 300'000, .reordering = 400'000};
   const std::vector<uint64_t> arrivals = net.send(10'000);
@@ -86,7 +86,7 @@ TEST_CASE("links: loss, doubling and reordering come as often as they are set") 
   CHECK(net.send(1000).size() == 1000);
 }
 
-TEST_CASE("links: a cut drops, or holds in order until it heals, as far as the queue goes") {
+TEST_CASE("links: a cut drops messages, or holds them in order up to the queue limit") {
   Net net(3);
   net.links.cut(4, 0, 1, 0);
   CHECK(net.send(10).empty());
@@ -111,7 +111,7 @@ TEST_CASE("links: a cut drops, or holds in order until it heals, as far as the q
   CHECK(net.links.figures().full == 50);
 }
 
-TEST_CASE("links: each shape of a cut leaves what it says") {
+TEST_CASE("links: each partition shape leaves the expected connectivity") {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     Net net(seed);
     NetworkFaults faults(net.links, net.chooser);
@@ -154,7 +154,7 @@ TEST_CASE("links: each shape of a cut leaves what it says") {
   }
 }
 
-TEST_CASE("links: a clog holds everything, and weather passes") {
+TEST_CASE("links: random loss ends with its fault, and a clog holds all messages") {
   Net net(7);
   NetworkFaults faults(net.links, net.chooser);
   CHECK_FALSE(faults.begin(FaultKind::kLoss, {0, 1}, 1000).empty());

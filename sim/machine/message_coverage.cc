@@ -34,8 +34,8 @@ ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState
                                    bool refused) {
   if (!refused) return before;
   if (!check_peer_message(message).ok()) return ReceiverState::kIllFormed;
-  // What passes the schema and is refused is either a request or an answer that its decoder finds
-  // ill-formed, or speaks of the receiver's future.
+  // A rejected message that passes schema validation either refers to a state that the receiving
+  // vnode has not reached, or is a request or response that failed to decode.
   return is_between_vnodes(message) ? ReceiverState::kNamesFuture : ReceiverState::kIllFormed;
 }
 

@@ -1,6 +1,5 @@
-// How much of the table of messages between nodes (core/wire/message_table.h) a run has seen: for
-// each message and each state of its receiver, how often the one reached the other. Counting
-// changes nothing of a run.
+// Coverage of the peer message table (core/wire/message_table.h): how often each message type was
+// received in each receiver state. Counting does not affect the run.
 #pragma once
 
 #include <array>
@@ -23,7 +22,7 @@ class MessageCoverage {
   uint64_t seen(size_t row, ReceiverState state) const { return counts_[row][size_t(state)]; }
   uint64_t seen(size_t row) const;  // in any state
 
-  // Of the cells that are possible: how many there are, and how many of them were seen.
+  // The number of possible states in a row, and how many of them were covered.
   struct Cells {
     uint64_t possible = 0;
     uint64_t seen = 0;
@@ -34,11 +33,11 @@ class MessageCoverage {
   std::array<std::array<uint64_t, kReceiverStates>, kMessageRows> counts_{};
 };
 
-// What the bytes of a message between nodes are called in the table; "bytes": they are none.
+// The name of a serialized peer message in the table, or "bytes" if it cannot be parsed.
 std::string name_of_message(std::string_view bytes);
 
-// How the shard stands to this message, which was handed to it when it stood like `before`.
-// `refused`: it has said that the message breaks a rule.
+// Classifies a delivered message. `before` is the receiver's state before the delivery, and
+// `rejected` is true if the shard reported a constraint violation.
 ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
                                    bool refused);
 

@@ -1,5 +1,5 @@
-// The table of messages between nodes against whole clusters: what runs must have seen of it, and
-// that what it calls impossible is reported when it happens.
+// Checks the peer message table against simulated clusters: runs must cover the important cells,
+// and reaching an impossible cell must be reported.
 #include "sim/machine/message_coverage.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ size_t row_of(const std::string& name) {
   for (size_t row = 0; row < kMessageRows; ++row) {
     if (message_table()[row].name() == name) return row;
   }
-  FAIL("no message is called " << name);
+  FAIL("unknown message name: " << name);
   return 0;
 }
 
@@ -33,7 +33,7 @@ struct Cell {
   ReceiverState state;
 };
 
-// What a few runs of these scenarios cannot miss unless a way through the node is gone.
+// Cells that a few runs of these scenarios always cover, unless a code path has become unreachable.
 const std::vector<Cell> kSeen = {
     {"delta", S::kOwner},
     {"delta", S::kReceiving},
@@ -83,7 +83,7 @@ const std::vector<Cell> kSeen = {
     {"seed_call", S::kUp},
 };
 
-TEST_CASE("messages: a few runs meet the receivers in the states that matter") {
+TEST_CASE("messages: a few runs cover the important receiver states") {
   MessageCoverage all;
   for (const char* name : {"everything", "membership-churn", "founding", "founding-by-seeds"}) {
     const Scenario scenario = load_scenario(name, {{"/duration_ms", "4000"}});
@@ -96,9 +96,9 @@ TEST_CASE("messages: a few runs meet the receivers in the states that matter") {
   }
   for (const Cell& cell : kSeen) {
     CHECK_MESSAGE(all.seen(row_of(cell.message), cell.state) > 0, std::string(cell.message),
-                  " never came to who is ", std::string(to_string(cell.state)));
+                  " was never received in state ", std::string(to_string(cell.state)));
   }
-  // What is impossible did not happen either.
+  // No impossible cell was reached.
   for (size_t row = 0; row < kMessageRows; ++row) {
     for (size_t state = 0; state < kReceiverStates; ++state) {
       if (message_table()[row].possible(S(state))) continue;
@@ -108,7 +108,7 @@ TEST_CASE("messages: a few runs meet the receivers in the states that matter") {
   }
 }
 
-// A world in which somebody meddles with what its nodes send.
+// A world that modifies peer messages in transit.
 class MeddledWorld : public World {
  public:
   using World::World;
@@ -133,9 +133,9 @@ std::string complaint_of(bool (*meddle)(pb::PeerMessage& message)) {
   return first.property == Property::kMessagesExpected ? first.text : to_string(first.property);
 }
 
-TEST_CASE("messages: what the table calls impossible is a violation when it happens") {
+TEST_CASE("messages: a message in an impossible receiver state is a violation") {
   const auto says = [](const std::string& text, const char* part) {
-    CHECK_MESSAGE(text.find(part) != std::string::npos, "'", text, "' is not about ", part);
+    CHECK_MESSAGE(text.find(part) != std::string::npos, "'", text, "' does not contain ", part);
   };
   says(complaint_of([](pb::PeerMessage& message) {
          if (message.has_delta()) message.set_replication_n(10);
@@ -156,7 +156,7 @@ TEST_CASE("messages: what the table calls impossible is a violation when it happ
        "list_reply in a state in which none comes");
 }
 
-TEST_CASE("messages: to look how an actor stands to a message changes nothing") {
+TEST_CASE("messages: receiver_state() has no side effects") {
   ClusterLab lab;
   for (int i = 0; i < 2; ++i) {
     lab.add();

@@ -122,7 +122,7 @@ Event SimNode::event(EventKind kind, uint16_t shard, uint64_t in_us) const {
 }
 
 void SimNode::boot() {
-  VORDB_ASSERT(!up_, "a node that runs does not start");
+  VORDB_ASSERT(!up_, "boot() on a running node");
   ++life_;
   ++boots_;
   const auto refuse = [&](const absl::Status& status) {
@@ -257,7 +257,7 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   OpenRequest open = std::move(found->second);
   open_.erase(found);
   if (open.access) {
-    // The shard may have taken it up within the call that answers.
+    // The shard may have switched configurations in the same call that produced the response.
     open.access->used(shards_[open.shard].configuration());
     open.access->answered(reply, host_->findings());
   }
@@ -293,7 +293,7 @@ void SimNode::plan_tick(uint16_t shard) {
                     kTickMs * 1000 + pace_of(shard).below(Decision::kTick, kTickJitterUsMax)));
 }
 
-// A turn ends at once or takes in what arrives a little later: both happen in production.
+// A turn either ends immediately or also covers events that arrive shortly after, as in production.
 void SimNode::after_call(uint16_t shard) {
   if (!up_) return;
   if (turn_end_planned_[shard]) return plan_disk();
@@ -394,7 +394,7 @@ std::string SimNode::carries(const Event& planned) const {
 
 void SimNode::handle(const Event& event) {
   if (!up_ || event.life != life_) {
-    // Of an earlier life: what it carried is dropped.
+    // The event is for an earlier process: release its payload.
     if (event.kind == EventKind::kLocalMessage) local_.take(event.payload);
     if (event.kind == EventKind::kCompletion) completions_.take(event.payload);
     if (event.kind == EventKind::kRequest) requests_.take(event.payload);
@@ -402,7 +402,7 @@ void SimNode::handle(const Event& event) {
     return;
   }
   if (host_->now_us() < paused_until_us_) {
-    // Stopped: nothing runs, and everything that waits keeps its order.
+    // Defer the event until the pause ends. Deferred events keep their order.
     Event later = event;
     later.time_us = paused_until_us_;
     return host_->plan(later);
@@ -456,7 +456,7 @@ void SimNode::dispatch(const Event& event) {
       take_request(event.shard, event.payload);
       break;
     default:
-      VORDB_ASSERT(false, "no event of a node");
+      VORDB_ASSERT(false, "event kind is not handled by a node");
   }
   after_call(event.shard);
 }

@@ -1,6 +1,6 @@
-// A simulated machine that runs one node: real shards over simulated interfaces, a disk that
-// outlives them, a clock of its own, and the listener that speaks the binary client protocol. It
-// brings events to shards as the production driver does: a group of calls, then end_turn().
+// A simulated machine that runs one node: the real shards on simulated interfaces, a disk that
+// survives crashes, a local clock, and a listener for the binary client protocol. Like the
+// production driver, it delivers events to a shard as a batch of calls followed by end_turn().
 #pragma once
 
 #include <algorithm>
@@ -36,10 +36,10 @@ namespace vordb::sim {
 // Such as "vnode 3/17".
 std::string name_of(const ActorId& actor);
 
-// Where machine `index` listens for peers.
+// The initial peer address of machine `index`.
 std::string address_of(uint32_t index);
 
-// What a node needs of the world around it.
+// The services that the simulated world provides to a node.
 class NodeHost {
  public:
   virtual ~NodeHost() = default;
@@ -49,21 +49,20 @@ class NodeHost {
   virtual Findings& findings() = 0;
   virtual void plan(Event event) = 0;
   virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
-  // A shard uses this configuration from now on, in place of one of epoch `before`.
+  // Reports that a shard has switched to `configuration` from the one of epoch `before`.
   virtual void configuration_used(uint32_t node, uint64_t before,
                                   const Configuration& configuration) = 0;
-  // To whoever listens at this address.
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
-  // What a kPeerMessage brings, if it was not lost on its way; asked for once.
+  // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
   virtual void operator_answered(uint32_t node, ClusterChangeReply&& reply) = 0;
-  // A moment at which a crash would hurt; the host may plan one.
+  // Reports that the node has reached a crash point. The host may schedule a crash.
   virtual void moment(uint32_t node, Moment moment) = 0;
-  // What a process that starts now is tuned by.
+  // The knobs for a process that is starting now.
   virtual std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) = 0;
-  // Whether what is rare happens where a node passes by.
+  // Whether the fault point fires this time.
   virtual bool strikes(Site site) = 0;
-  // The node's process ended by itself (a failed write), or did not start.
+  // Reports that the process exited after a failed write, or failed to start.
   virtual void died(uint32_t node) = 0;
 };
 
@@ -72,25 +71,25 @@ class SimNode : public SimNetworkHost, private Buggify {
   SimNode(uint32_t number, NodeOptions options, NodeHost& host);
   SimNode(const SimNode&);
   ~SimNode() override;
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(NodeHost& host);
 
   void boot();
-  // The process ends; see SimDiskImage::Crash. Nothing of it is heard of again.
+  // Ends the process and drops its pending events. `kind` determines which writes survive.
   void crash(SimDiskImage::Crash kind);
-  // A pause does not end one that lasts longer: what waits for its end would be overtaken.
+  // Never shortens a pause in progress, because new events would overtake the deferred ones.
   void pause(uint64_t until_us) { paused_until_us_ = std::max(paused_until_us_, until_us); }
 
-  // Kinds kBoot to kRequest, addressed to this node.
+  // Handles an event of kind kBoot to kRequest, or kCpuFree, that is addressed to this node.
   void handle(const Event& event);
-  // What such an event that is planned carries, by name; empty: nothing.
+  // Describes the payload of a pending event; empty if it has none.
   std::string carries(const Event& planned) const;
 
-  // A client's bytes are on their way; false: nobody listens.
+  // Schedules the arrival of a client request. Returns false if the node is down.
   bool request(uint32_t client, UserId user, std::string bytes);
-  // An operator asks the node for a change; shard 0 takes it. False: nobody listens.
+  // Submits an operator's request to shard 0. Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
-  // An operator has all partitions compared. Only while it is up.
+  // Starts a comparison of all partitions with their other owners. The node must be up.
   void full_sync();
 
   bool up() const { return up_; }
@@ -106,19 +105,19 @@ class SimNode : public SimNetworkHost, private Buggify {
   const NodeOptions& options() const { return options_; }
   const Knobs& knobs() const { return *knobs_; }
   void set_knobs(std::shared_ptr<const Knobs> knobs) { knobs_ = std::move(knobs); }
-  // Of the next first start.
+  // Takes effect at the next start on an empty disk.
   void set_seeds(std::vector<std::string> seeds) {
     options_.seed_nodes = std::move(seeds);
     options_.initial_members.clear();
   }
-  // Of the next process.
+  // These take effect at the next start.
   void set_address(std::string address) { options_.address = std::move(address); }
   void set_node_id(std::string node_id) { options_.node_id = std::move(node_id); }
-  // It runs the former version of the program; the next process is of this one.
+  // True if the node runs the previous version. upgrade() takes effect at the next start.
   bool is_former() const { return options_.features != program_features(); }
   void upgrade() { options_.features = program_features(); }
   const TelemetryFigures& telemetry() const { return telemetry_figures_; }
-  // What its shards were handed of what other nodes sent.
+  // Coverage of the peer messages that the node has received.
   const MessageCoverage& messages() const { return messages_; }
   const std::vector<Shard>& shards() const { return shards_; }
   size_t open_requests() const { return open_.size(); }
@@ -144,7 +143,7 @@ class SimNode : public SimNetworkHost, private Buggify {
     uint32_t request_id = 0;
     std::string key;
     uint16_t shard = 0;
-    std::optional<AccessOracle> access = {};  // unless it is admin's
+    std::optional<AccessOracle> access = {};  // not set for the admin user
   };
   struct ShardInterfaces {
     SimClock clock;
@@ -180,8 +179,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   // ---- Buggify
   bool strikes(Site site) override { return host_->strikes(site); }
 
-  // Lends the interfaces to the shard for one call. A trace with readers says what the call
-  // changed.
+  // Runs `body` on the shard with its interfaces. If the trace has observers, also reports the
+  // state changes that the call made.
   template <typename Body>
   void call(uint16_t shard, Body&& body) {
     Env env = this->env(shard);
@@ -204,7 +203,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   void brought(const std::string& what) const;
 
   Event event(EventKind kind, uint16_t shard, uint64_t in_us) const;
-  // In order with the others of the same sender and receiver.
+  // Returns the delay, extended so that the event does not precede `last_us`, and updates
+  // `last_us`.
   uint64_t in_order(uint64_t& last_us, uint64_t delay_us);
   void plan_disk();
   void plan_tick(uint16_t shard);
@@ -223,15 +223,15 @@ class SimNode : public SimNetworkHost, private Buggify {
   NodeOptions options_;
   Bound<NodeHost> host_;
   NodeTime time_;
-  std::shared_ptr<const Knobs> knobs_;  // of this start
+  std::shared_ptr<const Knobs> knobs_;  // of the current process
   SimDiskImage disk_;
   TelemetryFigures telemetry_figures_;
   MessageCoverage messages_;
-  // Keeps nothing between two calls, so copies on one thread share it.
+  // Stateless between calls, so copies on one thread can share it.
   std::shared_ptr<ClientCodec> codec_ = std::make_shared<ClientCodec>();
   std::vector<ShardInterfaces> interfaces_;
   std::vector<Shard> shards_;
-  std::vector<uint64_t> epochs_;  // of the configurations that they use
+  std::vector<uint64_t> epochs_;  // the configuration epoch in use, by shard
 
   Pool<Envelope> local_;
   Pool<DiskEvent> completions_;
@@ -239,13 +239,13 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::map<ClientId, OpenRequest> open_;
   ClientId next_client_ = 1;
   std::vector<uint64_t> last_completion_us_;      // by shard
-  std::map<uint32_t, uint64_t> last_request_us_;  // by client: of one connection, in order
+  std::map<uint32_t, uint64_t> last_request_us_;  // by client; keeps each connection in order
   std::vector<bool> turn_end_planned_;            // by shard
   std::vector<SimDiskEvent> device_events_;
   uint64_t disk_planned_us_ = SimDiskImage::kNever;
   uint64_t paused_until_us_ = 0;
   CpuCost cost_;
-  std::deque<Event> run_queue_;  // a kCpuFree is planned while it is not empty
+  std::deque<Event> run_queue_;  // a kCpuFree is scheduled while it is not empty
   uint64_t busy_until_ns_ = 0;
   uint64_t cpu_ns_ = 0;
   uint64_t booted_at_us_ = 0;

@@ -1,5 +1,4 @@
-// What other nodes sent, handed to the shards that it is for, and held against the table of
-// messages.
+// Routes peer messages to the shards of a SimNode and checks them against the message table.
 #include "core/cluster/configuration.h"
 #include "core/wire/message_table.h"
 #include "core/wire/peer_codec.h"
@@ -9,8 +8,8 @@
 
 namespace vordb::sim {
 
-// What concerns a placement goes to its shard, what answers a coordinator to the coordinator's, a
-// digest of announcements to all, and the rest to membership.
+// A vnode message goes to the shard of its placement, a response to its coordinator's shard, a
+// digest to all shards, and any other message to membership on shard 0.
 void SimNode::take_peer_message(const Event& event) {
   const std::optional<PeerBytes> arrived = host_->take_peer_message(event);
   pb::PeerMessage message;

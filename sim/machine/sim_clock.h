@@ -1,6 +1,6 @@
-// The twin of the system's clocks. A node's wall clock starts at some date, drifts by parts per
-// million and may be stepped either way at any moment; its monotonic clock only drifts. Integers
-// only: the same on every platform.
+// Simulated clocks. A node's wall clock starts at a fixed date, drifts by parts per million, and
+// may be stepped in either direction at any time. Its monotonic clock only drifts. All arithmetic
+// is integer, so results are the same on every platform.
 #pragma once
 
 #include <algorithm>
@@ -11,17 +11,17 @@
 
 namespace vordb::sim {
 
-// One node's time; its shards' clocks all read it.
+// The time of one node, shared by the clocks of its shards.
 class NodeTime {
  public:
-  static constexpr uint64_t kEpochMs = 1'800'000'000'000;  // where every run begins, in 2027
+  static constexpr uint64_t kEpochMs = 1'800'000'000'000;  // the start of every run, in 2027
 
-  // The date of a clock that neither drifts nor was stepped.
+  // The wall time of a clock without drift or steps.
   static uint64_t true_ms(uint64_t now_us) { return kEpochMs + now_us / 1000; }
 
   explicit NodeTime(const uint64_t& now_us) : now_us_(now_us) {}
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(const uint64_t& now_us) { now_us_.bind(now_us); }
 
   uint64_t wall_ms() const { return uint64_t(int64_t(kEpochMs + local_us() / 1000) + offset_ms_); }
@@ -33,7 +33,7 @@ class NodeTime {
     ++steps_;
   }
 
-  // From now on the clocks gain so many microseconds a second (negative: lose).
+  // From now on the clocks gain `ppm` microseconds per second (negative: lose).
   void drift(int32_t ppm) {
     highest_lead_ms_ = highest_lead_ms();
     base_local_us_ = local_us();
@@ -41,8 +41,7 @@ class NodeTime {
     ppm_ = ppm;
   }
 
-  // How far the wall clock was ever ahead of the run's own time (negative: always behind); how
-  // often it was stepped.
+  // The maximum lead that the wall clock has had over true_ms(); negative if it was always behind.
   int64_t highest_lead_ms() const {
     return std::max(highest_lead_ms_, int64_t(wall_ms()) - int64_t(true_ms(now_us_)));
   }

@@ -1,6 +1,6 @@
-// The simulated side of the Disk interface: one shard's view of its node's SimDiskImage, for one
-// life of the node's process. The image holds the data, the fault model and the driver's interface;
-// see sim/machine/sim_disk_image.h.
+// The simulated implementation of Disk: one shard's handle to its node's SimDiskImage, valid for
+// one process. The data, the fault model and the driver interface are in
+// sim/machine/sim_disk_image.h.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@ namespace vordb::sim {
 
 class SimDisk : public Disk {
  public:
-  // `image` outlives the disk. After image.crash() this object is dead and asserts when used.
+  // `image` must outlive the disk. Any use after image.crash() fails an assertion.
   SimDisk(SimDiskImage& image, uint16_t shard);
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(SimDiskImage& image) { image_.bind(image); }
 
   void commit(ActorId actor, OpId op, Batch batch) override;

@@ -1,6 +1,5 @@
-// What breaks a simulated disk: crashes, failing writes and reads, rot, lack of space, other
-// people's copies. And the marks on what a fault changed, by which a read shows that the fault
-// mattered.
+// Fault injection of SimDiskImage: crashes, failed writes and reads, bit rot, lack of space and
+// restores. Records that a fault changed are marked, so that a later read counts the fault as seen.
 #include "sim/machine/sim_disk_faults.h"
 
 #include <algorithm>
@@ -14,9 +13,9 @@ namespace vordb::sim {
 
 namespace {
 
-// A restored copy may differ in everything; so many differences are enough to see that it mattered.
+// A restored copy may differ in every record. This many marks suffice to observe the fault.
 constexpr size_t kMarksMax = 1024;
-// About a block of small records.
+// Roughly one block of small records.
 constexpr uint64_t kDamagedRecordsMax = 4;
 
 bool same_place(const SimRecord* one, const SimRecord& other) {
@@ -114,8 +113,8 @@ void SimDiskImage::crash(Crash kind) {
 
 void SimDiskImage::crash_keeping(Crash kind, size_t kept, bool torn) {
   const size_t at_risk = groups_at_risk(kind);
-  VORDB_ASSERT(kept <= at_risk, "what is kept was there");
-  VORDB_ASSERT(!torn || kept < at_risk, "what is torn was not kept");
+  VORDB_ASSERT(kept <= at_risk, "more groups kept than were at risk");
+  VORDB_ASSERT(!torn || kept < at_risk, "a torn group requires at least one lost group");
   const size_t unsynced = at_risk - (writing() ? 1 : 0);
   if (writing()) {
     const DiskFault lost = torn && kept == unsynced ? DiskFault::kTornGroup : DiskFault::kLostGroup;
@@ -148,7 +147,7 @@ void SimDiskImage::crash_keeping(Crash kind, size_t kept, bool torn) {
 }
 
 void SimDiskImage::mark_lost(const Group& group, DiskFault fault) {
-  // A write that failed was counted when it did.
+  // A failed write was already counted by write_fails().
   if (!died_of_) ++counts_[fault].injected;
   for (const Commit& commit : group) {
     commit.batch.for_each([&](const Batch::Write& write) {
@@ -170,7 +169,7 @@ void SimDiskImage::mark_kept(const Group& group) {
   }
 }
 
-// ---- Space, time, rot
+// ---- Space, stalls and bit rot
 
 void SimDiskImage::set_space(Space space) {
   if (space != Space::kPlenty && space_ == Space::kPlenty) ++counts_[DiskFault::kNoSpace].injected;
@@ -198,7 +197,7 @@ bool SimDiskImage::rot(bool detected, Family from_family) {
   Family family = from_family;
   for (; skip >= records_.family(family).size(); ++family) skip -= records_.family(family).size();
 
-  // Whoever looks at the same bytes through a snapshot sees the same rot.
+  // Snapshots that share the record see the same corruption.
   const auto spoil = [this, family](const SimRecord& from, SimRecord to) {
     for (auto& snapshot : snapshots_) {
       if (same_place(snapshot.second.find(family, to.key), from)) snapshot.second.set(family, to);
@@ -236,7 +235,7 @@ bool SimDiskImage::rotten() const {
   return false;
 }
 
-// ---- Copies
+// ---- Replacing the contents
 
 void SimDiskImage::damage_store() {
   store_damaged_ = true;
@@ -244,14 +243,14 @@ void SimDiskImage::damage_store() {
 }
 
 void SimDiskImage::restore(SimRecords older) {
-  VORDB_ASSERT(older.families() == records_.families(), "a copy has the same families");
+  VORDB_ASSERT(older.families() == records_.families(), "the copy has a different number of column families");
   replace(std::move(older), DiskFault::kRestored);
 }
 
 void SimDiskImage::wipe() { replace(SimRecords(records_.families()), DiskFault::kWiped); }
 
 void SimDiskImage::replace(SimRecords records, DiskFault fault) {
-  VORDB_ASSERT(!writing() && queue_.empty() && late_reads_.empty(), "the node is down");
+  VORDB_ASSERT(!writing() && queue_.empty() && late_reads_.empty(), "disk replaced while operations are pending");
   ++counts_[fault].injected;
   store_damaged_ = damage_met_ = false;
   marks_.clear();
@@ -292,7 +291,7 @@ void SimDiskImage::note_read(const ReadRequest& request, const ReadResult& resul
     marks_.erase(at);
     return;
   }
-  // A read that a limit ended says nothing of what lies behind its last record.
+  // A read that stopped at a limit covers no keys after its last record.
   const bool cut = result.more && !result.records.empty();
   const std::string& last = cut ? result.records.back().key : request.end;
   while (at != marks_.end() && at->first.first == request.family &&

@@ -1,7 +1,7 @@
-// What a simulated disk may do to its node: the kinds of faults, how often each comes by itself,
-// and the counts that show that each was there and mattered. All rates start at zero; the world
-// raises them within its fault budget and injects the rest (crashes, rot, lack of space, copies)
-// itself.
+// The fault kinds of the simulated disk, the rates at which they occur at random, and counters that
+// show whether each was injected and observed. Error rates default to zero. The world may raise
+// them within its fault budget, and injects the other faults (crashes, bit rot, lack of space,
+// restores) directly.
 #pragma once
 
 #include <array>
@@ -11,29 +11,28 @@
 namespace vordb::sim {
 
 enum class DiskFault : uint8_t {
-  kLostGroup,         // a crash took the group that was being written, wholly
-  kTornGroup,         // a crash left half of a group in the log; recovery dropped it
-  kKeptGroup,         // a crash kept a group that nobody had been told about
-  kLostAcknowledged,  // `buffered`: a power loss took a group that the node had been told is
-                      // durable
-  kSyncFailure,       // a write or a sync failed: the process ended, its group is there or not
-  kNoSpace,           // the reserve was touched
+  kLostGroup,  // a crash lost the whole commit group in flight
+  kTornGroup,  // a crash left part of a group in the log; recovery dropped it
+  kKeptGroup,  // a group survived a crash before its completion was reported
+  kLostAcknowledged,  // `buffered`: a power loss dropped a group reported as durable
+  kSyncFailure,  // a write or sync failed and the process exited; its group may survive
+  kNoSpace,  // free space fell below the reserve
   kReadError,         // a read failed: Unavailable
-  kDamage,            // rot that the disk's own checksum notices: DataLoss
-  kSilentRot,         // rot that it does not notice: flipped bytes are served
-  kStaleRead,         // a read that was answered later showed the moment when it was asked
+  kDamage,  // bit rot that the disk's checksum detects: DataLoss
+  kSilentRot,  // undetected bit rot: corrupt bytes are returned
+  kStaleRead,  // an asynchronous read returned the data as of its request
   kSlow,              // the device stalled
   kRestored,          // the image was replaced by an older copy
   kWiped,             // the image was replaced by an empty one
-  kOpenDamage,        // the store's own files were damaged: it does not open
+  kOpenDamage,  // the store's own files are corrupt, so it cannot be opened
 };
 inline constexpr int kDiskFaults = int(DiskFault::kOpenDamage) + 1;
 
 // The name of a fault in reports, such as "lost_group".
 const char* to_string(DiskFault fault);
 
-// `injected`: how often it happened. `seen`: how often it changed what the node read (kSlow: when
-// an answer came).
+// `injected` counts occurrences of the fault. `seen` counts how often it affected the result of an
+// operation (kSlow: its completion time).
 struct DiskFaultCount {
   uint64_t injected = 0;
   uint64_t seen = 0;
@@ -53,20 +52,20 @@ struct DiskFaultCounts {
   }
 };
 
-// May be changed at any time during a run. Times in virtual microseconds, both ends included; rates
-// per million.
+// May be changed at any time during a run. Times are in virtual microseconds and ranges are
+// inclusive. Rates are per million.
 struct SimDiskKnobs {
   uint64_t write_us_min = 200;  // from the start of a group to its durability
   uint64_t write_us_max = 600;
-  uint64_t read_us_min = 50;  // of a read that is not answered at once
+  uint64_t read_us_min = 50;  // of an asynchronous read
   uint64_t read_us_max = 500;
 
-  uint32_t late_reads = 100'000;  // of the reads: answered later, as of then or as of now
-  uint32_t read_errors = 0;       // of the reads
-  uint32_t sync_failures = 0;     // of the groups (`buffered`: and of the syncs)
-  uint32_t rots = 0;              // of the groups: after it one durable record rots
-  uint32_t silent_rots = 10'000;  // of the rots: the disk's own checksum does not notice
-  uint32_t stalls = 0;            // of the groups and late reads
+  uint32_t late_reads = 100'000;  // reads that complete asynchronously
+  uint32_t read_errors = 0;  // reads that fail
+  uint32_t sync_failures = 0;  // groups (`buffered`: and syncs) that fail
+  uint32_t rots = 0;  // groups after which a durable record is corrupted
+  uint32_t silent_rots = 10'000;  // corruptions that the disk's checksum misses
+  uint32_t stalls = 0;  // groups and asynchronous reads that stall
   uint64_t stall_us_max = 2'000'000;
 };
 

@@ -1,4 +1,4 @@
-// The life of a simulated disk while nothing breaks: groups, late reads, snapshots, virtual time.
+// Normal operation of SimDiskImage: group commit, asynchronous reads and snapshots in virtual time.
 #include "sim/machine/sim_disk_image.h"
 
 #include <algorithm>
@@ -44,7 +44,7 @@ bool SimDiskImage::advance(std::vector<SimDiskEvent>& events) {
 }
 
 bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
-  VORDB_ASSERT(writing(), "there is a write to finish");
+  VORDB_ASSERT(writing(), "no write is in flight");
   if (write_fails()) return false;
   const Group group = std::move(in_flight_);
   in_flight_.clear();
@@ -65,7 +65,7 @@ bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
 }
 
 void SimDiskImage::finish_read(std::vector<SimDiskEvent>& events) {
-  VORDB_ASSERT(reading(), "there is a read to finish");
+  VORDB_ASSERT(reading(), "no read is in flight");
   LateRead read = std::move(late_reads_.front());
   late_reads_.pop_front();
   if (!read.held) {
@@ -87,7 +87,7 @@ void SimDiskImage::enqueue(Group&& turn) {
   begin_write();
 }
 
-// The commit thread: takes all that waits, unless it is writing.
+// Models the commit thread: when idle, it takes all queued batches as one group.
 void SimDiskImage::begin_write() {
   if (writing() || queue_.empty()) return;
   in_flight_.swap(queue_);
@@ -128,8 +128,8 @@ uint64_t SimDiskImage::due_in(Decision decision, uint64_t min_us, uint64_t max_u
   return due_us;
 }
 
-// What is at once at hand comes at once: most of the time. What fails, and what is damaged, is
-// found out on the device.
+// Most reads complete immediately, like cache hits. I/O errors and corruption involve the device,
+// so they are always reported asynchronously.
 std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId op,
                                              const ReadRequest& request) {
   const bool late = chance(Decision::kReadIsLate, knobs_.late_reads);
@@ -157,7 +157,7 @@ absl::Status SimDiskImage::commit_at_start(const Batch& batch) {
     records_.end_group();
   }
   if (fails) return absl::UnavailableError("simulated failure of a write");
-  // It is synced even when `buffered`, and a sync takes all before it along.
+  // This commit is synced even in `buffered` mode, which also syncs all earlier groups.
   unsynced_.clear();
   sync_due_us_ = kNever;
   return absl::OkStatus();
@@ -173,7 +173,7 @@ ReadResult SimDiskImage::read_records(const ReadRequest& request) {
   const SimRecords* records = &records_;
   if (request.snapshot != 0) {
     const auto at = snapshots_.find(request.snapshot);
-    VORDB_ASSERT(at != snapshots_.end(), "a read names a snapshot that is open");
+    VORDB_ASSERT(at != snapshots_.end(), "read from a snapshot that is not open");
     records = &at->second;
   }
   ReadResult result = records->read(request);
@@ -188,7 +188,7 @@ SnapshotId SimDiskImage::open_snapshot() {
 
 void SimDiskImage::close_snapshot(SnapshotId snapshot) {
   const size_t closed = snapshots_.erase(snapshot);
-  VORDB_ASSERT(closed == 1, "a snapshot is closed once");
+  VORDB_ASSERT(closed == 1, "closing a snapshot that is not open");
 }
 
 DiskBacklog SimDiskImage::backlog() const {

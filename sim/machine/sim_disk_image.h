@@ -1,36 +1,31 @@
-// What a node's disk holds, how its writes become durable, and what may go wrong with it: the
-// simulated twin of io/rocks/rocks_store.h. One a node; it outlives the node's processes. A value:
-// the explorer copies it with the node.
+// The contents, commit pipeline and fault model of a node's simulated disk; the counterpart of
+// io/rocks/rocks_store.h. There is one image per node, and it outlives the node's processes. It is
+// a value type, which the explorer copies with the node.
 //
-// The fault model, and the real behaviour that each fault stands for.
+// Group commit: a node has one commit thread. Turns that end while a group is being written form
+// the next group, which is one atomic write for all shards (io/rocks/group_commit.h). Groups are
+// therefore totally ordered, as in the write-ahead log.
 //
-// One commit thread a node: what ends a turn while a group is being written goes into the next
-// group, one atomic write of all shards (io/rocks/group_commit.h). So groups have one order, the
-// log's.
+// The fault model, with the real behavior that each fault represents:
+// - Crash during a write: the group is lost (not yet in the log), torn (partly in the log, so
+//   point-in-time recovery drops all of it), or kept although its completion was never reported.
+//   Queued batches are lost. A restart syncs the recovered data, so a later power loss cannot lose
+//   it (RocksDB flushes recovered memtables to synced files).
+// - `buffered` mode: a group counts as durable once the kernel has it. It survives kill -9, but a
+//   power loss drops a suffix of the groups written since the last periodic sync.
+// - Failed write or sync (EIO, ENOSPC): the process exits without retrying. The group may or may
+//   not survive, because the kernel may drop dirty pages after a failed fsync.
+// - Bit rot: a few adjacent records (a block) fail their checksum until they are overwritten.
+//   Rarely, corrupt bytes are returned without an error.
+// - Reads fail with EIO, stall, or complete after later writes.
+// - An administrator restores an older copy, clones a disk (restore() from another image), or
+//   replaces it (wipe()).
+// - open() fails because the store's own files are corrupt or the device is full.
+// - Corruption in the middle of a log: recovery either reports it (corrupt_store()) or, in the
+//   newest log, silently stops there, which is equivalent to restore() of an older copy.
 //
-// Crash while a group is written: it is lost (not yet in the log), torn (partly in the log:
-// point-in-time recovery drops it whole), or kept although nobody was told. What had not been
-// started is lost. Restarting flushes what recovery found, so a later power loss does not take it
-// (RocksDB writes recovered memtables to synced files).
-//
-// `buffered`: a group counts as durable once the kernel has it. A kill -9 keeps it; a power loss
-// takes a suffix of the groups since the last periodic sync, in log order.
-//
-// A write or sync fails (EIO, ENOSPC): the process ends, never retries; its group may or may not be
-// there, because the kernel drops dirty pages after a failed fsync or not.
-//
-// Rot: a run of neighbours (a block) fails its checksum until it is overwritten, or, rarely,
-// flipped bytes are served. Reads fail with EIO, stall, or come later than what was written
-// meanwhile.
-//
-// An administrator restores an older copy, clones a disk (restore() of another image's copy), or
-// replaces it (wipe()). The store's own files are damaged, or the device is too full to open it:
-// open() fails. A log damaged before its end: recovery reports it (damage_store()) or, in the
-// newest log, silently stops there: then the node has an older past of its own, which is restore()
-// of a copy.
-//
-// Not modelled: writes that the device acknowledged and lost; rot in keys; damage healed or spread
-// by compaction; running out of file descriptors.
+// Not modeled: writes that the device acknowledges and then loses, corruption of keys, corruption
+// that compaction repairs or spreads, and running out of file descriptors.
 #pragma once
 
 #include <cstdint>
@@ -52,10 +47,10 @@
 namespace vordb::sim {
 
 struct SimDiskOptions {
-  uint16_t column_families = 16;  // for data; the meta family comes on top
+  uint16_t column_families = 16;  // for data; the meta family is additional
   bool buffered = false;
   uint64_t sync_interval_us = 1'000'000;  // `buffered` only
-  uint32_t machine = 0;                   // that it belongs to: others make other choices
+  uint32_t machine = 0;  // selects the random stream
 };
 
 // An event for one shard of the node.
@@ -73,31 +68,32 @@ class SimDiskImage {
 
   // `now_us`: the world's virtual time.
   SimDiskImage(SimDiskOptions options, Chooser& chooser, const uint64_t& now_us);
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Chooser& chooser, const uint64_t& now_us);
 
-  // ---- The driver. After anything that may have called the node's Disk, look at next_due_us();
-  // when virtual time is there, advance(), and bring the events to their shards in this order.
+  // ---- Driver interface. Check next_due_us() after any call that may have used the node's Disk.
+  // At that virtual time, call advance() and deliver the events to their shards in order.
   uint64_t next_due_us() const;
-  // Does all that is due. False: a write or sync failed, and the driver must crash(kKill) the node
-  // at once; events appended before are lost with it.
+  // Completes all operations that are due. Returns false if a write or sync failed: the driver must
+  // then call crash(kKill) immediately and discard `events`.
   [[nodiscard]] bool advance(std::vector<SimDiskEvent>& events);
-  // For the explorer, which knows no time: the write in flight, or the oldest late read, completes
-  // now.
+  // For the explorer, which does not model time: finish_write() completes the write in flight, and
+  // finish_read() the oldest asynchronous read.
   bool writing() const { return !in_flight_.empty(); }
   [[nodiscard]] bool finish_write(std::vector<SimDiskEvent>& events);
   bool reading() const { return !late_reads_.empty(); }
   void finish_read(std::vector<SimDiskEvent>& events);
 
-  // ---- The node's process. Make the node's SimDisks anew after each crash: the old ones belong to
-  // the old life. Call before the node starts. Not ok: it cannot open its store (DataLoss, or
-  // Unavailable for want of space).
+  // ---- Process lifecycle. Create new SimDisks after each crash; the old ones are invalid.
+  //
+  // Call before the node starts. Returns DataLoss if the store is corrupt, and Unavailable if the
+  // device is full.
   absl::Status open();
-  // The process ends, by itself or with its machine; the Chooser says what of the unfinished is
-  // found again. A process that stops in good order is a kKill while nothing is in flight.
+  // Ends the process. The Chooser decides which of the groups at risk survive. A clean shutdown is
+  // a kKill with nothing in flight.
   void crash(Crash kind);
-  // The same with the choice made: of the `groups_at_risk`, in log order, the first `kept` stay;
-  // `torn`: the next is found in pieces.
+  // crash() with an explicit outcome: the first `kept` of the groups at risk survive, in log order.
+  // If `torn`, the next one is partly written.
   size_t groups_at_risk(Crash kind) const;
   void crash_keeping(Crash kind, size_t kept, bool torn);
   uint64_t life() const { return life_; }
@@ -106,36 +102,36 @@ class SimDiskImage {
   SimDiskKnobs& knobs() { return knobs_; }
   const DiskFaultCounts& counts() const { return counts_; }
   void set_space(Space space);
-  // No write or late read completes before `until_us`.
+  // No write or asynchronous read completes before `until_us`.
   void stall(uint64_t until_us);
-  // One durable record of `from_family` or a later one rots; `detected`: the disk's own checksum
-  // will notice. False when there is none to rot.
+  // Corrupts durable data at a random position in `from_family` or a later family. If `detected`,
+  // reads of it fail their checksum. Returns false if there are no records.
   bool rot(bool detected, Family from_family = kMetaFamily);
-  // Some record that has rotted is still there.
+  // True if a corrupt record is still stored.
   bool rotten() const;
-  // The store has met rot by itself (Disk::damaged()).
+  // True if the store has detected corruption by itself, as reported through Disk.
   bool damage_met() const { return damage_met_; }
   // The next group (`buffered`: or sync) fails.
   void fail_next_write() { fail_next_write_ = true; }
   // The next read that needs the device fails.
   void fail_next_read() { fail_next_read_ = true; }
-  // The store does not open until wiped or restored. Only between crash and open().
+  // Makes open() fail until the disk is wiped or restored. Call only between a crash and open().
   void damage_store();
-  // Only between crash and open(). A copy may be taken at any time and costs little; it is what a
-  // crash now would keep at least (`buffered` too).
+  // copy() is cheap and may be called at any time. It includes all groups reported as durable, even
+  // unsynced ones. Call restore() and wipe() only between a crash and open().
   SimRecords copy() const { return records_; }
   void restore(SimRecords older);
   void wipe();
 
-  // ---- Oracles, which look at the disk without the node and without counting as reads.
+  // ---- For oracles. These bypass the node and do not count as reads.
   const SimRecords& records() const { return records_; }
   DiskBacklog backlog() const;
-  // By the node, in all its lives. A read without a result counts as one.
+  // The total over all of the node's processes. A read without a result counts as one.
   uint64_t records_read() const { return records_read_; }
   size_t pending_operations() const {
     return queue_.size() + in_flight_.size() + late_reads_.size();
   }
-  // Over all that the node's future can depend on.
+  // A hash of all state that can affect the node's future behavior.
   std::pair<uint64_t, uint64_t> fingerprint() const;
 
  private:
@@ -155,13 +151,13 @@ class SimDiskImage {
     OpId op;
     ReadRequest request;
     std::optional<ReadResult>
-        held;         // the result as of the question; else it is made as of the answer
-    uint64_t groups;  // how many had been written when it was asked
+        held;  // as of the request; if not set, the read runs at completion
+    uint64_t groups;  // the number of groups written before the request
     uint64_t due_us;
     uint64_t queued_us;
   };
 
-  // SimDisk's half.
+  // The implementation of SimDisk.
   void enqueue(Group&& turn);
   std::optional<ReadResult> read(uint16_t shard, ActorId actor, OpId op,
                                  const ReadRequest& request);
@@ -170,7 +166,7 @@ class SimDiskImage {
   SnapshotId open_snapshot();
   void close_snapshot(SnapshotId snapshot);
   FreeSpace free_space();
-  // What waits for the next sync may still go.
+  // Excludes unsynced groups, which may still be lost.
   uint64_t position() const { return records_.groups() - unsynced_.size(); }
 
   bool chance(Decision decision, uint32_t per_million) const {
@@ -202,7 +198,7 @@ class SimDiskImage {
   Group in_flight_;  // the group that is being written
   uint64_t write_due_us_ = kNever;
   std::vector<std::vector<SimRecords::Undo>>
-      unsynced_;  // `buffered`: one a group since the last sync
+      unsynced_;  // `buffered`: one undo log per group since the last sync
   uint64_t sync_due_us_ = kNever;
   std::deque<LateRead> late_reads_;
   std::map<SnapshotId, SimRecords> snapshots_;
@@ -215,10 +211,10 @@ class SimDiskImage {
   bool fail_next_write_ = false;
   bool fail_next_read_ = false;
   bool store_damaged_ = false;
-  bool damage_met_ = false;           // by the store itself
-  std::optional<DiskFault> died_of_;  // the write failed, and the crash that follows is its doing
+  bool damage_met_ = false;  // detected by the store itself
+  std::optional<DiskFault> died_of_;  // the failed write that causes the next crash
 
-  // Records that a fault changed and that the node has not read since: how `seen` is counted.
+  // Records that a fault changed and the node has not read since. Used to count `seen`.
   absl::btree_map<std::pair<Family, std::string>, DiskFault> marks_;
 };
 

@@ -1,6 +1,6 @@
-// Each fault of the simulated disk: that it does what sim/machine/sim_disk_image.h says, that it is
-// counted when it happens and when it matters, and that the same choices give the same disk. The
-// contract that it shares with RocksDB is checked in properties/disk_contract_test.cc.
+// Tests that each fault of the simulated disk behaves as documented in
+// sim/machine/sim_disk_image.h, that it is counted when injected and when seen, and that the disk
+// is deterministic. The contract shared with RocksDB is tested in properties/disk_contract_test.cc.
 #include "sim/machine/sim_disk.h"
 
 #include <algorithm>
@@ -34,7 +34,7 @@ ReadRequest everything(Family family = 1) {
   return request;
 }
 
-// One node's disk with one shard, its time and its choices.
+// A disk with one shard, a virtual clock and a Chooser.
 struct Node {
   explicit Node(uint64_t seed = 1, bool buffered = false)
       : chooser(seed), image({.column_families = 2, .buffered = buffered}, chooser, now_us) {
@@ -46,7 +46,7 @@ struct Node {
     disk->commit(ActorId{}, ++op, std::move(batch));
     disk->end_turn();
   }
-  // Lets time pass until the next thing is done.
+  // Advances time to the next completion.
   bool advance() {
     now_us = std::max(now_us, image.next_due_us());
     return image.advance(events);
@@ -78,7 +78,7 @@ struct Node {
   std::vector<SimDiskEvent> events;
 };
 
-TEST_CASE("sim disk: what is committed while a group is written is the next group") {
+TEST_CASE("sim disk: batches committed during a write form the next group") {
   Node node;
   node.commit(put("a", "1"));
   node.commit(put("b", "2"));
@@ -94,7 +94,7 @@ TEST_CASE("sim disk: what is committed while a group is written is the next grou
   CHECK(node.image.next_due_us() == SimDiskImage::kNever);
 }
 
-TEST_CASE("sim disk: a group takes its time, and nothing happens before") {
+TEST_CASE("sim disk: a group does not complete before its write latency has passed") {
   Node node;
   node.image.knobs().write_us_min = 500;
   node.image.knobs().write_us_max = 500;
@@ -108,7 +108,7 @@ TEST_CASE("sim disk: a group takes its time, and nothing happens before") {
   CHECK(node.events.size() == 1);
 }
 
-TEST_CASE("sim disk: a crash keeps, loses or tears the group in flight, and takes what waits") {
+TEST_CASE("sim disk: a crash keeps, loses or tears the group in flight, and drops queued batches") {
   for (const int fate : {0, 1, 2}) {
     Node node;
     node.commit_durably(put("a", "old"));
@@ -128,7 +128,7 @@ TEST_CASE("sim disk: a crash keeps, loses or tears the group in flight, and take
   }
 }
 
-TEST_CASE("sim disk: a lost group that changes nothing is not seen") {
+TEST_CASE("sim disk: a lost group that changes no record is not counted as seen") {
   Node node;
   node.commit_durably(put("a", "same"));
   node.commit(put("a", "same"));
@@ -137,7 +137,7 @@ TEST_CASE("sim disk: a lost group that changes nothing is not seen") {
   CHECK(node.count(DiskFault::kLostGroup) == DiskFaultCount{1, 0});
 }
 
-TEST_CASE("sim disk: fsync survives a power loss, buffered survives a kill and what was synced") {
+TEST_CASE("sim disk: synced writes survive a power loss, buffered writes only a kill") {
   for (const bool buffered : {false, true}) {
     for (const Crash kind : {Crash::kKill, Crash::kPowerLoss}) {
       Node node(1, buffered);
@@ -158,7 +158,7 @@ TEST_CASE("sim disk: fsync survives a power loss, buffered survives a kill and w
   CHECK(node.value("a") == "1");
 }
 
-TEST_CASE("sim disk: a power loss takes buffered groups back exactly, erased ranges too") {
+TEST_CASE("sim disk: a power loss rolls back buffered groups exactly, including range deletes") {
   Node node(1, true);
   node.commit_durably(put("a", "1"));
   node.commit_durably(put("b", "1"));
@@ -181,14 +181,14 @@ TEST_CASE("sim disk: a power loss takes buffered groups back exactly, erased ran
   CHECK(node.value("b") == "1");
 }
 
-TEST_CASE("sim disk: a restart makes durable what a kill left unsynced") {
+TEST_CASE("sim disk: a restart after a kill makes unsynced groups durable") {
   Node node(1, true);
   node.commit_durably(put("a", "1"));
   node.restart(Crash::kKill);
   CHECK(node.image.groups_at_risk(Crash::kPowerLoss) == 0);
 }
 
-TEST_CASE("sim disk: a failed sync is fatal, and its group is there or not") {
+TEST_CASE("sim disk: a failed sync is fatal, and its group may or may not survive") {
   int there = 0;
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     Node node(seed);
@@ -206,7 +206,7 @@ TEST_CASE("sim disk: a failed sync is fatal, and its group is there or not") {
   CHECK(there < 50);
 }
 
-TEST_CASE("sim disk: a failed periodic sync may take what only the kernel had") {
+TEST_CASE("sim disk: a failed periodic sync puts unsynced groups at risk") {
   Node node(1, true);
   node.commit_durably(put("a", "1"));
   node.image.fail_next_write();
@@ -235,7 +235,7 @@ TEST_CASE("sim disk: below the reserve writes still succeed, on a full device th
   CHECK(node.count(DiskFault::kNoSpace).seen >= 2);
 }
 
-TEST_CASE("sim disk: a failing read comes late, as Unavailable, and only that one fails") {
+TEST_CASE("sim disk: a failed read completes asynchronously with Unavailable and affects no other") {
   Node node;
   node.commit_durably(put("a", "1"));
   node.events.clear();
@@ -250,7 +250,7 @@ TEST_CASE("sim disk: a failing read comes late, as Unavailable, and only that on
   CHECK(node.count(DiskFault::kReadError) == DiskFaultCount{1, 1});
 }
 
-TEST_CASE("sim disk: damage is reported by points and ranges, until it is overwritten") {
+TEST_CASE("sim disk: point and range reads report a corrupt record until it is overwritten") {
   Node node;
   node.commit_durably(put("a", "1"));
   CHECK(node.image.rot(true));
@@ -284,13 +284,13 @@ TEST_CASE("sim disk: silent rot flips one bit of a value, in snapshots too") {
   CHECK(node.count(DiskFault::kSilentRot) == DiskFaultCount{1, 1});
 }
 
-TEST_CASE("sim disk: there is no rot where there is nothing") {
+TEST_CASE("sim disk: bit rot cannot be injected into an empty disk") {
   Node node;
   CHECK_FALSE(node.image.rot(true));
   CHECK(node.count(DiskFault::kDamage) == DiskFaultCount{0, 0});
 }
 
-TEST_CASE("sim disk: a late read shows the moment of the question or of the answer") {
+TEST_CASE("sim disk: an asynchronous read returns data as of its request or its completion") {
   bool old_seen = false;
   bool new_seen = false;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
@@ -327,7 +327,7 @@ TEST_CASE("sim disk: nothing completes while the device stalls") {
   CHECK(node.count(DiskFault::kSlow).seen == 2);
 }
 
-TEST_CASE("sim disk: a restored copy and a new disk show their own past") {
+TEST_CASE("sim disk: restore and wipe replace the contents") {
   Node node;
   node.commit_durably(put("a", "1"));
   const SimRecords backup = node.image.copy();
@@ -351,7 +351,7 @@ TEST_CASE("sim disk: a restored copy and a new disk show their own past") {
   CHECK(node.count(DiskFault::kWiped) == DiskFaultCount{1, 1});
 }
 
-TEST_CASE("sim disk: a commit at the start is synced at once, or fails and is there or not") {
+TEST_CASE("sim disk: commit_at_start() syncs immediately, and a failed one may or may not survive") {
   Node node(1, true);
   node.commit_durably(put("a", "1"));
   CHECK(node.disk->commit_at_start(put("b", "1")).ok());
@@ -368,7 +368,7 @@ TEST_CASE("sim disk: a commit at the start is synced at once, or fails and is th
   CHECK(there < 30);
 }
 
-TEST_CASE("sim disk: a copy of an image lives its own life") {
+TEST_CASE("sim disk: a copy of an image is independent of the original") {
   Node node;
   node.commit_durably(put("a", "1"));
   node.commit(put("a", "2"));
@@ -382,7 +382,7 @@ TEST_CASE("sim disk: a copy of an image lives its own life") {
   CHECK(copy.fingerprint() == node.image.fingerprint());
 }
 
-TEST_CASE("sim disk: the digest is of the records, not of how they came") {
+TEST_CASE("sim disk: the digest depends on the records, not on the write history") {
   SimRecords one(2);
   SimRecords other(2);
   const auto apply = [](SimRecords& records, const Batch& batch) {
@@ -401,7 +401,7 @@ TEST_CASE("sim disk: the digest is of the records, not of how they came") {
   CHECK(one.digest() != SimRecords(2).digest());
 }
 
-// Every rate on: what happened, and what is left, as one fingerprint.
+// Runs with all random faults enabled and returns the fingerprint of the final state.
 std::pair<uint64_t, uint64_t> busy_run(uint64_t seed, DiskFaultCounts& counts) {
   Node node(seed, seed % 2 == 1);
   SimDiskKnobs& knobs = node.image.knobs();
@@ -427,7 +427,7 @@ std::pair<uint64_t, uint64_t> busy_run(uint64_t seed, DiskFaultCounts& counts) {
   return node.image.fingerprint();
 }
 
-TEST_CASE("sim disk: the same seed gives the same disk, and every rate shows") {
+TEST_CASE("sim disk: equal seeds give equal disks, and every random fault is injected and seen") {
   DiskFaultCounts counts;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     DiskFaultCounts first, second;

@@ -1,7 +1,7 @@
-// The twin of the production network, one a shard. Between shards of a node messages arrive once
-// and in order, each a little later; answers go to the client's connection; what goes to another
-// node is encoded here, travels as bytes to an address (sim/machine/links.h), and is parsed where
-// it arrives.
+// The simulated implementation of Network, one per shard. Messages between the shards of a node
+// arrive exactly once and in order, after a short delay. Responses go to the client's connection.
+// Messages for other nodes are serialized here, sent over a link (sim/machine/links.h), and parsed
+// by the receiver.
 #pragma once
 
 #include <cstdint>
@@ -17,25 +17,25 @@ namespace vordb::sim {
 
 class Chooser;
 
-// A message between nodes on its way.
+// A serialized peer message in transit.
 struct PeerBytes {
   Delivery by;
   std::string bytes;
 };
 
-// Where a shard's messages go.
+// Delivers the messages that a SimNetwork sends.
 class SimNetworkHost {
  public:
   virtual ~SimNetworkHost() = default;
   virtual Chooser& chooser() = 0;
   virtual const uint64_t& now_us() const = 0;
-  // To a shard of this node, at this time; calls with equal times in this order.
+  // Delivers to a shard of this node at `at_us`. Calls with equal times keep their order.
   virtual void deliver_local(Envelope&& envelope, uint64_t at_us) = 0;
   virtual void deliver_reply(ClientId client, ClientReply reply) = 0;
   virtual void deliver_operator_reply(ClusterChangeReply&& reply) = 0;
-  // This message is about to be sent: for whoever wants to look.
+  // Observer hook, called before a peer message is sent.
   virtual void sends(const pb::PeerMessage& /*message*/) {}
-  // To host:port.
+  // `address` is host:port.
   virtual void deliver_remote(const std::string& address, PeerBytes message) = 0;
 };
 
@@ -43,11 +43,11 @@ class SimNetwork : public Network {
  public:
   static constexpr uint64_t kLocalDelayUsMax = 20;
 
-  // `stream`: the index of the one that says what messages between shards take.
+  // `stream` is the index of the random stream for delays between shards.
   SimNetwork(SimNetworkHost& host, uint16_t shards, uint32_t stream = 0)
       : host_(host), stream_(stream), last_us_(shards, 0) {}
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(SimNetworkHost& host) { host_.bind(host); }
 
   void send(NodeNumber to, const pb::PeerMessage& message) override;
@@ -65,7 +65,7 @@ class SimNetwork : public Network {
   uint32_t stream_;
   std::vector<uint64_t> last_us_;  // by receiving shard: when the last message arrives there
   std::map<NodeNumber, std::string> addresses_;
-  uint64_t life_ = 0;  // of this start of the node
+  uint64_t life_ = 0;  // the start ID of the node's process
 };
 
 }  // namespace vordb::sim

@@ -1,4 +1,4 @@
-// The twin of the system's entropy: a node's chance is drawn from the run's own.
+// The simulated implementation of Random, which draws from the run's Chooser.
 #pragma once
 
 #include "core/env/random.h"
@@ -8,7 +8,7 @@ namespace vordb::sim {
 
 class SimRandom : public Random {
  public:
-  // `index` of the stream: other nodes and shards have others.
+  // `index` selects the random stream; each shard of each node has its own.
   explicit SimRandom(Chooser& chooser, uint32_t index = 0)
       : choices_(chooser, {StreamKind::kRandom, index}) {}
   void attach(Chooser& chooser) { choices_.bind(chooser); }

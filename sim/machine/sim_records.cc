@@ -7,7 +7,7 @@ namespace vordb::sim {
 
 namespace {
 
-// limit_bytes counts what a record carries: its key and its value.
+// ReadRequest::limit_bytes counts keys and values.
 uint64_t bytes_of(const vordb::Record& record) { return record.key.size() + record.value.size(); }
 
 ReadResult damaged(Family family) {
@@ -19,7 +19,7 @@ ReadResult damaged(Family family) {
 }  // namespace
 
 SimRecords::SimRecords(uint16_t families) {
-  VORDB_ASSERT(families >= 1, "the meta family is always there");
+  VORDB_ASSERT(families >= 1, "at least the meta family is required");
   for (uint16_t i = 0; i < families; ++i) families_.push_back(std::make_shared<Family>());
 }
 
@@ -47,7 +47,7 @@ void SimRecords::apply(const Batch::Write& write, std::vector<Undo>* undo) {
 }
 
 void SimRecords::undo(const std::vector<Undo>& undo) {
-  VORDB_ASSERT(groups_ > 0, "there is a group to take back");
+  VORDB_ASSERT(groups_ > 0, "no group to roll back");
   --groups_;
   for (auto step = undo.rbegin(); step != undo.rend(); ++step) {
     Family& family = own(step->family);
@@ -95,7 +95,7 @@ void SimRecords::set(vordb::Family family, SimRecord record) {
 }
 
 const SimRecords::Family& SimRecords::family(vordb::Family family) const {
-  VORDB_ASSERT(family < families_.size(), "the family exists");
+  VORDB_ASSERT(family < families_.size(), "column family is out of range");
   return *families_[family];
 }
 
@@ -105,9 +105,9 @@ uint64_t SimRecords::size() const {
   return size;
 }
 
-// The family to write to: copied first when someone else looks at it too.
+// Copies the family first if it is shared.
 SimRecords::Family& SimRecords::own(vordb::Family family) {
-  VORDB_ASSERT(family < families_.size(), "the family exists");
+  VORDB_ASSERT(family < families_.size(), "column family is out of range");
   std::shared_ptr<Family>& records = families_[family];
   if (records.use_count() > 1) records = std::make_shared<Family>(*records);
   return *records;

@@ -1,6 +1,6 @@
-// The records of a simulated disk, family by family. A copy costs one pointer a family, and one a
-// record once either side writes: snapshots, backups and the explorer's states are cheap.
-// Equal records have equal digests, whatever the order in which they were written.
+// The records of a simulated disk, by column family. Families are copy-on-write: a copy costs one
+// pointer per family, plus one per record at the first write. This keeps snapshots, backups and
+// explorer states cheap. The digest depends on the contents only, not on the order of writes.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,11 @@ namespace vordb::sim {
 
 enum class Rot : uint8_t {
   kNone,
-  kDamaged,  // the disk's own checksum notices
-  kSilent,   // bytes were flipped and nothing below core notices
+  kDamaged,  // the disk's checksum detects it
+  kSilent,  // flipped bits that nothing below core detects
 };
 
-// Never changed once it is stored: copies share it.
+// Immutable once stored, because copies share it.
 struct SimRecord {
   std::string key;
   std::string value;
@@ -43,26 +43,25 @@ class SimRecords {
   };
   using Family = absl::btree_set<Shared, ByKey>;
 
-  // What one key was before a write.
+  // The state of one key before a write.
   struct Undo {
     vordb::Family family;
     std::string key;
-    Shared before;  // null: it was not there
+    Shared before;  // null: the key was absent
   };
 
-  // `families` counts the meta family.
+  // `families` includes the meta family.
   explicit SimRecords(uint16_t families);
 
-  // `undo`, when given, receives what undo() needs to take the write back.
+  // If `undo` is not null, appends the entries that undo() needs to roll the write back.
   void apply(const Batch::Write& write, std::vector<Undo>* undo);
-  // All that one atomic write brought was applied.
+  // Marks the end of one atomic write.
   void end_group() { ++groups_; }
   uint64_t groups() const { return groups_; }
-  // Takes back the last group, of which `undo` has all, last first.
+  // Rolls back the last group. `undo` must contain the entries of all its writes.
   void undo(const std::vector<Undo>& undo);
 
-  // The records that `request` names (its snapshot is not looked at); DataLoss when one of them is
-  // damaged.
+  // Ignores `request.snapshot`. The status is DataLoss if a record that is read fails its checksum.
   ReadResult read(const ReadRequest& request) const;
 
   // Null when the key is absent. Valid until the next change.
@@ -73,7 +72,7 @@ class SimRecords {
   uint16_t families() const { return uint16_t(families_.size()); }
   uint64_t size() const;
 
-  // 128 bits; a sum over the records, kept up to date by each write.
+  // A 128-bit sum of the hashes of all records, maintained incrementally.
   std::pair<uint64_t, uint64_t> digest() const { return digest_; }
 
  private:

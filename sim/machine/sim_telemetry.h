@@ -1,5 +1,5 @@
-// The twin of metrics and logs: counts what the dispatch layer reports and keeps log lines in the
-// run's trace.
+// The simulated implementation of Telemetry. It counts the events that the dispatch layer reports
+// and writes log lines to the run's trace.
 #pragma once
 
 #include <array>
@@ -25,7 +25,7 @@ class SimTelemetry : public Telemetry {
   SimTelemetry(Trace& trace, TelemetryFigures& figures, const uint64_t& now_us, uint32_t node)
       : trace_(trace), figures_(figures), now_us_(now_us), node_(Voice::node(node)) {}
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Trace& trace, TelemetryFigures& figures, const uint64_t& now_us) {
     trace_.bind(trace);
     figures_.bind(figures);

@@ -6,9 +6,9 @@ namespace vordb::sim {
 
 namespace {
 
-// Of the values that a change shows: how much is compared, is shown around, and is shown in all.
+// Limits per value: the bytes compared, the context around a difference, and the bytes shown.
 constexpr size_t kComparedBytes = 4000;
-constexpr size_t kComparedBytesMax = 256'000;  // if the difference lies beyond kComparedBytes
+constexpr size_t kComparedBytesMax = 256'000;  // if the difference is beyond kComparedBytes
 constexpr size_t kAlikeBytes = 20;
 constexpr size_t kValueBytes = 160;
 

@@ -1,4 +1,4 @@
-// One field of an actor, before and after an event, as text for people.
+// Human-readable differences in the state of an actor before and after an event.
 #pragma once
 
 #include <cstddef>
@@ -17,14 +17,14 @@ struct StateChange {
   std::string after;
 };
 
-// "vnode 3/5 changed: clock log"
+// Such as "vnode 3/5 changed: clock log".
 std::string text_of(std::string_view actor, const std::vector<StateChange>& changes);
 
-// Of two long values what differs, with `around` bytes of what they share on either side; none is
-// longer than `max` then.
+// Trims two values to the part that differs, with `around` bytes of context on either side. Each is
+// then truncated to `max` bytes. Omitted text is replaced by "...".
 void narrow(std::string& before, std::string& after, size_t around, size_t max);
 
-// By actor, the fields in which a shard differs from what it was.
+// The fields that differ between two states of a shard, by actor.
 std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after);
 
 }  // namespace vordb::sim

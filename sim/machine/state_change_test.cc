@@ -13,7 +13,7 @@ std::pair<std::string, std::string> narrowed(std::string before, std::string aft
   return {before, after};
 }
 
-TEST_CASE("state change: of long values what differs is left, and a little around it") {
+TEST_CASE("state change: long values are trimmed to the difference and its context") {
   CHECK(narrowed("abcdefghij", "abcdXfghij") ==
         std::pair<std::string, std::string>("...bcdefgh...", "...bcdXfgh..."));
   CHECK(narrowed("[1, 2]", "[1, 2, 3]") ==

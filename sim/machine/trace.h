@@ -1,6 +1,6 @@
-// The record of a run: every event goes into a rolling 128-bit hash and, if a sink is given, out as
-// one line of text. Two runs are the same run exactly if their hashes are equal; the first line
-// that differs says where they parted.
+// The trace of a run. Every event is mixed into a rolling 128-bit hash and, if there is a sink,
+// written as one line of text. Equal hashes identify identical runs, and the first line that
+// differs shows where two runs diverge.
 #pragma once
 
 #include <cstdint>
@@ -22,31 +22,31 @@ struct TraceHash {
   std::string hex() const;
 };
 
-// Who a line of a trace speaks of.
+// The component that a trace line is about.
 struct Voice {
   enum class Kind : uint8_t { kNode, kClient, kFault, kProperty, kOperator, kRun };
   Kind kind = Kind::kRun;
-  uint32_t index = 0;     // a node's or a client's
-  const char* name = "";  // a fault's, a property's, of what the run tells; of a node: see below
+  uint32_t index = 0;  // the node or client number
+  const char* name = "";  // of the fault, property or topic; for nodes see kStarts
 
   static Voice node(uint32_t index) { return {Kind::kNode, index, ""}; }
   static Voice client(uint32_t index) { return {Kind::kClient, index, ""}; }
   std::string text() const;
 };
 
-// The names of a node's voice where it comes to run or ceases to; else it has none.
+// EventSource::name of a node that starts or stops. It is empty in all other notes of a node.
 inline constexpr const char* kStarts = "starts";
 inline constexpr const char* kStops = "stops";
 
-// What became of a message between nodes.
+// The outcome of sending a peer message.
 enum class Fate : uint8_t {
   kArrived,
-  kLost,    // by chance
+  kLost,  // dropped at random
   kCut,     // the link was cut
-  kFull,    // too much was on its way already
-  kReset,   // its connection broke when it was sent
-  kBroken,  // or later, while it was on its way
-  kNobody,  // no process listened
+  kFull,  // the link's queue was full
+  kReset,  // the connection was reset during the send
+  kBroken,  // the connection was reset while the message was in flight
+  kNobody,  // the receiver was down or had restarted
 };
 const char* to_string(Fate fate);
 
@@ -57,21 +57,20 @@ struct Passage {
   std::string_view bytes;
 };
 
-// Hears of a run while it goes on. What comes between two events belongs to the first of them; what
-// comes before the first event, to the beginning of the run.
+// Observes a run in progress. Each callback belongs to the most recent event, or to the start of
+// the run if there has been none.
 class TraceListener {
  public:
   virtual ~TraceListener() = default;
   virtual void event(const Event& event, uint64_t draws) = 0;
-  // What the event brought to a node: a message of another shard, a request, what the disk has
-  // done.
+  // Describes the input of a node: a message from another shard, a request or a disk completion.
   virtual void brought(std::string_view what) = 0;
-  // A message between nodes: where it arrives or is lost.
+  // Called when a peer message arrives or is lost.
   virtual void passage(const Passage& passage) = 0;
-  // `lasts_us`: of a fault that lasts; else 0.
+  // `duration_us` is the duration of a fault, or 0.
   virtual void note(const Voice& who, std::string_view what, uint64_t lasts_us) = 0;
-  // Fields of one actor of a node that the event has changed, with what they held before and hold
-  // now where wants_values().
+  // Reports the fields of one actor that the event changed. The old and new values are included
+  // only if wants_values().
   virtual void changed(const Voice& who, std::string_view actor,
                        std::vector<StateChange> changes) = 0;
   virtual bool wants_values() const { return false; }
@@ -81,22 +80,22 @@ class Trace {
  public:
   using Sink = std::function<void(std::string_view)>;
 
-  // `sink`, if any, gets whole lines.
+  // `sink`, if any, receives complete lines.
   explicit Trace(Sink sink = nullptr) : sink_(std::move(sink)) {}
 
   void set_sink(Sink sink) { sink_ = std::move(sink); }
-  // Null: nobody listens.
+  // Null removes the listener.
   void set_listener(TraceListener* listener) { listener_ = listener; }
 
-  // `draws`: how many decisions had been made when the event was handled.
+  // `draws` is the number of decisions made before the event.
   void event(const Event& event, uint64_t draws);
 
-  // Something worth a line that is no event of the queue: a fault, a log line of a node, an answer,
-  // a violation. `what` is hashed too. `lasts_us`: see TraceListener.
+  // Records something other than a queue event, such as a fault, a log line or a violation. `text`
+  // is part of the hash. For `duration_us` see TraceListener.
   void note(uint64_t time_us, const Voice& who, std::string_view what, uint64_t lasts_us = 0);
 
-  // ---- For readers only: not hashed, so that a run with readers is the run without them. Whoever
-  // must work for what it would say asks first whether anybody hears it.
+  // ---- Output for observers. It is not hashed, so observing does not change a run. Check
+  // has_observers() before building expensive arguments.
   bool heard() const { return sink_ != nullptr || listener_ != nullptr; }
   void comment(uint64_t time_us, const Voice& who, std::string_view what, uint64_t lasts_us = 0);
   void brought(uint64_t time_us, uint32_t node, std::string_view what);
@@ -119,7 +118,7 @@ class Trace {
   uint64_t events_ = 0;
 };
 
-// 64 bits of a payload, the same on every platform.
+// A platform-independent 64-bit hash.
 uint64_t digest_of(std::string_view bytes);
 
 }  // namespace vordb::sim
