@@ -1,6 +1,6 @@
-// A reference from a part of a simulated world to what surrounds it. A copy of the part is bound to
-// nothing until its owner binds it to the copy's surroundings: so no copy can reach into the world
-// that it came from, and one that was forgotten breaks an assertion at its first use.
+// A rebindable reference from a component of a simulated world to another one. A copy is unbound
+// until its owner calls bind(). A copied world therefore cannot access the original, and a
+// forgotten bind() fails an assertion at the first use.
 #pragma once
 
 #include "core/base/assert.h"
@@ -13,9 +13,9 @@ class Bound {
   Bound() = default;
   Bound(T& target) : target_(&target) {}
   Bound(const Bound&) {}
-  // What moves stays in its world.
+  // A move stays within one world, so it keeps the target.
   Bound(Bound&& other) noexcept : target_(other.target_) {}
-  // Stays bound to what it was bound to.
+  // Keeps the current target.
   Bound& operator=(const Bound&) { return *this; }
   Bound& operator=(Bound&& other) noexcept {
     target_ = other.target_;
@@ -25,7 +25,7 @@ class Bound {
   void bind(T& target) { target_ = &target; }
 
   T& operator*() const {
-    VORDB_ASSERT(target_ != nullptr, "a part of a copied world is bound before it is used");
+    VORDB_ASSERT(target_ != nullptr, "reference is unbound: call attach() after copying a world");
     return *target_;
   }
   T* operator->() const { return &**this; }

@@ -11,16 +11,16 @@ namespace vordb::sim {
 
 namespace {
 
-// Of a loose script. More than the longest call draws.
+// The search window in a loose script; more than the draws of any one client call.
 constexpr size_t kLookAhead = 64;
-// So late may come what is still the same.
+// A draw still matches a scripted decision that was due this much earlier.
 constexpr uint64_t kLateUsMax = 100;
-// And so early what befalls it.
+// A scripted fault may be applied this much before its recorded time.
 constexpr uint64_t kEarlyUsMax = 1000;
 
-// Streams of what happens to everybody's messages, writes and turns: what is left out of a run
-// leaves gaps in them, so that only the time tells which decision was for what. Others are drawn
-// from in order.
+// Streams that are shared by the messages, writes or turns of many operations. Removing an
+// operation leaves gaps in them, so their decisions are matched by time. Other streams are matched
+// by order.
 bool goes_by_time(StreamKind kind) {
   switch (kind) {
     case StreamKind::kShard:
@@ -68,7 +68,7 @@ std::string question_of(const Drawn& drawn) {
   return drawn.bound == 0 ? what : what + " below " + std::to_string(drawn.bound);
 }
 
-// What befalls the first message, write or moment that comes when it is due.
+// Faults that apply to the first message, disk operation or crash point once they are due.
 bool is_mishap(Decision decision) {
   switch (decision) {
     case Decision::kLose:
@@ -112,8 +112,8 @@ std::string text_of(const Parting& parting) {
       "decision " + std::to_string(parting.recorded ? parting.recorded->number : asked.number) +
       " (" + text_of(asked.stream) + ", event " + std::to_string(asked.event) + "): ";
   if (!parting.recorded)
-    return where + "the record has no more of this stream, the run asked for " + question_of(asked);
-  return where + "the record has " + question_of(*parting.recorded) + ", the run asked for " +
+    return where + "the recording has no more decisions in this stream, the run drew " + question_of(asked);
+  return where + "the recording has " + question_of(*parting.recorded) + ", the run drew " +
          question_of(asked);
 }
 
@@ -195,8 +195,8 @@ void Chooser::look_ahead(State& state, Drawn& drawn) {
     const uint64_t value = script[found].value;
     drawn.value = drawn.bound == 0 ? value : value % drawn.bound;
   } else if (drawn.bound == 0) {
-    // The generator may have made what the script still has, and what names something must not come
-    // twice.
+    // 64-bit values serve as identifiers and must not repeat. The generator's value may also occur
+    // later in the script, so rehash it.
     drawn.value = XXH3_64bits_withSeed(&drawn.value, sizeof drawn.value, drawn.time_us + 1);
   } else if (drawn.decision != Decision::kPasses && (drawn.bound == 2 || timed)) {
     drawn.value = 0;
@@ -230,7 +230,8 @@ uint64_t Chooser::made(State& state, Drawn drawn) {
   return drawn.value;
 }
 
-// The generator goes along with the script: where the script ends, the run goes on as it did.
+// The generator advances even while a script is followed, so a run continues unchanged after the
+// end of its own recording.
 uint64_t Chooser::draw(Stream stream, Decision decision, uint64_t bound) {
   State& state = state_of(stream);
   const uint64_t value = scaled(state.generator.next(), bound);
@@ -248,7 +249,7 @@ bool Chooser::draw_yes(Stream stream, Decision decision) {
 }
 
 uint64_t Chooser::below(uint64_t bound) {
-  VORDB_ASSERT(bound >= 1, "a choice has at least one outcome");
+  VORDB_ASSERT(bound >= 1, "bound must be at least 1");
   return draw({}, Decision::kUnnamed, bound);
 }
 

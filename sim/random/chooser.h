@@ -1,7 +1,7 @@
-// The one source of chance in a simulation. Every decision, of the world, of a fault or of a node's
-// own Random, is a draw from here, out of a stream (sim/random/decision.h); the record of draws is
-// the run. A run that follows a record draws from it instead, stream by stream, and says where it
-// parts from it.
+// The only source of randomness in a simulation. Every random decision, whether of the world, a
+// fault or a node's own Random, is drawn from one of the Chooser's streams (sim/random/decision.h),
+// so the sequence of draws determines the run. For a replay, the Chooser takes the values from a
+// recording instead, stream by stream, and reports the first divergence.
 #pragma once
 
 #include <array>
@@ -20,7 +20,7 @@
 
 namespace vordb::sim {
 
-// One stream of numbers: xoshiro256**.
+// The pseudorandom number generator of one stream: xoshiro256**.
 class Generator {
  public:
   explicit Generator(uint64_t seed);
@@ -30,32 +30,32 @@ class Generator {
   uint64_t state_[4];
 };
 
-// Hears of every draw, in order.
+// Receives every draw, in order.
 class DecisionSink {
  public:
   virtual ~DecisionSink() = default;
   virtual void drawn(const Drawn& drawn) = 0;
 };
 
-// The decisions of a record, by stream.
+// Recorded decisions to replay, by stream.
 struct Script {
   std::map<Stream, std::vector<Drawn>> streams;
-  // The record has all decisions of its run. Else those that follow are the generators'.
+  // True if the script has all decisions of its run. Otherwise the generators take over at its end.
   bool whole = true;
-  // The run may part from the script and come back to it: a decision that does not come next is
-  // looked for among the next few of its stream, whatever its bound was; one that was made at the
-  // same time is preferred, and streams that go by time have no other. Of one that is not there,
-  // yes or no is no, but what arrives is handed over; a delay is the least, a name a new one, and
-  // any other the generator's. For runs in which something is left out.
+  // Enables approximate matching, for replaying a run from which decisions were removed. A draw is
+  // matched by name against the next few decisions of its stream, regardless of the bound. A
+  // decision made at the same virtual time is preferred; time-matched streams accept only those
+  // close in time. Without a match, a yes/no decision is no (but an arriving message is delivered),
+  // a delay is minimal, a 64-bit value is fresh, and any other value comes from the generator.
   bool loose = false;
 };
 
-// Where a run first asked for something else than its record has.
+// The first draw of a run that does not match its recording.
 struct Parting {
-  Drawn asked;                    // what the run drew instead
-  std::optional<Drawn> recorded;  // nothing: the record has no more of this stream
+  Drawn asked;  // the draw that the run made
+  std::optional<Drawn> recorded;  // nullopt: the recorded stream was exhausted
 };
-// Such as "decision 12 (client 3, event 40): the record has key below 6, the run asked for ...".
+// Such as "decision 12 (client 3, event 40): the recording has key below 6, the run drew ...".
 std::string text_of(const Parting& parting);
 
 class Choices;
@@ -64,53 +64,55 @@ class Chooser {
  public:
   explicit Chooser(uint64_t seed);
 
-  // At most one draw in an expression: argument order is the compiler's. `bound` 0: 64 bits.
+  // Returns a value below `bound`, or 64 random bits if it is 0. Draw at most once per expression,
+  // because the evaluation order of arguments depends on the compiler.
   uint64_t draw(Stream stream, Decision decision, uint64_t bound);
   bool draw_chance(Stream stream, Decision decision, uint32_t per_million);
-  // True, unless a script says otherwise: a place at which a record can be edited.
+  // True unless a script overrides it. Lets an edited recording skip an action.
   bool draw_yes(Stream stream, Decision decision);
-  // The next decision of this name, whoever makes it, is this one, whatever a script says.
+  // Forces the value of the next draw of `decision` in any stream. Takes precedence over a script.
   void decide(Decision decision, uint64_t value) { decided_ = {decision, value}; }
 
   Choices stream(StreamKind kind, uint32_t index = 0);
 
-  // Of the unnamed stream: for labs and tests.
+  // These draw from the unnamed stream, for tests and harnesses.
   uint64_t below(uint64_t bound);
   bool chance(uint32_t per_million) { return draw_chance({}, Decision::kUnnamed, per_million); }
   uint64_t between(uint64_t low, uint64_t high) { return low + below(high - low + 1); }
   uint64_t bits() { return draw({}, Decision::kUnnamed, 0); }
 
   uint64_t seed() const { return seed_; }
-  // How many draws were made: part of the trace, so that a stray draw shows at once.
+  // The number of draws so far. It is part of the trace, so a stray draw is detected immediately.
   uint64_t draws() const { return draws_; }
-  // The event that is being handled, and its time.
+  // Sets the event number and virtual time that are recorded with later draws.
   void at_event(uint64_t event, uint64_t time_us = 0) {
     event_ = event;
     time_us_ = time_us;
   }
 
-  // `sink`, if any, outlives the chooser and its copies, or is taken from them.
+  // `sink` may be null. It must outlive the Chooser and its copies, or be removed from them first.
   void record_to(DecisionSink* sink) { sink_ = sink; }
-  // From now on decisions are those of the script, where it has them. A stream that parts from the
-  // script goes on with its own generator, and the others with the script.
+  // Takes later decisions from `script` where it has them. A stream that diverges continues with
+  // its generator, while the other streams keep following the script.
   void follow(std::shared_ptr<const Script> script);
   const std::optional<Parting>& parting() const { return parting_; }
-  // How many decisions of the script were not asked for yet.
+  // The number of scripted decisions that have not been consumed.
   uint64_t unused() const;
-  // All decisions from now on are of this seed, after those of `first`, if any, which is not whole.
+  // Restarts all streams from `seed`. The decisions of `first`, an incomplete script, are used
+  // first.
   void reseed(uint64_t seed, std::shared_ptr<const Script> first = nullptr);
 
  private:
   struct State {
     Generator generator;
-    const std::vector<Drawn>* script = nullptr;  // null: the generator alone
-    size_t used = 0;                             // of the script
+    const std::vector<Drawn>* script = nullptr;  // null: only the generator is used
+    size_t used = 0;  // the position in the script
   };
 
   State& state_of(Stream stream);
   void begin(Stream stream, State& state) const;
   void grow(Stream stream);
-  // The script's value in place of the generator's.
+  // Replaces the generated value with the scripted one.
   void look_up(State& state, Drawn& drawn);
   static void look_ahead(State& state, Drawn& drawn);
   uint64_t made(State& state, Drawn drawn);
@@ -126,24 +128,24 @@ class Chooser {
   std::optional<std::pair<Decision, uint64_t>> decided_;
 };
 
-// What a part of a world draws from: one stream of the world's chooser.
+// A handle to one stream of a Chooser.
 class Choices {
  public:
   Choices(Chooser& chooser, Stream stream) : chooser_(chooser), stream_(stream) {}
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void bind(Chooser& chooser) { chooser_.bind(chooser); }
 
   // A uniform number in [0, bound), bound >= 1.
   uint64_t below(Decision decision, uint64_t bound) const {
-    VORDB_ASSERT(bound >= 1, "a choice has at least one outcome");
+    VORDB_ASSERT(bound >= 1, "bound must be at least 1");
     return chooser_->draw(stream_, decision, bound);
   }
   // A uniform number in [low, high].
   uint64_t between(Decision decision, uint64_t low, uint64_t high) const {
     return low + below(decision, high - low + 1);
   }
-  // True in `per_million` of a million cases.
+  // True with probability `per_million` / 1,000,000.
   bool chance(Decision decision, uint32_t per_million) const {
     return chooser_->draw_chance(stream_, decision, per_million);
   }

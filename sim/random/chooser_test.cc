@@ -1,5 +1,4 @@
-// The chooser: streams that leave one another alone, scripts that are followed as far as they go,
-// and copies that go on as the original would.
+// Tests of the Chooser: independence of streams, replay of scripts, and copying.
 #include "sim/random/chooser.h"
 
 #include <doctest/doctest.h>
@@ -37,7 +36,7 @@ class Record : public DecisionSink {
   std::vector<Drawn> all;
 };
 
-TEST_CASE("chooser: what is drawn from one stream shifts no other") {
+TEST_CASE("chooser: draws from one stream do not affect another") {
   Chooser alone(7), mixed(7);
   const std::vector<uint64_t> expected = draws(alone, kOne, 100);
   std::vector<uint64_t> found;
@@ -50,14 +49,14 @@ TEST_CASE("chooser: what is drawn from one stream shifts no other") {
   CHECK(found == expected);
 }
 
-TEST_CASE("chooser: each kind, index and seed has numbers of its own") {
+TEST_CASE("chooser: each kind, index and seed gives a different sequence") {
   std::set<uint64_t> first;
   size_t streams = 0;
   for (const uint64_t seed : {0, 1, 2}) {
     Chooser chooser(seed);
     for (size_t kind = 0; kind < kStreamKinds; ++kind) {
       for (const uint32_t index : {0, 1, 2, 1000}) {
-        // Unnamed streams are those of neighbouring seeds: labs have only one.
+        // Unnamed stream i equals stream 0 of seed + i. Harnesses use only index 0.
         if (StreamKind(kind) == StreamKind::kUnnamed && index > 0) continue;
         first.insert(chooser.draw({StreamKind(kind), index}, Decision::kNodeRandom, 0));
         ++streams;
@@ -67,7 +66,7 @@ TEST_CASE("chooser: each kind, index and seed has numbers of its own") {
   CHECK(first.size() == streams);
 }
 
-TEST_CASE("chooser: a stream of its own is even") {
+TEST_CASE("chooser: draws from a stream are uniform") {
   Chooser chooser(1);
   const Choices choices = chooser.stream(StreamKind::kCalls, 2);
   std::vector<int> counts(10, 0);
@@ -83,7 +82,7 @@ TEST_CASE("chooser: a stream of its own is even") {
   CHECK(chooser.draws() == 300'000);
 }
 
-TEST_CASE("chooser: kinds and decisions have names of their own, and are found by them") {
+TEST_CASE("chooser: stream kinds and decisions have unique names that parse back") {
   std::set<std::string> names;
   for (size_t kind = 0; kind < kStreamKinds; ++kind) {
     names.insert(to_string(StreamKind(kind)));
@@ -101,7 +100,7 @@ TEST_CASE("chooser: kinds and decisions have names of their own, and are found b
   CHECK_FALSE(decision_of("").has_value());
 }
 
-TEST_CASE("chooser: a sink hears of every draw in order, with its event") {
+TEST_CASE("chooser: a sink receives every draw in order, with its event") {
   Record record;
   Chooser chooser(5);
   chooser.record_to(&record);
@@ -115,7 +114,7 @@ TEST_CASE("chooser: a sink hears of every draw in order, with its event") {
                                          {2, 9, kOne, Decision::kAsks, 2, 1}});
 }
 
-TEST_CASE("chooser: it follows a script whatever its own seed, and its generator after it") {
+TEST_CASE("chooser: a script overrides the seed, and the generator takes over at its end") {
   Record record;
   Chooser first(5);
   first.record_to(&record);
@@ -133,7 +132,7 @@ TEST_CASE("chooser: it follows a script whatever its own seed, and its generator
   CHECK(second.parting()->asked.number == 40);
   CHECK_FALSE(second.parting()->recorded.has_value());
 
-  // A record that was broken off says nothing of what comes after it.
+  // Drawing past the end of an incomplete script is not a divergence.
   Chooser third(5);
   third.follow(record.script(false));
   draws(third, kOne, 20);
@@ -141,7 +140,7 @@ TEST_CASE("chooser: it follows a script whatever its own seed, and its generator
   CHECK_FALSE(third.parting().has_value());
 }
 
-TEST_CASE("chooser: where it is asked for something else it says so, and goes on") {
+TEST_CASE("chooser: a draw that does not match the script is reported, and the run continues") {
   Record record;
   Chooser first(5);
   first.record_to(&record);
@@ -160,17 +159,16 @@ TEST_CASE("chooser: where it is asked for something else it says so, and goes on
     CHECK(second.parting()->asked.event == 77);
     CHECK(second.parting()->asked.decision == decision);
     CHECK(second.parting()->recorded == record.all[1]);
-    // This stream is its own from now on; another is the record's.
+    // The diverged stream now uses its generator; the other one still follows the script.
     CHECK(draws(second, kOne, 5) == draws(plain, kOne, 5));
     CHECK(draws(second, kOther, 3) == other);
     CHECK(text_of(*second.parting()) ==
-          std::string("decision 1 (client 3, event 77): the record has think_time below "
-                      "1000000000, the run asked for ") +
+          std::string("decision 1 (client 3, event 77): the recording has think_time below 1000000000, the run drew ") +
               to_string(decision) + " below 10");
   }
 }
 
-TEST_CASE("chooser: a loose script is come back to, and what it has not is left out") {
+TEST_CASE("chooser: a loose script resynchronizes, and decisions that it lacks get defaults") {
   auto script = std::make_shared<Script>();
   script->whole = false;
   script->loose = true;
@@ -180,9 +178,9 @@ TEST_CASE("chooser: a loose script is come back to, and what it has not is left 
       {4, 0, kOne, Decision::kNode, 7, 5},         {5, 0, kOne, Decision::kRepeats, 2, 1}};
   Chooser chooser(5), plain(5);
   chooser.follow(script);
-  // What lies between is passed over.
+  // Decisions before the match are skipped.
   CHECK(chooser.draw(kOne, Decision::kThinkTime, 100) == 71);
-  // Nothing is passed over for what is not there: no is the answer, or the generator's.
+  // A draw without a match skips nothing. Its value is no, or comes from the generator.
   CHECK_FALSE(chooser.draw_chance(kOne, Decision::kHangsUp, 1'000'000));
   CHECK_FALSE(chooser.draw_yes(kOne, Decision::kAsks));
   plain.draw(kOne, Decision::kThinkTime, 100);
@@ -191,18 +189,18 @@ TEST_CASE("chooser: a loose script is come back to, and what it has not is left 
         plain.draw(kOne, Decision::kRetryWait, 1000));
   CHECK(chooser.draw_chance(kOne, Decision::kSwitchesNode, 0));
   CHECK(chooser.draw(kOne, Decision::kThinkTime, 100) == 72);
-  // Of fewer it is one.
+  // With a smaller bound, the scripted value is reduced modulo the bound.
   CHECK(chooser.draw(kOne, Decision::kNode, 3) == 2);
   CHECK_FALSE(chooser.draw_chance(kOne, Decision::kSwitchesNode, 1'000'000));
-  // Each is there once.
+  // Each scripted decision is used once.
   CHECK(chooser.draw_chance(kOne, Decision::kRepeats, 0));
   CHECK_FALSE(chooser.draw_chance(kOne, Decision::kRepeats, 0));
-  // A stream that it does not have.
+  // A stream that is not in the script.
   CHECK_FALSE(chooser.draw_yes(kOther, Decision::kStrikes));
   CHECK_FALSE(chooser.parting().has_value());
 }
 
-TEST_CASE("chooser: of a loose script, what befalls messages goes by time") {
+TEST_CASE("chooser: a loose script matches message faults by time") {
   const Stream link{StreamKind::kLink, 4};
   auto script = std::make_shared<Script>();
   script->loose = true;
@@ -223,22 +221,22 @@ TEST_CASE("chooser: of a loose script, what befalls messages goes by time") {
   Chooser first(5);
   first.follow(script);
   CHECK(send(first, 10'000).delay == 200);
-  // One that was not sent before has the least delay, and takes nothing from others.
+  // An additional message gets the minimum delay and consumes no scripted decisions.
   const Message added = send(first, 15'000);
   CHECK_FALSE(added.broken);
   CHECK(added.delay == 0);
-  // What was to break is not sent any more: the next one breaks.
+  // The message that caused the reset is no longer sent, so the next one causes it.
   CHECK(send(first, 25'000).broken);
   const Message last = send(first, 30'000);
   CHECK_FALSE(last.broken);
   CHECK(last.delay == 50);
 
-  // A little sooner or later is the same.
+  // Small shifts in time still match.
   Chooser second(5);
   second.follow(script);
   CHECK(send(second, 19'500).broken);
   CHECK(send(second, 30'050).delay == 50);
-  // A crash that was aimed at a moment is aimed at the next one of its kind.
+  // An aimed crash moves to the next crash point of its kind.
   const Stream moment{StreamKind::kMoment, 2};
   script->streams[moment] = {{0, 0, moment, Decision::kAims, 2, 1, 30'000}};
   Chooser aiming(5);
@@ -247,7 +245,7 @@ TEST_CASE("chooser: of a loose script, what befalls messages goes by time") {
     aiming.at_event(0, uint64_t(time_us));
     CHECK(aiming.draw_chance(moment, Decision::kAims, 500'000) == aims);
   }
-  // What names something does not come twice, from the script and from the generator.
+  // The script and the generator never produce the same 64-bit identifier.
   Script names;
   Chooser source(5);
   names.loose = true;
@@ -262,7 +260,7 @@ TEST_CASE("chooser: of a loose script, what befalls messages goes by time") {
   CHECK(third.draw(random, Decision::kNodeRandom, 0) == name);
 }
 
-TEST_CASE("chooser: a copy goes on as the original would, and another seed does not") {
+TEST_CASE("chooser: a copy continues like the original unless it is reseeded") {
   Record record;
   Chooser source(5);
   source.record_to(&record);

@@ -1,4 +1,4 @@
-// A number of things as people write it: "1 crash", "2 crashes".
+// Formats a count with a singular or plural noun: "1 crash", "2 crashes".
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
-// What decisions are about: each belongs to a stream (whose it is) and has a name (what it
-// decides). Streams have generators of their own, so that one draw more or less in one of them
-// changes no number in another: a fault or a call can be left out of a run and all else stays.
+// Identifies the random decisions of a simulation. Each belongs to a stream (the component that
+// draws it) and has a name (its purpose). Every stream has its own generator, so an extra or
+// missing draw in one stream does not shift the others. A fault or a client call can therefore be
+// removed from a run without changing the remaining decisions.
 #pragma once
 
 #include <compare>
@@ -12,28 +13,29 @@
 
 namespace vordb::sim {
 
-// The name of a kind is part of the seeds of its streams; its place in this list is not.
+// The string name of a kind (decision.cc) seeds its streams, so changing it changes every run. The
+// order of this list does not matter.
 enum class StreamKind : uint8_t {
-  kUnnamed,     // of a lab or a test; no part of a world draws from it
-  kWorld,       // the shape of the run, and when its parts begin
-  kMachine,     // by machine: when it starts again after a crash
-  kShard,       // by machine and shard: its timer, its turns, messages to other shards
-  kRandom,      // by machine and shard: what the node itself draws
+  kUnnamed,  // tests and harnesses only
+  kWorld,  // run-wide settings and start times
+  kMachine,  // by machine: restart delays
+  kShard,  // by machine and shard: timers, turns and local message delays
+  kRandom,  // by machine and shard: the node's own Random
   kDisk,        // by machine
   kLink,        // by sender and receiver
-  kArrival,     // likewise: whether what has come through is handed over
-  kConnection,  // by client: what its bytes take to a node and back
-  kClient,      // by client: when it asks, whom, and how patient it is
-  kCalls,       // by client: what it asks for
-  kBehind,      // by client: what it asks right behind a call that has no answer yet
-  kFault,       // by FaultKind: whether it is on, and when it comes
-  kStrike,      // by FaultKind: whom it befalls, and how
-  kMoment,      // by machine and Moment: whether a crash is aimed at it
-  kOperator,    // by FaultKind: how an operator goes about it
-  kKnobs,       // 0: whether any are odd; from 1, by machine: which are
-  kSites,       // by Site, from 1: whether it is on, and how much
-  kSite,        // by Site: whether it strikes
-  kUsers,       // how operators change users
+  kArrival,  // by sender and receiver: whether an arriving message is delivered
+  kConnection,  // by client: request and response delays
+  kClient,  // by client: timing, target node and timeouts
+  kCalls,  // by client: the contents of requests
+  kBehind,  // by client: requests sent behind one that is still in flight
+  kFault,  // by FaultKind: whether it is enabled, and when it is due
+  kStrike,  // by FaultKind: its target and parameters
+  kMoment,  // by machine and CrashPoint: whether to crash there
+  kOperator,  // by FaultKind: the choices of the operator
+  kKnobs,  // 0: whether knobs are randomized; from 1, by machine: their values
+  kSites,  // from 1, by Site: whether it is enabled, and its rate
+  kSite,  // by Site: whether it fires
+  kUsers,  // changes to users
   kPermanent,   // the permanent faults, and the restarts during them
   kOpenLoop,    // the open-loop load
 };
@@ -178,19 +180,19 @@ enum class Decision : uint8_t {
 inline constexpr size_t kDecisions = size_t(Decision::kNext) + 1;
 const char* to_string(Decision decision);
 
-// The kinds by name; nothing: no such kind.
+// The inverses of to_string(); nullopt for an unknown name.
 std::optional<StreamKind> stream_kind_of(std::string_view name);
 std::optional<Decision> decision_of(std::string_view name);
 
-// One decision that was made.
+// One decision and its value.
 struct Drawn {
-  uint64_t number = 0;  // of the draws of the run, from 0
-  uint64_t event = 0;   // of the run, during which it was made
+  uint64_t number = 0;  // the index among all draws of the run, from 0
+  uint64_t event = 0;  // the number of the event during which it was made
   Stream stream;
   Decision decision = Decision::kUnnamed;
-  uint64_t bound = 0;  // `value` is below it; 0: any 64 bits
+  uint64_t bound = 0;  // exclusive upper bound of `value`; 0: any 64 bits
   uint64_t value = 0;
-  uint64_t time_us = 0;  // of the event; a record in a file does not have it
+  uint64_t time_us = 0;  // of the event; not stored in recording files
   bool operator==(const Drawn&) const = default;
 };
 // Such as "client 3: key 4 of 6".

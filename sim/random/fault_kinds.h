@@ -1,5 +1,5 @@
-// The faults that a run may inject, and how often. Each stands for something that real machines do;
-// what a fault of the disk means exactly is told in sim/machine/sim_disk.h.
+// The kinds of faults that a run can inject, and their configured rates. Each kind models a real
+// failure. The disk fault model is described in sim/machine/sim_disk_image.h.
 #pragma once
 
 #include <array>
@@ -12,81 +12,81 @@
 namespace vordb::sim {
 
 enum class FaultKind : uint8_t {
-  kCrash,        // kill -9: the process is gone, what the kernel has stays
-  kPowerLoss,    // the machine is gone: what was not synced is kept, lost or torn
-  kAimedCrash,   // either of the two at a moment that matters (Moment)
-  kClockStep,    // the wall clock jumps, as an administrator or ntpd lets it
+  kCrash,  // kill -9: data in the kernel's page cache survives
+  kPowerLoss,  // unsynced data is kept, lost or torn
+  kAimedCrash,  // a crash or power loss at a CrashPoint
+  kClockStep,  // the wall clock jumps, as when set by an administrator or ntpd
   kClockDrift,   // the clock runs fast or slow by up to 500 parts per million
-  kPause,        // SIGSTOP, a virtual machine that moves: nothing runs for a while
-  kSlowDisk,     // writes take long
+  kPause,  // the process is suspended (SIGSTOP, VM migration)
+  kSlowDisk,  // the disk stalls
   kNoSpace,      // the device is nearly full for a while
   kSyncFailure,  // a sync fails and the node must stop
   kReadError,    // a read returns an I/O error
-  kBitRot,       // bytes at rest change
-  // ---- of a cluster
-  kCrashAll,    // every machine at once, each by either of the two
+  kBitRot,  // stored bytes are corrupted
+  // ---- Cluster faults
+  kCrashAll,  // a crash or power loss of every machine at once
   kLoss,        // some links lose messages
-  kDoubling,    // double them
-  kReordering,  // bring them out of order
-  kDelay,       // are slow
-  kReset,       // break in the middle of a message, and lose what was under way
-  kSplit,       // two halves do not hear one another
-  kIsolate,     // one machine hears nobody
-  kOneWay,      // a machine is not heard by another, but hears it
-  kBridge,      // two halves, and one machine that hears both
-  kRing,        // each machine hears two neighbours
-  kClog,        // a machine's links hold everything for a while
-  kWipe,        // a machine comes back with an empty disk and joins again
-  kRestore,     // a machine comes back with an older copy of its disk
-  // ---- of an operator
+  kDoubling,  // some links duplicate messages
+  kReordering,  // some links reorder messages
+  kDelay,  // some links are slow
+  kReset,  // connections are reset, which drops the messages in flight
+  kSplit,  // the network is partitioned into two groups
+  kIsolate,  // one machine is cut off from all others
+  kOneWay,  // some outbound links of a machine are cut; inbound links work
+  kBridge,  // two partitioned groups, and one machine that reaches both
+  kRing,  // each machine reaches only its two neighbors
+  kClog,  // a machine's links hold all messages for a while
+  kWipe,  // a machine restarts with an empty disk and rejoins
+  kRestore,  // a machine restarts with an older copy of its disk
+  // ---- Operator actions
   kJoin,     // a new machine joins
-  kLeave,    // one leaves, and is switched off as soon as it may
-  kRemove,   // one dies for good and is removed
-  kReplace,  // one dies for good and a new one takes its place
-  kUpgrade,  // one that runs the former version is started with this one; all begin with that
-  kMove,     // one machine, or two, come back at other addresses: at new ones, or at each other's
-  kMoveAll,  // all do, at once
-  kClone,    // a copy of a machine's disk is started beside it
+  kLeave,  // a machine leaves and is shut down as soon as that is allowed
+  kRemove,  // a machine fails permanently and is removed
+  kReplace,  // a machine fails permanently and is replaced by a new one
+  kUpgrade,  // a machine restarts with the current version; all start on the previous one
+  kMove,  // one or two machines restart at new or swapped addresses
+  kMoveAll,  // all machines change their addresses at once
+  kClone,  // a second node is started on a clone of a machine's disk
 };
 inline constexpr int kFaultKinds = int(FaultKind::kClone) + 1;
 const char* to_string(FaultKind kind);
-// The setting, of a scenario's `faults`, that says how often it comes.
+// The key in a scenario's `faults` object that sets the rate of this kind.
 std::string setting_of(FaultKind kind);
 
-// Those that lie in the network, and last.
+// Network faults, all of which have a duration.
 constexpr bool is_of_network(FaultKind kind) {
   return kind >= FaultKind::kLoss && kind <= FaultKind::kClog;
 }
-// Those of them that change what links do by chance.
+// Network faults that set LinkFaultRates instead of cutting or clogging links.
 constexpr bool is_weather(FaultKind kind) {
   return kind >= FaultKind::kLoss && kind <= FaultKind::kReset;
 }
-// Those that take a disk, or change who is a member.
+// Faults that replace a disk or change the membership.
 constexpr bool is_of_membership(FaultKind kind) {
   return kind >= FaultKind::kWipe && kind <= FaultKind::kReplace;
 }
 
-// Those of an operator that ask for a cluster that is whole and at rest.
+// Faults that start nodes at other addresses. They require a healthy, settled cluster.
 constexpr bool is_of_addresses(FaultKind kind) {
   return kind >= FaultKind::kMove && kind <= FaultKind::kClone;
 }
 
-// Where a crash hurts most.
+// The points in a node's execution at which a crash is most likely to expose a bug.
 enum class Moment : uint8_t {
-  kCommitQueued,   // a batch is on its way to the disk
-  kDurable,        // it is durable, and the node does not know yet
-  kAnswered,       // an acknowledgement has just left
-  kStarting,       // between two steps of a start
+  kCommitQueued,  // a batch is being written
+  kDurable,  // a batch is durable, but its shard has not been notified
+  kAnswered,  // a success response has just been sent
+  kStarting,  // between two steps of startup
   kPurging,        // expired data is being removed
-  kBucketChanged,  // a configuration was just handed to the shards
-  // Something has just been sent:
-  kGossiped,  // what another owner lacked
+  kBucketChanged,  // a configuration was just sent to the shards
+  // A peer message has just been sent:
+  kGossiped,  // updates that another owner lacked
   kSnapshot,  // a part of a snapshot
   kRepaired,  // a request to push entries: read repair, write-back, the search for W holders
-  kPromised,  // in a round of the configuration chain
+  kPromised,  // a Paxos promise in the configuration log
   kAccepted,
   kChosen,    // a configuration
-  kReported,  // of moves: what counts, what has been dropped
+  kReported,  // a progress report on partition moves
 };
 inline constexpr int kMoments = int(Moment::kReported) + 1;
 constexpr bool is_rare(Moment moment) {
@@ -105,27 +105,28 @@ constexpr bool is_rare(Moment moment) {
 }
 const char* to_string(Moment moment);
 
-// How long the faults last that end by themselves, at most.
+// The maximum durations of transient faults.
 inline constexpr uint64_t kPauseUsMax = 5'000'000;
 inline constexpr uint64_t kNetworkFaultUsMax = 6'000'000;
-// What a slow link adds to each message, at most.
+// The maximum extra delay per message on a slow link.
 inline constexpr uint32_t kSlowLinkUsMax = 400'000;
 
 struct FaultPlan {
-  // The mean time between two faults of a kind; 0: never. Of kAimedCrash: hits in a million of such
-  // moments.
+  // The mean time between two faults of each kind; 0: never. kAimedCrash uses `aimed_per_million`
+  // instead, the probability of a crash at each crash point.
   std::array<uint64_t, kFaultKinds> every_ms{};
   uint32_t aimed_per_million = 0;
-  // A process starts with up to so many knobs that are not as in production.
+  // The maximum number of knobs with non-default values in each process.
   uint32_t odd_knobs_max = 0;
-  // So many of the places of core/env/buggify.h do what is rare in a run.
+  // The probability that a fault point (core/env/buggify.h) is enabled in a run.
   uint32_t sites_per_million = 0;
-  // Each kind, all odd knobs and all such places wholly off in half of the runs.
+  // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
+  // independently disabled in half of the runs.
   bool swarm = true;
   VORDB_FIELDS(FaultPlan, every_ms, aimed_per_million, odd_knobs_max, sites_per_million, swarm)
 };
 
-// The wait for a fault is drawn evenly from 1 us to this; 0: it never comes by itself.
+// The wait for a fault is uniform between 1 us and this value; 0: the fault is never scheduled.
 constexpr uint64_t longest_wait_us(const FaultPlan& plan, FaultKind kind) {
   return plan.every_ms[size_t(kind)] * 2000;
 }

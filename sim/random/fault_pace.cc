@@ -6,8 +6,8 @@ namespace {
 
 constexpr uint64_t kOne = 1'000'000;
 
-// ln(whole / part) in millionths, part <= whole <= 16 * part, by squaring: the same on every
-// compiler, as floating point may not be.
+// ln(whole / part) in millionths, for part <= whole <= 16 * part. Uses repeated squaring in fixed
+// point, because floating-point results may differ between compilers.
 uint64_t ln_millionths(uint64_t whole, uint64_t part) {
   constexpr int kFraction = 32;
   constexpr uint64_t kTwo = 2ull << kFraction;
@@ -27,9 +27,8 @@ uint64_t ln_millionths(uint64_t whole, uint64_t part) {
 }  // namespace
 
 uint64_t expected_of_wait(uint64_t age_us, uint64_t longest_us) {
-  // The chance grows beyond all bounds as the longest wait comes near. Whoever gets this far is as
-  // good as certain to see it come: one is expected of the rest, and one more for each mean wait
-  // that nothing comes at all.
+  // The hazard rate diverges near the longest wait. In the last sixteenth the fault is almost
+  // certain, so expect one for that part, and one more for each mean wait by which it is overdue.
   const uint64_t certain_us = longest_us - longest_us / 16;
   if (age_us < certain_us) return ln_millionths(longest_us, longest_us - age_us);
   const uint64_t overdue_us = age_us > longest_us ? age_us - longest_us : 0;

@@ -1,10 +1,11 @@
-// How often each fault came, and how often it was to be expected, from the time in which it could.
+// Compares how often each fault occurred with the number expected for the time in which it was
+// armed.
 //
-// The wait for a fault is drawn evenly from (0, twice the mean]: one that has not come for `age` of
-// it comes next with the chance 1 / (longest - age). Added up over the time in which it was waited
-// for, that is the number to be expected, exactly, however early or late runs end; what was seen
-// strays from it as a Poisson number does. The wait is watched from here, not asked of whoever
-// plans it, so that an injector that died shows.
+// The wait for a fault is uniform in (0, longest], where longest is twice the mean. After waiting
+// for `age`, the hazard rate is therefore 1 / (longest - age). Its integral over the time waited is
+// the exact expected count, however early a run ends, and the observed count deviates from it like
+// a Poisson variable. The wait is measured independently of the scheduler, so that an injector that
+// has stopped scheduling is detected.
 #pragma once
 
 #include <array>
@@ -16,13 +17,13 @@
 namespace vordb::sim {
 
 struct FaultPace {
-  uint64_t came = 0;  // whether it could strike then or not
+  uint64_t came = 0;  // times it was due, even if it could not be injected
   uint64_t expected_millionths = 0;
-  uint64_t waited_us = 0;   // the time in which it could come
-  uint64_t overdue_us = 0;  // beyond the longest wait: nobody plans it any more
+  uint64_t waited_us = 0;  // the time for which it was armed
+  uint64_t overdue_us = 0;  // time beyond the longest wait: it is no longer scheduled
 };
 
-// The fields by their names in reports.
+// Maps the fields of FaultRate to their names in reports.
 struct PaceField {
   const char* name;
   uint64_t FaultPace::*field;
@@ -37,17 +38,17 @@ class FaultPaces {
  public:
   explicit FaultPaces(const FaultPlan& plan) : plan_(plan) {}
 
-  // It may come from this time on.
+  // Starts a wait: the fault may occur from `from_us` on.
   void opens(FaultKind kind, uint64_t from_us) { since_us_[size_t(kind)] = from_us; }
-  // It has come; no effect while nobody waits for it. It may come again once it opens.
+  // Counts an occurrence and ends the wait. Has no effect unless the fault is armed.
   void came(FaultKind kind, uint64_t now_us);
-  // Something came by that is a fault so often in a million.
+  // Records an opportunity at which the fault occurs with probability `per_million`.
   void offered(FaultKind kind, uint64_t per_million) {
     paces_[size_t(kind)].expected_millionths += per_million;
   }
-  // One of those came.
+  // Counts an occurrence at such an opportunity.
   void taken(FaultKind kind) { ++paces_[size_t(kind)].came; }
-  // Nothing is waited for any more.
+  // Ends all waits.
   void close(uint64_t now_us);
 
   const std::array<FaultPace, kFaultKinds>& paces() const { return paces_; }
@@ -60,7 +61,7 @@ class FaultPaces {
   std::array<FaultPace, kFaultKinds> paces_{};
 };
 
-// What is to be expected of a wait of `age_us`, in millionths, when the longest is `longest_us`.
+// The expected number of faults, in millionths, during a wait of `age_us` out of `longest_us`.
 uint64_t expected_of_wait(uint64_t age_us, uint64_t longest_us);
 
 }  // namespace vordb::sim

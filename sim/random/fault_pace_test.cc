@@ -1,5 +1,5 @@
-// What is to be expected of a fault is what comes of it, over many runs that end anywhere; and an
-// injector that died is overdue.
+// Over many runs of any length, the observed fault count must match the expected one. An injector
+// that stops scheduling must be reported as overdue.
 #include "sim/random/fault_pace.h"
 
 #include <doctest/doctest.h>
@@ -19,7 +19,7 @@ FaultPlan plan_of(uint64_t every_ms) {
   return plan;
 }
 
-// Runs of `lasts_us` in which the fault comes as it is drawn, at most `most` times.
+// Sums `runs` runs of `duration_us` each, in which the fault occurs at most `hits_max` times.
 FaultPace sum_of_runs(uint64_t every_ms, uint64_t lasts_us, uint32_t runs, uint64_t most) {
   const FaultPlan plan = plan_of(every_ms);
   Chooser chooser(7);
@@ -49,7 +49,7 @@ double sigmas(const FaultPace& pace) {
   return (double(pace.came) - expected) / std::sqrt(expected);
 }
 
-TEST_CASE("fault pace: what comes is what is to be expected, however long runs are") {
+TEST_CASE("fault rate: the observed count matches the expected count for any run length") {
   for (const uint64_t lasts_us : {100'000, 900'000, 2'500'000, 10'000'000, 60'000'000}) {
     const FaultPace sum = sum_of_runs(1'000, lasts_us, 10'000, UINT64_MAX);
     CAPTURE(lasts_us);
@@ -60,13 +60,13 @@ TEST_CASE("fault pace: what comes is what is to be expected, however long runs a
   }
 }
 
-TEST_CASE("fault pace: one that comes once and no more is far from it, and overdue") {
+TEST_CASE("fault rate: a fault that stops recurring is far below expectation and overdue") {
   const FaultPace sum = sum_of_runs(1'000, 10'000'000, 100, 1);
   CHECK(sigmas(sum) < -5);
   CHECK(sum.overdue_us > 100'000'000);
 }
 
-TEST_CASE("fault pace: nothing is to be expected while nobody waits") {
+TEST_CASE("fault rate: no fault is expected while it is not armed") {
   const FaultPlan plan = plan_of(1'000);
   FaultPaces paces(plan);
   paces.came(kKind, 5);
@@ -77,7 +77,7 @@ TEST_CASE("fault pace: nothing is to be expected while nobody waits") {
   CHECK(pace.expected_millionths == 0);
 }
 
-TEST_CASE("fault pace: the wait adds up as the logarithm of what is left of it") {
+TEST_CASE("fault rate: the expected count is the integral of the hazard rate") {
   CHECK(expected_of_wait(0, 2'000'000) == 0);
   for (const uint64_t age_us : {1'000, 500'000, 1'000'000, 1'800'000}) {
     const double exact = std::log(2e6 / (2e6 - double(age_us)));

@@ -1,5 +1,5 @@
-// The numbers that a simulated node is tuned by (core/env/knobs.h): what each may be instead of
-// what it is in production, and those that a process starts with.
+// Knob randomization: the extreme values that each tuning constant (core/env/knobs.h) may take in a
+// simulation, and the choice of knobs for a starting process.
 #pragma once
 
 #include <array>
@@ -15,17 +15,17 @@ namespace vordb::sim {
 struct KnobRow {
   const char* name;
   uint64_t Knobs::*value;
-  std::array<uint64_t, 2> odd;  // far from the usual value, and right all the same
+  std::array<uint64_t, 2> odd;  // far from the default, but still valid
 };
 
-// One for each knob.
+// One row per knob.
 const std::vector<KnobRow>& knob_rows();
 const KnobRow* find_knob(std::string_view name);
 
-// Up to `odd_max` of them are not what they are in production.
+// Returns knobs of which up to `count_max` have non-default values.
 Knobs draw_knobs(const Choices& choices, uint32_t odd_max);
 
-// Such as "part_records=1"; empty: all are as in production.
+// Lists the non-default knobs, such as "part_records=1"; empty if there are none.
 std::string text_of(const Knobs& knobs);
 
 }  // namespace vordb::sim

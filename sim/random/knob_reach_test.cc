@@ -12,8 +12,8 @@ namespace knob_reach_test {
 using namespace vordb;
 using namespace vordb::sim;
 
-TEST_CASE("knobs: each has a name, and other values than in production") {
-  // The struct holds nothing else.
+TEST_CASE("knobs: each has a unique name and two non-default values") {
+  // The rows cover every field of the struct.
   CHECK(knob_rows().size() == sizeof(Knobs) / sizeof(uint64_t));
   std::set<std::string> names;
   Knobs counted;
@@ -27,11 +27,11 @@ TEST_CASE("knobs: each has a name, and other values than in production") {
   }
   std::set<uint64_t> values;
   for (const KnobRow& row : knob_rows()) values.insert(counted.*row.value);
-  CHECK(values.size() == knob_rows().size());  // no two rows are of one knob
+  CHECK(values.size() == knob_rows().size());  // no two rows refer to one knob
   CHECK(find_knob("part_record") == nullptr);
 }
 
-TEST_CASE("knobs: as many as asked for are odd, and a run that asks for none draws nothing") {
+TEST_CASE("knobs: no more than the limit are randomized, and a limit of 0 draws nothing") {
   Chooser chooser(7);
   const Choices choices = chooser.stream(StreamKind::kKnobs);
   CHECK(draw_knobs(choices, 0) == kDefaultKnobs);

@@ -60,11 +60,11 @@ constexpr Sites kSites[] = {
     {Site::Of::kMembership, kMembershipSites},
 };
 
-// How often a site that is on does what is rare: now and then, seldom, or most rarely.
+// Each enabled fault point fires at one of these rates.
 constexpr uint32_t kPerMillion[] = {200'000, 20'000, 2'000};
 
-// A request asks one owner for a push three times at most before its time is over: were all three
-// refused, the client would be refused too, and without a cause.
+// A request tries a push to one owner at most three times before it times out. If all three were
+// rejected, the client would get an error that no fault explains, so this rate is capped.
 constexpr uint32_t kPushesPerMillion = 20'000;
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Which of the places of core/env/buggify.h do what is rare in a run, and how often it has come to
-// that.
+// Decides which fault points (core/env/buggify.h) are enabled in a run and when they fire, and
+// counts both.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace vordb::sim {
 
-// All places have a number, from 0: those of vnodes, of shards, of coordinators, of membership.
+// Fault points are numbered from 0: vnodes first, then shards, coordinators and membership.
 size_t site_count();
 size_t index_of(Site site);
 const char* site_name(size_t index);
@@ -22,7 +22,7 @@ std::optional<size_t> site_named(std::string_view name);
 struct SiteFigures {
   struct Count {
     bool on = false;
-    uint64_t passed = 0;  // while it was on and faults were
+    uint64_t passed = 0;  // while it was enabled and faults were active
     uint64_t struck = 0;
   };
   std::vector<Count> sites = std::vector<Count>(site_count());  // by number
@@ -34,7 +34,7 @@ class SiteFaults {
  public:
   SiteFaults(const FaultPlan& plan, Chooser& chooser);
 
-  // A node passes by the place of this number.
+  // Called when a node reaches the fault point with this number.
   bool strikes(size_t index, Chooser& chooser);
   const SiteFigures& figures() const { return figures_; }
 

@@ -12,7 +12,7 @@ namespace site_faults_test {
 using namespace vordb;
 using namespace vordb::sim;
 
-TEST_CASE("sites: each has a name of its own") {
+TEST_CASE("fault points: each has a unique name") {
   std::set<std::string> names;
   for (size_t site = 0; site < site_count(); ++site) {
     CHECK(names.insert(site_name(site)).second);
@@ -22,7 +22,7 @@ TEST_CASE("sites: each has a name of its own") {
   CHECK_FALSE(site_named("founds_never"));
 }
 
-TEST_CASE("sites: off, they draw nothing, on, they strike as often as they say") {
+TEST_CASE("fault points: disabled ones draw nothing, enabled ones fire at one of three rates") {
   Chooser chooser(3);
   SiteFaults none(FaultPlan{}, chooser);
   for (size_t site = 0; site < site_count(); ++site) CHECK_FALSE(none.strikes(site, chooser));
@@ -44,7 +44,7 @@ TEST_CASE("sites: off, they draw nothing, on, they strike as often as they say")
   CHECK(paces.size() == 3);
 }
 
-TEST_CASE("sites: in half of the runs of a swarm all are off") {
+TEST_CASE("fault points: all are disabled in half of the runs of a swarm") {
   FaultPlan plan;
   plan.sites_per_million = 500'000;
   int quiet = 0;
