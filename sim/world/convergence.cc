@@ -33,7 +33,7 @@ std::string text_of(const crdt::VnodeClock& clock) {
   return text.empty() ? "nothing" : text;
 }
 
-// A damaged or absent record is no clock at all.
+// Returns an empty clock if the stored state is corrupt, missing or dropped.
 crdt::VnodeClock clock_of(const SimDiskImage& disk, PlacementId id) {
   const SimRecords::Family& records = disk.records().family(kMetaFamily);
   const ReadRequest range = vnode::read_stored(id);
@@ -60,7 +60,7 @@ Entries entries_of(const SimDiskImage& disk, PlacementId id) {
   return entries;
 }
 
-// The first entry that only one side has, or that differs.
+// Describes the first entry that differs or is missing on one side.
 std::string first_difference(const Entries& one, const Entries& other) {
   size_t at = 0;
   while (at < one.size() && at < other.size() && one[at] == other[at]) ++at;
@@ -182,7 +182,7 @@ uint64_t highest_upper_bound_ms(const SimDiskImage& disk) {
   Hlc highest;
   for (auto at = records.lower_bound(vnode::hlc_upper_bounds_begin());
        at != records.end() && (*at)->key < vnode::hlc_upper_bounds_end(); ++at) {
-    // A damaged row tells nothing.
+    // Skip corrupt records.
     if ((*at)->rot == Rot::kNone)
       (void)vnode::decode_hlc_upper_bounds({{(*at)->key, (*at)->value}}, &highest);
   }

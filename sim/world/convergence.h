@@ -1,6 +1,6 @@
-// Whether a cluster has come to rest, and whether it has converged (I2): looked at from outside,
-// through the configurations in use and behind the nodes' backs through their disks. An answer is
-// the reason why not, empty when it has.
+// Checks whether a cluster has settled and converged (I2) by inspecting the nodes' configurations
+// and disks directly. Each why_not_ function returns the reason why its condition does not hold, or
+// an empty string if it holds.
 #pragma once
 
 #include <memory>
@@ -12,19 +12,19 @@
 
 namespace vordb::sim {
 
-// All shards of all `nodes` use one configuration, whose members are exactly they, all up and at
-// the addresses that it names, and no partition moves or drains.
+// Settled: all shards of all `nodes` use the same configuration, its members are exactly these
+// nodes, all are up at their configured addresses, and no partition is moving or draining.
 std::string why_not_settled(const std::vector<const SimNode*>& nodes);
 
-// In a settled cluster: every node hears every other.
+// Connected: no node suspects another one. Requires a settled cluster.
 std::string why_not_in_touch(const std::vector<const SimNode*>& nodes);
 
-// In a settled cluster: the owners of every placement have equal durable clocks and byte-equal
-// entries, and no other node has entries of it.
+// Converged: the owners of each placement have equal durable clocks and byte-identical entries, and
+// no other node has entries of it. Requires a settled cluster.
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
                               const Configuration& configuration);
 
-// The highest time that a process which starts on this disk may begin at, in milliseconds.
+// The highest HLC upper bound on the disk, which is the latest time at which a process may start.
 uint64_t highest_upper_bound_ms(const SimDiskImage& disk);
 
 }  // namespace vordb::sim

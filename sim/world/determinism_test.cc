@@ -1,5 +1,4 @@
-// One seed, one run: the same bytes of trace every time, from every compiler at every optimisation
-// level.
+// A seed must produce the same trace every time, with every compiler and optimization level.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -22,11 +21,11 @@ namespace {
 struct Subject {
   const char* scenario;
   uint64_t seeds;
-  uint64_t of_gcc;  // seeds that g++ -O0 runs too, which takes it many times as long
+  uint64_t of_gcc;  // seeds for the much slower g++ -O0 build
   std::vector<std::pair<std::string, std::string>> overrides;
 };
 
-// Short runs with few clients, of which every kind of fault still has a part; and a few of a
+// Short runs with few clients that still include every fault kind: many of one node, and a few of a
 // cluster.
 const Subject kOneNode = {
     "one-node-crashes",
@@ -76,7 +75,7 @@ TEST_CASE("determinism: seeds of a cluster run twice in one process give the sam
   check_twice(kCluster);
 }
 
-TEST_CASE("determinism: whether a trace is written makes no difference") {
+TEST_CASE("determinism: writing a trace does not change the run") {
   for (const Subject* subject : {&kOneNode, &kCluster}) {
     const Scenario scenario = load(*subject);
     for (const uint64_t seed : {1, 2, 3}) {
@@ -105,7 +104,7 @@ std::string output_of(const std::string& command) {
 void check_gcc(const Subject& subject) {
   const char* program = std::getenv("VORDB_SIM_GCC");
   REQUIRE_MESSAGE(program != nullptr,
-                  "VORDB_SIM_GCC names a vordb-sim built by g++ -O0; `make test` sets it");
+                  "set VORDB_SIM_GCC to a vordb-sim built with g++ -O0; `make test` sets it");
   const uint64_t first = first_fresh_seed();
   std::string command = std::string(program) + " swarm " + path_of(subject) + " --seeds " +
                         std::to_string(first) + ".." + std::to_string(first + subject.of_gcc - 1) +
@@ -120,11 +119,11 @@ void check_gcc(const Subject& subject) {
                   seed["seed"].get<uint64_t>());
 }
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes, of seeds that nobody has tried") {
+TEST_CASE("determinism: g++ -O0 gives the same hashes for fresh seeds") {
   check_gcc(kOneNode);
 }
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes of a cluster") { check_gcc(kCluster); }
+TEST_CASE("determinism: g++ -O0 gives the same hashes for a cluster") { check_gcc(kCluster); }
 
 }  // namespace
 }  // namespace vordb::sim::determinism_test

@@ -10,7 +10,7 @@ namespace {
 constexpr uint64_t kAimedDelayUsMax = 400;
 constexpr uint64_t kRetryUs = 300'000;
 
-// Mostly below `short_us`, in `per_million` of a million cases below `long_us`.
+// Returns a duration below `short_us` or, with probability `per_million`, below `long_us`.
 uint64_t draw_length(const Choices& choices, uint32_t per_million, uint64_t long_us,
                      uint64_t short_us) {
   const bool is_long = choices.chance(Decision::kLastsLong, per_million);
@@ -33,8 +33,8 @@ FaultInjector::FaultInjector(const FaultPlan& plan, const Limits& limits, Choose
     const uint64_t every_ms = plan.every_ms[size_t(kind)];
     bool on =
         aimed ? plan.aimed_per_million > 0 : every_ms > 0 && every_ms <= limits.duration_ms * 2;
-    // What was only buffered may be lost by these: within what `buffered` promises, but not what
-    // the oracles expect.
+    // These faults may lose buffered writes. `buffered` durability permits that, but the oracles do
+    // not model it.
     const bool loses_buffers =
         FaultKind(kind) == FaultKind::kPowerLoss || FaultKind(kind) == FaultKind::kSyncFailure;
     if (limits.buffered && loses_buffers) on = false;
@@ -114,7 +114,7 @@ SimDiskImage::Crash FaultInjector::crash_kind(FaultKind kind) {
 }
 
 void FaultInjector::step_clock(uint32_t machine) {
-  // Mostly seconds, sometimes minutes; either way.
+  // Usually by seconds, sometimes by minutes, in either direction.
   const Choices choices = how(FaultKind::kClockStep);
   const int64_t limit_ms = limits_.clock_offset_ms;
   const uint64_t reach_ms = choices.chance(Decision::kStepIsFar, 300'000)
@@ -133,14 +133,14 @@ void FaultInjector::step_clock(uint32_t machine) {
 void FaultInjector::due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us) {
   if (!running_) return;
   if (ends) return end(kind, machine, now_us);
-  // An aimed crash was planned when its moment came by.
+  // An aimed crash was scheduled at its crash point and does not reschedule itself.
   const bool aimed = kind == FaultKind::kAimedCrash;
   if (!how(kind).yes(Decision::kStrikes)) {
     came(kind, now_us, now_us);
     return aimed ? void() : plan_next(kind);
   }
   if (is_of_network(kind)) return strike_network(kind, now_us);
-  // Of several machines the others must be whole, as when a disk is lost.
+  // In a cluster, bit rot requires the other machines to be healthy, like the loss of a disk.
   const bool rots_at_rest = kind == FaultKind::kBitRot && limits_.machines > 1;
   if (is_of_membership(kind) || is_of_addresses(kind) || rots_at_rest) {
     paces_.came(kind, now_us);
@@ -149,7 +149,7 @@ void FaultInjector::due(FaultKind kind, uint32_t machine, bool ends, uint64_t no
     paces_.opens(kind, now_us);
     return plan_next(kind);
   }
-  // Want of space comes again once it has ended.
+  // kNoSpace is rescheduled only when it ends.
   const bool lasts = kind == FaultKind::kNoSpace;
   if (!aimed && !lasts) plan_next(kind);
   if (!lasts) came(kind, now_us, now_us);
@@ -248,7 +248,7 @@ void FaultInjector::strike(FaultKind kind, uint32_t machine, uint64_t now_us) {
       node.disk().fail_next_read();
       return host_->note_fault(kind, "the next read fails" + where);
     case FaultKind::kUpgrade: {
-      // The drawn one, or the next that still waits for it.
+      // Upgrade the chosen machine, or the next one that still runs the previous version.
       const std::vector<uint32_t> there = host_->in_service();
       const auto drawn = std::find(there.begin(), there.end(), machine);
       for (size_t i = 0; i < there.size(); ++i) {
@@ -274,7 +274,7 @@ void FaultInjector::moment(uint32_t machine, Moment moment) {
   if (!running_ || !figures_.on[size_t(FaultKind::kAimedCrash)]) return;
   const Choices choices =
       chooser_->stream(StreamKind::kMoment, machine * kMoments + uint32_t(moment));
-  // Rare moments get as many hits as common ones.
+  // Rare crash points get a higher rate, so that they are hit about as often as common ones.
   const bool rare = is_rare(moment);
   const uint32_t per_million = rare ? plan_.aimed_per_million * 50 : plan_.aimed_per_million;
   paces_.offered(FaultKind::kAimedCrash, std::min(per_million, 1'000'000u));

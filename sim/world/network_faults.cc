@@ -7,9 +7,9 @@ namespace vordb::sim {
 
 namespace {
 
-// Of the cuts: hold back what is sent instead of dropping it.
+// The share of cuts that hold messages instead of dropping them.
 constexpr uint32_t kHeldPerMillion = 300'000;
-constexpr uint32_t kChanceMax = 300'000;  // of one message to be lost, doubled or reordered
+constexpr uint32_t kChanceMax = 300'000;  // loss, duplication or reordering, per million
 constexpr uint32_t kResetChanceMax = 30'000;
 
 uint32_t cause_of(FaultKind kind) { return uint32_t(kind) - uint32_t(FaultKind::kLoss); }

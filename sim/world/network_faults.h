@@ -1,6 +1,6 @@
-// What befalls the network of a simulated world: cuts of several shapes, clogs, links that lose,
-// double and reorder. At most one fault of a kind at a time; several kinds may overlap, and a link
-// is whole when none cuts it.
+// Injects network faults: partitions of several shapes, clogs, and random loss, duplication,
+// reordering, delay and resets. At most one fault of each kind is active at a time. Different kinds
+// may overlap, and a link is connected when none of them cuts it.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +17,15 @@ class NetworkFaults {
  public:
   NetworkFaults(Links& links, Chooser& chooser) : links_(links), chooser_(chooser) {}
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Links& links, Chooser& chooser) {
     links_.bind(links);
     chooser_.bind(chooser);
   }
 
-  // Begins a fault among the machines in `present`, until end(kind); says which. Empty: there are
-  // too few machines for it, and nothing has begun.
+  // Starts a fault among the machines in `present`. It lasts until end(kind), and held messages are
+  // released at `until_us`. Returns a description, or an empty string if there are too few machines
+  // and nothing was started.
   std::string begin(FaultKind kind, std::vector<uint32_t> present, uint64_t until_us);
   void end(FaultKind kind);
 

@@ -1,4 +1,4 @@
-// Whole runs whose nodes are tuned in odd ways and do what is rare.
+// Complete runs with randomized knobs and enabled fault points.
 #include <doctest/doctest.h>
 
 #include <set>
@@ -30,7 +30,7 @@ Scenario odd_scenario(const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("odd runs: with odd knobs and rare sites a cluster loses nothing, and replays") {
+TEST_CASE("buggify: a cluster with randomized knobs and fault points loses nothing and replays exactly") {
   std::set<std::string> struck;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const Scenario scenario = odd_scenario(seed % 2 == 0 ? "partitions" : "three-node-crashes");
@@ -49,7 +49,7 @@ TEST_CASE("odd runs: with odd knobs and rare sites a cluster loses nothing, and 
   CHECK(struck.size() > site_count() / 3);
 }
 
-TEST_CASE("odd runs: once faults are over, all is as usual") {
+TEST_CASE("buggify: knobs return to their defaults when faults stop") {
   const Scenario scenario = odd_scenario("three-node-crashes");
   World world(scenario, 5);
   world.start();

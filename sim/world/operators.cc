@@ -15,7 +15,7 @@ namespace {
 constexpr uint64_t kAskAgainUs = 700'000;
 constexpr size_t kJobsMax = 2;
 constexpr uint32_t kLooksForDamage = 15;
-constexpr uint32_t kLooksAgain = 5;  // a comparison ends with the process
+constexpr uint32_t kLooksAgain = 5;  // repeated, because a restart aborts the comparison
 
 bool knows_of_damage(const SimNode& node) {
   if (node.disk().damage_met() || node.shards()[0].figures(0).heals) return true;
@@ -88,7 +88,7 @@ std::string Operators::pending() const {
   return text;
 }
 
-// ---- what is begun
+// ---- Starting changes
 
 bool Operators::begin(FaultKind kind) {
   if (jobs_.size() >= kJobsMax) return false;
@@ -185,12 +185,13 @@ bool Operators::begin_disk_loss(FaultKind kind) {
     host_->change_disk(machine, &*backup, true);
     machines_[machine].restored = true;
   }
-  // It may become another member now, and a copy of a removed one is of no use.
+  // The machine may rejoin as a new member, and a backup of the removed member would be useless.
   backup.reset();
   return true;
 }
 
-// Of the data alone: a node without its own records does not start, which is a lost disk.
+// Corrupts only the data families. A node with corrupt metadata does not start, which is equivalent
+// to a lost disk.
 bool Operators::begin_rot() {
   constexpr FaultKind kind = FaultKind::kBitRot;
   const std::vector<uint32_t> serving = of_duty(Duty::kServing);
@@ -207,8 +208,8 @@ bool Operators::begin_rot() {
   return true;
 }
 
-// One or two of several find the others where the chain says that they are. When all move, each is
-// told where one of them is, and an address at which there is nobody.
+// When one or two machines move, they find the others at the addresses in the configuration. When
+// all move, each gets two seeds: the new address of one machine, and an unused address.
 bool Operators::begin_move(FaultKind kind) {
   std::vector<uint32_t> moving = of_duty(Duty::kServing);
   if (moving.size() < 2 || !jobs_.empty() || !host_->at_rest()) return false;
@@ -242,7 +243,7 @@ bool Operators::begin_move(FaultKind kind) {
   return true;
 }
 
-// ---- what is under way
+// ---- Changes in progress
 
 bool Operators::is_member(const SimNode& looks, const SimNode& subject) const {
   const auto configuration = looks.shards()[0].configuration();
@@ -253,7 +254,7 @@ bool Operators::is_member(const SimNode& looks, const SimNode& subject) const {
                      });
 }
 
-// As far as the nodes themselves say.
+// Evaluated from the state that the nodes themselves report.
 bool Operators::done(const Job& job) const {
   SimNode& subject = host_->machine(job.subject);
   if (job.kind == FaultKind::kBitRot) return is_sound(subject);
@@ -266,7 +267,7 @@ bool Operators::done(const Job& job) const {
     return subject.up() && subject.shards()[0].configuration()->epoch != 0 &&
            !is_member(subject, subject);
   std::vector<uint32_t> asked = members();
-  // The node that did it may have been told to leave since.
+  // The node that executed the change may have started to leave since.
   if (job.step != 0) asked.push_back(job.asked);
   return std::any_of(asked.begin(), asked.end(), [&](uint32_t machine) {
     const SimNode& node = host_->machine(machine);
@@ -275,8 +276,8 @@ bool Operators::done(const Job& job) const {
   });
 }
 
-// Once the node has met the damage it is to heal itself. A comparison of everything meets what
-// clients can ever see; what lies where nobody looks ends with the disk.
+// A node must repair itself once it has detected corruption. A full comparison detects all
+// corruption that clients could observe. If it detects none, the disk is replaced.
 void Operators::look_for_damage(Job& job) {
   job.not_before_us = host_->now_us() + kAskAgainUs;
   SimNode& node = host_->machine(job.subject);
@@ -349,14 +350,14 @@ void Operators::finish(const Job& job) {
                        " is done");
   if (job.kind == FaultKind::kBitRot) {
     host_->disk_damaged(job.subject, false);
-    // The machine is another member now.
+    // The machine has rejoined as a new member, so its backup is obsolete.
     machines_[job.subject].backup.reset();
   }
   if (job.kind == FaultKind::kJoin || job.kind == FaultKind::kBitRot) return;
-  // What left or was removed is switched off at once and given a new disk.
+  // A machine that left or was removed is shut down immediately and gets an empty disk.
   machines_[job.subject].duty = Duty::kSpare;
   machines_[job.subject].backup.reset();
-  // Whoever wanted something else of it finds it gone.
+  // Cancel the other changes of this machine.
   std::erase_if(jobs_, [&](const Job& other) { return other.subject == job.subject; });
   host_->crash(job.subject, SimDiskImage::Crash::kKill, "switched off");
   if (job.kind == FaultKind::kLeave) host_->change_disk(job.subject, nullptr, false);
@@ -379,7 +380,7 @@ void Operators::answered(uint32_t machine, const ClusterChangeReply& reply) {
   if (reply.error.has_value()) {
     ++figures_.refused;
     host_->note_operator(what + " was refused: " + reply.error->message);
-    // An operator who was told what would be lost, and wants it so.
+    // The operator has now been warned about the data loss, and accepts it in the retry.
     if (found->step == 1) found->accept_loss = true;
     return;
   }

@@ -1,10 +1,9 @@
-// The operators of a simulated cluster: they add machines, take them away, replace dead ones and
-// swap disks, a step at a time and within what the cluster can bear, and hold it to what it
-// answers.
+// Simulated operators of a cluster. They add, remove and replace machines and swap disks, step by
+// step, and check the cluster's responses to their requests.
 //
-// Budget: a disk is only lost, and a machine only given up, while the cluster is whole and at rest,
-// so that no two copies of anything are lost at once; and never so many that fewer than `least`
-// serve. What an operator asked is asked again until it is done, whoever crashes meanwhile.
+// Fault budget: a disk or machine is lost only while the cluster is healthy and settled, so that
+// two replicas are never lost at once, and at least the scenario's minimum number of nodes keep
+// serving. A request is retried until it has taken effect, regardless of crashes.
 #pragma once
 
 #include <cstdint>
@@ -25,31 +24,32 @@ struct ClusterChangeReply;
 
 namespace vordb::sim {
 
-// What a machine is there for.
+// The role of a machine in the simulated cluster.
 enum class Duty : uint8_t {
   kSpare,    // off, with an empty disk
-  kServing,  // a member, or on its way to be one
-  kLeaving,  // was asked to leave: the cluster decides
-  kDead,     // off for good, and still a member
-  kClone,    // runs on a copy of the disk of one that serves, and must not
+  kServing,  // a member, or joining
+  kLeaving,  // a leave was requested and is not complete
+  kDead,  // permanently down, but still a member
+  kClone,  // runs on a clone of a serving machine's disk, and must not serve
 };
 
 std::string machine_name(uint32_t machine);  // such as "n3"
 
+// The services that the simulated world provides to the operators.
 class OperatorHost {
  public:
   virtual ~OperatorHost() = default;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual const uint64_t& now_us() const = 0;
   virtual bool at_rest() const = 0;
-  // Some links are cut or bad.
+  // True while a network fault, pause or disk stall is active.
   virtual bool disturbed() const = 0;
   virtual void plan_boot(uint32_t machine, uint64_t in_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* why) = 0;
-  // The machine is off; what it holds is replaced by an older copy of it, or by nothing.
-  // `counts`: others relied on what it held.
+  // Replaces the disk of a stopped machine with `older`, or with an empty one if that is null.
+  // `loses_replica` is true if the cluster relied on its contents.
   virtual void change_disk(uint32_t machine, const SimRecords* older, bool counts) = 0;
-  // Some of what the disk of a machine holds is damaged, or no longer is.
+  // Marks the machine's disk as corrupt, or as repaired.
   virtual void disk_damaged(uint32_t machine, bool damaged) = 0;
   virtual void note_operator(const std::string& text) = 0;
 };
@@ -57,35 +57,35 @@ class OperatorHost {
 struct OperatorFigures {
   uint64_t asked = 0;
   uint64_t done = 0;
-  uint64_t refused = 0;  // answers that are errors
-  uint64_t unknown = 0;  // the process that was asked ended before it answered
+  uint64_t refused = 0;  // error responses
+  uint64_t unknown = 0;  // the process ended before it responded
 };
 
 class Operators {
  public:
   Operators(const Scenario& scenario, Chooser& chooser, Findings& findings, OperatorHost& host);
 
-  // For a copy that shall live in another world.
+  // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Chooser& chooser, Findings& findings, OperatorHost& host) {
     chooser_.bind(chooser);
     findings_.bind(findings);
     host_.bind(host);
   }
 
-  // Begins a change; false: the cluster cannot bear it now, or no machine is left for it.
+  // Starts a change. Returns false if the budget does not allow it now or no machine is available.
   bool begin(FaultKind kind);
-  // Goes on with what is under way. Called several times a second.
+  // Advances the changes in progress. Called several times per second.
   void look();
   void answered(uint32_t machine, const ClusterChangeReply& reply);
   void crashed(uint32_t machine);
 
   Duty duty(uint32_t machine) const { return machines_[machine].duty; }
-  // Clients are shown to it. Not to a machine that is told to join: until then it is a cluster of
-  // its own, and what it takes would be another cluster's.
+  // False for a machine with a pending join command. Until it has joined it is a separate cluster,
+  // so its writes would not reach this one.
   bool open_to_clients(uint32_t machine) const;
-  // Members, and those on their way to be or not to be one.
+  // Members, including those that are joining or leaving.
   std::vector<uint32_t> in_service() const;
-  // What is still to be done; empty: nothing.
+  // Describes the changes in progress; empty if there are none.
   std::string pending() const;
   const OperatorFigures& figures() const { return figures_; }
 
@@ -93,17 +93,17 @@ class Operators {
   struct Machine {
     Duty duty = Duty::kSpare;
     std::optional<SimRecords> backup;
-    bool restored = false;  // from its backup, and it has not served since
+    bool restored = false;  // restored from its backup, and has not served since
     uint64_t clone_until_us = 0;
-    uint64_t boots_at_clone = 0;  // of all machines that serve
+    uint64_t boots_at_clone = 0;  // the total of the machines in service
   };
-  // One change, asked step by step of some node until it is done.
+  // One change in progress. Each step is requested from some node until it succeeds.
   struct Job {
     FaultKind kind;
     uint32_t subject;
     uint32_t step = 0;
     uint32_t asked = 0;
-    uint64_t request = 0;  // that waits for an answer; 0: none
+    uint64_t request = 0;  // the ID of the request in flight; 0: none
     uint64_t not_before_us = 0;
     bool accept_loss = false;
   };
@@ -127,8 +127,8 @@ class Operators {
     return from[size_t(choices_of(kind).below(Decision::kMachine, from.size()))];
   }
   std::vector<uint32_t> of_duty(Duty duty) const;
-  // Those that serve, without the ones that are told to join: they may still be clusters of their
-  // own.
+  // Serving machines, except those with a pending join command, which may still be separate
+  // clusters.
   std::vector<uint32_t> members() const;
   std::vector<std::string> addresses_but(uint32_t machine) const;
   void ask(Job& job);

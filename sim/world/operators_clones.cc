@@ -1,8 +1,9 @@
-// Copies of a machine's disk that are started on a spare machine, beside the one that serves: a
-// backup that somebody tries out. It must serve nothing, and its original must go on.
+// Starts a clone of a serving machine's disk on a spare machine, as when someone tries out a
+// backup. The clone must not serve, and the original must keep serving.
 //
-// Nobody can tell a copy from a disk that has moved while the original is away for long. So it is
-// switched off as soon as a machine that serves is down or has been, or the network is disturbed.
+// While the original is unreachable for long, a clone is indistinguishable from a disk that has
+// moved. The clone is therefore shut down as soon as a machine in service is down or has restarted,
+// or the network is disturbed.
 #include <algorithm>
 
 #include "sim/world/operators.h"
@@ -65,7 +66,7 @@ void Operators::look_at_clones() {
   }
 }
 
-// Who comes back with an older copy is to find that out.
+// Only a machine that was restored from a backup may conclude that its disk is a clone.
 void Operators::look_for_yielding() {
   for (const uint32_t machine : of_duty(Duty::kServing)) {
     const SimNode& node = host_->machine(machine);

@@ -23,8 +23,8 @@ void judge(const Scenario& scenario, RunResult& result) {
     return;
   }
   const Scenario::Minimum& minimum = scenario.minimum;
-  // Short runs answer for their share of the activity only, and for the time in which a node was
-  // up.
+  // A short run needs only a share of the minimum activity, proportional to the time for which a
+  // node was up.
   const bool whole = scenario.duration_ms >= minimum.run_relevant_ms && !result.node_lost;
   const uint64_t needed = whole ? minimum.acknowledged
                                 : minimum.acknowledged * (result.up_us / 1000) /
@@ -32,12 +32,13 @@ void judge(const Scenario& scenario, RunResult& result) {
   if (!result.node_lost && result.clients.acknowledged < needed)
     result.untested.push_back("only " + std::to_string(result.clients.acknowledged) +
                               " mutations were acknowledged");
-  // Whether faults came often enough is for a swarm to say; that nobody plans them, for a run.
+  // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
+  // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const uint64_t overdue_us = result.faults.paces[size_t(kind)].overdue_us;
     if (overdue_us > 0)
       result.untested.push_back(std::string("the injector of ") + to_string(FaultKind(kind)) +
-                                " died: it is overdue by " + std::to_string(overdue_us) + " us");
+                                " stopped: it is overdue by " + std::to_string(overdue_us) + " us");
   }
   if (scenario.permanent_faults_ms > 0 && !result.node_lost &&
       result.findings.count(Property::kQuorumAvailable).relevant == 0)
@@ -48,7 +49,7 @@ void judge(const Scenario& scenario, RunResult& result) {
     result.untested.emplace_back(
         "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
   if (whole && result.findings.count(Property::kAnsweredOnce).evaluated == 0)
-    result.untested.push_back("no answer was checked");
+    result.untested.push_back("no response was checked");
   result.outcome = result.untested.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
 }
 

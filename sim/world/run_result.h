@@ -1,4 +1,4 @@
-// What one run came to: its outcome, and the figures that say how much was really tested.
+// The result of one run: its outcome, and statistics that show how much was actually tested.
 #pragma once
 
 #include <cstdint>
@@ -27,11 +27,11 @@ struct RunResult {
   uint64_t events = 0;
   uint64_t draws = 0;
   uint64_t simulated_us = 0;
-  uint32_t nodes = 1;  // machines, spare ones too
+  uint32_t nodes = 1;  // machines, including spares
   uint64_t boots = 0;
-  uint64_t up_us = 0;  // of the machine that was up longest while clients asked
+  uint64_t up_us = 0;  // the longest uptime of any machine during the load
   bool buffered = false;
-  bool node_lost = false;  // a disk damaged beyond what one node can bear ended the run early
+  bool node_lost = false;  // unrecoverable disk corruption ended the run early
   ClientFigures clients;
   FaultFigures faults;
   SiteFigures sites;
@@ -43,7 +43,8 @@ struct RunResult {
   std::vector<std::string> untested;  // why the run is UNDER-TESTED
 };
 
-// Judges a finished run by its scenario's minimum activity.
+// Sets `outcome` and `untested` of a finished run from its findings and the scenario's minimum
+// activity.
 void judge(const Scenario& scenario, RunResult& result);
 
 }  // namespace vordb::sim

@@ -11,7 +11,7 @@ using vordb::sim::RunOutcome;
 using vordb::sim::RunResult;
 using vordb::sim::Scenario;
 
-TEST_CASE("run result: a short run answers for the time in which a node was up") {
+TEST_CASE("run result: the minimum activity of a short run scales with its uptime") {
   Scenario scenario;
   scenario.duration_ms = 3000;
   scenario.minimum.run_relevant_ms = 10'000;

@@ -1,5 +1,5 @@
-// Who talks to whom in a simulated world. The machines' lives are in sim/world/world_machines.cc,
-// the parts of a run in sim/world/world_phases.cc.
+// Construction of a World, event dispatch and message routing. The machine lifecycle is in
+// sim/world/world_machines.cc, and the phases of a run are in sim/world/world_phases.cc.
 #include "sim/world/world.h"
 
 #include <algorithm>
@@ -16,20 +16,21 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kStartingUs = 2'000'000;  // a node may answer that it is not ready for so long
-constexpr uint64_t kStartingBeats = 30;      // of several: it waits for others that are silent
-constexpr uint64_t kStallLagUs = 1'000'000;  // what was late when a node went on is told so late
-constexpr uint64_t kSpaceLagUs = 1'000'000;  // a node may learn so late that there is space again
-constexpr uint64_t kFeltUs = 5'000'000;      // what is over in a cluster may be felt for so long
+constexpr uint64_t kStartingUs = 2'000'000;  // a starting node may report "not ready" this long
+constexpr uint64_t kStartingBeats = 30;  // extra heartbeats in a cluster, for silent peers
+constexpr uint64_t kStallLagUs = 1'000'000;  // timeouts may be reported this long after a stall
+constexpr uint64_t kSpaceLagUs = 1'000'000;  // a node may detect freed space this late
+constexpr uint64_t kFeltUs = 5'000'000;  // a cluster fault may cause errors this long after
 constexpr uint64_t kHorizonEvery = 64;       // events
 constexpr uint32_t kCanaryPerMillion = 10'000;
-// A node alone is set off by so much: a request token lives for ten minutes of its time.
+// The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its
+// time.
 constexpr int64_t kClockOffsetMsMax = 4 * 60'000;
 constexpr int64_t kClockMarginMs = 5'000;
 
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
   NodeOptions options = scenario.node;
-  // Machines that are there from the beginning are to be upgraded, where any is.
+  // If the scenario has upgrades, the initial machines start on the previous version.
   const bool former = scenario.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0;
   options.features =
       former && machine < scenario.nodes.count ? former_features() : program_features();
@@ -52,7 +53,7 @@ NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered
   return options;
 }
 
-// Two clocks that are each off by this much are not too far apart for one another.
+// The largest offset that keeps any two clocks within the tolerated drift of each other.
 int64_t clock_offset_ms(const Scenario& scenario, uint32_t machines) {
   if (machines == 1) return kClockOffsetMsMax;
   const int64_t drift_ms = int64_t(scenario.node.max_clock_drift_ms);
@@ -76,7 +77,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       users_(scenario_.workload),
       disk_oracle_(findings_),
       configuration_oracle_(findings_),
-      // Of a chooser of its own: the run is the same with and without it.
+      // Uses a separate Chooser, so that the canary does not change the run.
       canary_dies_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
       permanent_(scenario),
       open_loop_(scenario, *catalogue_),
@@ -127,7 +128,7 @@ World::World(const World& other)
   attach();
 }
 
-// What each part needs of the others.
+// Binds the references between the components.
 void World::attach() {
   disk_oracle_.attach(findings_);
   configuration_oracle_.attach(findings_);
@@ -186,7 +187,7 @@ std::string World::carries(const Event& planned) const {
     case EventKind::kFault:
       return to_string(FaultKind(planned.payload & 0xff));
     case EventKind::kReply:
-      return "answer of n" + std::to_string(planned.shard);
+      return "response of n" + std::to_string(planned.shard);
     default:
       return is_of_client(planned.kind) ? "" : machines_[planned.actor].node->carries(planned);
   }
@@ -219,7 +220,7 @@ void World::handle(const Event& event) {
     case EventKind::kThink:
       return clients_[event.actor].think();
     case EventKind::kFault:
-      // What was planned before faults were stopped is over.
+      // Ignore events that were scheduled before faults were stopped.
       if ((event.payload >> 16) != faults_->period()) return;
       return faults_->due(FaultKind(event.payload & 0xff), event.actor,
                           ((event.payload >> 8) & 1) == 1, now_us_);
@@ -240,7 +241,7 @@ void World::handle(const Event& event) {
   }
 }
 
-// ---- faults and operators
+// ---- Faults and operators
 
 void World::plan_fault(FaultKind kind, uint32_t machine, uint64_t in_us, bool ends) {
   Event event;
@@ -260,7 +261,7 @@ void World::note_operator(const std::string& text) {
   trace_.note(now_us_, {Voice::Kind::kOperator, 0, "operator"}, text);
 }
 
-// ---- between nodes
+// ---- Peer messages
 
 void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes message) {
   uint32_t machine = 0;
@@ -279,7 +280,7 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
     event.actor = machine;
     event.time_us = sending.at_us[copy];
     event.digest = digest_of(message.bytes);
-    // The connection ends with the process at its end, and with it what was on its way there.
+    // If the receiving process ends, its connections and the messages in flight on them are lost.
     event.life = machines_[machine].node->life();
     UnderWay under_way{from, machines_[from].node->life(), sending.connection, {}};
     if (copy + 1 < sending.copies) {
@@ -321,7 +322,7 @@ void World::operator_answered(uint32_t node, ClusterChangeReply&& reply) {
   queue_.push(event);
 }
 
-// ---- clients and nodes
+// ---- Clients
 
 bool World::send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) {
   if (!operators_->open_to_clients(node)) return false;
@@ -362,8 +363,8 @@ void World::plan_open_loop() {
 
 void World::note_lead(int64_t lead_ms) { highest_lead_ms_ = std::max(highest_lead_ms_, lead_ms); }
 
-// Where nodes stamp times ahead of the true one, because some wall clock was, those flow no faster
-// than it does: they get no further ahead.
+// Timestamps may be ahead of true time because some wall clock once was. They advance no faster
+// than true time, so their lead never exceeds the highest lead of a clock.
 NowBounds World::now_bounds() const {
   NowBounds bounds{UINT64_MAX, 0};
   int64_t lead_ms = highest_lead_ms_;
@@ -387,7 +388,7 @@ uint32_t World::clock_steps() const {
 
 bool World::strikes(Site site) {
   if (!faults_->running() || !sites_.strikes(index_of(site), chooser_)) return false;
-  // What only one owner may answer is refused while that one is taken for silent.
+  // Requests that only one owner can serve are rejected while that owner is suspected.
   if (site == MembershipSite::kSuspects || site == MembershipSite::kSkipsHeartbeat)
     misjudged_us_ = now_us_;
   if (site == CoordinatorSite::kAsksSelfLast) asked_others_us_ = now_us_;
@@ -418,11 +419,12 @@ ErrorCauses World::causes(uint32_t node, uint64_t since_us) const {
 
 uint64_t World::carried_out_before_us() const {
   if (alone()) return machines_[0].last_crash_us;
-  // Held on the way, at a node that stands still, at a coordinator, on the way again.
+  // A request may be delayed in the network, at a paused node, at a coordinator, and in the network
+  // again.
   const uint64_t longest_us =
       (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000 +
       kPauseUsMax + 2 * (kNetworkFaultUsMax + kSlowLinkUsMax);
-  // Or on a disk that is stalled for a whole phase.
+  // It may also wait on a disk that is stalled for the whole phase of permanent faults.
   const uint64_t from_us =
       now_us_ < permanent_.drained_us() + longest_us ? permanent_.started_us() : now_us_;
   return from_us - std::min(from_us, longest_us);
@@ -446,7 +448,7 @@ void World::acknowledged(const Call& call, const ClientReply& reply) {
       plan.is_default && plan.config.type == BucketType::kLww && plan.config.ttl_seconds == 0;
   if (call.operation != Operation::kPut || !plain || !oracles_->surely_there(call.bucket, call.key))
     return;
-  // What was acknowledged on a disk that is gone by now cannot be counted any more.
+  // A disk that acknowledged the write may have been replaced since, so the count would be too low.
   if (disk_changed_us_ != 0 && disk_changed_us_ + kFeltUs >= now_us_) return;
   std::vector<const SimDiskImage*> disks;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {

@@ -1,11 +1,11 @@
-// A simulated world: virtual time, one queue of events, the machines that run nodes, the links
-// between them, clients, operators, faults and oracles. One seed, one run: nothing here depends on
-// anything but the scenario and the Chooser.
+// One deterministic simulation: virtual time, the event queue, the machines that run nodes, the
+// links between them, clients, operators, faults and oracles. A run depends only on the scenario
+// and the Chooser, and thus on one seed.
 //
-// A run has six parts: the cluster forms; the buckets are made; load and faults; faults end, and
-// the cluster must come to rest and converge; every key is read once more through every node.
-// With `permanent_faults_ms`, two more phases follow the load: membership changes complete, and the
-// load continues under permanent faults (permanent_faults.h).
+// A run has these phases: the cluster forms; buckets are created; clients apply load while faults
+// are injected; faults stop, and the cluster must settle and converge; an audit reads every key
+// through every node. With `permanent_faults_ms`, two more phases follow the load: membership
+// changes complete, and the load continues under permanent faults (permanent_faults.h).
 #pragma once
 
 #include <cstdint>
@@ -38,62 +38,63 @@ class World : public ClientHost,
               public OperatorHost,
               private WorldState {
  public:
-  // `scenario` outlives the world.
+  // `scenario` must outlive the world.
   World(const Scenario& scenario, uint64_t seed, Trace::Sink sink = nullptr);
-  // The run of the chooser's seed; it may record or follow a record.
+  // Uses the seed of `chooser`, which may be recording or replaying decisions.
   World(const Scenario& scenario, Chooser chooser, Trace::Sink sink = nullptr);
   World(const Scenario&&, uint64_t, Trace::Sink = nullptr) = delete;
   World(const Scenario&&, Chooser, Trace::Sink = nullptr) = delete;
-  // A copy goes on as the original would, event for event, and neither sees what the other does. It
-  // writes no trace until it is given a sink.
+  // A copy continues exactly as the original would, and is independent of it. It writes no trace
+  // until it is given a sink.
   World(const World& other);
   World& operator=(const World&) = delete;
   ~World() override;
 
   // Runs to the end or to the first violation.
   RunResult run();
-  // The same in steps: start(), then advance() until it returns false, then result(). Each
+  // Equivalent to run(): call start(), then advance() until it returns false, then result(). Each
   // advance() handles one event.
   void start();
   bool advance();
   RunResult result();
 
   void set_sink(Trace::Sink sink) { trace_.set_sink(std::move(sink)); }
-  // It outlives the world, or is taken back. A copy has none.
+  // `listener` must outlive the world or be removed first. Copies do not inherit it.
   void set_listener(TraceListener* listener) { trace_.set_listener(listener); }
-  // What is drawn from now on, after the decisions of `first`, is drawn from this seed: another
-  // future of the same past.
+  // Branches the run: later decisions come from `first`, if given, and then from `seed`.
   void reseed(uint64_t seed, std::shared_ptr<const Script> first = nullptr) {
     chooser_.reseed(seed, std::move(first));
   }
 
-  // ---- For whoever looks on. What was handled last; before the first event nothing has a meaning.
+  // ---- Inspection. These describe the state after the last event, and are meaningless before the
+  // first.
   const uint64_t& now_us() const override { return now_us_; }
   uint32_t nodes() const override { return uint32_t(machines_.size()); }
   const char* phase() const;
   const Event& last_event() const { return last_event_; }
   const Event* next_event() const { return queue_.next(); }
-  // What is planned, in order, and what one of it carries, as far as it has a name.
+  // The pending events in order, and a description of the payload of one (empty if it has none).
   std::vector<Event> planned() const { return queue_.planned(); }
   std::string carries(const Event& planned) const;
   const SimNode& node(uint32_t index) const { return *machines_[index].node; }
   const std::vector<Violation>& violations() const { return findings_.violations(); }
 
-  // ---- The record of decisions (sim/random/chooser.h).
+  // ---- Recording of decisions (sim/random/chooser.h).
   const Chooser& decisions() const { return chooser_; }
   void decide(Decision decision, uint64_t value) { chooser_.decide(decision, value); }
   void record_to(DecisionSink* sink) { chooser_.record_to(sink); }
 
-  // Where the run is: the part of it, what that waits for, and who is up.
+  // Describes the current time and phase, the condition that the phase waits for, and which nodes
+  // are up.
   std::string where() const;
-  // For whoever must report a broken assertion.
+  // For reports of failed assertions.
   uint64_t events() const { return trace_.events(); }
   TraceHash trace_hash() const { return trace_.hash(); }
-  // Over the shards and disks of all machines, whatever has led there.
+  // A hash of the shards and disks of all machines, independent of the path to this state.
   std::pair<uint64_t, uint64_t> fingerprint() const;
 
  protected:
-  // Of NodeHost; a test that meddles with what nodes send comes between.
+  // From NodeHost. Tests override it to modify peer messages.
   std::optional<PeerBytes> take_peer_message(const Event& event) override;
 
  private:

@@ -1,5 +1,5 @@
-// A world is a value: a copy goes on as the original would, event for event and byte for byte of
-// trace, and neither sees what the other does.
+// A World is a value: a copy produces the same events and the same trace as the original, and the
+// two are independent.
 #include <doctest/doctest.h>
 
 #include <memory>
@@ -18,7 +18,7 @@ namespace {
 
 constexpr uint64_t kSeeds = 6;
 
-// How a run ended, and all that was written of it since some moment.
+// The final state of a run, and its trace text since run_to_end() was called.
 struct End {
   TraceHash hash;
   std::pair<uint64_t, uint64_t> fingerprint;
@@ -50,7 +50,7 @@ std::unique_ptr<World> begun(const Scenario& scenario, uint64_t seed, uint64_t e
   return world;
 }
 
-// Copies a run at a random moment of it.
+// Copies a run after a random number of events and compares the outcomes.
 void check_copies(const std::string& name, uint64_t seed) {
   CAPTURE(name);
   CAPTURE(seed);
@@ -69,7 +69,7 @@ void check_copies(const std::string& name, uint64_t seed) {
   const End first = run_to_end(*original);
   CHECK(first.hash == straight.hash);
   CHECK_FALSE(first.text.empty());
-  // The original has gone its way, and is gone itself.
+  // Neither running nor destroying the original affects the copy.
   CHECK(copy.fingerprint() == fingerprint);
   original.reset();
   CHECK(run_to_end(copy) == first);
@@ -78,13 +78,13 @@ void check_copies(const std::string& name, uint64_t seed) {
 
 }  // namespace
 
-TEST_CASE("a copy of a world goes on as the original does") {
+TEST_CASE("world copy: a copy continues exactly like the original") {
   for (const char* name : {"one-node-crashes", "everything", "membership-churn"}) {
     for (uint64_t seed = 1; seed <= kSeeds; ++seed) check_copies(name, seed);
   }
 }
 
-TEST_CASE("a copy of a world goes on as the original does, with seeds that nobody has tried") {
+TEST_CASE("world copy: a copy continues exactly like the original for fresh seeds") {
   const uint64_t first = first_fresh_seed();
   for (uint64_t seed = first; seed < first + 3; ++seed) {
     check_copies("one-node-crashes", seed);
@@ -92,13 +92,13 @@ TEST_CASE("a copy of a world goes on as the original does, with seeds that nobod
   }
 }
 
-TEST_CASE("a world that is copied at every step does what it would do anyway") {
+TEST_CASE("world copy: copying at every step does not change the run") {
   const Scenario scenario = short_scenario("everything");
   World whole(scenario, 7);
   const RunResult straight = whole.run();
   auto world = std::make_unique<World>(scenario, 7);
   world->start();
-  // In turns the copy goes on, or the original.
+  // Continue sometimes with the copy and sometimes with the original.
   bool keep = false;
   for (bool more = true; more;) {
     auto copy = std::make_unique<World>(*world);
@@ -112,7 +112,7 @@ TEST_CASE("a world that is copied at every step does what it would do anyway") {
   CHECK(world->trace_hash() == straight.hash);
 }
 
-TEST_CASE("another future of the same past: what one world does the other does not know") {
+TEST_CASE("world copy: a reseeded copy diverges without affecting the original") {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const Scenario scenario = short_scenario("everything");
     World whole(scenario, seed);

@@ -1,4 +1,5 @@
-// The lives of the machines of a simulated world: they start, die, crash, and get other disks.
+// The lifecycle of the machines in a World: boot, process exit, crash, upgrade and disk
+// replacement.
 #include <algorithm>
 #include <utility>
 
@@ -25,7 +26,7 @@ void World::boot(uint32_t index) {
   if (node.up() || duty == Duty::kSpare || duty == Duty::kDead || permanent_.is_dead(index) ||
       open_loop_.keeps_down(index, now_us_))
     return;
-  // A process begins at the time that its disk says.
+  // A process starts its HLC at the upper bound stored on its disk.
   note_lead(int64_t(highest_upper_bound_ms(node.disk())) - int64_t(NodeTime::true_ms(now_us_)));
   machine.last_boot_us = now_us_;
   const uint32_t failed = machine.failed_boots;
@@ -40,19 +41,19 @@ void World::boot(uint32_t index) {
 }
 
 std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
-  // Once faults are over, all is as usual.
+  // Processes that start after the faults have stopped use the default knobs.
   if (!odd_knobs_ || phase_ > Phase::kLoad) return std::make_shared<const Knobs>();
   auto knobs = std::make_shared<const Knobs>(
       draw_knobs(chooser_.stream(StreamKind::kKnobs, index + 1), scenario_.faults.odd_knobs_max));
   const std::string odd = text_of(*knobs);
-  if (!odd.empty()) trace_.comment(now_us_, Voice::node(index), "has odd knobs: " + odd);
+  if (!odd.empty()) trace_.comment(now_us_, Voice::node(index), "has randomized knobs: " + odd);
   return knobs;
 }
 
 void World::died(uint32_t index) {
   Machine& machine = machines_[index];
   if (machine.node->up()) return crash(index, SimDiskImage::Crash::kKill, "died");
-  // It did not start.
+  // The process failed to start.
   ++machine.failed_boots;
   machine.node->crash(SimDiskImage::Crash::kKill);
   if (faults_->damaged(index)) {
@@ -87,7 +88,7 @@ void World::crash(uint32_t index, SimDiskImage::Crash kind, const char* why) {
         chooser_.stream(StreamKind::kConnection, client).below(Decision::kDisconnectDelay, 2'000);
     queue_.push(event);
   }
-  // Mostly soon, sometimes after what has a time to live is gone.
+  // Usually restart soon, but sometimes only after data with a TTL has expired.
   const Choices choices = chooser_.stream(StreamKind::kMachine, index);
   const uint64_t wait_us_max =
       choices.chance(Decision::kRestartIsLate, 150'000) ? 2'500'000 : 200'000;
@@ -120,7 +121,7 @@ void World::change_disk(uint32_t machine, const SimRecords* older, bool counts) 
 
 void World::disk_damaged(uint32_t machine, bool damaged) {
   faults_->disk_damaged(machine, damaged, now_us_);
-  // What only it was given since the damage came is gone with the rest.
+  // Writes that only this disk has received since the corruption are lost with it.
   oracles_->disks_lost(step(), 1);
 }
 

@@ -1,4 +1,4 @@
-// The parts of a run, and when one may follow another.
+// The phases of a run, the conditions for advancing between them, and the periodic checks.
 #include <algorithm>
 #include <utility>
 
@@ -13,7 +13,7 @@ namespace {
 
 constexpr uint64_t kCheckEveryUs = 250'000;
 constexpr uint64_t kFormFaultsUsMax = 8'000'000;
-constexpr uint64_t kPhaseUsMax = 60'000'000;  // without faults, each part ends within this
+constexpr uint64_t kPhaseUsMax = 60'000'000;  // the time limit of a phase without faults
 
 const char* name_of(int phase) {
   static constexpr const char* kNames[] = {"form",      "setup",  "load",  "recover",
@@ -42,7 +42,7 @@ std::vector<const SimNode*> World::serving() const {
   return found;
 }
 
-// Deals the calls out to the clients.
+// Distributes the calls round-robin among the clients.
 void World::give_scripts(std::vector<Call> calls) {
   std::vector<std::vector<Call>> scripts(clients_.size());
   for (size_t i = 0; i < calls.size(); ++i)
@@ -55,7 +55,7 @@ const char* World::phase() const { return name_of(int(phase_)); }
 
 std::string World::where() const {
   std::string text = std::to_string(now_us_) + " us, " + name_of(int(phase_));
-  if (!waits_for_.empty()) text += " (at the last look: " + waits_for_ + ")";
+  if (!waits_for_.empty()) text += " (at the last check: " + waits_for_ + ")";
   for (const Machine& machine : machines_)
     text += ", n" + std::to_string(machine.node->number()) + (machine.node->up() ? " up" : " down");
   return text;
@@ -102,7 +102,7 @@ void World::enter(Phase phase) {
     if (scenario_.canary) look_at_canary();
     quiet_from_us_ =
         std::max({links_->last_arrival_us(), faults_->stalled_until_us(), permanent_.drained_us()});
-    // What may be forgotten at some time is forgotten by the slowest clock.
+    // Time-based garbage collection waits for the slowest clock.
     const NowBounds now = now_bounds();
     settle_us_max_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
   } else if (phase == Phase::kAudit) {
@@ -136,7 +136,7 @@ std::string World::why_not_at_rest() const {
   return pending.empty() || why.empty() ? pending + why : pending + ": " + why;
 }
 
-// Looks again only when some disk has changed.
+// Reuses the last result unless a disk has changed.
 std::string World::why_not_converged_now() {
   if (alone()) return "";
   const std::vector<const SimNode*> nodes = serving();
@@ -148,7 +148,7 @@ std::string World::why_not_converged_now() {
   return unconverged_;
 }
 
-// Why the run cannot go on to the audit yet.
+// Why the clients or the cluster are not idle yet; empty if they are.
 std::string World::why_not_done() const {
   if (!clients_done()) return "clients wait for answers";
   if (alone()) return machines_[0].node->up() ? "" : "the node is down";
@@ -229,7 +229,8 @@ void World::advance_phase() {
                                      name_of(int(phase_)) + ": " + why);
 }
 
-// Since the last look: were all nodes up and heard, and did nobody join or leave?
+// Reports to the oracles whether, since the last check, all nodes were up and reachable and the
+// membership was stable.
 void World::look_at_calm() {
   if (alone()) return oracles_->time_passed(step(), now_us_, true);
   for (const uint32_t machine : operators_->in_service()) {
@@ -243,7 +244,7 @@ void World::look_at_calm() {
       unwell_us_ <= since_us && restless_us_ <= since_us && !faults_->disturbed_since(since_us));
 }
 
-// Whoever serves is in one cluster: of those who are to found it together, and those who join it.
+// The initial members and the nodes that joined them must all be in the same cluster.
 void World::look_for_two_clusters() {
   if (scenario_.nodes.founding == Scenario::Founding::kJoin) return;
   std::string cluster;
@@ -301,7 +302,8 @@ void World::look_at_scrubs() {
   }
 }
 
-// A failure that is known to be there: who does not hear of it hears of no other either.
+// Fails a fixed share of runs on purpose. If these failures are not reported, real ones would not
+// be either.
 void World::look_at_canary() {
   findings_.evaluated(Property::kCanary, true);
   if (canary_dies_)

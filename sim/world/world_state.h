@@ -1,5 +1,5 @@
-// All that a simulated world is, by value. What one part needs of another it is bound to (bound.h),
-// so a copy is bound anew by the world that it becomes.
+// The complete state of a World, as a copyable value. Components refer to each other through
+// BoundRef, and the World that owns a copy rebinds them.
 #pragma once
 
 #include <cstdint>
@@ -38,25 +38,25 @@ struct WorldState {
     Box<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
-    uint64_t up_us = 0;  // while clients asked
+    uint64_t up_us = 0;  // during the load phase
     uint32_t failed_boots = 0;
-    std::pair<uint64_t, uint64_t> looked_at{0, 0};  // digest of the disk when it was last looked at
+    std::pair<uint64_t, uint64_t> looked_at{0, 0};  // the disk digest at the last inspection
   };
   struct UnderWay {
     uint32_t from = 0;
-    uint32_t life = 0;  // of the sender
+    uint32_t life = 0;  // of the sending process
     uint32_t connection = 0;
     PeerBytes message;
   };
 
-  // `scenario` outlives the state and its copies.
+  // `scenario` must outlive the state and its copies.
   WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink);
 
   const Scenario& scenario_;
   Chooser chooser_;
   Trace trace_;
   Findings findings_;
-  std::shared_ptr<const Catalogue> catalogue_;  // never changed: copies share it
+  std::shared_ptr<const Catalogue> catalogue_;  // immutable, so copies share it
   Workload workload_;
   UserWorkload users_;
   UserOracle user_oracle_;
@@ -77,25 +77,25 @@ struct WorldState {
   const bool odd_knobs_;
   Box<Oracles> oracles_;
   std::vector<SimClient> clients_;
-  std::vector<uint64_t> last_reply_us_;  // answers of one connection keep their order
+  std::vector<uint64_t> last_reply_us_;  // by client; keeps each connection in order
   Pool<std::string> replies_;
   Pool<UnderWay> under_way_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kForm;
-  std::string waits_for_;    // why the next part has not begun
-  std::string unconverged_;  // and why owners differ, when the disks were these
+  std::string waits_for_;  // why the next phase has not started
+  std::string unconverged_;  // the cached result for unconverged_disks_
   std::vector<std::pair<uint64_t, uint64_t>> unconverged_disks_;
   uint64_t settle_us_max_ = 0;
   uint64_t phase_since_us_ = 0;
-  uint64_t form_faults_until_us_ = 0;  // while the cluster forms
+  uint64_t form_faults_until_us_ = 0;  // the end of faults in the kForm phase
   uint64_t last_call_ = 0;
-  int64_t highest_lead_ms_ = INT64_MIN;  // no process began further ahead of the true time
-  uint64_t restless_us_ = 0;             // when the cluster was last seen changing
+  int64_t highest_lead_ms_ = INT64_MIN;  // the maximum lead over true time at a boot or crash
+  uint64_t restless_us_ = 0;  // when the membership was last seen changing
   uint64_t unwell_us_ = 0;               // when some node was last seen down, stalled or cut off
-  uint64_t misjudged_us_ = 0;            // when some node may last have been taken for silent
-  uint64_t asked_others_us_ = 0;         // when some node may last have preferred another to itself
+  uint64_t misjudged_us_ = 0;  // when a node may last have been falsely suspected
+  uint64_t asked_others_us_ = 0;  // when a node may last have preferred a remote replica
   uint64_t disk_changed_us_ = 0;
-  uint64_t quiet_from_us_ = 0;  // faults over: what was under way has arrived by then
+  uint64_t quiet_from_us_ = 0;  // when the delays caused by faults have all ended
   bool buffered_ = false;
   bool node_lost_ = false;
 };

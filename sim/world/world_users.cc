@@ -1,4 +1,4 @@
-// Operators change users during the load: several changes at once, each through any node.
+// Simulated operators change users during the load: several changes at once, each through any node.
 #include <algorithm>
 #include <string>
 
@@ -38,7 +38,7 @@ void World::change_users() {
   }
 }
 
-// Judged at the moment of the answer: a little later every shard would have caught up anyway.
+// Checked immediately, because a little later every shard would have caught up anyway.
 void World::user_change_answered(uint32_t node, const ClusterChangeReply& reply) {
   note_operator(absl::StrCat("user change ", reply.request - kFirstUserRequest, ": ",
                              reply.error ? reply.error->message : "ok"));
