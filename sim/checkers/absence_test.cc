@@ -1,5 +1,5 @@
-// Where W+R > N, what a client was told is gone is gone for every read that follows, also what its
-// owner had removed before, for somebody who was never answered.
+// With W+R > N, an acknowledged removal is visible to every later read. This includes data that the
+// owner had already removed for an earlier request that was never acknowledged.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -31,7 +31,7 @@ ClientRequest deletion_in(const char* bucket) {
   return request;
 }
 
-// Three nodes whose reads and writes meet.
+// Three nodes with overlapping read and write quorums.
 struct Strict {
   Strict() {
     lab.options.default_write_quorum = lab.options.default_read_quorum = 2;
@@ -45,14 +45,14 @@ struct Strict {
     REQUIRE(reply->kind == Kind::kOk);
   }
 
-  // The first node does it, and nobody else hears of it: it is not answered.
+  // Executes the request on node 0 but drops its replication messages, so it gets no response.
   void done_unheard(ClientRequest request) {
     lab.lose_data_of(0);
     REQUIRE(lab.ask(0, std::move(request)) == nullptr);
     lab.loses = nullptr;
   }
 
-  // As the other two nodes show it, without a word of the first.
+  // Reads from the other two nodes only, by dropping all messages from node 0.
   const ClientReply* read_elsewhere(ClientRequest request) {
     lab.loses = [&](const pb::PeerMessage& message) {
       return message.from_node() == lab.number(0);
@@ -65,7 +65,7 @@ struct Strict {
 
 }  // namespace
 
-TEST_CASE("absence: a removal holds for what its owner had removed before") {
+TEST_CASE("absence: an acknowledged removal covers elements that its owner had already removed") {
   for (const bool deletes : {false, true}) {
     Strict cluster;
     cluster.done(0, request_of(Operation::kSetAdd, {"a", "b"}));
@@ -79,7 +79,7 @@ TEST_CASE("absence: a removal holds for what its owner had removed before") {
   }
 }
 
-TEST_CASE("absence: a deletion holds for a share of a counter that its owner had reset before") {
+TEST_CASE("absence: an acknowledged delete covers a counter share that its owner had already reset") {
   Strict cluster;
   cluster.done(0, request_of(Operation::kCounterIncrement));
   cluster.done(1, request_of(Operation::kCounterIncrement));
@@ -93,8 +93,8 @@ TEST_CASE("absence: a deletion holds for a share of a counter that its owner had
   CHECK(value->kind == Kind::kNotFound);
 }
 
-// More than one batch removes.
-TEST_CASE("absence: a deletion in steps holds for each of them") {
+// The set is too large to be removed in one batch.
+TEST_CASE("absence: an acknowledged delete covers all of its batches") {
   Strict cluster;
   for (const char* first : {"a", "b"}) {
     std::vector<std::string> elements;

@@ -18,7 +18,7 @@ const User* user_in(const Configuration& configuration, UserId id) {
   return nullptr;
 }
 
-// The rights that the user has on this bucket or on the whole cluster, a bit each.
+// Returns the bit mask of the user's rights on `bucket`, including cluster-wide rights.
 uint32_t rights_on(const User& user, const std::string& bucket) {
   std::set<std::string> patterns = {"", bucket};
   for (size_t size = 0; size <= bucket.size(); ++size)
@@ -85,13 +85,13 @@ void AccessOracle::answered(const ClientReply& reply, Findings& findings) const 
   };
   const Property refusal = deleted ? Property::kDeletedUserRefused : Property::kOnlyAllowedServed;
   findings.evaluated(refusal, !ever);
-  // Any other error could tell whether the bucket exists.
-  if (!ever && !refused) return violated(refusal, "was not refused as forbidden");
+  // Any other error could reveal whether the bucket exists.
+  if (!ever && !refused) return violated(refusal, "was not rejected as forbidden");
   findings.evaluated(Property::kAllowedNotRefused, always);
-  if (always && refused) return violated(Property::kAllowedNotRefused, "was refused as forbidden");
+  if (always && refused) return violated(Property::kAllowedNotRefused, "was rejected as forbidden");
   if (operation_ != Operation::kListBuckets || reply.kind != ClientReply::Kind::kBuckets) return;
   if (std::none_of(used_.begin(), used_.end(), [&](const auto& one) { return lists(*one, reply); }))
-    violated(Property::kOnlyAllowedServed, "lists other buckets than the user's");
+    violated(Property::kOnlyAllowedServed, "did not list exactly the buckets on which the user has a right");
 }
 
 }  // namespace vordb::sim

@@ -1,7 +1,7 @@
-// Judges the answers to users by the configurations that their shard used from a request's arrival
-// to its answer (C31). It reads the grants itself and knows the right of each operation itself, so
-// that it shares no mistake with the node. That a refused write has no effect is judged by the
-// oracles of the data.
+// Checks authorization (C31): the response to a request must be consistent with the configurations
+// that its shard used between arrival and response. The oracle evaluates grants and required rights
+// with its own code, so that it cannot share a bug with the node. The data oracles check that a
+// rejected write has no effect.
 #pragma once
 
 #include <memory>
@@ -14,12 +14,12 @@
 
 namespace vordb::sim {
 
-// Of one request.
+// One instance checks one request.
 class AccessOracle {
  public:
   AccessOracle(const ClientRequest& request, std::shared_ptr<const Configuration> at_arrival);
 
-  // The request's shard uses this configuration now.
+  // Records that the request's shard has switched to `configuration`.
   void used(std::shared_ptr<const Configuration> configuration);
   void answered(const ClientReply& reply, Findings& findings) const;
 

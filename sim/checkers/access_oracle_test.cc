@@ -10,8 +10,8 @@ const ClientReply kServed;
 const ClientReply kForbidden =
     ClientReply::failed({ErrorCode::kForbidden, Outcome::kRejected, "", ""});
 
-// The property that this answer about `cart` violates. `grants`: the user's one grant in each
-// configuration that the shard used meanwhile; empty: the user is deleted.
+// Returns the property that this response for bucket `cart` violates, or "". `grants` has the
+// user's single grant in each configuration used during the request; "" means the user is deleted.
 std::string verdict(Operation operation, const std::vector<std::string>& grants,
                     const ClientReply& reply) {
   ClientRequest request;
@@ -32,7 +32,7 @@ std::string verdict(Operation operation, const std::vector<std::string>& grants,
   return findings.clean() ? "" : to_string(findings.violations()[0].property);
 }
 
-TEST_CASE("access oracle: an answer needs a configuration that explains it") {
+TEST_CASE("access oracle: a response must be consistent with one of the configurations used") {
   CHECK(verdict(Operation::kGet, {"read:ca*"}, kServed) == "");
   CHECK(verdict(Operation::kGet, {"read:ca"}, kServed) == "only_allowed_served");
   CHECK(verdict(Operation::kPut, {"read:*"}, kServed) == "only_allowed_served");
@@ -42,7 +42,7 @@ TEST_CASE("access oracle: an answer needs a configuration that explains it") {
   CHECK(verdict(Operation::kGet, {"read:cart", ""}, kForbidden) == "");
 }
 
-TEST_CASE("access oracle: neither an error nor a list tells of another user's bucket") {
+TEST_CASE("access oracle: neither an error nor a listing reveals another user's bucket") {
   const ClientReply absent =
       ClientReply::failed({ErrorCode::kBucketNotFound, Outcome::kRejected, "", ""});
   CHECK(verdict(Operation::kGet, {"read:other"}, absent) == "only_allowed_served");

@@ -1,5 +1,5 @@
-// The audit: at the end of a run, when every effect has arrived everywhere, each key is read
-// through every node, and all give the same answer.
+// Checks the final audit: once all writes have propagated at the end of a run, each key is read
+// through every node, and all nodes must return the same result.
 #pragma once
 
 #include <optional>
@@ -16,11 +16,11 @@ class AuditOracle {
   explicit AuditOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  // A read of a whole key.
+  // `call` must be a read of a whole key.
   void answered(const Call& call, const ClientReply& reply);
 
  private:
-  struct First {  // what the first node said
+  struct First {  // the first result for a key
     std::string shown;
     uint32_t node;
     bool found;

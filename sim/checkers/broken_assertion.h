@@ -1,5 +1,5 @@
-// A broken assertion of the code under test, as an exception that ends its run: so it is told,
-// replayed and shrunk as any other violation, and costs no process.
+// Turns a failed assertion in the code under test into an exception that ends the run. The failure
+// is then reported, replayed and shrunk like any other violation, and the process survives.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@ struct BrokenAssertion {
   std::string text;
 };
 
-// While one is there, broken assertions are thrown.
+// While an instance exists, failed assertions throw AssertionFailure.
 class ThrownAssertions {
  public:
   ThrownAssertions()

@@ -1,4 +1,4 @@
-// An assertion that breaks in the middle of a run is a violation of that run.
+// An assertion that fails during a run is reported as a violation of that run.
 #include "sim/checkers/broken_assertion.h"
 
 #include <doctest/doctest.h>
@@ -9,12 +9,12 @@
 namespace vordb::sim::broken_assertion_test {
 namespace {
 
-// Stands for code under test that is wrong from some event on.
+// Simulates buggy code by failing an assertion after a given number of events.
 class BreaksAt : public TraceListener {
  public:
   explicit BreaksAt(uint64_t event) : left_(event) {}
   void event(const Event&, uint64_t) override {}
-  void brought(std::string_view) override { VORDB_ASSERT(--left_ > 0, "it lasts"); }
+  void brought(std::string_view) override { VORDB_ASSERT(--left_ > 0, "injected failure"); }
   void passage(const Passage&) override {}
   void note(const Voice&, std::string_view, uint64_t) override {}
   void changed(const Voice&, std::string_view, std::vector<StateChange>) override {}
@@ -23,7 +23,7 @@ class BreaksAt : public TraceListener {
   uint64_t left_;
 };
 
-TEST_CASE("a broken assertion ends its run with a violation, and nothing else") {
+TEST_CASE("a failed assertion ends its run with a violation and has no other effect") {
   const Scenario scenario = short_scenario("one-node-crashes");
   World world(scenario, 1);
   BreaksAt listener(500);
@@ -35,9 +35,9 @@ TEST_CASE("a broken assertion ends its run with a violation, and nothing else") 
   CHECK(first.property == Property::kAssertionsHold);
   CHECK(first.step == result.events);
   CHECK(first.text.starts_with("broken_assertion_test.cc:"));
-  CHECK(first.text.ends_with(": it lasts (--left_ > 0)"));
+  CHECK(first.text.ends_with(": injected failure (--left_ > 0)"));
 
-  // The next run in this process is none the worse, and outside of runs assertions abort as ever.
+  // The next run in this process is unaffected, and outside of runs assertions still abort.
   World next(scenario, 1);
   next.start();
   for (int i = 0; i < 1000; ++i) CHECK(next.advance());

@@ -20,7 +20,8 @@ void BucketOracle::began(const Call& call) {
     buckets_[call.bucket].began(call.id, false, call.span.begin);
 }
 
-// A node in a cluster speaks of the buckets that it has heard of, which may be earlier ones.
+// In a cluster, a node may respond from a stale bucket table, so the span starts at the last step
+// up to which all changes have propagated.
 Span BucketOracle::told_of(const Call& call) const {
   if (context_->alone()) return call.span;
   return {std::min(call.span.begin, context_->table_known), call.span.end};
@@ -37,14 +38,14 @@ void BucketOracle::answered(const Call& call, const ClientReply& reply) {
   switch (call.operation) {
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket: {
-      // It found the opposite of what it leaves.
+      // A successful delete implies that the bucket existed, and a create that it did not.
       const bool found = call.operation == Operation::kDeleteBucket;
       context_->findings->evaluated(Property::kBucketPresence, presence.last_known(found));
       if (!presence.explains(found, call.span))
         context_->findings->violated(
             Property::kBucketPresence,
             "bucket " + std::to_string(call.bucket) + ": call " + std::to_string(call.id) +
-                (found ? " deleted what was not there" : " created what was there"));
+                (found ? " succeeded in deleting it, but it did not exist" : " succeeded in creating it, but it already existed"));
       presence.acknowledged(call.id, call.span);
       dropped_[call.bucket] = dropped_[call.bucket] || found;
       break;
@@ -59,12 +60,12 @@ void BucketOracle::answered(const Call& call, const ClientReply& reply) {
             std::find_if(reply.buckets.begin(), reply.buckets.end(),
                          [&](const BucketConfig& c) { return c.name == config.name; });
         if (context_->catalogue.bucket(bucket).is_default) continue;
-        // What a user's list leaves out is judged by access_oracle.h.
+        // AccessOracle checks which buckets are hidden from a user.
         if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
         if (found != reply.buckets.end() && !(*found == config))
           context_->findings->violated(Property::kBucketPresence,
-                                       "bucket " + config.name + " is listed with other settings");
+                                       "bucket " + config.name + " is listed with the wrong settings");
       }
       break;
     default:
@@ -88,7 +89,7 @@ void BucketOracle::seen(const Call& call, bool present) {
   if (plan.is_default) {
     if (!present)
       context_->findings->violated(Property::kBucketPresence,
-                                   "default bucket " + plan.config.name + " is not there");
+                                   "default bucket " + plan.config.name + " is missing");
     return;
   }
   if (plan.churns && !call.is_mutation())
@@ -97,23 +98,23 @@ void BucketOracle::seen(const Call& call, bool present) {
 }
 
 void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
-  // Its client had hung up, and what it may have seen is forgotten.
+  // The client has abandoned the call, and the history needed to check it may be pruned.
   if (call.span.begin < context_->horizon) return;
   Presence& presence = buckets_[bucket];
   forget(presence);
   context_->findings->evaluated(Property::kBucketPresence, presence.last_known(present));
   if (context_->alone()) {
-    // The shards of a node learn of a change one after the other, all of them before it is
-    // answered: until then one may show it and another, later, not.
+    // The shards of a node apply a change one after another, and all do so before the response.
+    // Until then, one shard may expose the change while another still does not.
     const bool everywhere = changes_table(call.operation) || !presence.undecided();
     if (everywhere ? presence.observe(present, call.span) : presence.explains(present, call.span))
       return;
   } else if (presence.explains(present, told_of(call))) {
-    return;  // which is no evidence of what is there now
+    return;  // a possibly stale observation is not recorded as evidence
   }
   context_->findings->violated(Property::kBucketPresence,
                                "bucket " + context_->catalogue.bucket(bucket).config.name + " is " +
-                                   (present ? "there" : "missing") + " for call " +
+                                   (present ? "present" : "missing") + " for call " +
                                    std::to_string(call.id) + " (" + to_string(call.operation) +
                                    ") by client " + std::to_string(call.client));
 }

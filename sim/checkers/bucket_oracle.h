@@ -1,12 +1,12 @@
-// Buckets: one is there from its creation to its deletion, for every kind of call; and the calls
-// that change a churning bucket drop all of its data.
+// Checks that every kind of call finds a bucket from its creation until its deletion, and at no
+// other time.
 //
-// A change that is not answered yet may show in one call and not in a later one; from its answer
-// on, and from that of a change that is refused for it, it shows in all of them.
+// While a creation or deletion is in flight, one call may observe it and a later call may not. It
+// must be visible to all calls once it is acknowledged, or once another change is rejected because
+// of it.
 //
-// In a cluster creations and deletions take effect in one order, but a node may not have heard of
-// the newest ones: what it says may be as old as the last ten seconds in which nothing kept it from
-// hearing.
+// In a cluster, bucket changes are totally ordered, but a node may lag behind. A change must be
+// visible at all nodes only after ten consecutive seconds without faults.
 #pragma once
 
 #include <deque>
@@ -28,15 +28,15 @@ class BucketOracle {
   void refused(const Call& call, ErrorCode code);
   void lost_sight(const Call& call, Step end);
 
-  // A call on data was served, so its bucket was there; or was told that it was not.
+  // Checks that a data operation may have found its bucket to be present or absent.
   void seen(const Call& call, bool present);
 
-  // Its bucket may have been another one for a part of the call, deleted and created again.
+  // Whether the call's bucket may have been deleted and recreated during the call.
   bool may_have_changed(const Call& call) const;
 
-  // See Oracles.
+  // See Oracles::on_tick().
   void time_passed(Step step, uint64_t now_us, bool calm);
-  // Every node knows, at step `now`, what changed before `known`.
+  // Records at step `now` that all bucket changes before step `known` have reached every node.
   void known_until(Step known, Step now);
 
  private:
@@ -52,7 +52,7 @@ class BucketOracle {
   Bound<OracleContext> context_;
   std::vector<Presence> buckets_;
   std::vector<bool> dropped_;  // the bucket was deleted at least once
-  std::deque<Mark> calm_;      // moments since which everyone could hear everyone
+  std::deque<Mark> calm_;  // ticks of the current fault-free period
 };
 
 }  // namespace vordb::sim

@@ -1,4 +1,4 @@
-// What a node alone may show of a bucket's change while nobody was answered yet, and after.
+// Tests the visibility of a bucket change before and after it is acknowledged.
 #include <doctest/doctest.h>
 
 #include "sim/checkers/oracle_history.h"
@@ -16,7 +16,7 @@ void put(History& h, bool served) {
   }
 }
 
-TEST_CASE("oracles: a bucket's change shows here and there until it is answered, then everywhere") {
+TEST_CASE("oracles: a bucket change may be partly visible until it is acknowledged") {
   History h(kAlone);
   const Call create = h.open(h.begin(Operation::kCreateBucket, kChurn, 0));
   put(h, true);
@@ -29,7 +29,7 @@ TEST_CASE("oracles: a bucket's change shows here and there until it is answered,
   CHECK(h.finds(Property::kBucketPresence));
 }
 
-TEST_CASE("oracles: what a refused change of a bucket shows is there for everybody") {
+TEST_CASE("oracles: a bucket that caused a create to be rejected is visible to all calls") {
   History h(kAlone);
   h.open(h.begin(Operation::kCreateBucket, kChurn, 0));
   put(h, false);
@@ -40,13 +40,13 @@ TEST_CASE("oracles: what a refused change of a bucket shows is there for everybo
   CHECK(h.finds(Property::kBucketPresence));
 }
 
-TEST_CASE("oracles: an answer after its client has hung up says nothing of a bucket") {
+TEST_CASE("oracles: the response to an abandoned call is not evidence that a bucket exists") {
   for (const bool hung_up : {false, true}) {
     History h(kAlone);
     h.ok(Operation::kCreateBucket, kChurn, 0);
     const Call call = h.open(h.begin(Operation::kPut, kChurn, 0));
     h.ok(Operation::kDeleteBucket, kChurn, 0);
-    // Nobody waits for it any more.
+    // The client abandons the call.
     if (hung_up) h.oracles_.forget_before(++h.step_);
     for (int i = 0; i < 100; ++i) put(h, false);
     h.end(call, {});
@@ -56,7 +56,7 @@ TEST_CASE("oracles: an answer after its client has hung up says nothing of a buc
   }
 }
 
-TEST_CASE("oracles: what a deletion of its bucket overtakes may be unknown, but not rejected") {
+TEST_CASE("oracles: a call that races with a bucket drop may be unknown, but not rejected") {
   for (const uint32_t bucket : {kChurn, kLww}) {
     for (const Outcome outcome : {Outcome::kUnknown, Outcome::kRejected}) {
       History h(kAlone);
@@ -68,7 +68,7 @@ TEST_CASE("oracles: what a deletion of its bucket overtakes may be unknown, but 
   }
 }
 
-TEST_CASE("oracles: a key may be listed twice only where a node may not know its new bucket yet") {
+TEST_CASE("oracles: a key may be listed twice only while a recreated bucket is propagating") {
   enum class Again { kLongBefore, kJustBefore, kMeanwhile };
   for (const Again again : {Again::kLongBefore, Again::kJustBefore, Again::kMeanwhile}) {
     History h;

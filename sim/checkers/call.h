@@ -1,6 +1,5 @@
-// One logical request of a simulated client, with all its attempts, and when it began and ended.
-// Oracles judge calls; they never look inside the node. Order between calls is by step: the number
-// of events handled so far.
+// A Call is one logical request of a simulated client, including all its retries, with the steps at
+// which it began and ended. The oracles check calls and never inspect a node.
 #pragma once
 
 #include <cstdint>
@@ -13,24 +12,23 @@
 
 namespace vordb::sim {
 
-// A point of the run's total order: how many events came before it.
+// A position in the total order of a run: the number of events handled so far.
 using Step = uint64_t;
 inline constexpr Step kNever = UINT64_MAX;
 
-// From the request's first sending to its answer, both included.
+// The steps from the first attempt of a request to its response, inclusive.
 struct Span {
   Step begin = 0;
   Step end = kNever;
 };
 
-// What the nodes' hybrid clocks may have shown during a call, in milliseconds: none below `low`,
-// none above `high`.
+// Inclusive bounds on the HLC time of all nodes during a call, in milliseconds.
 struct NowBounds {
   uint64_t low_ms = 0;
   uint64_t high_ms = UINT64_MAX;
 };
 
-// Whether it makes or drops a bucket.
+// Whether the operation creates or deletes a bucket.
 bool changes_table(Operation operation);
 
 struct Promise;  // sim/checkers/promise.h
@@ -39,40 +37,40 @@ struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run
   uint32_t client = 0;
   UserId user = kAdminUser;
-  uint32_t node = 0;    // whom the newest attempt was sent to
-  bool pinned = false;  // asked of `node` and of no other
-  bool audits = false;  // a read at the end of a run, when every effect has arrived everywhere
+  uint32_t node = 0;  // target of the latest attempt
+  bool pinned = false;  // must be sent to `node` only
+  bool audits = false;  // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
-  uint32_t bucket = 0;             // its index in the workload's catalogue
-  uint32_t key = 0;                // its index in the bucket
-  std::vector<uint32_t> elements;  // indices in the key
+  uint32_t bucket = 0;  // index in the catalogue
+  uint32_t key = 0;  // index in the bucket
+  std::vector<uint32_t> elements;  // indices in the set
   uint64_t amount = 1;
   uint32_t limit = 0;
   std::optional<std::string> after;
-  std::string context;          // the token given back, or empty
+  std::string context;  // causal token sent with the call, or empty
   bool forged = false;          // the client has modified `context`
-  Span context_origin;          // when the call that brought `context` ran
-  bool context_of_all = false;  // that call was a read of the whole key
-  // And the elements of the set that it showed, ascending; null: it was none of a whole set.
+  Span context_origin;  // span of the call that returned `context`
+  bool context_of_all = false;  // that call read the whole key
+  // The elements that call returned, in ascending order. Null unless it read a whole set.
   std::shared_ptr<const std::vector<uint32_t>> context_shows;
-  std::shared_ptr<const Promise> promise;  // what `context` promises; null: nothing is known
+  std::shared_ptr<const Promise> promise;  // implied by `context`; may be null
   std::string request_token;
   uint32_t w = 0;
   uint32_t r = 0;
   uint32_t attempts = 0;
   bool crossed_crash = false;  // a node crashed between two attempts
-  bool carried_out = false;    // without an answer: the oracles know that it waits nowhere any more
+  bool carried_out = false;  // got no response, but is no longer queued anywhere
   Span span;
-  NowBounds now;  // `low_ms` as the call begins, `high_ms` as it ends
+  NowBounds now;  // `low_ms` at the start of the call, `high_ms` at its end
 
   bool is_mutation() const { return mutates(operation); }
 };
 
-// For reports: which call of whom, on what.
+// Identifies the call, its client and its key in violation messages.
 std::string name_of(const Call& call);
-// An element as reports name it: visible though its name may be empty.
+// Returns the element's name, or '' for the empty element.
 std::string shown(const std::string& element);
-// What an answer shows of a key.
+// Formats the result of a read. Empty for other replies.
 std::string text_of(const ClientReply& reply);
 
 }  // namespace vordb::sim

@@ -4,7 +4,7 @@ namespace vordb::sim {
 
 namespace {
 
-// `letter` and six digits: names of one kind sort as their indices.
+// Returns `prefix` followed by six digits, so that names sort in the order of their indices.
 std::string numbered(char letter, uint32_t index) {
   std::string name(7, '0');
   name[0] = letter;
@@ -31,7 +31,7 @@ uint64_t mix(uint64_t word) {
 }  // namespace
 
 std::string Catalogue::key_name(uint32_t key) { return numbered('k', key); }
-// The first is the empty one, which is an element like any other.
+// Element 0 is the empty string, which is a valid element.
 std::string Catalogue::element_name(uint32_t element) {
   return element == 0 ? std::string() : numbered('e', element);
 }

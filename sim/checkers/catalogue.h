@@ -1,6 +1,6 @@
-// The buckets, keys, elements and values that a workload uses, by index. Names sort as their
-// indices do; a value tells which call wrote it, and every byte of it follows from that call, so
-// that no damage goes unseen.
+// Maps indices to the buckets, keys, set elements and values of a workload. Names sort in the order
+// of their indices. A value identifies the call that wrote it, and all its bytes are derived from
+// that call, so corruption is detectable.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,10 @@ namespace vordb::sim {
 struct BucketPlan {
   BucketConfig config;
   uint32_t keys = 1;
-  uint32_t elements = 1;         // of a set: how many different ones are used
-  uint32_t value_bytes_max = 0;  // of a register, above the value's own head
-  bool is_default = false;       // one of the three that every node has
-  bool churns = false;           // deleted and created anew during the run
+  uint32_t elements = 1;  // sets: number of distinct elements
+  uint32_t value_bytes_max = 0;  // registers: maximum size after the header
+  bool is_default = false;  // one of the three built-in buckets
+  bool churns = false;  // deleted and recreated during the run
   bool huge = false;             // a set that is read in pages
   bool open_loop = false;        // used only by the open-loop load
   VORDB_FIELDS(BucketPlan, config, keys, elements, value_bytes_max, is_default, churns, huge,
@@ -37,12 +37,12 @@ class Catalogue {
   static std::string key_name(uint32_t key);
   static std::string element_name(uint32_t element);
 
-  // The index, or nothing when it is no name of ours.
+  // Returns nullopt if `name` is not a generated name.
   static std::optional<uint32_t> key_index(std::string_view name);
   static std::optional<uint32_t> element_index(std::string_view name);
 
-  // The value that call `id` puts under this key, and the call that wrote `value` if it is such a
-  // value, unharmed.
+  // value_of() returns the value that call `id` writes to this key. writer_of() is its inverse, and
+  // returns nullopt if `value` is corrupt or belongs to another key.
   std::string value_of(uint32_t bucket, uint32_t key, uint64_t id) const;
   std::optional<uint64_t> writer_of(uint32_t bucket, uint32_t key, std::string_view value) const;
 

@@ -14,7 +14,7 @@ void ConfigurationOracle::used(uint32_t machine, uint64_t before,
       first_.try_emplace({configuration.cluster_hash(), configuration.epoch}, own);
   findings_->evaluated(Property::kOneConfiguration, at->second.machine != machine);
   if (at->second.checksum != own.checksum)
-    findings_->violated(Property::kOneConfiguration, who + " that is another than that of n" +
+    findings_->violated(Property::kOneConfiguration, who + " that differs from the one used by n" +
                                                          std::to_string(at->second.machine));
   if (configuration.epoch < before)
     findings_->violated(Property::kOneConfiguration,

@@ -1,5 +1,6 @@
-// One chain: whatever node uses a configuration of some epoch, it is the same one; and no node goes
-// back. What a node forgot at a crash it may take up again.
+// Checks that all nodes follow one configuration log: each epoch has exactly one configuration, and
+// a running shard never returns to an earlier epoch. After a crash, a node may apply again the
+// epochs that it had not persisted.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +16,10 @@ namespace vordb::sim {
 class ConfigurationOracle {
  public:
   explicit ConfigurationOracle(Findings& findings) : findings_(findings) {}
-  // For a copy that shall live in another world.
+  // Rebinds a copy of this object to another world.
   void attach(Findings& findings) { findings_.bind(findings); }
 
-  // A shard of the machine uses this configuration from now on, in place of one of epoch `before`.
+  // Records that a shard of `machine` has switched from epoch `previous_epoch` to `configuration`.
   void used(uint32_t machine, uint64_t before, const Configuration& configuration);
 
  private:
@@ -28,7 +29,7 @@ class ConfigurationOracle {
   };
 
   Bound<Findings> findings_;
-  // By cluster and epoch. Who is forced to go on alone is a cluster of its own.
+  // By cluster and epoch. A node that is forced to continue alone forms a new cluster.
   std::map<std::pair<uint64_t, uint64_t>, First> first_;
 };
 

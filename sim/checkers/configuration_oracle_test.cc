@@ -38,7 +38,7 @@ struct Oracle {
 
 }  // namespace
 
-TEST_CASE("configuration oracle: nodes that follow one chain, each at its own pace") {
+TEST_CASE("configuration oracle: nodes may follow one log at different rates") {
   Oracle o;
   const Configuration first = founded();
   const Configuration second = with_bucket(first, "a");
@@ -49,23 +49,23 @@ TEST_CASE("configuration oracle: nodes that follow one chain, each at its own pa
   CHECK(o.relevant() == 0);
   o.oracle.used(1, 0, first);
   o.oracle.used(1, first.epoch, third);
-  // What it had taken up and did not keep.
+  // After a crash, the node resumes from an earlier epoch.
   o.oracle.used(1, 0, second);
   CHECK(o.relevant() == 3);
   CHECK(o.clean());
 }
 
-TEST_CASE("configuration oracle: two of one epoch are seen") {
+TEST_CASE("configuration oracle: detects two configurations with the same epoch") {
   Oracle o;
   const Configuration first = founded();
   o.oracle.used(0, 0, with_bucket(first, "a"));
   o.oracle.used(1, 0, with_bucket(first, "b"));
   REQUIRE(o.findings.violations().size() == 1);
   CHECK(o.findings.violations()[0].text ==
-        "n1 uses a configuration of epoch 17 that is another than that of n0");
+        "n1 uses a configuration of epoch 17 that differs from the one used by n0");
 }
 
-TEST_CASE("configuration oracle: a step back is seen") {
+TEST_CASE("configuration oracle: detects a return to an earlier epoch") {
   Oracle o;
   const Configuration first = founded();
   const Configuration second = with_bucket(first, "a");
@@ -76,7 +76,7 @@ TEST_CASE("configuration oracle: a step back is seen") {
         "n0 uses a configuration of epoch 16 after one of epoch 17");
 }
 
-TEST_CASE("configuration oracle: who was forced to go on alone is a cluster of its own") {
+TEST_CASE("configuration oracle: a node forced to continue alone forms a separate cluster") {
   Oracle o;
   const Configuration first = founded();
   Configuration alone = with_bucket(first, "a");

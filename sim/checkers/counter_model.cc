@@ -130,7 +130,7 @@ bool CounterModel::half_reset(int64_t value, Span span) const {
   if (!met) return false;
   return std::any_of(bases_.begin(), bases_.end(), [&](const Base& base) {
     if (!usable(base, span)) return false;
-    // Of what shares its value was made up is not known.
+    // The per-replica shares of a nonzero base are unknown, so any value is accepted.
     if (base.value != 0) return true;
     Sums sums;
     for (const Add& add : adds_) {
@@ -152,7 +152,7 @@ bool CounterModel::read(int64_t value, Span span, bool by_shares) {
   return by_shares && half_reset(value, span);
 }
 
-// What all explanations have in common is so.
+// Marks as certain the increments that every explanation of the read includes.
 void CounterModel::confirm(int64_t value, Span span) {
   const auto open = [&](const Add& add) { return !add.sure && add.begin < span.end; };
   if (std::none_of(adds_.begin(), adds_.end(), open)) return;
@@ -229,7 +229,7 @@ void CounterModel::settle(int64_t value, bool exists, Span span) {
   }
   const auto before = [&](const auto& item) { return item.end <= newest; };
   const auto known = [&](const Base& base) { return base.sure || before(base); };
-  // Nothing has changed since the last base: one more would say the same.
+  // Nothing has changed since the last base, so another one would be redundant.
   if (std::all_of(adds_.begin(), adds_.end(), before) &&
       std::all_of(bases_.begin(), bases_.end(), known))
     return;
@@ -271,8 +271,8 @@ void CounterModel::forget_before(Step horizon) { horizon_ = std::max(horizon_, h
 
 void CounterModel::tidy() {
   if (size() <= tidy_above_) return;
-  // Bases that a sure later one has replaced for every read to come, and what only they could
-  // count.
+  // Drop the bases that a later certain base supersedes for all future reads, and the increments
+  // that matter only to them.
   const std::vector<Base> all = bases_;
   std::erase_if(bases_, [&](const Base& base) {
     return base.settled && std::any_of(all.begin(), all.end(), [&](const Base& other) {
@@ -282,7 +282,7 @@ void CounterModel::tidy() {
   Step first = kNever;
   for (const Base& base : bases_) first = std::min(first, base.begin);
   std::erase_if(adds_, [&](const Add& add) { return add.settled && add.end < first; });
-  // Sure increments after every base and before the horizon are part of each from now on.
+  // Fold into every base the certain increments that follow all bases and precede the horizon.
   Step last = 0;
   for (const Base& base : bases_) last = std::max(last, base.end);
   std::erase_if(adds_, [&](const Add& add) {

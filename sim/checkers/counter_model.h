@@ -1,17 +1,18 @@
-// What is known about one counter. A value read must be a base (the beginning, a delete, an expiry,
-// a value read while nothing else was under way) plus all increments that surely came between it
-// and the read, plus some subset of those that may have: concurrent ones and those of unknown
-// outcome.
+// Checks the history of one counter in a strict bucket. A value that is read must equal a base,
+// plus all increments that are certainly ordered between the base and the read, plus some subset of
+// the increments that may be: concurrent ones and those with an unknown outcome. A base is the
+// initial state, a delete, an expiry, or a value that was read while no mutation was in flight.
 //
-// A reset takes each replica's share by itself. Where several nodes answer, a read that meets one
-// may show some shares as they were before it and others after: of what may have been taken then,
-// any part may be missing.
+// A reset clears each replica's share separately. In a cluster, a concurrent read may therefore see
+// some shares before the reset and others after it, so any subset of the affected increments may be
+// missing.
 //
-// An increment that every explanation of a read counts took effect: later reads count it too,
-// though nobody has acknowledged it.
+// If every explanation of a read includes an increment, that increment took effect. Later reads
+// must include it too, even if it was never acknowledged.
 //
-// Sound; exact wherever a read meets no mutation, because such a read settles everything before it.
-// With more than kSubsetMax open increments the subset is replaced by its range.
+// The check is sound: it never rejects a valid history. It is exact for a read that overlaps no
+// mutation, because such a read fixes all earlier outcomes. With more than kSubsetMax uncertain
+// increments, only the range of their sums is checked.
 #pragma once
 
 #include <cstdint>
@@ -27,23 +28,23 @@ class CounterModel {
 
   void add_began(uint64_t call, int64_t amount, Step begin);
   void reset_began(uint64_t call, Step begin);
-  // An increment may find the counter expired and clear it first; that ends as the increment does,
-  // or is called off because nothing can have expired.
+  // An increment may find the counter expired and purge it first. The purge ends with the
+  // increment, or is cancelled if the counter cannot have expired.
   void purge_began(uint64_t call, Step begin);
   void purge_called_off(uint64_t call);
   void acknowledged(uint64_t call, Span span);
-  // It had no effect and never will. False: but a read has shown it.
+  // The call had no effect and never will. Returns false if a read has already included it.
   bool refused(uint64_t call);
-  // A reset that takes effect takes nothing that began after `end`; when that shows is open still.
+  // If the call is a reset, it clears no increment that began after `end`. Its effect may still
+  // become visible later.
   void carried_out(uint64_t call, Step end);
   void lost_sight(uint64_t call, Step end);
 
-  // The counter was emptied within `span` for a reason that no call names (expiry, a dropped
-  // bucket).
+  // The counter was certainly or possibly cleared within `span` without a call, such as by expiry.
   void vanished(Span span, bool surely);
 
-  // Whether a read of `value`, or one that found no counter, can be explained. If it can, takes
-  // note. With `by_shares` a reset may show in part.
+  // Return whether a read of `value`, or one that found no counter, is consistent with the history,
+  // and if so record it. With `allow_partial_reset`, a concurrent reset may be partly visible.
   bool read(int64_t value, Span span, bool by_shares = false);
   bool read_nothing(Span span);
 
@@ -52,9 +53,9 @@ class CounterModel {
 
   void forget_before(Step horizon);
 
-  // An acknowledged increment is the newest sure change and no reset may have followed.
+  // Whether the latest certain change left the counter present, and no reset can have followed.
   bool known_there() const;
-  // The newest sure change is a reset and no increment may have followed.
+  // Whether the latest certain change is a reset, and no increment can have followed.
   bool known_absent() const;
   bool has_unknown() const;
 
@@ -66,9 +67,9 @@ class CounterModel {
     Step begin;
     Step end;
     int64_t amount;
-    bool sure;  // it took effect
+    bool sure;  // known to have taken effect
     bool settled;
-    bool shown = false;  // a read has counted it
+    bool shown = false;  // included in a read
   };
   struct Base {
     uint64_t call;
@@ -78,14 +79,14 @@ class CounterModel {
     bool exists;
     bool sure;
     bool settled;
-    bool late = false;   // what it took is settled, when that shows is not
-    bool purge = false;  // what an increment did before it counted, if the counter had expired
+    bool late = false;  // its scope is fixed, but not when it becomes visible
+    bool purge = false;  // the implicit purge of an expired counter before an increment
   };
   struct Sums {
     __int128 fixed = 0;
     bool any_fixed = false;
     std::vector<int64_t> optional;
-    std::vector<uint64_t> calls;  // whose increments are optional, in the same order
+    std::vector<uint64_t> calls;  // the call of each element of `optional`
   };
 
   bool usable(const Base& base, Span span) const;

@@ -1,4 +1,4 @@
-// Histories of one counter, good and bad.
+// Tests CounterModel with valid and invalid histories.
 #include "sim/checkers/counter_model.h"
 
 #include <doctest/doctest.h>
@@ -32,7 +32,7 @@ TEST_CASE("counter: an acknowledged increment counts once") {
   CHECK(model.read(5, {3, 4}));
 }
 
-TEST_CASE("counter: a reset under way may show in part, where several nodes answer") {
+TEST_CASE("counter: in a cluster, a reset in flight may be partly visible") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   add(model, 2, 7, {3, 4});
@@ -50,7 +50,7 @@ TEST_CASE("counter: a reset under way may show in part, where several nodes answ
   CHECK(explained(100, {11, 12}, true));
 }
 
-TEST_CASE("counter: an increment under way counts or does not, and a read settles nothing of it") {
+TEST_CASE("counter: an increment in flight counts at most once, and a read may omit it") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.add_began(2, 7, 3);
@@ -59,7 +59,7 @@ TEST_CASE("counter: an increment under way counts or does not, and a read settle
   CHECK_FALSE(model.read(19, {8, 9}));
 }
 
-TEST_CASE("counter: what a read has shown later reads show too, though nobody acknowledged it") {
+TEST_CASE("counter: an unacknowledged increment stays visible once it was read") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.add_began(2, 7, 3);
@@ -77,7 +77,7 @@ TEST_CASE("counter: what a read has shown later reads show too, though nobody ac
   CHECK_FALSE(CounterModel(model).read(7, {12, 13}));
 }
 
-TEST_CASE("counter: a read that two subsets explain shows neither") {
+TEST_CASE("counter: a read that two subsets explain confirms neither") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.add_began(2, 7, 3);
@@ -91,7 +91,7 @@ TEST_CASE("counter: a read that two subsets explain shows neither") {
   CHECK(CounterModel(model).read_nothing({12, 13}));
 }
 
-TEST_CASE("counter: of unknown increments some subset counts, and a quiet read fixes it") {
+TEST_CASE("counter: any subset of unknown increments may count, until a quiescent read fixes it") {
   CounterModel model;
   add(model, 1, 100, {1, 2});
   for (uint64_t call = 2; call <= 4; ++call) {
@@ -106,7 +106,7 @@ TEST_CASE("counter: of unknown increments some subset counts, and a quiet read f
   CHECK(model.read(120, {8, 9}));
 }
 
-TEST_CASE("counter: decrements count against") {
+TEST_CASE("counter: decrements are subtracted") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   add(model, 2, -8, {3, 4});
@@ -114,7 +114,7 @@ TEST_CASE("counter: decrements count against") {
   CHECK(model.read(-3, {5, 6}));
 }
 
-TEST_CASE("counter: a counter back at nought still exists") {
+TEST_CASE("counter: a counter that returns to zero still exists") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   add(model, 2, -5, {3, 4});
@@ -122,7 +122,7 @@ TEST_CASE("counter: a counter back at nought still exists") {
   CHECK(model.read(0, {5, 6}));
 }
 
-TEST_CASE("counter: what a delete observed does not come back") {
+TEST_CASE("counter: increments that a delete observed do not reappear") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   reset(model, 2, {3, 4});
@@ -134,7 +134,7 @@ TEST_CASE("counter: what a delete observed does not come back") {
   CHECK(model.read(3, {9, 10}));
 }
 
-TEST_CASE("counter: an increment concurrent with a delete survives it or not") {
+TEST_CASE("counter: an increment concurrent with a delete may or may not survive") {
   for (const int64_t seen : {0, 7}) {
     CounterModel model;
     add(model, 1, 5, {1, 2});
@@ -152,7 +152,7 @@ TEST_CASE("counter: an increment concurrent with a delete survives it or not") {
   }
 }
 
-TEST_CASE("counter: a delete of unknown outcome happened or did not") {
+TEST_CASE("counter: a delete with an unknown outcome may or may not take effect") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.reset_began(2, 3);
@@ -162,7 +162,7 @@ TEST_CASE("counter: a delete of unknown outcome happened or did not") {
   CHECK_FALSE(model.read(5, {7, 8}));
 }
 
-TEST_CASE("counter: expired values stay away") {
+TEST_CASE("counter: expired values do not reappear") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.vanished({3, 4}, true);
@@ -172,15 +172,15 @@ TEST_CASE("counter: expired values stay away") {
   CHECK(model.read(1, {9, 10}));
 }
 
-// As that of a call which was sent behind another, and whose answer is the next event.
-TEST_CASE("counter: an expiry explains an absence also within a span of one event") {
+// A pipelined call has such a span if its response is the next event.
+TEST_CASE("counter: an expiry explains an absence even within a single-step span") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.vanished({5, 5}, false);
   CHECK(model.read_nothing({5, 5}));
 }
 
-TEST_CASE("counter: an increment of unknown outcome may have cleared what had expired") {
+TEST_CASE("counter: an increment with an unknown outcome may have purged an expired counter") {
   for (const bool called_off : {false, true}) {
     CounterModel model;
     add(model, 1, 100, {1, 2});
@@ -194,7 +194,7 @@ TEST_CASE("counter: an increment of unknown outcome may have cleared what had ex
   }
 }
 
-TEST_CASE("counter: a refused increment leaves nothing") {
+TEST_CASE("counter: a rejected increment has no effect") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.add_began(2, 9, 3);
@@ -202,7 +202,7 @@ TEST_CASE("counter: a refused increment leaves nothing") {
   CHECK_FALSE(CounterModel(model).read(14, {4, 5}));
 }
 
-TEST_CASE("counter: a listing names what is there") {
+TEST_CASE("counter: a listing includes exactly the existing counters") {
   CounterModel model;
   CHECK_FALSE(model.may_be_there({1, 2}));
   add(model, 1, 5, {3, 4});
@@ -210,7 +210,8 @@ TEST_CASE("counter: a listing names what is there") {
   CHECK_FALSE(model.may_be_absent({5, 6}));
 }
 
-// Plays random calls against a real counter. `lie`: every tenth increment counts twice.
+// Runs random calls against a reference counter and returns whether the model accepts them. If
+// `faulty`, about every tenth increment is applied twice.
 bool play(uint64_t seed, bool lie, size_t& largest) {
   Chooser chooser(seed);
   CounterModel model;
@@ -264,8 +265,7 @@ bool play(uint64_t seed, bool lie, size_t& largest) {
 }
 
 TEST_CASE(
-    "counter: 2,000 histories of a real counter are never refused, of one that counts twice nearly "
-    "always") {
+    "counter: accepts 2,000 correct histories and rejects most that double-count") {
   size_t largest = 0;
   int caught = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {

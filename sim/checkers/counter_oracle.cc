@@ -42,7 +42,7 @@ void CounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   if (!key.deadline.perhaps_found_expired(call.id, call.now)) key.model.purge_called_off(call.id);
   if (const auto gone = key.deadline.mutation_ended(call.id)) key.model.vanished(*gone, true);
   key.model.acknowledged(call.id, call.span);
-  // Whether a delete of what is not there renews the deadline is left open.
+  // It is unspecified whether deleting an absent counter renews the deadline.
   if (call.operation == Operation::kDelete) {
     key.deadline.perhaps_renewed(call.span.end, reply.timestamp_ms + ttl + 1);
   } else {
@@ -70,7 +70,7 @@ void CounterOracle::read(const Call& call, const ClientReply& reply) {
         key.deadline.surely_expired(call.now) && key.deadline.last_end() < call.span.begin;
     findings.evaluated(Property::kCounterExpiredHidden, expired);
     if (expired && found) {
-      findings.violated(Property::kCounterExpiredHidden, name + " is shown after it expired");
+      findings.violated(Property::kCounterExpiredHidden, name + " was returned after it expired");
       return;
     }
     if (!found && key.deadline.perhaps_expired(call.now)) {
@@ -88,8 +88,8 @@ void CounterOracle::read(const Call& call, const ClientReply& reply) {
                             : after_crash  ? Property::kCounterAckedSurvives
                                            : Property::kCounterExplained;
   findings.violated(property,
-                    name + (found ? " shows " + std::to_string(reply.counter) : " found nothing") +
-                        ", which no order of the calls explains");
+                    name + (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
+                        ", which is inconsistent with every order of the calls");
 }
 
 void CounterOracle::refused(const Call& call) {
@@ -98,8 +98,8 @@ void CounterOracle::refused(const Call& call) {
   key.deadline.mutation_ended(call.id);
   if (!key.model.refused(call.id))
     context_->findings->violated(Property::kCounterExplained,
-                                 "counter: " + name_of(call) + " was refused, but it was counted");
-  // It may have begun to clear what had expired.
+                                 "counter: " + name_of(call) + " was rejected, but a read included its increment");
+  // The call may have started to purge an expired counter.
   if (ttl_ms(call) > 0 && key.deadline.perhaps_expired(call.now))
     key.model.vanished(call.span, false);
 }

@@ -1,5 +1,5 @@
-// Counters: a value is what was acknowledged, plus some of what may have been, since a delete or
-// expiry observed it.
+// Checks counters in strict buckets. A value must be the sum of all acknowledged increments and a
+// subset of the uncertain ones, excluding those cleared by a delete or by expiry.
 #pragma once
 
 #include <vector>
@@ -32,7 +32,7 @@ class CounterOracle : public Oracle {
     CounterModel model;
     KeyDeadline deadline;
     Step last_write = 0;
-    uint32_t last_node = 0;  // that acknowledged it
+    uint32_t last_node = 0;  // the node that acknowledged `last_write`
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }

@@ -9,9 +9,9 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
   const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
   const bool alone = context_->alone();
   const bool cluster_troubled = !alone && (causes.unreachable || causes.changing || causes.outside);
-  // A node that finds itself far ahead of its peers takes no writes.
+  // A node whose clock is far ahead of its peers rejects writes.
   const bool ahead = !alone && causes.clock_stepped && call.is_mutation();
-  // Its bucket was deleted when it had been handed to an owner.
+  // The bucket was deleted after the request had been passed to an owner.
   const bool overtaken = plan.churns && error.outcome == Outcome::kUnknown;
   const uint32_t needed = call.is_mutation() ? std::max<uint32_t>(call.w, plan.config.write_quorum)
                                              : std::max<uint32_t>(call.r, plan.config.read_quorum);
@@ -21,8 +21,8 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
              (!alone && !plan.is_default);
     case ErrorCode::kBucketExists:
       return call.operation == Operation::kCreateBucket;
-    // More replicas asked for than there are nodes, or can be reached; or a disk that does not
-    // answer. What a stopped process finds late when it goes on is late.
+    // The quorum exceeds the number of existing or reachable nodes, or a disk is unresponsive.
+    // Requests may also time out while a process is paused.
     case ErrorCode::kUnavailable:
       return needed > context_->shape.nodes || causes.damaged || causes.starting ||
              causes.stalled || causes.overloaded || cluster_troubled || ahead || overtaken ||
@@ -37,7 +37,7 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
       return plan.config.ttl_seconds > 0;
     case ErrorCode::kNotReady:
       return causes.starting || cluster_troubled || ahead;
-    case ErrorCode::kForbidden:  // judged by access_oracle.h
+    case ErrorCode::kForbidden:  // checked by AccessOracle
       return call.user != kAdminUser;
     default:
       return false;
@@ -50,7 +50,7 @@ void ErrorOracle::answered(const Call& call, const ClientError& error, const Err
   context_->findings->violated(
       Property::kErrorsHaveCause,
       std::string("call ") + std::to_string(call.id) + " (" + to_string(call.operation) +
-          ") was refused without a cause: " + http_word(error.code) + ", " + error.message);
+          ") failed without a cause: " + http_word(error.code) + ", " + error.message);
 }
 
 }  // namespace vordb::sim

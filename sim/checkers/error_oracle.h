@@ -1,4 +1,4 @@
-// Refusals: each error that a client sees must have a cause that the run put there.
+// Checks that every error returned to a client has a legitimate cause, such as an injected fault.
 #pragma once
 
 #include "sim/checkers/oracle.h"
@@ -6,19 +6,19 @@
 
 namespace vordb::sim {
 
-// What the run has done to the nodes that may make one refuse: each at some moment since the
-// request was sent, or so shortly before that it can still be felt. Kept by the world, read at each
-// error.
+// The conditions that can justify an error. A flag is set if its condition held at some time since
+// the request was sent, or recently enough before that to still have an effect.
 struct ErrorCauses {
-  bool starting = false;       // the node asked was not serving yet
+  bool starting = false;  // the target node was not serving yet
   bool no_space = false;       // a disk was full
-  bool damaged = false;        // bytes were damaged or a device has returned an error
-  bool stalled = false;        // a process stood still, or a disk, for longer than calls wait
-  bool clock_stepped = false;  // a wall clock has been moved
-  bool unreachable = false;    // a node was or seemed down, slow or cut off, or messages were lost
+  bool damaged = false;  // data was corrupted, or a device returned an error
+  bool stalled = false;  // a process or disk stalled for longer than requests wait
+  bool clock_stepped = false;  // a wall clock was stepped
+  // A node was or seemed down, slow or partitioned, or messages were lost.
+  bool unreachable = false;
   bool changing = false;       // a node joined, left or was replaced, or partitions were moving
-  bool outside = false;        // the node asked was no member (yet, or any more)
-  bool elsewhere = false;      // nodes asked other owners rather than themselves, for no reason
+  bool outside = false;  // the target node was not a member
+  bool elsewhere = false;  // nodes may have used other owners instead of their local replica
   bool overloaded = false;     // an open-loop load may have exceeded the capacity
 };
 

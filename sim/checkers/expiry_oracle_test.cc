@@ -1,5 +1,5 @@
-// What a node alone may show of an expired key when its clock is set back: what had expired stays
-// away only if somebody was told so.
+// Tests the oracles on expired keys. After a clock is set back, an expired key may reappear unless
+// a client has already observed the expiry.
 #include <doctest/doctest.h>
 
 #include "sim/checkers/oracle_history.h"
@@ -9,7 +9,7 @@ namespace {
 
 constexpr ClusterShape kAlone{1, true};
 
-// A key's time to live goes by, a mutation comes and is answered, and the clock is set back.
+// Lets a key expire, completes a mutation on it, and then sets the clock back.
 void expire_and_step_back(History& h, Operation mutation, uint32_t bucket, bool acknowledged) {
   h.ok(mutation, bucket, 0);
   h.now_ms_ += 5'000;
@@ -25,7 +25,7 @@ void expire_and_step_back(History& h, Operation mutation, uint32_t bucket, bool 
   h.now_ms_ -= 4'900;
 }
 
-TEST_CASE("oracles: an expired counter shows again unless a mutation was acknowledged after it") {
+TEST_CASE("oracles: an expired counter may reappear unless a later mutation was acknowledged") {
   for (const bool acknowledged : {false, true}) {
     History h(kAlone);
     expire_and_step_back(h, Operation::kCounterIncrement, kShortCounter, acknowledged);
@@ -35,7 +35,7 @@ TEST_CASE("oracles: an expired counter shows again unless a mutation was acknowl
   }
 }
 
-TEST_CASE("oracles: an expired set shows again unless a mutation was acknowledged after it") {
+TEST_CASE("oracles: an expired set may reappear unless a later mutation was acknowledged") {
   for (const bool acknowledged : {false, true}) {
     History h(kAlone);
     expire_and_step_back(h, Operation::kSetAdd, kShortSet, acknowledged);
@@ -45,14 +45,15 @@ TEST_CASE("oracles: an expired set shows again unless a mutation was acknowledge
   }
 }
 
-// It took effect at once, but its node died, and the client asks again with its token.
+// Models a call that took effect immediately, but whose node crashed, so that the client retries
+// with its idempotency key.
 Call begin_and_wait(History& h, Operation mutation, uint32_t bucket) {
   const Call call = h.open(h.begin(mutation, bucket, 0));
   h.now_ms_ += 5'000;
   return call;
 }
 
-TEST_CASE("oracles: what expired before its answer came need not be there when it comes") {
+TEST_CASE("oracles: a write may expire before its response arrives") {
   for (const uint32_t bucket : {kShortCounter, kCounter}) {
     History h(kAlone);
     const uint64_t at_ms = h.now_ms_;
@@ -75,10 +76,10 @@ TEST_CASE("oracles: what expired before its answer came need not be there when i
   }
 }
 
-// The first of two mutations finds the key expired; the other has renewed it before the first one's
-// answer comes.
+// The first of two mutations finds the key expired. The second renews it before the first is
+// acknowledged.
 TEST_CASE(
-    "oracles: whether a mutation found a key expired is not judged by what renewed it since") {
+    "oracles: a mutation may have found a key expired despite a concurrent renewal") {
   History h(kAlone);
   h.skew_ms_ = 1'500;
   h.ok(Operation::kCounterIncrement, kShortCounter, 0);
@@ -95,9 +96,9 @@ TEST_CASE(
   CHECK(!h.clean());
 }
 
-// A read finds what has expired gone while a mutation is under way that may have renewed it before;
-// from the mutation's answer on the key is there again. A node alone cannot have done both.
-TEST_CASE("oracles: what a quorum saw expired is there again if it had been renewed just before") {
+// A read finds the key expired while a mutation that may have renewed it is in flight. After that
+// mutation is acknowledged, the key is present again. This is impossible on a single node.
+TEST_CASE("oracles: a key that a quorum found expired may reappear after a concurrent renewal") {
   for (const ClusterShape shape : {kAlone, ClusterShape{3, false}}) {
     History h(shape);
     h.ok(Operation::kSetAdd, kStrictShortSet, 0);
@@ -116,7 +117,7 @@ TEST_CASE("oracles: what a quorum saw expired is there again if it had been rene
   }
 }
 
-TEST_CASE("oracles: a call runs out of time only where something stood still for long") {
+TEST_CASE("oracles: on a single node, a timeout requires a long stall") {
   for (const bool stalled : {false, true}) {
     History h(kAlone);
     h.causes_.stalled = stalled;

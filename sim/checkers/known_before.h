@@ -1,6 +1,6 @@
-// The greatest of the things that became known before some step. Calls end in one order and begin
-// in another: what a call had to know is what others had been told before it began, not before it
-// ended. Keeps as much as open calls may ask for.
+// The maximum of the values recorded before a given step. A call must reflect the results that were
+// returned before it began, but calls do not end in the order in which they began, so a single
+// maximum is not enough. Values older than every open call are merged into one.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 
 namespace vordb::sim {
 
-// `Value` is ordered by <, and Value{} is less than any that is told.
+// `Value` must be ordered by <, and Value{} must be less than every recorded value.
 template <typename Value>
 class KnownBefore {
  public:
@@ -24,7 +24,7 @@ class KnownBefore {
     return greatest;
   }
 
-  // Nobody asks for a step before `horizon` any more.
+  // Later queries must not be for a step before `horizon`.
   void forget_before(Step horizon) {
     if (recent_.empty()) return;
     old_ = before(horizon);

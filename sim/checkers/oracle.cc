@@ -27,11 +27,11 @@ bool OracleContext::strict(uint32_t bucket) const {
 
 uint32_t OracleContext::carried_out_by(const Call& call) const {
   const BucketPlan& plan = catalogue.bucket(call.bucket);
-  // A request token is answered by the first owner only, a causal token by whoever has seen enough;
-  // a node may not have heard of a bucket's end.
+  // Only the first owner executes a request with an idempotency key, and any sufficiently current
+  // owner serves one with a causal token. A node's bucket table may also be stale.
   const bool anywhere = !call.request_token.empty() || !call.context.empty() || plan.churns;
   const bool own = shape.stable && plan.config.replication_n >= shape.nodes;
-  // Of an expired collection that is still being cleared, too, another owner may be asked.
+  // A mutation of an expired set or counter that is still being purged may be forwarded too.
   const bool purges =
       call.is_mutation() && plan.config.ttl_seconds > 0 && plan.config.type != BucketType::kLww;
   const bool reads_one = call.is_mutation() || (plan.config.read_quorum == 1 && call.r <= 1);
@@ -189,7 +189,7 @@ void Oracles::repeated(const Call& call, const ClientReply& first, const ClientR
   if (second.kind == ClientReply::Kind::kOk && second.timestamp_ms == first.timestamp_ms) return;
   findings.violated(
       Property::kTokenOnce,
-      "call " + std::to_string(call.id) + " sent again with its token got " +
+      "call " + std::to_string(call.id) + " was resent with the same idempotency key and got " +
           (second.kind == ClientReply::Kind::kError ? second.error.message
                                                     : std::to_string(second.timestamp_ms)) +
           " instead of " + std::to_string(first.timestamp_ms));
@@ -200,9 +200,9 @@ void Oracles::listed(const Call& call, const std::vector<std::string>& names) {
   impl_->buckets.seen(call, true);
   const BucketPlan& plan = impl_->context.catalogue.bucket(call.bucket);
   const Oracle& oracle = impl_->of_type(call.bucket);
-  // Of several owners one is asked for its keys: what it has not heard of yet it does not list.
+  // In a cluster, a listing queries one owner per partition, which may lack recent writes.
   const bool exact = impl_->context.alone() || call.audits;
-  // A bucket that is created again between two pages has its keys in other partitions.
+  // If the bucket is recreated between two pages, its keys map to other partitions and may repeat.
   const bool once = !impl_->buckets.may_have_changed(call);
   std::vector<bool> named(plan.keys, false);
   for (const std::string& name : names) {
@@ -210,7 +210,7 @@ void Oracles::listed(const Call& call, const std::vector<std::string>& names) {
     if (!key.has_value() || *key >= plan.keys || (named[*key] && once)) {
       findings.violated(Property::kKeysListed,
                         "call " + std::to_string(call.id) + " lists " + name +
-                            (key.has_value() ? " twice" : ", which nobody wrote"));
+                            (key.has_value() ? " twice" : ", which was never written"));
       return;
     }
     named[*key] = true;
@@ -221,7 +221,7 @@ void Oracles::listed(const Call& call, const std::vector<std::string>& names) {
     if (named[key] ? oracle.may_list(call, key) : oracle.may_omit(call, key)) continue;
     findings.violated(Property::kKeysListed,
                       "call " + std::to_string(call.id) + " on bucket " + plan.config.name +
-                          (named[key] ? " lists key " : " leaves out key ") + std::to_string(key) +
+                          (named[key] ? " lists key " : " omits key ") + std::to_string(key) +
                           " of " + std::to_string(names.size()));
   }
 }

@@ -1,14 +1,17 @@
-// The client-visible oracles: every call of every client passes here as it begins and as it ends,
-// and each property is checked at once against what earlier calls make known. Oracles see calls and
-// answers only, never the node.
+// The oracles for client-visible behavior. Clients report the start and end of every call, and each
+// response is checked immediately against the history so far. The oracles see only calls and
+// responses, never the state of a node.
 //
-// A call begins once, however often it is attempted, and ends in one of three ways: answered,
-// refused (it surely had no effect) or lost sight of (its effect came before some step, or never).
+// A call begins once, regardless of retries, and ends in one of three ways: it succeeds, it is
+// rejected (it certainly had no effect), or it is indeterminate (it took effect before a given
+// step, or never).
 //
-// What is checked follows from what a bucket promises. Strict (W+R > N, or a node alone): every
-// read sees what was acknowledged before it began, through whichever node. Weak: a read may be old,
-// but what it shows was written; it sees what its causal token promises and what the node asked has
-// acknowledged itself; and the reads of the audit, when all nodes have everything, are exact.
+// The checks depend on the bucket's consistency level:
+// - Strict (W+R > N, or a single node): a read through any node sees every write that was
+//   acknowledged before the read began.
+// - Weak: a read may be stale, but returns only data that was written. It sees the writes covered
+//   by its causal token and those that its node acknowledged. The reads of the final audit, after
+//   the replicas have converged, must be up to date.
 #pragma once
 
 #include <memory>
@@ -22,16 +25,16 @@ namespace vordb::sim {
 
 struct ErrorCauses;
 
-// The cluster of a run, as far as promises depend on it.
+// The attributes of a run's cluster that the guarantees depend on.
 struct ClusterShape {
-  uint32_t nodes = 1;  // that ever take part
-  // From the start to the end nobody joins or leaves, and no disk is lost or damaged.
+  uint32_t nodes = 1;  // including those that join or leave
+  // No node joins or leaves during the run, and no disk is lost or corrupted.
   bool stable = true;
 };
 
 inline constexpr uint32_t kNodeUnknown = UINT32_MAX;
 
-// What oracles share: the plan of the data, where findings go, and how far the run has come.
+// State shared by all oracles: the catalogue, the findings and the progress of the run.
 struct OracleContext {
   OracleContext(const Catalogue& plan, Findings& found, ClusterShape cluster);
 
@@ -39,84 +42,90 @@ struct OracleContext {
   Bound<Findings> findings;
   const ClusterShape shape;
   Step last_crash = 0;
-  // Of the call that is being answered: its node was starting, short of space or damaged, or had
-  // no reason, and may have left the work to another owner.
+  // Whether the call being checked may have been forwarded to another owner, for example because
+  // its node was starting, low on space or corrupted.
   bool troubled = false;
   Step horizon = 0;  // every call still open began at this step or later
-  // What changed in the bucket table before this step is known to every node.
+  // Changes to the bucket table before this step have reached every node.
   Step table_known = 0;
 
-  struct Losses {  // that one bucket may have suffered
+  struct Losses {  // events that may have removed data from one bucket
     uint32_t open_drops = 0;
     Step last_drop_end = 0;
-    Step drops_known = 0;  // since then every node knows of them all; kNever: some does not
-    Step doubted = 0;      // disks were lost then
-    Step changed = 0;      // the bucket was created or dropped then
+    Step drops_known = 0;  // step since which all drops have reached every node, or kNever
+    Step doubted = 0;  // step of the last loss of disks
+    Step changed = 0;  // step of the last creation or drop
   };
   std::vector<Losses> losses;
 
   bool alone() const { return shape.nodes == 1; }
-  // Whether reads of the bucket see everything that was acknowledged before they began. A node that
-  // has not heard yet that a bucket was dropped or created anew may answer from the old one.
+  // Whether reads of the bucket must see every write acknowledged before they began. In a cluster
+  // this excludes buckets that are dropped and recreated, because a node with a stale bucket table
+  // may respond from the old bucket.
   bool strict(uint32_t bucket) const;
   uint64_t ttl_ms(const Call& call) const {
     return catalogue.bucket(call.bucket).config.ttl_seconds * 1000;
   }
-  // The node that surely carried out this mutation, or whose own data answered this read;
-  // kNodeUnknown when others may have.
+  // Returns the node that certainly executed this mutation or served this read from its own
+  // replica, or kNodeUnknown if another node may have.
   uint32_t carried_out_by(const Call& call) const;
-  // Some node may not have heard yet of the bucket that the call names, or of its end.
+  // Whether the creation or deletion of the call's bucket may not have reached every node yet.
   bool may_be_unheard_of(const Call& call) const {
     const Step changed = losses[call.bucket].changed;
     return !alone() && (changed >= call.span.begin || changed > table_known);
   }
-  // The bucket was dropped after the last of these writes: nothing of them may be shown any more.
+  // Whether the bucket was dropped after `last_write`, so that no earlier write may be visible.
   bool dropped_since(const Call& call, Step last_write) const {
     return losses[call.bucket].last_drop_end > last_write;
   }
-  // What the call did may be gone with a dropped bucket or a lost disk.
+  // Whether the call's effect may have been lost with a dropped bucket or a lost disk.
   bool may_be_lost(const Call& call) const {
     const Losses& of_bucket = losses[call.bucket];
     return call.span.begin <= of_bucket.drops_known || call.span.begin <= of_bucket.doubted;
   }
 };
 
-// What one kind of data looks like to the facade. Every call named here concerns the oracle's own
-// bucket type.
+// The checker for one data type and consistency level. It receives only the calls on buckets of
+// that kind.
 class Oracle {
  public:
   virtual ~Oracle() = default;
   virtual void began(const Call& call) = 0;
+  // The call succeeded.
   virtual void answered(const Call& call, const ClientReply& reply) = 0;
+  // The call had no effect and never will.
   virtual void refused(const Call& call) = 0;
+  // The call took effect up to step `end`, or never will.
   virtual void lost_sight(const Call& call, Step end) = 0;
-  // A mutation without an answer has been carried out before `end`, if it ever is: it acted on
-  // nothing that came later. Its effect may still be on its way, until it is lost sight of.
+  // A mutation without a response is no longer queued anywhere. If it was executed, that happened
+  // before `end`, so it affects no later write. Its effect may still be propagating until
+  // on_indeterminate().
   virtual void carried_out(const Call& call, Step end) = 0;
 
-  // What the causal token of an answer promises, on top of the call's own `promise`. Null: nothing
-  // that is not checked anyway.
+  // Returns the guarantee implied by the response's causal token, including the call's own
+  // `guarantee`. Returns null if the regular checks already cover it.
   virtual std::shared_ptr<const Promise> promise_of(const Call&, const ClientReply&) {
     return nullptr;
   }
-  // What was acknowledged in this bucket so far may be gone.
+  // The writes acknowledged in this bucket so far may have been lost.
   virtual void doubted(uint32_t) {}
 
-  // All of `bucket` is dropped by `call`, another bucket's or its own deletion.
+  // `call` deletes its bucket, and with it all keys.
   virtual void drop_began(const Call& call) = 0;
   virtual void drop_ended(const Call& call, bool refused) = 0;
   virtual void drop_lost_sight(const Call& call, Step end) = 0;
 
-  // Whether a complete listing of the bucket within `call`'s span may name, or leave out, the key.
+  // Whether a complete listing of the bucket within `call`'s span may include, or omit, the key.
   virtual bool may_list(const Call& call, uint32_t key) const = 0;
   virtual bool may_omit(const Call& call, uint32_t key) const = 0;
 };
 
+// Dispatches each call to the oracles that apply to it. See Oracle for the common methods.
 class Oracles {
  public:
   Oracles(const Catalogue& catalogue, Findings& findings, ClusterShape shape = {});
   ~Oracles();
-  // A copy judges another world of the same catalogue, once it is attached to it.
+  // A copy checks another world with the same catalogue. Call attach() before using it.
   Oracles(const Oracles& other);
   Oracles(Oracles&&) noexcept;
   void attach(Findings& findings);
@@ -124,34 +133,35 @@ class Oracles {
 
   void began(const Call& call);
 
-  // The final answer: success, or an error that says that nothing was applied, now or later.
+  // Reports the final response: success, or an error that guarantees that the call has no effect.
   void answered(const Call& call, const ClientReply& reply, const ErrorCauses& causes);
 
   void lost_sight(const Call& call, Step end);
   void carried_out(const Call& call, Step end);
   std::shared_ptr<const Promise> promise_of(const Call& call, const ClientReply& reply);
-  // So many disks were lost at once: what no more nodes had to hold may be gone.
+  // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
   void disks_lost(Step step, uint32_t disks);
 
-  // An attempt that is not the call's last, or whose outcome leaves the call open, was refused.
+  // An attempt failed, but the call stays open: it is retried, or its outcome is unknown.
   void attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
-  // A call that was acknowledged with `first` was sent again with the same token and got `second`.
+  // A call that was acknowledged with `first` was resent with the same idempotency key and got
+  // `second`.
   void repeated(const Call& call, const ClientReply& first, const ClientReply& second);
 
-  // A complete listing of a bucket, all pages of it.
+  // Checks a complete listing of a bucket. `keys` holds all its pages.
   void listed(const Call& call, const std::vector<std::string>& keys);
 
   void crashed(Step step);
 
-  // Told several times a second. `calm`: since the last time every node was up and reachable, and
-  // nobody was joining or leaving.
+  // Called several times per second. `quiescent` means that since the previous tick every node was
+  // up and reachable, and no node was joining or leaving.
   void time_passed(Step step, uint64_t now_us, bool calm);
 
-  // Every node has everything that ever took effect: what follows is the audit.
+  // All writes have reached all their replicas, and the final audit begins.
   void all_known(Step step);
 
-  // A register surely holds a value now: no delete or drop may have followed the newest put.
+  // Whether a register certainly holds a value: no delete or drop can have followed the latest put.
   bool surely_there(uint32_t bucket, uint32_t key) const;
 
   // Every call still open began at this step or later.

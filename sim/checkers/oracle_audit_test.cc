@@ -1,5 +1,5 @@
-// Histories of a cluster that end in the audit, and of buckets, lost disks and refusals: each
-// passes where it must, and breaks the right property where it must not.
+// Tests the oracles on cluster histories with a final audit, bucket changes, lost disks and errors.
+// Valid histories must pass, and invalid ones must violate the expected property.
 #include <doctest/doctest.h>
 
 #include "sim/checkers/error_oracle.h"
@@ -8,7 +8,7 @@
 namespace vordb::sim::oracle_audit_test {
 namespace {
 
-TEST_CASE("cluster oracles: in the audit weak buckets show what was acknowledged") {
+TEST_CASE("cluster oracles: in the audit, weak buckets return all acknowledged writes") {
   History put;
   const Call old = put.ok(Operation::kPut, kLww, 0, 1'000'000);
   put.now_ms_ += 10;
@@ -16,7 +16,7 @@ TEST_CASE("cluster oracles: in the audit weak buckets show what was acknowledged
   put.audit();
   put.get(kLww, 2, old.id);
   CHECK(put.finds(Property::kAuditKeepsAcked));
-  // The winner is the later by hybrid time, not by the clients' order.
+  // The later HLC timestamp wins, regardless of the order of the calls.
   History skewed;
   skewed.skew_ms_ = 100;
   const Call ahead = skewed.ok(Operation::kPut, kLww, 0, 1'000'050);
@@ -54,7 +54,7 @@ TEST_CASE("cluster oracles: in the audit weak buckets show what was acknowledged
   }
 }
 
-TEST_CASE("cluster oracles: in the audit what was surely removed is gone") {
+TEST_CASE("cluster oracles: in the audit, data that was certainly removed is absent") {
   History put;
   const Call written = put.ok(Operation::kPut, kLww, 0);
   put.now_ms_ += 10;
@@ -89,7 +89,7 @@ TEST_CASE("cluster oracles: in the audit all nodes agree") {
   CHECK(h.findings_.count(Property::kAuditAgrees).relevant == 1);
 }
 
-TEST_CASE("cluster oracles: lost disks excuse what nobody else had to hold") {
+TEST_CASE("cluster oracles: losing disks may lose only writes whose quorum they cover") {
   for (const uint32_t bucket : {kSet, kStrictSet}) {
     History h({3, false});
     h.ok(Operation::kSetAdd, bucket, 0);
@@ -107,7 +107,7 @@ TEST_CASE("cluster oracles: lost disks excuse what nobody else had to hold") {
 }
 
 TEST_CASE(
-    "cluster oracles: expired data of weak buckets is hidden, live data expires by its time") {
+    "cluster oracles: data in weak buckets expires at its deadline and not before") {
   History put;
   const Call written = put.ok(Operation::kPut, kShortLww, 0);
   put.now_ms_ += 1'002;
@@ -128,7 +128,7 @@ TEST_CASE(
   sum.now_ms_ += 1'002;
   sum.value(kShortCounter, 1, 1);
   CHECK(sum.finds(Property::kWeakExpiredHidden));
-  // An owner that has not heard of a renewal clears what it has seen.
+  // An owner that has not received a renewal purges the increments that it has.
   History cleared;
   cleared.ok(Operation::kCounterIncrement, kShortCounter, 0);
   cleared.now_ms_ += 900;
@@ -136,7 +136,7 @@ TEST_CASE(
   cleared.now_ms_ += 200;
   cleared.value(kShortCounter, 0, 1);
   CHECK(cleared.clean());
-  // A clock that may be a second ahead may see it expired already.
+  // A node whose clock is a second ahead may already consider the value expired.
   History ahead;
   ahead.skew_ms_ = 1'000;
   ahead.ok(Operation::kPut, kShortLww, 0);
@@ -145,7 +145,7 @@ TEST_CASE(
   CHECK(ahead.clean());
 }
 
-TEST_CASE("cluster oracles: a node may not have heard of a bucket's change for ten seconds") {
+TEST_CASE("cluster oracles: a bucket change may take ten seconds to reach a node") {
   for (const uint64_t seconds : {1u, 12u}) {
     History h;
     h.ok(Operation::kCreateBucket, kNamed, 0);
@@ -163,7 +163,7 @@ TEST_CASE("cluster oracles: a node may not have heard of a bucket's change for t
   CHECK(twice.finds(Property::kBucketPresence));
 }
 
-TEST_CASE("cluster oracles: a dropped bucket's data is gone in the end, new data stays") {
+TEST_CASE("cluster oracles: a dropped bucket's data eventually disappears, and new data stays") {
   for (const bool set : {false, true}) {
     const uint32_t bucket = set ? kChurnSet : kChurn;
     History h;
@@ -171,7 +171,7 @@ TEST_CASE("cluster oracles: a dropped bucket's data is gone in the end, new data
     const Call old = h.ok(set ? Operation::kSetAdd : Operation::kPut, bucket, 0);
     h.ok(Operation::kDeleteBucket, bucket, 0);
     h.ok(Operation::kCreateBucket, bucket, 0);
-    // This node has not heard of it yet.
+    // The drop has not reached this node yet.
     set ? h.members(bucket, 1, {1}) : h.get(bucket, 1, old.id);
     CHECK(h.clean());
     h.audit();
@@ -189,7 +189,7 @@ TEST_CASE("cluster oracles: a dropped bucket's data is gone in the end, new data
   CHECK(kept.finds(Property::kAuditKeepsAcked));
 }
 
-TEST_CASE("cluster oracles: timestamps lie between the clocks, and rise where writes read first") {
+TEST_CASE("cluster oracles: timestamps are bounded by the clocks, and monotonic per node or strict key") {
   History early;
   early.ok(Operation::kPut, kLww, 0, early.now_ms_ - 1);
   CHECK(early.finds(Property::kTimestampsBounded));
@@ -208,7 +208,7 @@ TEST_CASE("cluster oracles: timestamps lie between the clocks, and rise where wr
   }
 }
 
-TEST_CASE("cluster oracles: a refusal needs trouble in the cluster") {
+TEST_CASE("cluster oracles: an error requires a matching fault in the cluster") {
   for (const int cause : {0, 1, 2, 3}) {
     History h;
     h.causes_.unreachable = cause == 1;
@@ -230,7 +230,7 @@ TEST_CASE("cluster oracles: a refusal needs trouble in the cluster") {
   CHECK(corrupt.finds(Property::kErrorsHaveCause));
 }
 
-TEST_CASE("cluster oracles: a listing may be old, and is complete in the audit") {
+TEST_CASE("cluster oracles: a listing may be stale, but is complete in the audit") {
   const auto list = [](History& h, std::vector<std::string> keys) {
     Call call = h.open(h.begin(Operation::kListKeys, kLww, 1));
     call.span.end = ++h.step_;

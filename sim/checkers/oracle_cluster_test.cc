@@ -1,5 +1,5 @@
-// Histories of a cluster against the oracles, one hand-made for each rule: what a bucket's quorums
-// allow passes, and the smallest history that breaks a promise is found by the right property.
+// Tests the oracles on hand-written cluster histories. Behavior that a bucket's quorums allow must
+// pass, and a minimal history that breaks a guarantee must violate the expected property.
 #include <doctest/doctest.h>
 
 #include "sim/checkers/error_oracle.h"
@@ -8,7 +8,7 @@
 namespace vordb::sim::oracle_cluster_test {
 namespace {
 
-TEST_CASE("cluster oracles: a strict read through another node sees what was acknowledged") {
+TEST_CASE("cluster oracles: a strict read through another node sees acknowledged writes") {
   History stale;
   const Call old = stale.ok(Operation::kPut, kStrictLww, 0);
   stale.ok(Operation::kPut, kStrictLww, 0);
@@ -33,7 +33,7 @@ TEST_CASE("cluster oracles: a strict read through another node sees what was ack
   CHECK(remove.finds(Property::kQuorumReadSeesAck));
 }
 
-TEST_CASE("cluster oracles: what a quorum showed a later quorum shows too, acknowledged or not") {
+TEST_CASE("cluster oracles: quorum reads are monotonic, even for unacknowledged writes") {
   for (const bool back : {false, true}) {
     History reg;
     const Call old = reg.ok(Operation::kPut, kStrictLww, 0);
@@ -64,7 +64,7 @@ TEST_CASE("cluster oracles: what a quorum showed a later quorum shows too, ackno
 }
 
 TEST_CASE(
-    "cluster oracles: what was lost sight of may come late, once, and not after all settled") {
+    "cluster oracles: an unknown write may take effect late, but only once and not after it settled") {
   History late;
   const Call old = late.ok(Operation::kPut, kStrictLww, 0);
   const Call unknown = late.open(late.begin(Operation::kPut, kStrictLww, 1));
@@ -84,7 +84,7 @@ TEST_CASE(
   CHECK_FALSE(settled.clean());
 }
 
-TEST_CASE("cluster oracles: a removal that waits nowhere any more takes no later add") {
+TEST_CASE("cluster oracles: a drained removal does not affect later adds") {
   for (const bool carried_out : {false, true}) {
     History h;
     h.ok(Operation::kSetAdd, kStrictSet, 0);
@@ -111,7 +111,7 @@ TEST_CASE("cluster oracles: a removal that waits nowhere any more takes no later
   }
 }
 
-TEST_CASE("cluster oracles: a removal with another node's token removes what it covers only") {
+TEST_CASE("cluster oracles: a removal with another node's token removes only the adds it covers") {
   for (const bool of_all : {false, true}) {
     History h;
     h.ok(Operation::kSetAdd, kStrictSet, 0);
@@ -127,7 +127,7 @@ TEST_CASE("cluster oracles: a removal with another node's token removes what it 
   }
 }
 
-TEST_CASE("cluster oracles: a weak read may be old, but shows what was written") {
+TEST_CASE("cluster oracles: a weak read may be stale, but returns only written data") {
   History old;
   const Call first = old.ok(Operation::kPut, kLww, 0);
   old.ok(Operation::kPut, kLww, 0);
@@ -155,7 +155,7 @@ TEST_CASE("cluster oracles: a weak read may be old, but shows what was written")
   CHECK(sum.finds(Property::kWeakValueWritten));
 }
 
-TEST_CASE("cluster oracles: a node shows what it has acknowledged itself") {
+TEST_CASE("cluster oracles: a node returns the writes that it acknowledged") {
   History put;
   const Call old = put.ok(Operation::kPut, kLww, 0);
   ++put.now_ms_;
@@ -181,27 +181,27 @@ TEST_CASE("cluster oracles: a node shows what it has acknowledged itself") {
   sum.ok(Operation::kCounterIncrement, kCounter, 0);
   sum.nothing(Operation::kCounterValue, kCounter, 0);
   CHECK(sum.finds(Property::kNodeReadsOwn));
-  // A node that is starting may have let another owner do it.
+  // A node that is starting may have forwarded the write to another owner.
   History starting;
   starting.causes_.starting = true;
   starting.ok(Operation::kSetAdd, kSet, 0);
   starting.causes_.starting = false;
   starting.members(kSet, 0, {});
   CHECK(starting.clean());
-  // That others are down or come back is no reason.
+  // Failures and restarts of other nodes do not weaken the guarantee.
   History others;
   others.causes_.changing = others.causes_.unreachable = true;
   others.ok(Operation::kSetAdd, kSet, 0);
   others.members(kSet, 0, {});
   CHECK(others.finds(Property::kNodeReadsOwn));
-  // Where a key may have other owners nothing is promised.
+  // The guarantee does not apply if ownership can change.
   History moving({3, false});
   moving.ok(Operation::kSetAdd, kSet, 0);
   moving.members(kSet, 0, {});
   CHECK(moving.clean());
 }
 
-TEST_CASE("cluster oracles: a read sees what its causal token promises") {
+TEST_CASE("cluster oracles: a read sees the writes that its causal token covers") {
   History put;
   const Call old = put.ok(Operation::kPut, kLww, 0);
   ++put.now_ms_;

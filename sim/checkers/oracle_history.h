@@ -1,5 +1,5 @@
-// A hand-made history of a cluster, told to the oracles call by call: what the tests of the oracles
-// are written in. No node is involved.
+// A test harness that feeds a hand-written cluster history to the oracles, call by call. No node is
+// involved.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace vordb::sim {
 inline constexpr uint32_t kLww = 0, kSet = 1, kCounter = 2;  // weak: W = R = 1 of 3
 inline constexpr uint32_t kStrictLww = 3, kStrictSet = 4, kStrictCounter = 5;
 inline constexpr uint32_t kShortLww = 6, kShortSet = 7,
-                          kShortCounter = 8;  // weak, a second to live
+                          kShortCounter = 8;  // weak, with a TTL of 1 s
 inline constexpr uint32_t kChurn = 9, kChurnSet = 10, kNamed = 11;
 inline constexpr uint32_t kStrictShortSet = 12;
 
@@ -41,7 +41,7 @@ inline Catalogue make_catalogue() {
   return Catalogue(plans);
 }
 
-// Clients of three nodes that play calls one after the other, or leave them open.
+// Issues calls to a cluster, by default of three nodes. Calls run sequentially or are left open.
 class History {
  public:
   explicit History(ClusterShape shape = {3, true})
@@ -66,7 +66,7 @@ class History {
     return call;
   }
 
-  // `at_ms`: the timestamp of the answer, 0: now.
+  // `at_ms` is the timestamp of the response; 0 means the current time.
   Call end(Call call, ClientReply reply, uint64_t at_ms = 0) {
     call.span.end = ++step_;
     call.now.high_ms = now_ms_ + skew_ms_;
@@ -133,7 +133,7 @@ class History {
   }
 
   bool clean() const { return findings_.clean(); }
-  // Exactly this property is violated first.
+  // Whether the first violation is of `property`.
   bool finds(Property property) const {
     return !clean() && findings_.violations()[0].property == property;
   }
@@ -143,7 +143,7 @@ class History {
   Catalogue catalogue_;
   Oracles oracles_;
   uint64_t now_ms_ = 1'000'000;
-  uint64_t skew_ms_ = 0;  // how far apart the nodes' clocks may be
+  uint64_t skew_ms_ = 0;  // maximum skew between the nodes' clocks
   Step step_ = 0;
 
  private:

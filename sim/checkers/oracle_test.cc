@@ -1,6 +1,6 @@
-// Whole histories against the oracles: what a client may see passes, what it must not see is found,
-// by the right property. No node is involved; each bad history stands for a bug that a node could
-// have.
+// Tests the oracles on single-node histories. Valid histories must pass, and invalid ones must
+// violate the expected property. No node is involved; each invalid history represents a possible
+// bug.
 #include "sim/checkers/oracle.h"
 
 #include <doctest/doctest.h>
@@ -31,8 +31,7 @@ Catalogue make_catalogue() {
   return Catalogue(plans);
 }
 
-// One client that plays calls one after the other (or leaves them open) and the clock that it does
-// it by.
+// One client and its clock. Calls run sequentially or are left open.
 class History {
  public:
   History() : catalogue_(make_catalogue()), oracles_(catalogue_, findings_) {}
@@ -111,7 +110,7 @@ class History {
   void pass_ms(uint64_t ms) { now_ms_ += ms; }
 
   bool clean() const { return findings_.clean(); }
-  // Exactly this property is violated first.
+  // Whether the first violation is of `property`.
   bool finds(Property property) const {
     return !clean() && findings_.violations()[0].property == property;
   }
@@ -148,7 +147,7 @@ TEST_CASE("oracles: an ordinary history passes and makes properties relevant") {
     CHECK(h.findings_.count(property).relevant > 0);
 }
 
-TEST_CASE("oracles: bytes that no call wrote are found") {
+TEST_CASE("oracles: detect a value that no call wrote") {
   History h;
   const Call put = h.ok(Operation::kPut, kLww);
   ClientReply reply;
@@ -159,7 +158,7 @@ TEST_CASE("oracles: bytes that no call wrote are found") {
   CHECK(h.finds(Property::kRegisterValueWritten));
 }
 
-TEST_CASE("oracles: another key's value is found") {
+TEST_CASE("oracles: detect the value of another key") {
   History h;
   const Call put = h.ok(Operation::kPut, kLww);
   ClientReply reply;
@@ -169,7 +168,7 @@ TEST_CASE("oracles: another key's value is found") {
   CHECK(h.finds(Property::kRegisterValueWritten));
 }
 
-TEST_CASE("oracles: a stale register is found") {
+TEST_CASE("oracles: detect a stale register") {
   History h;
   const Call old = h.ok(Operation::kPut, kLww);
   h.ok(Operation::kPut, kLww);
@@ -177,7 +176,7 @@ TEST_CASE("oracles: a stale register is found") {
   CHECK(h.finds(Property::kRegisterNotStale));
 }
 
-TEST_CASE("oracles: a register that a crash took is found") {
+TEST_CASE("oracles: detect a register lost in a crash") {
   History h;
   h.ok(Operation::kPut, kLww);
   h.crash();
@@ -185,7 +184,7 @@ TEST_CASE("oracles: a register that a crash took is found") {
   CHECK(h.finds(Property::kRegisterAckedSurvives));
 }
 
-TEST_CASE("oracles: a deleted register that returns is found") {
+TEST_CASE("oracles: detect a deleted register that reappears") {
   History h;
   const Call put = h.ok(Operation::kPut, kLww);
   h.ok(Operation::kDelete, kLww);
@@ -193,7 +192,7 @@ TEST_CASE("oracles: a deleted register that returns is found") {
   CHECK(h.finds(Property::kRegisterDeletedStays));
 }
 
-TEST_CASE("oracles: an expired register that is shown is found, one that expires early too") {
+TEST_CASE("oracles: detect a register that expires too late or too early") {
   History late;
   const Call put = late.ok(Operation::kPut, kShort);
   late.pass_ms(1'002);
@@ -211,7 +210,7 @@ TEST_CASE("oracles: an expired register that is shown is found, one that expires
   CHECK(right.clean());
 }
 
-TEST_CASE("oracles: a refused put that is read is found") {
+TEST_CASE("oracles: detect a read of a rejected put") {
   History h;
   const Call put = h.open(h.begin(Operation::kPut, kLww));
   h.causes_.no_space = true;
@@ -221,7 +220,7 @@ TEST_CASE("oracles: a refused put that is read is found") {
   CHECK(h.finds(Property::kRegisterNotStale));
 }
 
-TEST_CASE("oracles: a put of unknown outcome may show or not, and settles") {
+TEST_CASE("oracles: a put with an unknown outcome may or may not be visible, but cannot flip") {
   for (const bool shows : {false, true}) {
     History h;
     const Call old = h.ok(Operation::kPut, kLww);
@@ -236,7 +235,7 @@ TEST_CASE("oracles: a put of unknown outcome may show or not, and settles") {
   }
 }
 
-TEST_CASE("oracles: a member that nobody added, a lost one and a removed one are found") {
+TEST_CASE("oracles: detect set elements that were never added, are lost, or reappear") {
   History invented;
   invented.members(kSet, {kE1});
   CHECK(invented.finds(Property::kSetMemberAdded));
@@ -256,7 +255,7 @@ TEST_CASE("oracles: a member that nobody added, a lost one and a removed one are
   CHECK(crashed.finds(Property::kSetAckedSurvives));
 }
 
-TEST_CASE("oracles: a member that bears no name of ours, or two in the wrong order, are found") {
+TEST_CASE("oracles: detect unknown or misordered set elements") {
   History foreign;
   foreign.ok(Operation::kSetAdd, kSet);
   foreign.members(kSet, {"garbage"});
@@ -269,7 +268,7 @@ TEST_CASE("oracles: a member that bears no name of ours, or two in the wrong ord
   CHECK(disordered.finds(Property::kSetPagesOrdered));
 }
 
-TEST_CASE("oracles: a remove with a context that takes a newer add is found") {
+TEST_CASE("oracles: detect a remove that affects an add newer than its context") {
   History h;
   Call read = h.ok(Operation::kSetAdd, kSet);
   const Span origin{read.span.begin, read.span.begin + 1};
@@ -282,7 +281,7 @@ TEST_CASE("oracles: a remove with a context that takes a newer add is found") {
   CHECK(h.finds(Property::kSetContextRemoves));
 }
 
-TEST_CASE("oracles: a remove with a context that takes what its read did not show is found") {
+TEST_CASE("oracles: detect a remove of an element that its context's read did not return") {
   for (const bool shown : {true, false}) {
     History h;
     Call read = h.begin(Operation::kSetMembers, kSet);
@@ -299,7 +298,7 @@ TEST_CASE("oracles: a remove with a context that takes what its read did not sho
   }
 }
 
-TEST_CASE("oracles: an expired set that is shown, or that an add brings back, is found") {
+TEST_CASE("oracles: detect an expired set that is returned or revived by an add") {
   History shown;
   shown.ok(Operation::kSetAdd, kShortSet);
   shown.pass_ms(1'002);
@@ -315,7 +314,7 @@ TEST_CASE("oracles: an expired set that is shown, or that an add brings back, is
   CHECK(revived.finds(Property::kSetRemovedStays));
 }
 
-TEST_CASE("oracles: a counter that loses, doubles or keeps what was deleted is found") {
+TEST_CASE("oracles: detect lost, duplicated or resurrected increments") {
   History lost;
   lost.ok(Operation::kCounterIncrement, kCounter);
   lost.crash();
@@ -338,7 +337,7 @@ TEST_CASE("oracles: a counter that loses, doubles or keeps what was deleted is f
   CHECK_FALSE(expired.clean());
 }
 
-TEST_CASE("oracles: a repeated token that has a second effect or answer is found") {
+TEST_CASE("oracles: detect a retry that has a second effect or a different response") {
   History doubled;
   Call add = doubled.begin(Operation::kCounterIncrement, kCounter);
   add.request_token = "t";
@@ -356,7 +355,7 @@ TEST_CASE("oracles: a repeated token that has a second effect or answer is found
   CHECK(answers.finds(Property::kTokenOnce));
 }
 
-TEST_CASE("oracles: a timestamp that goes back is found") {
+TEST_CASE("oracles: detect a decreasing timestamp") {
   History h;
   h.ok(Operation::kPut, kLww);
   h.crash();
@@ -365,7 +364,7 @@ TEST_CASE("oracles: a timestamp that goes back is found") {
   CHECK(h.finds(Property::kTimestampsRise));
 }
 
-TEST_CASE("oracles: buckets that vanish, return or show dropped data are found") {
+TEST_CASE("oracles: detect buckets that vanish, reappear or return dropped data") {
   History vanished;
   vanished.ok(Operation::kCreateBucket, kChurn);
   vanished.refused(vanished.open(vanished.begin(Operation::kPut, kChurn)),
@@ -396,7 +395,7 @@ TEST_CASE("oracles: buckets that vanish, return or show dropped data are found")
   CHECK(twice.finds(Property::kBucketPresence));
 }
 
-TEST_CASE("oracles: a listing that leaves out, invents or doubles a key is found") {
+TEST_CASE("oracles: detect a listing with a missing, extra or duplicate key") {
   const std::string k0 = Catalogue::key_name(0), k1 = Catalogue::key_name(1);
   const auto list = [](History& h, std::vector<std::string> keys) {
     h.listed(h.open(h.begin(Operation::kListKeys, kLww)), keys);
@@ -412,7 +411,7 @@ TEST_CASE("oracles: a listing that leaves out, invents or doubles a key is found
   }
 }
 
-TEST_CASE("oracles: a refusal without a cause is found") {
+TEST_CASE("oracles: detect an error without a cause") {
   for (const ErrorCode code : {ErrorCode::kCorrupt, ErrorCode::kDiskFull, ErrorCode::kUnavailable,
                                ErrorCode::kBadRequest, ErrorCode::kTooLarge}) {
     History h;

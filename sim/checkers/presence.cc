@@ -31,7 +31,7 @@ void Presence::began(uint64_t call, bool present, Step begin) {
 void Presence::acknowledged(uint64_t call, Span span, Span reach) {
   bool present = false;
   Candidate* candidate = find(call, present);
-  VORDB_ASSERT(candidate != nullptr, "only a write that began is acknowledged");
+  VORDB_ASSERT(candidate != nullptr, "acknowledged write never began");
   candidate->end = span.end;
   candidate->reach = std::min(span.end, reach.end);
   candidate->settled = true;
@@ -54,7 +54,7 @@ void Presence::carried_out(uint64_t call, Step end) {
 void Presence::lost_sight(uint64_t call, Step end) {
   bool present = false;
   Candidate* candidate = find(call, present);
-  VORDB_ASSERT(candidate != nullptr, "only a write that began can be lost sight of");
+  VORDB_ASSERT(candidate != nullptr, "indeterminate write never began");
   candidate->end = end;
   candidate->reach = std::min(candidate->reach, end);
   candidate->settled = true;
@@ -123,13 +123,13 @@ void Presence::tidy() {
     collapse(sightings_[value], horizon_);
   }
   for (const int value : {0, 1}) {
-    // Every later observation begins at the horizon or after it, and so comes after this evidence.
+    // Future observations begin at or after the horizon, so they follow this evidence.
     const Step after_writes = latest_begin(writes_[!value], horizon_);
     const Step after_sightings = latest_begin(sightings_[!value], horizon_);
     std::erase_if(candidates_[value], [&](const Candidate& c) {
       return c.settled && (c.end < after_sightings || c.reach < after_writes);
     });
-    // Of settled candidates from before the horizon only the ones with the furthest ends matter.
+    // Among the settled candidates that began before the horizon, only the latest ends matter.
     Step end = 0, reach = 0;
     const auto old = [&](const Candidate& c) { return c.settled && c.begin < horizon_; };
     for (const Candidate& c : candidates_[value]) {

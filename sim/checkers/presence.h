@@ -1,11 +1,11 @@
-// What is known about one thing that is either there or not: an element of a set, a bucket. Writes
-// of either value and observations of either value come as spans of steps; the question is always
-// whether an observation can be explained by one order of all of them that respects time.
+// Checks the history of one item that is either present or absent, such as a set element or a
+// bucket. Writes and observations are given as spans of steps, and each observation must be
+// consistent with a linearizable order.
 //
-// The check is sound (a possible history is never refused): an observation needs a *candidate*, a
-// write of its value, with no *evidence* of the other value surely between the two. It compares
-// pairs, so it may miss what needs three concurrent calls to tell. A write of unknown outcome is a
-// candidate and never evidence.
+// An observation needs a *candidate*, a write of the observed state, with no *evidence* of the
+// opposite state certainly between the two. A write with an unknown outcome is a candidate but
+// never evidence. The check is sound: it never rejects a valid history. It is not complete, because
+// it compares only pairs and may miss a violation that involves three concurrent calls.
 #pragma once
 
 #include <cstdint>
@@ -17,43 +17,45 @@ namespace vordb::sim {
 
 class Presence {
  public:
-  // Absent from the beginning of the run.
+  // The item is initially absent.
   Presence();
 
-  // A write of `present` began. Until it is settled it may take effect at any later moment.
+  // A write of `present` began. Until it is settled, it may take effect at any later step.
   void began(uint64_t call, bool present, Step begin);
 
-  // It took effect within its span. A removal that named a context acts on what the context covers:
-  // pass the span of the call that brought the context, else the removal's own.
+  // The write took effect within `span`. A removal with a causal context affects only the adds that
+  // the context covers, so `reach` is the span of the call that returned the context. Otherwise it
+  // equals `span`.
   void acknowledged(uint64_t call, Span span, Span reach);
   void acknowledged(uint64_t call, Span span) { acknowledged(call, span, span); }
 
-  // It had no effect and never will.
+  // The write had no effect and never will.
   void refused(uint64_t call);
 
-  // If it takes effect, it removes nothing that began after `end`; when that shows is open still.
+  // If the call is a removal, it removes no add that began after `end`. Its effect may still become
+  // visible later.
   void carried_out(uint64_t call, Step end);
 
-  // It took effect at some moment up to `end`, or never.
+  // The write took effect up to step `end`, or never.
   void lost_sight(uint64_t call, Step end);
 
-  // It became surely or possibly absent within `span` for a reason that no call names (expiry, a
-  // dropped bucket).
+  // The item was certainly or possibly removed within `span` without a call, such as by expiry.
   void vanished(Span span, bool surely);
 
-  // Whether `present` may have been seen within `span`; and the same, taking note that it was.
+  // Both return whether a read within `span` may observe `present`. observe() also records the
+  // observation.
   bool explains(bool present, Span span) const;
   bool observe(bool present, Span span);
 
-  // No call that began before `horizon` is still open: what no later observation can need is
-  // forgotten.
+  // Allows the history that no later observation needs to be discarded. No call that began before
+  // `horizon` may still be open.
   void forget_before(Step horizon);
 
-  // The newest sure knowledge is a write or observation of this value, with nothing of the other
-  // value since.
+  // Whether the latest certain write or observation is of this state, and no opposite write can
+  // have followed.
   bool last_known(bool present) const;
 
-  // A write has begun of which it is not known yet whether and when it takes effect.
+  // Whether a write has begun and is not settled yet.
   bool undecided() const;
 
   size_t size() const;
@@ -62,7 +64,7 @@ class Presence {
   struct Candidate {
     uint64_t call;
     Step begin;
-    Step end;    // its latest possible effect
+    Step end;  // the latest step at which it can take effect
     Step reach;  // writes that began after this survive it
     bool settled;
   };
@@ -71,7 +73,7 @@ class Presence {
     Step end;
   };
 
-  // The highest begin among `list`'s entries that ended before `step`.
+  // Returns the latest `begin` among the entries of `list` that ended before `step`.
   static Step latest_begin(const std::vector<Evidence>& list, Step step);
   static void collapse(std::vector<Evidence>& list, Step horizon);
   Candidate* find(uint64_t call, bool& present);

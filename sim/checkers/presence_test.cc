@@ -1,4 +1,4 @@
-// Histories of one set element, good and bad: the bad ones must be refused and the good ones never.
+// Tests PresenceModel with valid and invalid histories of one set element.
 #include "sim/checkers/presence.h"
 
 #include <doctest/doctest.h>
@@ -13,13 +13,13 @@ void write(Presence& presence, uint64_t call, bool present, Span span) {
   presence.acknowledged(call, span);
 }
 
-TEST_CASE("presence: what was never added is not there") {
+TEST_CASE("presence: an element that was never added is absent") {
   Presence presence;
   CHECK(presence.observe(false, {1, 2}));
   CHECK_FALSE(presence.observe(true, {3, 4}));
 }
 
-TEST_CASE("presence: an acknowledged add is there and does not get lost") {
+TEST_CASE("presence: an acknowledged add is not lost") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   CHECK(presence.last_known(true));
@@ -27,7 +27,7 @@ TEST_CASE("presence: an acknowledged add is there and does not get lost") {
   CHECK_FALSE(presence.observe(false, {5, 6}));
 }
 
-TEST_CASE("presence: a removed element does not come back") {
+TEST_CASE("presence: a removed element does not reappear") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   write(presence, 2, false, {3, 4});
@@ -36,19 +36,19 @@ TEST_CASE("presence: a removed element does not come back") {
   CHECK_FALSE(presence.observe(true, {7, 8}));
 }
 
-TEST_CASE("presence: concurrent add and remove end either way, but one way") {
+TEST_CASE("presence: a concurrent add and remove may end either way, but the result is stable") {
   for (const bool end : {false, true}) {
     Presence presence;
     write(presence, 1, true, {1, 4});
     write(presence, 2, false, {2, 5});
     CHECK(presence.observe(end, {6, 7}));
-    // Once it was seen, nothing can turn it round any more.
+    // Once observed, the result cannot change.
     CHECK(presence.observe(end, {8, 9}));
     CHECK_FALSE(presence.observe(!end, {10, 11}));
   }
 }
 
-TEST_CASE("presence: a read during an add sees it or not") {
+TEST_CASE("presence: a read concurrent with an add may or may not see it") {
   Presence presence;
   presence.began(1, true, 1);
   CHECK(presence.observe(false, {2, 3}));
@@ -56,7 +56,7 @@ TEST_CASE("presence: a read during an add sees it or not") {
   CHECK_FALSE(presence.observe(false, {6, 7}));
 }
 
-TEST_CASE("presence: an add of unknown outcome took effect before its end or never") {
+TEST_CASE("presence: an add with an unknown outcome took effect before its end or never") {
   Presence presence;
   presence.began(1, true, 1);
   presence.lost_sight(1, 5);
@@ -67,7 +67,7 @@ TEST_CASE("presence: an add of unknown outcome took effect before its end or nev
   CHECK_FALSE(other.observe(true, {8, 9}));
 }
 
-TEST_CASE("presence: a remove of unknown outcome explains an absence, once") {
+TEST_CASE("presence: a remove with an unknown outcome does not affect a later add") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   presence.began(2, false, 3);
@@ -76,14 +76,14 @@ TEST_CASE("presence: a remove of unknown outcome explains an absence, once") {
   CHECK_FALSE(presence.observe(false, {9, 10}));
 }
 
-TEST_CASE("presence: a refused add leaves nothing") {
+TEST_CASE("presence: a rejected add has no effect") {
   Presence presence;
   presence.began(1, true, 1);
   presence.refused(1);
   CHECK_FALSE(presence.observe(true, {3, 4}));
 }
 
-TEST_CASE("presence: a remove with a context spares what is newer than the context") {
+TEST_CASE("presence: a remove with a context keeps newer adds") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   const Span origin{3, 4};
@@ -94,7 +94,7 @@ TEST_CASE("presence: a remove with a context spares what is newer than the conte
   CHECK(presence.observe(true, {9, 10}));
 }
 
-TEST_CASE("presence: a remove with a context removes what the context covers") {
+TEST_CASE("presence: a remove with a context removes the adds that it covers") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   presence.began(2, false, 5);
@@ -103,7 +103,7 @@ TEST_CASE("presence: a remove with a context removes what the context covers") {
   CHECK(presence.observe(false, {7, 8}));
 }
 
-TEST_CASE("presence: an expiry explains an absence, and a sure one forbids the return") {
+TEST_CASE("presence: a possible expiry allows an absence, and a certain one requires it") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   presence.vanished({2, 5}, false);
@@ -113,17 +113,17 @@ TEST_CASE("presence: an expiry explains an absence, and a sure one forbids the r
   CHECK_FALSE(presence.explains(true, {9, 10}));
 }
 
-// As that of a call which was sent behind another, and whose answer is the next event.
-TEST_CASE("presence: an expiry explains an absence also within a span of one event") {
+// A pipelined call has such a span if its response is the next event.
+TEST_CASE("presence: an expiry explains an absence even within a single-step span") {
   Presence presence;
   write(presence, 1, true, {1, 2});
   presence.vanished({5, 5}, false);
   CHECK(presence.observe(false, {5, 5}));
 }
 
-// A register of one bit that really is linearizable: whatever happens, no observation may be
-// refused, also while old knowledge is forgotten.
-TEST_CASE("presence: 2,000 histories of a real element are never refused") {
+// The reference is a linearizable one-bit register, so the model must accept every observation,
+// even while it prunes old history.
+TEST_CASE("presence: accepts 2,000 linearizable histories") {
   uint64_t observations = 0;
   size_t largest = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {

@@ -1,5 +1,6 @@
-// What a causal token promises to whoever gives it back: the newest things that the answer it came
-// with, and the tokens before that, had seen of one key. Made by the oracles, carried by clients.
+// The session guarantee of a causal token: the writes to one key that a read with this token must
+// see. It accumulates over the earlier tokens of the session. The oracles create it, and clients
+// keep it with the token.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +13,16 @@ namespace vordb::sim {
 struct Promise {
   static constexpr size_t kPartsMax = 32;
 
-  // Of a register: it shows this write or a later one. 0: nothing is promised.
+  // Registers: a read must return the write with this timestamp or a later one. 0 means no
+  // guarantee.
   uint64_t timestamp_ms = 0;
 
-  // Of a set: elements with an acknowledged add that began then. Of a counter: amounts that an
-  // acknowledged call of that step added.
+  // An acknowledged set add or counter increment whose call began at step `begin`.
   struct Part {
     Step begin = 0;
     uint64_t timestamp_ms = 0;
-    int64_t amount = 0;    // of a counter
-    uint32_t element = 0;  // of a set
+    int64_t amount = 0;  // counters only
+    uint32_t element = 0;  // sets only
   };
   std::vector<Part> parts;
 };

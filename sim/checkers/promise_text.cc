@@ -5,114 +5,109 @@ namespace vordb::sim {
 const char* promise_of(Property property) {
   switch (property) {
     case Property::kRegisterValueWritten:
-      return "A value that is read was put under this key, byte for byte.";
+      return "A read returns only a value that was written to this key, byte for byte.";
     case Property::kRegisterNotStale:
-      return "Reads and writes of a register fit one order that respects time.";
+      return "Register operations are linearizable.";
     case Property::kRegisterAckedSurvives:
-      return "A value that was acknowledged is still there after a crash.";
+      return "An acknowledged put survives a crash.";
     case Property::kRegisterUnknownSettles:
-      return "A write of unknown outcome took effect once or never.";
+      return "A write with an unknown outcome takes effect at most once.";
     case Property::kRegisterDeletedStays:
-      return "A register that was deleted stays deleted.";
+      return "A deleted register stays deleted.";
     case Property::kRegisterExpiredHidden:
-      return "A value that has expired is not shown.";
+      return "An expired value is never returned.";
     case Property::kSetMemberAdded:
-      return "A member that a set shows was added to it.";
+      return "A set contains only elements that were added to it.";
     case Property::kSetAddNotLost:
-      return "An element that was added is shown until it is removed.";
+      return "An added element is returned until it is removed.";
     case Property::kSetRemovedStays:
-      return "An element that was removed stays removed.";
+      return "A removed element stays removed.";
     case Property::kSetAckedSurvives:
-      return "An add that was acknowledged is still there after a crash.";
+      return "An acknowledged set add survives a crash.";
     case Property::kSetContextRemoves:
-      return "A remove with a context removes what the context covers and nothing newer.";
+      return "A remove with a causal context removes the adds that it covers, and no newer ones.";
     case Property::kSetExpiredHidden:
-      return "An element that has expired is not shown.";
+      return "An expired element is never returned.";
     case Property::kSetPagesOrdered:
-      return "Pages of a set are in byte order, without repeats, within their bounds.";
+      return "Pages of a set are in byte order, free of duplicates, and within their bounds.";
     case Property::kCounterExplained:
-      return "A counter is a sum of acknowledged and possible increments since its last reset.";
+      return "A counter equals the sum of the acknowledged increments and some of the uncertain ones since its last reset.";
     case Property::kCounterAckedSurvives:
-      return "An increment that was acknowledged is still there after a crash.";
+      return "An acknowledged increment survives a crash.";
     case Property::kCounterResetStays:
-      return "What the delete of a counter observed does not come back.";
+      return "Increments that a counter delete observed never reappear.";
     case Property::kCounterExpiredHidden:
-      return "A counter that has expired is not shown.";
+      return "An expired counter is never returned.";
     case Property::kTokenOnce:
-      return "A request that is repeated with its token has one effect and one answer.";
+      return "A request that is retried with its idempotency key takes effect once and gets the same response.";
     case Property::kTimestampsRise:
       return "The timestamps of a key never decrease.";
     case Property::kBucketPresence:
-      return "A bucket is there from its creation to its deletion.";
+      return "A bucket exists from its creation until its deletion.";
     case Property::kBucketDroppedStays:
-      return "The data of a bucket that was dropped never comes back.";
+      return "The data of a dropped bucket never reappears.";
     case Property::kKeysListed:
-      return "A listing names every key that is there and no other.";
+      return "A listing contains every existing key and no other.";
     case Property::kAnsweredOnce:
-      return "Every request that reached a live node is answered once.";
+      return "Every request that reaches a running node gets exactly one response.";
     case Property::kAnsweredInTime:
-      return "Every request is answered within the time that clients are to wait.";
+      return "Every request gets a response within the response deadline.";
     case Property::kErrorsHaveCause:
-      return "A node refuses a request only for a reason that is there.";
+      return "Every error has a legitimate cause, such as an injected fault.";
     case Property::kRestarts:
-      return "A node starts again after any crash that it must bear.";
+      return "A node restarts after any crash within the fault model.";
     case Property::kDotsUnique:
-      return "One dot names one change.";
+      return "A dot identifies exactly one mutation.";
     case Property::kClockGrows:
-      return "The clock on a node's disk never shrinks.";
+      return "The vnode clock on disk never regresses.";
     case Property::kAckedDurable:
-      return "What was acknowledged is on the disks of as many replicas as it was promised for.";
+      return "An acknowledged write is on the disks of at least W replicas.";
     case Property::kRecordsSound:
-      return "Every record on a disk is whole and has its checksum.";
+      return "Every record on disk is complete and has a valid checksum, except after injected bit rot.";
     case Property::kOneConfiguration:
-      return "Of an epoch there is one configuration, whoever uses it.";
+      return "All nodes use the same configuration for a given epoch.";
     case Property::kClusterSettles:
-      return "When the faults are over, the cluster agrees on one configuration and ends its "
-             "moves.";
+      return "After the faults end, the cluster agrees on one configuration and completes all partition moves.";
     case Property::kConverged:
-      return "When the faults are over, all owners of the same data come to hold the same bytes.";
+      return "After the faults end, all owners of a partition converge to identical data.";
     case Property::kScrubAgrees:
-      return "Owners that compare what they hold find no difference.";
+      return "A scrub finds no difference between owners.";
     case Property::kOperatorAnswered:
-      return "What an operator asks for is answered once, and the answer is so.";
+      return "An admin request gets exactly one response, and the response is accurate.";
     case Property::kQuorumReadSeesAck:
-      return "With quorums that overlap, a read through one node sees what another acknowledged.";
+      return "With W+R > N, a read through one node sees the writes acknowledged by another.";
     case Property::kWeakValueWritten:
-      return "However old a read of a weak bucket is, what it shows was written.";
+      return "A read with W+R <= N may be stale, but returns only data that was written.";
     case Property::kWeakExpiredHidden:
-      return "A read of a weak bucket shows nothing that has expired.";
+      return "A read with W+R <= N never returns expired data.";
     case Property::kSessionReadsOwn:
-      return "A read sees what the causal token that came with it promises.";
+      return "A read sees the writes that its causal token covers.";
     case Property::kNodeReadsOwn:
-      return "A read through a node sees what this node has acknowledged itself.";
+      return "A read through a node sees the writes that this node acknowledged.";
     case Property::kAuditAgrees:
-      return "At the end every node gives the same answer for a key.";
+      return "In the final audit, every node returns the same result for a key.";
     case Property::kAuditKeepsAcked:
-      return "At the end weak buckets show everything that was acknowledged.";
+      return "In the final audit, buckets with W+R <= N reflect every acknowledged write.";
     case Property::kAuditRemovedStays:
-      return "At the end nothing is shown that was removed or deleted.";
+      return "In the final audit, no removed or deleted data is returned.";
     case Property::kTimestampsBounded:
-      return "A timestamp lies between what the clocks of the nodes may have shown.";
+      return "A write's timestamp is within the range of the nodes' clocks during the request.";
     case Property::kMessagesExpected:
-      return "A message reaches its receiver only in a state in which the table of messages allows "
-             "it.";
+      return "A message reaches its receiver only in a state that the message table allows.";
     case Property::kAssertionsHold:
-      return "What the code states of itself, in every build, is so.";
+      return "No assertion fails in the code under test.";
     case Property::kInTouch:
-      return "When the faults are over, every member hears every other, wherever they are.";
+      return "After the faults end, every member can reach every other, even if addresses have changed.";
     case Property::kTrueDiskStays:
-      return "No member gives way to a copy of its disk that is started beside it, and the copy "
-             "serves nothing.";
+      return "A clone of a member's disk never displaces the running member and never serves requests.";
     case Property::kOnlyAllowedServed:
-      return "A user is shown data, or has a write applied, only if a configuration that its node "
-             "used during the request allows it.";
+      return "A user's read or write succeeds only if a configuration that its node used during the request allows it.";
     case Property::kDeletedUserRefused:
-      return "A deleted user is refused by each node once it uses the epoch of the deletion.";
+      return "A node rejects a deleted user once it has applied the epoch of the deletion.";
     case Property::kAllowedNotRefused:
-      return "A user that has the right throughout its request is not refused as forbidden.";
+      return "A user that holds the required right throughout a request is not rejected as forbidden.";
     case Property::kUserChangesKept:
-      return "Users change only as operators asked, and a change is in use at its node when it is "
-             "answered.";
+      return "Users change only as operators requested, and a node applies a change before it acknowledges it.";
     case Property::kForgedContextRejected:
       return "A request with a modified causal context is rejected.";
     case Property::kQuorumAvailable:
@@ -130,7 +125,7 @@ const char* promise_of(Property property) {
     case Property::kWorkBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kCanary:
-      return "Nothing: of a scenario with a canary one run in a hundred fails, whatever happens.";
+      return "Tests failure reporting: in a scenario with a canary, one run in 100 fails on purpose.";
   }
   return "";
 }

@@ -1,4 +1,4 @@
-// What each property promises, in one plain sentence for whoever reads of a failure.
+// One-sentence descriptions of the properties, for failure reports.
 #pragma once
 
 #include "sim/checkers/findings.h"

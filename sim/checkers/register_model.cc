@@ -55,7 +55,7 @@ void RegisterModel::lost_sight(uint64_t call, Step end, Deadline deadline) {
     cluster.open = false;
     cluster.reach = end;
     cluster.deadline = deadline;
-    // A read has shown it: then it took effect, and no later than `end`.
+    // If a read has returned the value, the write took effect no later than `end`.
     if (cluster.first_end != kNever) cluster.first_end = std::min(cluster.first_end, end);
   }
   for (Absence& absence : absences_) {
@@ -100,7 +100,7 @@ RegisterModel::Verdict RegisterModel::read_value(uint64_t put, Span span, NowBou
 }
 
 bool RegisterModel::absent_for_a_reason(Span span) const {
-  Step after = 0;  // values that surely took effect before the span did so no earlier than this
+  Step after = 0;  // lower bound on when the latest value before `span` took effect
   for (const Cluster& cluster : clusters_) {
     if (cluster.value && cluster.first_end < span.begin)
       after = std::max(after, cluster.last_begin);
@@ -119,7 +119,7 @@ bool RegisterModel::may_be_absent(Span span, NowBounds now) const {
     Cluster seen = cluster;
     seen.first_end = std::min({seen.first_end, span.end, seen.reach});
     seen.last_begin = std::max(seen.last_begin, span.begin);
-    // Absences in between are no objection: it was expired then.
+    // Intervening absences are not a conflict: the value had expired by then.
     if (!conflict(seen, true)) return true;
   }
   return false;
@@ -140,7 +140,7 @@ bool RegisterModel::may_be_there(Span span, NowBounds now) const {
 RegisterModel::Verdict RegisterModel::read_nothing(Span span, NowBounds now) {
   if (!may_be_absent(span, now)) return Verdict::kNoReason;
   clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
-  // Whatever the reason was, it goes for later reads too, until a value comes.
+  // The cause of this absence also applies to later reads, until the next value.
   absences_.push_back({0, span.begin, span.end});
   const bool stale = conflict(clusters_.back(), false) != nullptr;
   tidy();
@@ -181,9 +181,8 @@ void RegisterModel::forget_before(Step horizon) { horizon_ = std::max(horizon_, 
 
 void RegisterModel::tidy() {
   if (size() <= tidy_above_) return;
-  // Later spans begin at the horizon or after it. A cluster that ended before the horizon, with
-  // another surely after it that ended before the horizon too, can be part of no order any more if
-  // it is seen again.
+  // Future spans begin at or after the horizon. A cluster is obsolete if another one certainly
+  // follows it and both ended before the horizon: any further read of it is a violation.
   const auto doomed = [&](const Cluster& cluster) {
     const Step start = std::min(cluster.first_end, cluster.reach);
     if (cluster.open || start >= horizon_) return false;
@@ -201,7 +200,7 @@ void RegisterModel::tidy() {
     if (!doomed(cluster)) kept.push_back(cluster);
   }
   clusters_ = std::move(kept);
-  // Of the reasons that ended before the horizon the last one stands for all.
+  // Among the absences that ended before the horizon, only the latest is needed.
   Step last = 0;
   for (const Absence& absence : absences_) {
     if (absence.end < horizon_) last = std::max(last, absence.end);

@@ -1,11 +1,13 @@
-// What is known about one register: an exact check that its calls fit one order that respects time.
+// A linearizability checker for one register.
 //
-// Every put writes a value of its own, so the calls on one value form a cluster: the put and the
-// reads that showed it. With s = the earliest end and f = the latest begin among a cluster's calls,
-// some order exists exactly if no two clusters u, v have s(u) < f(v) and s(v) < f(u) (Gibbons and
-// Korach, "Testing shared memories", 1997). A delete is a cluster of its own, and so is each read
-// that found nothing; the latter also needs a reason: a delete, the beginning or an expiry with no
-// value surely after it. That part compares pairs only: sound, not complete.
+// Every put writes a unique value, so the put and the reads that returned its value form a
+// *cluster* of calls. Let s be the earliest end and f the latest begin among a cluster's calls. The
+// history is linearizable if and only if no two clusters u, v have s(u) < f(v) and s(v) < f(u)
+// (Gibbons and Korach, "Testing shared memories", 1997).
+//
+// Each delete, and each read that found nothing, is a cluster by itself. Such a read also needs a
+// cause: a delete, the initial state or an expiry that no value certainly follows. That part
+// compares only pairs, so it is sound but not complete.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +19,7 @@ namespace vordb::sim {
 
 class RegisterModel {
  public:
-  // Bounds of the moment at which a value expires, in milliseconds; kNever for none.
+  // Bounds on the expiry time of a value, in milliseconds; kNever if it does not expire.
   struct Deadline {
     uint64_t low_ms = kNever;
     uint64_t high_ms = kNever;
@@ -25,65 +27,63 @@ class RegisterModel {
 
   enum class Verdict : uint8_t {
     kFits,
-    kNeverWritten,  // or refused, or overwritten so surely that the model has forgotten it
-    kStale,         // a later value, or an absence, came surely between
-    kUnsettled,     // the same, and the write of the one or the other was lost sight of: it took
-                    // effect twice, or for a while
+    kNeverWritten,  // or rejected, or overwritten and already pruned
+    kStale,  // a later value or an absence certainly intervened
+    kUnsettled,  // like kStale, but one of the two writes is indeterminate
     kExpired,
-    kNoReason,  // nothing there, though an acknowledged value must be
+    kNoReason,  // not found, although an acknowledged value must exist
   };
 
   void put_began(uint64_t call, Step begin, Deadline deadline);
   void delete_began(uint64_t call, Step begin);
   void acknowledged(uint64_t call, Span span, Deadline deadline);
-  // It had no effect and never will. False: but a read has shown it.
+  // The write had no effect and never will. Returns false if a read has already returned it.
   bool refused(uint64_t call);
-  // If it takes effect, its value expires then; when it shows is open still.
+  // Fixes the deadline of a put without a response. The value may still become visible later.
   void carried_out(uint64_t call, Deadline deadline);
-  // It took effect up to `end`, or never.
+  // The write took effect up to step `end`, or never.
   void lost_sight(uint64_t call, Step end, Deadline deadline);
 
-  // The data was dropped from outside within `span` (its bucket was deleted), surely or perhaps.
+  // The register's bucket was certainly or possibly dropped within `span`.
   void dropped(Span span, bool surely);
 
   Verdict read_value(uint64_t put, Span span, NowBounds now);
   Verdict read_nothing(Span span, NowBounds now);
 
-  // Whether a listing within `span` may have named the key, and may have left it out. Takes no
-  // note.
+  // Whether a listing within `span` may include the key, or may omit it.
   bool may_be_there(Span span, NowBounds now) const;
   bool may_be_absent(Span span, NowBounds now) const;
 
   void forget_before(Step horizon);
 
-  // The newest sure call is an acknowledged put (or delete, for `value` false) and nothing else may
-  // have followed.
+  // Whether the latest certain state is a value (an absence if `value` is false), and no opposite
+  // write can have followed.
   bool last_known(bool value) const;
-  // A put or delete of unknown outcome is among what a read may meet.
+  // Whether the retained history includes a put or delete with an unknown outcome.
   bool has_unknown() const;
-  // A value is the newest and has surely expired.
+  // Whether the retained history has values and all of them have certainly expired.
   bool surely_expired(NowBounds now) const;
 
   size_t size() const { return clusters_.size() + absences_.size(); }
 
  private:
   struct Cluster {
-    uint64_t call;    // 0: an absence that was seen or came from outside
-    bool value;       // false: a delete or a sighting of nothing
-    bool unknown;     // its write was lost sight of
-    bool open;        // its write is still under way
+    uint64_t call;  // 0: an absence that was read or caused by a drop
+    bool value;  // false: a delete or a read that found nothing
+    bool unknown;  // its write is indeterminate
+    bool open;  // its write is in flight
     Step first_end;   // s
     Step last_begin;  // f
     Step reach;       // its write took effect no later than this
     Deadline deadline;
   };
-  struct Absence {  // a possible reason to find nothing
+  struct Absence {  // a possible cause of a read that finds nothing
     uint64_t call;
     Step begin;
     Step end;
   };
 
-  // Another that no order can have beside this one; null: there is none.
+  // Returns a cluster that cannot be ordered before or after `cluster`, or null.
   const Cluster* conflict(const Cluster& cluster, bool with_values_only) const;
   const Cluster* find(uint64_t put) const;
   bool absent_for_a_reason(Span span) const;

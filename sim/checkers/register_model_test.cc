@@ -1,4 +1,4 @@
-// Histories of one register, good and bad.
+// Tests RegisterModel with valid and invalid histories.
 #include "sim/checkers/register_model.h"
 
 #include <doctest/doctest.h>
@@ -23,7 +23,7 @@ void erase(RegisterModel& model, uint64_t call, Span span) {
   model.acknowledged(call, span, {});
 }
 
-TEST_CASE("register: values come from puts") {
+TEST_CASE("register: only written values can be read") {
   RegisterModel model;
   CHECK(model.read_nothing({1, 2}, kNow) == Verdict::kFits);
   CHECK(model.read_value(7, {3, 4}, kNow) == Verdict::kNeverWritten);
@@ -71,7 +71,7 @@ TEST_CASE("register: a deleted value stays deleted") {
   CHECK(model.read_value(1, {7, 8}, kNow) == Verdict::kStale);
 }
 
-TEST_CASE("register: an absence that was seen forbids the return") {
+TEST_CASE("register: a value cannot reappear after a read found it absent") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.delete_began(2, 3);
@@ -79,7 +79,7 @@ TEST_CASE("register: an absence that was seen forbids the return") {
   CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kStale);
 }
 
-TEST_CASE("register: a put of unknown outcome may settle late, but only once") {
+TEST_CASE("register: a put with an unknown outcome may take effect late, but only once") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.put_began(2, 3, {});
@@ -90,7 +90,7 @@ TEST_CASE("register: a put of unknown outcome may settle late, but only once") {
   CHECK(model.read_value(1, {8, 9}, kNow) == Verdict::kUnsettled);
 }
 
-TEST_CASE("register: what was under way at a crash took effect before it or never") {
+TEST_CASE("register: a put in flight at a crash took effect before it or never") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.put_began(2, 3, {});
@@ -99,7 +99,7 @@ TEST_CASE("register: what was under way at a crash took effect before it or neve
   CHECK(model.read_value(2, {8, 9}, kNow) == Verdict::kUnsettled);
 }
 
-TEST_CASE("register: an unknown put from before a later acknowledged one cannot win after it") {
+TEST_CASE("register: an unknown put cannot overwrite a later acknowledged one") {
   RegisterModel model;
   model.put_began(1, 1, {});
   model.lost_sight(1, 3, {});
@@ -107,7 +107,7 @@ TEST_CASE("register: an unknown put from before a later acknowledged one cannot 
   CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kUnsettled);
 }
 
-TEST_CASE("register: a refused value must not have been seen") {
+TEST_CASE("register: a rejected value must never be read") {
   RegisterModel model;
   model.put_began(1, 1, {});
   CHECK(model.read_value(1, {2, 3}, kNow) == Verdict::kFits);
@@ -117,7 +117,7 @@ TEST_CASE("register: a refused value must not have been seen") {
   CHECK(model.read_value(2, {5, 6}, kNow) == Verdict::kNeverWritten);
 }
 
-TEST_CASE("register: expired is hidden, and not before") {
+TEST_CASE("register: a value expires at its deadline and not before") {
   RegisterModel model;
   put(model, 1, {1, 2}, {2'000, 2'001});
   CHECK(model.read_nothing({3, 4}, {1'000, 1'000}) == Verdict::kNoReason);
@@ -126,11 +126,11 @@ TEST_CASE("register: expired is hidden, and not before") {
   CHECK(RegisterModel(model).read_value(1, {7, 8}, {2'002, 2'010}) == Verdict::kExpired);
   CHECK(model.read_nothing({9, 10}, {2'002, 2'010}) == Verdict::kFits);
   CHECK(model.read_nothing({9, 10}, {2'002, 2'010}) == Verdict::kFits);
-  // Whatever the clock shows now.
+  // The value stays expired even if the clock is set back.
   CHECK(model.read_value(1, {11, 12}, {1'000, 2'010}) == Verdict::kStale);
 }
 
-TEST_CASE("register: data of a dropped bucket stays away") {
+TEST_CASE("register: data of a dropped bucket does not reappear") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.dropped({3, 4}, true);
@@ -138,7 +138,7 @@ TEST_CASE("register: data of a dropped bucket stays away") {
   CHECK(model.read_nothing({7, 8}, kNow) == Verdict::kFits);
 }
 
-TEST_CASE("register: a listing names what is there") {
+TEST_CASE("register: a listing includes exactly the existing registers") {
   RegisterModel model;
   CHECK_FALSE(model.may_be_there({1, 2}, kNow));
   put(model, 1, {3, 4});
@@ -149,8 +149,8 @@ TEST_CASE("register: a listing names what is there") {
   CHECK(model.may_be_absent({9, 10}, kNow));
 }
 
-// Plays random calls against a real register. `lie`: reads now and then show an older value; it
-// must be noticed.
+// Runs random calls against a reference register and returns whether the model accepts them. If
+// `faulty`, reads return old values.
 bool play(uint64_t seed, bool lie, size_t& largest) {
   Chooser chooser(seed);
   RegisterModel model;
@@ -180,8 +180,8 @@ bool play(uint64_t seed, bool lie, size_t& largest) {
         one.seen = truth;
       } else {
         if (one.kind == 2) {
-          // Two values back is surely overwritten only if the puts between ended: the model need
-          // not see every lie.
+          // An old value is certainly overwritten only if later puts have ended, so the model need
+          // not detect every stale read.
           if (lie && past.size() > 12) one.seen = past[past.size() - 12];
           const Verdict verdict = one.seen == 0
                                       ? model.read_nothing({one.begin, step}, kNow)
@@ -204,8 +204,7 @@ bool play(uint64_t seed, bool lie, size_t& largest) {
 }
 
 TEST_CASE(
-    "register: 2,000 histories of a real register are never refused, of a lying one nearly "
-    "always") {
+    "register: accepts 2,000 linearizable histories and rejects most with stale reads") {
   size_t largest = 0;
   int caught = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {

@@ -14,7 +14,7 @@ RegisterModel::Deadline RegisterOracle::deadline_of(const Call& call,
   const uint64_t ttl_ms = context_->catalogue.bucket(call.bucket).config.ttl_seconds * 1000;
   if (ttl_ms == 0) return {};
   if (reply != nullptr) return {reply->timestamp_ms + ttl_ms, reply->timestamp_ms + ttl_ms + 1};
-  // As long as it may still be carried out nobody knows how late that will be.
+  // While the call can still be executed, its deadline has no upper bound.
   const bool ended = call.carried_out || call.span.end != kNever;
   return {call.now.low_ms + ttl_ms, ended ? call.now.high_ms + ttl_ms : kNever};
 }
@@ -81,7 +81,7 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
   switch (key.model.read_value(*writer, call.span, call.now)) {
     case RegisterModel::Verdict::kNeverWritten:
       findings.violated(Property::kRegisterNotStale,
-                        shown + ", which was refused or overwritten long ago");
+                        shown + ", which was rejected or overwritten long ago");
       break;
     case RegisterModel::Verdict::kStale:
       findings.violated(
@@ -89,11 +89,11 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
                 dropped   ? Property::kBucketDroppedStays
                 : deleted ? Property::kRegisterDeletedStays
                           : Property::kRegisterNotStale),
-          shown + (deleted ? ", which was deleted" : ", which was overwritten before"));
+          shown + (deleted ? ", which was deleted" : ", which was already overwritten"));
       break;
     case RegisterModel::Verdict::kUnsettled:
       findings.violated(blame(call, key, Property::kRegisterUnknownSettles),
-                        shown + ", though a write of unknown outcome had settled it otherwise");
+                        shown + ", which contradicts the observed order of a write with an unknown outcome");
       break;
     case RegisterModel::Verdict::kExpired:
       findings.violated(Property::kRegisterExpiredHidden, shown + ", which has expired");
@@ -111,7 +111,7 @@ void RegisterOracle::read_nothing(const Call& call) {
   context_->findings->violated(
       blame(call, key,
             after_crash ? Property::kRegisterAckedSurvives : Property::kRegisterNotStale),
-      name_of(call) + " found nothing, but an acknowledged value must be there at " +
+      name_of(call) + " found nothing, but an acknowledged value must exist at time " +
           std::to_string(call.now.low_ms) + ".." + std::to_string(call.now.high_ms));
 }
 
@@ -119,7 +119,7 @@ void RegisterOracle::refused(const Call& call) {
   if (!call.is_mutation()) return;
   if (!key_of(call).model.refused(call.id))
     context_->findings->violated(Property::kRegisterNotStale,
-                                 name_of(call) + " was refused, but its value was read");
+                                 name_of(call) + " was rejected, but its value was read");
 }
 
 void RegisterOracle::carried_out(const Call& call, Step) {

@@ -1,5 +1,5 @@
-// Registers: what a put wrote is what a get shows, in one order that respects time, across crashes,
-// deletes and expiry.
+// Checks that registers in strict buckets are linearizable, including across crashes, deletes and
+// expiry.
 #pragma once
 
 #include <vector>
@@ -33,13 +33,13 @@ class RegisterOracle : public Oracle {
   struct Key {
     RegisterModel model;
     Step last_write = 0;
-    uint32_t last_node = 0;  // that acknowledged it
+    uint32_t last_node = 0;  // the node that acknowledged `last_write`
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   RegisterModel::Deadline deadline_of(const Call& call, const ClientReply* reply) const;
-  // The property that a wrong answer violates; `own` unless the newest write went through another
-  // node.
+  // Returns the property that a wrong result violates: `own`, or kQuorumReadSeesAck if the latest
+  // write went through another node.
   Property blame(const Call& call, const Key& key, Property own) const;
   void mark_relevance(const Call& call, const Key& key);
   void read_value(const Call& call, const ClientReply& reply);

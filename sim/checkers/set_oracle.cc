@@ -59,16 +59,16 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   if (expired) {
     for (Element& element : key.elements) element.presence.vanished(call.span, false);
   }
-  // Whatever it did, it found nothing of what had expired.
+  // If the key had certainly expired, the mutation started from an empty set.
   if (const auto gone = key.deadline.mutation_ended(call.id)) {
     for (Element& element : key.elements) element.presence.vanished(*gone, true);
   }
   for_each_cleared(call, key, [&](Presence& presence) { presence.refused(call.id); });
   const bool removes = call.operation != Operation::kSetAdd;
   const bool by_context = removes && !call.context.empty();
-  // What a context does not surely cover it does not surely remove: that of a mutation covers what
-  // its client was shown before. And what a read of the whole set did not show its context does not
-  // take away.
+  // A remove with a context is certain only for the adds that the context certainly covers. The
+  // context of a mutation covers only what its client had read before. The context of a read of the
+  // whole set never removes an element that the read did not return.
   Span reach = by_context ? call.context_origin : call.span;
   if (by_context && !call.context_of_all) reach.begin = 0;
   const std::vector<uint32_t>* shows = by_context && ttl == 0 ? call.context_shows.get() : nullptr;
@@ -89,7 +89,7 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
     element.ever_added |= !removes;
     element.context_removed = by_context;
   });
-  // Whether a remove of what is not there renews the deadline is left open.
+  // It is unspecified whether removing an absent element renews the deadline.
   if (removes) {
     key.deadline.perhaps_renewed(call.span.end, reply.timestamp_ms + ttl + 1);
   } else {
@@ -124,7 +124,7 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t index, bool present
     findings.evaluated(Property::kSetExpiredHidden, expired && element.ever_added);
     if (expired && present) {
       findings.violated(Property::kSetExpiredHidden,
-                        name_of_element(call, index) + " is shown after it expired");
+                        name_of_element(call, index) + " was returned after it expired");
       return;
     }
     if (!present && key.deadline.perhaps_expired(call.now)) {
@@ -135,7 +135,7 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t index, bool present
   if (!presence.observe(present, call.span)) report(call, key, index, present);
 }
 
-// The newest acknowledged write went through another node than this read.
+// Whether the latest acknowledged write went through a different node than this read.
 bool SetOracle::through_another(const Call& call, const Key& key) const {
   return !context_->alone() && key.last_write > 0 && key.last_node != call.node;
 }
@@ -146,23 +146,23 @@ void SetOracle::report(const Call& call, const Key& key, uint32_t index, bool pr
   Findings& findings = context_->findings;
   if (present && !element.ever_added) {
     findings.violated(Property::kSetMemberAdded,
-                      name + " is shown, but no add of it was acknowledged");
+                      name + " was returned, but no add of it was acknowledged");
   } else if (through_another(call, key)) {
     findings.violated(Property::kQuorumReadSeesAck,
                       name +
-                          (present ? " is shown, but it was removed through node "
+                          (present ? " was returned, but it was removed through node "
                                    : " is missing, but it was added through node ") +
                           std::to_string(key.last_node));
   } else if (present && context_->dropped_since(call, key.last_write)) {
     findings.violated(Property::kBucketDroppedStays,
-                      name + " is shown, but its bucket was dropped");
+                      name + " was returned, but its bucket was dropped");
   } else if (present) {
     findings.violated(
         element.context_removed ? Property::kSetContextRemoves : Property::kSetRemovedStays,
-        name + " is shown, but it was removed");
+        name + " was returned, but it was removed");
   } else if (context_->last_crash > 0 && key.last_write < context_->last_crash) {
     findings.violated(Property::kSetAckedSurvives,
-                      name + " was acknowledged before the crash and is gone");
+                      name + " is missing, but its add was acknowledged before the crash");
   } else {
     findings.violated(
         element.context_removed ? Property::kSetContextRemoves : Property::kSetAddNotLost,
@@ -175,7 +175,7 @@ void SetOracle::refused(const Call& call) {
   Key& key = key_of(call);
   key.deadline.mutation_ended(call.id);
   for_each_named(call, key.elements, [&](Element& element) { element.presence.refused(call.id); });
-  // It may have begun to clear what had expired.
+  // The call may have started to purge an expired set.
   for_each_cleared(call, key,
                    [&](Presence& presence) { presence.lost_sight(call.id, call.span.end); });
 }

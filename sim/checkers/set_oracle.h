@@ -1,5 +1,6 @@
-// Sets: each element is there from an add to the remove, delete or expiry that observed it, across
-// crashes. Reads of a whole set or a page of it are observations of each element, not a snapshot.
+// Checks sets in strict buckets. An element must be present from an add until a remove, delete or
+// expiry that observed the add, including across crashes. A read of a set or a page is checked as
+// an independent observation of each element, not as a snapshot.
 #pragma once
 
 #include <vector>
@@ -32,20 +33,20 @@ class SetOracle : public Oracle {
     Presence presence;
     bool ever_added = false;
     bool context_removed =
-        false;  // the newest acknowledged change was a remove that named a context
+        false;  // the last acknowledged change was a remove with a context
   };
   struct Key {
     std::vector<Element> elements;
     KeyDeadline deadline;
     Step last_write = 0;
-    uint32_t last_node = 0;  // that acknowledged it
+    uint32_t last_node = 0;  // the node that acknowledged `last_write`
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   uint64_t ttl_ms(const Call& call) const;
-  // In a cluster a mutation may have found the key expired where it was carried out, and have
-  // cleared it first, though nobody hears of it before long: every element that it does not name
-  // has an open removal by it. Calls visit(presence) for each of these.
+  // In a cluster, a mutation may find the key expired and purge it first, and the purge may become
+  // visible much later. It therefore counts as an open removal of every element that it does not
+  // name. Calls visit(presence) for each of these elements.
   template <typename Visitor>
   void for_each_cleared(const Call& call, Key& key, Visitor&& visit);
   void acknowledge(const Call& call, const ClientReply& reply);

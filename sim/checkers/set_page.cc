@@ -18,18 +18,18 @@ std::vector<ShownElement> elements_shown(OracleContext& context, const Call& cal
   findings.evaluated(Property::kSetPagesOrdered, call.after || reply.next);
   if (call.limit > 0 && reply.items.size() > call.limit)
     findings.violated(Property::kSetPagesOrdered,
-                      name_of_element(call, next) + ": a page over its limit");
+                      name_of_element(call, next) + ": the page exceeds its limit");
   std::vector<ShownElement> shown;
   for (const std::string& name : reply.items) {
     const auto element = Catalogue::element_index(name);
     if (!element.has_value() || *element >= elements) {
       findings.violated(Property::kSetMemberAdded,
-                        name_of_element(call, next) + ": a member that nobody adds: " + name);
+                        name_of_element(call, next) + ": the page has an element that no client adds: " + name);
       return {};
     }
     if (*element < next) {
       findings.violated(Property::kSetPagesOrdered,
-                        name_of_element(call, *element) + " out of order or repeated");
+                        name_of_element(call, *element) + " is out of order or repeated");
       return {};
     }
     while (next < *element) shown.push_back({next++, false});

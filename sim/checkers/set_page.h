@@ -1,4 +1,4 @@
-// The answer to a read of a set or of a page of it, taken apart: what it says of each element.
+// Converts the response to a read of a set, or of one page, into an observation for each element.
 #pragma once
 
 #include <string>
@@ -13,8 +13,8 @@ struct ShownElement {
   bool present;
 };
 
-// Every element that the page speaks of, in order. A page that is no page of this set (foreign
-// names, wrong order, too long) is reported and says nothing.
+// Returns every element in the page's range, in order. Reports a violation if the page exceeds its
+// limit, has unknown names or is out of order; in the last two cases the result is empty.
 std::vector<ShownElement> elements_shown(OracleContext& context, const Call& call,
                                          const ClientReply& reply);
 
@@ -28,7 +28,7 @@ void for_each_named(const Call& call, Elements& elements, Visitor&& visit) {
   }
 }
 
-// For reports.
+// Identifies the element and the call in violation messages.
 std::string name_of_element(const Call& call, uint32_t element);
 
 }  // namespace vordb::sim

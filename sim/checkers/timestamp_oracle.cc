@@ -12,12 +12,11 @@ void TimestampOracle::answered(const Call& call, const ClientReply& reply) {
   context_->findings->evaluated(Property::kTimestampsBounded, call.now.low_ms > 0);
   if (reply.timestamp_ms < call.now.low_ms || reply.timestamp_ms > call.now.high_ms)
     context_->findings->violated(Property::kTimestampsBounded,
-                                 name_of(call) + " got " + std::to_string(reply.timestamp_ms) +
-                                     ", but the clocks showed " + std::to_string(call.now.low_ms) +
+                                 name_of(call) + " got timestamp " + std::to_string(reply.timestamp_ms) +
+                                     ", but the clocks ranged from " + std::to_string(call.now.low_ms) +
                                      " to " + std::to_string(call.now.high_ms));
   const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
-  // A bucket that is created anew has keys of its own; and of a client that hung up nobody waits
-  // for the answer.
+  // A recreated bucket starts with new keys, and no client waits for an abandoned call.
   if (plan.churns || call.span.begin < context_->horizon) return;
   Key& key = keys_[call.bucket][call.key];
   const bool reads_first = plan.config.type == BucketType::kLww && context_->strict(call.bucket);
@@ -39,7 +38,7 @@ void TimestampOracle::check_rise(const Call& call, const ClientReply& reply,
   context_->findings->evaluated(Property::kTimestampsRise, over_crash);
   const uint64_t floor = shown.before(call.span.begin);
   if (reply.timestamp_ms < floor)
-    context_->findings->violated(Property::kTimestampsRise, name_of(call) + " got " +
+    context_->findings->violated(Property::kTimestampsRise, name_of(call) + " got timestamp " +
                                                                 std::to_string(reply.timestamp_ms) +
                                                                 " after " + std::to_string(floor));
   shown.forget_before(context_->horizon);

@@ -1,6 +1,6 @@
-// Timestamps that clients are shown: each lies between what the nodes' clocks may have shown during
-// its call; and they never decrease, across crashes and whatever the wall clocks do: of one key
-// where every write of it reads it first, else of one key and the node that carries its writes out.
+// Checks the timestamps returned for writes. Each must be within the range of the nodes' clocks
+// during its call. Timestamps must also never decrease, despite crashes and clock steps: per key if
+// every write reads the key first, and otherwise per key and executing node.
 #pragma once
 
 #include <vector>

@@ -67,13 +67,13 @@ void UserOracle::used(const Configuration& configuration, Findings& findings) {
     if (made(asked, configuration.epoch)) return;
   }
   findings.violated(Property::kUserChangesKept,
-                    absl::StrCat("epoch ", configuration.epoch, " changes users as nobody asked"));
+                    absl::StrCat("epoch ", configuration.epoch, " changes the users without a matching request"));
 }
 
 void UserOracle::answered(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings) {
   const auto found = open_.find(reply.request);
   if (found == open_.end())
-    return findings.violated(Property::kOperatorAnswered, "a change of a user was answered twice");
+    return findings.violated(Property::kOperatorAnswered, "a user change got two responses");
   if (reply.error && reply.error->outcome == Outcome::kUnknown) return;
   const Asked asked = std::move(found->second);
   open_.erase(found);
@@ -84,8 +84,8 @@ void UserOracle::answered(const ClusterChangeReply& reply, uint64_t in_use, Find
   }
   findings.violated(
       Property::kUserChangesKept,
-      absl::StrCat("a change of ", asked.change.name, " was answered ok, and no entry up to epoch ",
-                   in_use, " holds it"));
+      absl::StrCat("a change of user ", asked.change.name, " was acknowledged, but no entry up to epoch ",
+                   in_use, " contains it"));
 }
 
 }  // namespace vordb::sim

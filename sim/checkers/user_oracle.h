@@ -1,6 +1,6 @@
-// The users of the chain are what operators have made of them (C30): an entry leaves them as they
-// were or applies one change that is under way, and a change that is answered with success is in
-// use at the node that answered.
+// Checks that users change only as operators request (C30). Each entry of the configuration log
+// either leaves the users unchanged or applies one pending change, and a node applies a change
+// before it acknowledges it.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,11 @@ namespace vordb::sim {
 
 class UserOracle {
  public:
-  // A node that uses `known` is asked for the change.
+  // Records that `change` was sent to a node whose configuration is `known`.
   void asked(const ClusterChange& change, const Configuration& known);
-  // Some shard uses this configuration from now on.
+  // Records that some shard has switched to `configuration`.
   void used(const Configuration& configuration, Findings& findings);
-  // `in_use`: the lowest epoch that a shard of the node uses.
+  // `in_use` is the lowest epoch that any shard of the responding node uses.
   void answered(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings);
 
  private:
@@ -39,11 +39,11 @@ class UserOracle {
     uint64_t epoch = 0;
   };
 
-  // Whether the entry of this epoch is the one before with the change applied.
+  // Whether the entry of `epoch` equals its predecessor with the change applied.
   bool made(const Asked& asked, uint64_t epoch) const;
 
   std::map<std::pair<uint64_t, uint64_t>, Accounts> chain_;  // by cluster and epoch
-  std::map<uint64_t, Asked> open_;  // by request; one of unknown outcome stays
+  std::map<uint64_t, Asked> open_;  // by request; kept if the outcome is unknown
 };
 
 }  // namespace vordb::sim

@@ -12,7 +12,7 @@ Configuration entry(uint64_t epoch, const char* grant) {
   return made;
 }
 
-TEST_CASE("user oracle: an entry applies a change that is under way, before its answer") {
+TEST_CASE("user oracle: an entry must apply a pending change before it is acknowledged") {
   Findings findings;
   UserOracle oracle;
   oracle.used(entry(20, "read:a"), findings);
@@ -20,17 +20,17 @@ TEST_CASE("user oracle: an entry applies a change that is under way, before its 
   change.user = {UserChange::Kind::kGrant, "shop", "", {*parse_grant("write:a")}};
   oracle.asked(change, entry(20, "read:a"));
   bool holds = false;
-  SUBCASE("as asked") {
+  SUBCASE("applied as requested") {
     oracle.used(entry(21, "read,write:a"), findings);
     oracle.answered({}, 21, findings);
     holds = true;
   }
   SUBCASE("an earlier grant is lost") { oracle.used(entry(21, "write:a"), findings); }
-  SUBCASE("answered while a shard is behind") {
+  SUBCASE("acknowledged while a shard is behind") {
     oracle.used(entry(21, "read,write:a"), findings);
     oracle.answered({}, 20, findings);
   }
-  SUBCASE("applied after its refusal") {
+  SUBCASE("applied after its rejection") {
     oracle.answered({0, ClientError{}}, 20, findings);
     oracle.used(entry(21, "read,write:a"), findings);
   }

@@ -14,7 +14,7 @@ void WeakCounter::add_acknowledged(int64_t amount, Span span, uint32_t node, uin
   const bool placed = node < nodes;
   if (placed && nodes_.empty()) nodes_.resize(nodes);
   if (placed) nodes_[node].ever.add(amount, timestamp_ms);
-  // A reset that is still open takes this back as it ends.
+  // If a reset is in flight, it clears these sums when it ends.
   if (!counts || span.begin <= last_reset_end_) return;
   sum_.add(amount, timestamp_ms);
   acked_.know(span.end, sum_);

@@ -1,8 +1,9 @@
-// What is known about one counter of a weak bucket, whose reads may be old. Every replica's count
-// is its own, so what was acknowledged after the last reset counts, exactly once, in the end; what
-// came before or during a reset counts or not; and a reset takes what its node had counted itself.
+// Checks the history of one counter in a weak bucket, where reads may be stale. An increment
+// acknowledged after the last reset must eventually be counted exactly once. One that precedes or
+// overlaps a reset may or may not be counted, except that a reset always clears the increments that
+// its own node executed before it.
 //
-// Everything is kept as sums by side, in constant space.
+// Increments are kept as separate positive and negative sums, in constant space.
 #pragma once
 
 #include <algorithm>
@@ -19,8 +20,8 @@ class WeakCounter {
   struct Sum {
     uint64_t calls = 0;
     int64_t plus = 0;
-    int64_t minus = 0;                // not above 0
-    uint64_t oldest_ms = UINT64_MAX;  // the lowest timestamp among them
+    int64_t minus = 0;  // at most 0
+    uint64_t oldest_ms = UINT64_MAX;  // lowest timestamp of the increments
 
     void add(int64_t amount, uint64_t timestamp_ms) {
       ++calls;
@@ -32,7 +33,7 @@ class WeakCounter {
 
   void add_began(int64_t amount);
   void add_refused(int64_t amount);
-  // `node`, `nodes`: as for WeakElement. `counts`: it was no victim of a drop.
+  // See WeakElement::on_acknowledged() for `node`, `nodes` and `retained`.
   void add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
                         uint64_t timestamp_ms, bool counts);
 
@@ -41,21 +42,22 @@ class WeakCounter {
   void reset_refused(uint64_t call);
   void reset_carried_out(uint64_t call, Step end);
 
-  // What was acknowledged so far may be lost (a disk, an expiry) from now on.
+  // The increments acknowledged up to step `end` may have been lost, with a disk or by expiry.
   void doubted(Step end);
 
-  // The floors of a read, as for WeakElement; nothing after a reset that may have come later.
+  // The floor of a read that began at `begin`: the increments acknowledged before it, by any node
+  // or by `node`. Empty while a reset is in flight.
   Sum added_before(Step begin) const;
   Sum added_before(Step begin, uint32_t node) const;
-  // An acknowledged increment of this beginning counts still.
+  // Whether no reset can have cleared an acknowledged increment that began at `begin`.
   bool still_counts(Step begin) const { return open_resets_.empty() && begin > last_reset_end_; }
 
-  // Whether a read that must count all of `floor` may show this value, or none. `at_last`: every
-  // effect has arrived everywhere.
+  // Whether a read that must include all of `floor` may return `value`, or find no counter.
+  // `converged` means that all writes have propagated.
   bool may_show(int64_t value, const Sum& floor, bool at_last) const;
   bool may_be_missing(const Sum& floor) const { return floor.calls == 0; }
   bool ever_added() const { return all_.calls > 0; }
-  // Resets took everything that ever was.
+  // Whether resets have cleared every increment.
   bool surely_gone() const;
 
   void forget_before(Step horizon);
@@ -64,19 +66,19 @@ class WeakCounter {
   struct Node {
     KnownBefore<Sum> acked;  // running sums since the last reset
     Sum sum;
-    Sum ever;   // since the beginning
-    Sum taken;  // of `ever`: by resets
+    Sum ever;  // since the start of the run
+    Sum taken;  // the part of `total` that resets cleared
   };
   struct Reset {
     uint64_t call;
     uint32_t node;
-    Sum ever;  // its node's, as it began
+    Sum ever;  // its node's total when it began
   };
 
   Reset take(uint64_t call);
   bool is_open(uint64_t call) const;
 
-  Sum all_;  // every increment that is not refused
+  Sum all_;  // all increments that were not rejected
   Sum sum_;  // acknowledged since the last reset
   KnownBefore<Sum> acked_;
   std::vector<Node> nodes_;

@@ -52,7 +52,7 @@ void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) 
     key.model.reset_acknowledged(call.id, call.span, node);
     return;
   }
-  // An owner that has not heard of a renewal removes what it has counted so far.
+  // An owner that has not received a renewal purges the increments that it has so far.
   if (ttl > 0 && key.oldest_ms != UINT64_MAX && key.oldest_ms + ttl <= call.now.high_ms) {
     key.model.doubted(call.span.begin - 1);
     key.oldest_ms = UINT64_MAX;
@@ -63,7 +63,7 @@ void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) 
                              reply.timestamp_ms, !context_->may_be_lost(call));
 }
 
-// What the call's causal token has seen and no reset may have taken.
+// Sums the increments that the call's causal token covers and that no reset can have cleared.
 Sum WeakCounterOracle::promised(const Call& call) const {
   Sum sum;
   const WeakCounter& model = keys_[call.bucket][call.key].model;
@@ -81,7 +81,7 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
     findings.evaluated(Property::kWeakExpiredHidden, true);
     if (key.deadline.surely_expired(call.now) && key.deadline.last_end() < call.span.begin)
       return findings.violated(Property::kWeakExpiredHidden,
-                               "counter: " + name_of(call) + " is shown after it expired");
+                               "counter: " + name_of(call) + " was returned after it expired");
   }
   check(call, reply, {}, Property::kWeakValueWritten);
   const uint32_t node = context_->carried_out_by(call);
@@ -93,7 +93,7 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
   const bool gone = key.dropped > 0 && key.last_add_end < key.dropped;
   if (gone && found)
     findings.violated(Property::kBucketDroppedStays,
-                      "counter: " + name_of(call) + " is shown, but its bucket was dropped");
+                      "counter: " + name_of(call) + " was returned, but its bucket was dropped");
 }
 
 void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum floor,
@@ -109,9 +109,9 @@ void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum fl
   if (fits) return;
   context_->findings->violated(
       property, "counter: " + name_of(call) +
-                    (found ? " shows " + std::to_string(reply.counter) : " finds nothing") +
-                    "; it must count +" + std::to_string(floor.plus) + " and " +
-                    std::to_string(floor.minus) + " of " + std::to_string(floor.calls) +
+                    (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
+                    "; it must include +" + std::to_string(floor.plus) + " and " +
+                    std::to_string(floor.minus) + " from " + std::to_string(floor.calls) +
                     " acknowledged calls");
 }
 
@@ -139,7 +139,7 @@ void WeakCounterOracle::carried_out(const Call& call, Step end) {
   if (call.operation == Operation::kDelete) key.model.reset_carried_out(call.id, end);
 }
 
-// A client knows that its own increments count, until it resets the counter itself.
+// A session must see its own increments until it resets the counter.
 std::shared_ptr<const Promise> WeakCounterOracle::promise_of(const Call& call,
                                                              const ClientReply& reply) {
   auto promise = std::make_shared<Promise>();

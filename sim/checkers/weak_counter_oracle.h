@@ -1,6 +1,7 @@
-// Counters of weak buckets: a value is some of what was added; it counts what the causal token or
-// the node asked has seen acknowledged since the last reset; and in the audit all of that, whoever
-// acknowledged it, exactly once.
+// Checks counters in weak buckets. A value must be within the range of the sums of the increments
+// issued. It must include the increments since the last reset that the causal token covers or that
+// the serving node acknowledged. In the final audit it must include all acknowledged increments
+// since the last reset, exactly once.
 #pragma once
 
 #include <vector>
@@ -34,7 +35,8 @@ class WeakCounterOracle : public Oracle {
   struct Key {
     WeakCounter model;
     KeyDeadline deadline;
-    uint64_t oldest_ms = UINT64_MAX;  // of what was acknowledged since the last reset or expiry
+    // Lowest timestamp acknowledged since the last possible expiry.
+    uint64_t oldest_ms = UINT64_MAX;
     Step last_add_end = 0;
     Step dropped = 0;
   };

@@ -15,7 +15,7 @@ void WeakElement::began(uint64_t call, bool adds, Step) {
   }
 }
 
-// Whether the remove was still open.
+// Returns whether the remove was still open.
 bool WeakElement::close(uint64_t call) {
   const auto found = std::find(open_removes_.begin(), open_removes_.end(), call);
   if (found == open_removes_.end()) return false;
@@ -51,7 +51,7 @@ void WeakElement::refused(uint64_t call, bool adds) {
     close(call);
     return;
   }
-  VORDB_ASSERT(standing_ > 0 && open_adds_ > 0, "only an add that began is refused");
+  VORDB_ASSERT(standing_ > 0 && open_adds_ > 0, "rejected add never began");
   --standing_;
   --open_adds_;
 }
@@ -62,7 +62,7 @@ void WeakElement::carried_out(uint64_t call, bool adds, Step end) {
 
 void WeakElement::lost_sight(uint64_t call, bool adds, Step end) {
   if (!adds) return carried_out(call, adds, end);
-  // It may have come into being as late as `end`, and stands without a node.
+  // The add may have taken effect as late as `end`, and is not attributed to a node.
   --open_adds_;
   last_add_end_ = std::max(last_add_end_, end);
 }

@@ -1,6 +1,6 @@
-// What is known about one element of a set in a weak bucket, whose reads may be old. Adds win over
-// removes that have not observed them: an acknowledged add stays, unless a remove may have come
-// after its beginning; and it goes, if a remove surely had it before its eyes.
+// Checks the history of one set element in a weak bucket, where reads may be stale. The set is
+// add-wins: an acknowledged add must survive unless a remove may have observed it, and must
+// disappear if a remove certainly observed it.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ namespace vordb::sim {
 
 class WeakElement {
  public:
-  // An acknowledged add: of several the one that began last is the hardest to explain away.
+  // An acknowledged add. The one that began last is the strongest constraint.
   struct Add {
     Step begin = 0;
     uint64_t timestamp_ms = 0;
@@ -21,36 +21,38 @@ class WeakElement {
   };
 
   void began(uint64_t call, bool adds, Step begin);
-  // `node`: whose vnode surely carried it out, below `nodes`; else kNodeUnknown. `reach`: a removal
-  // removes nothing that was added later than this. `counts`: the add was no victim of a drop.
+  // `node` is the node that certainly executed the call (less than `nodes`), or kNodeUnknown. A
+  // removal affects no add that began after `reach`. `retained` is false if the add may have been
+  // lost with a dropped bucket or a lost disk.
   void acknowledged(uint64_t call, bool adds, Span span, Step reach, uint32_t node, uint32_t nodes,
                     uint64_t timestamp_ms, bool counts);
   void refused(uint64_t call, bool adds);
   void carried_out(uint64_t call, bool adds, Step end);
   void lost_sight(uint64_t call, bool adds, Step end);
-  // What was acknowledged before `begin` is gone from now on.
+  // The bucket was dropped: the adds acknowledged before `begin` no longer exist.
   void dropped(Step begin);
-  // What was acknowledged so far may be lost.
+  // The adds acknowledged so far may have been lost.
   void doubted();
 
-  // The floors of a read: what was acknowledged by anyone, or through one node, before it began.
+  // The floor of a read that began at `begin`: the latest add acknowledged before it, by any node
+  // or by `node`.
   Add added_before(Step begin) const { return acked_.before(begin); }
   Add added_before(Step begin, uint32_t node) const;
 
-  // Whether the element may be missing, though this add was acknowledged; `ttl_ms` 0: elements do
-  // not expire.
+  // Whether the element may be missing although the add `floor` was acknowledged. A `ttl_ms` of 0
+  // means that elements do not expire.
   bool may_be_missing(const Add& floor, uint64_t ttl_ms, NowBounds now) const;
-  // Whether the element may be there at all; once every effect has arrived everywhere; and for a
-  // read that began then through a node.
+  // Whether the element may be present: at any time; after all writes have propagated; or in a read
+  // through `node` that began at `begin`.
   bool may_be_there() const { return standing_ > 0; }
   bool may_be_there_at_last() const;
   bool may_be_there(Step begin, uint32_t node) const;
-  // A remove was acknowledged, by anyone, or through the node before then.
+  // Whether a remove was acknowledged: by any node, or by `node` before `begin`.
   bool ever_removed() const { return last_remove_end_ > 0; }
   bool removed_before(Step begin, uint32_t node) const {
     return node < nodes_.size() && nodes_[node].removed.before(begin) > 0;
   }
-  // A drop took all adds.
+  // Whether a bucket drop removed all adds.
   bool surely_dropped() const { return dropped_ > 0 && last_add_end_ < dropped_; }
 
   void forget_before(Step horizon);
@@ -58,7 +60,7 @@ class WeakElement {
  private:
   struct Node {
     KnownBefore<Add> acked;
-    KnownBefore<Step> removed;  // when removes through it began
+    KnownBefore<Step> removed;  // begin steps of the removes that it executed
     Step last_add_end = 0;
     Step last_remove_begin = 0;
     uint32_t adds = 0;
@@ -70,10 +72,10 @@ class WeakElement {
   std::vector<Node> nodes_;
   std::vector<uint64_t> open_removes_;
   Step last_remove_end_ = 0;  // no settled remove observed an add that began later
-  Step last_add_end_ = 0;     // kNever: of an add that has no sure end
+  Step last_add_end_ = 0;  // latest end of an acknowledged or indeterminate add
   Step dropped_ = 0;
-  uint32_t standing_ = 0;  // adds that are not refused
-  uint32_t placed_ = 0;    // of these, acknowledged and carried out by a known node
+  uint32_t standing_ = 0;  // adds that were not rejected
+  uint32_t placed_ = 0;  // acknowledged adds with a known executing node
   uint32_t open_adds_ = 0;
 };
 

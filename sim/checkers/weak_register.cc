@@ -7,10 +7,10 @@
 namespace vordb::sim {
 
 void WeakRegister::began(uint64_t call, bool value, Step) {
-  // Mostly at the end: a call that waited for another was numbered before it began.
+  // Usually appends, but a pipelined call may get its ID some time before it begins.
   const auto at = std::upper_bound(writes_.begin(), writes_.end(), call,
                                    [](uint64_t id, const Write& write) { return id < write.call; });
-  VORDB_ASSERT(at == writes_.begin() || (at - 1)->call != call, "a call begins once");
+  VORDB_ASSERT(at == writes_.begin() || (at - 1)->call != call, "call began twice");
   writes_.insert(at, {call, kNever, 0, UINT64_MAX, value, true, false, false});
   ++standing_;
   open_deletes_ += !value;
@@ -35,14 +35,14 @@ void WeakRegister::close(Write& write, uint64_t low_ms, uint64_t high_ms) {
 
 void WeakRegister::acknowledged(uint64_t call, Step end, uint64_t timestamp_ms) {
   Write* write = find(call);
-  VORDB_ASSERT(write != nullptr, "only a write that began is acknowledged");
+  VORDB_ASSERT(write != nullptr, "acknowledged write never began");
   write->end = end;
   close(*write, timestamp_ms, timestamp_ms);
 }
 
 bool WeakRegister::refused(uint64_t call) {
   Write* write = find(call);
-  VORDB_ASSERT(write != nullptr, "only a write that began is refused");
+  VORDB_ASSERT(write != nullptr, "rejected write never began");
   write->refused = true;
   --standing_;
   close(*write, 0, 0);
@@ -51,7 +51,7 @@ bool WeakRegister::refused(uint64_t call) {
 
 void WeakRegister::lost_sight(uint64_t call, uint64_t high_ms) {
   Write* write = find(call);
-  VORDB_ASSERT(write != nullptr, "only a write that began can be lost sight of");
+  VORDB_ASSERT(write != nullptr, "indeterminate write never began");
   close(*write, 0, high_ms);
 }
 

@@ -1,9 +1,9 @@
-// What is known about one register of a weak bucket, whose reads may be old. The winner of any two
-// writes is the later by hybrid time, whatever the order in which clients made them; an
-// acknowledgement tells that time, so "not older than" is exact for acknowledged writes however far
-// the nodes' clocks are apart.
+// Checks the history of one register in a weak bucket, where reads may be stale. The write with the
+// later HLC timestamp wins, regardless of the order in which clients issued the writes. An
+// acknowledgement includes that timestamp, so comparisons between acknowledged writes are exact
+// under any clock skew.
 //
-// A write of unknown outcome may have any time up to the end of what is known about it.
+// A write with an unknown outcome may have any timestamp up to the clocks' upper bound at its end.
 #pragma once
 
 #include <cstdint>
@@ -17,33 +17,33 @@ class WeakRegister {
  public:
   enum class Verdict : uint8_t {
     kFits,
-    kNeverWritten,  // or refused
-    kOlder,         // than the floor
+    kNeverWritten,  // or rejected
+    kOlder,  // older than the floor
     kExpired,
-    kNoReason,  // nothing there, though something at the floor or later must be
-    kDropped,   // it was written before its bucket was dropped
+    kNoReason,  // not found, although a value at least as new as the floor must exist
+    kDropped,  // written before its bucket was dropped
   };
 
   void began(uint64_t call, bool value, Step begin);
   void acknowledged(uint64_t call, Step end, uint64_t timestamp_ms);
-  // False: a read has shown it.
+  // Returns false if a read has already returned the write.
   bool refused(uint64_t call);
   void lost_sight(uint64_t call, uint64_t high_ms);
-  // What was acknowledged before `begin` is gone from now on.
+  // The bucket was dropped: the writes acknowledged before `begin` no longer exist.
   void dropped(Step begin) { dropped_ = std::max(dropped_, begin); }
 
-  // A read of the value of `put`, or of nothing, that must show what was written at `floor_ms` or
-  // later (0: anything will do). `ttl_ms` 0: values do not expire. `drops`: every node knows of the
-  // drops.
+  // Check a read that returned the value of `put`, or nothing, and that must reflect a write at
+  // `floor_ms` or later (0 means no constraint). A `ttl_ms` of 0 means that values do not expire.
+  // `drops_propagated` means that every node has applied all bucket drops.
   Verdict read_value(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms, NowBounds now, bool drops);
   Verdict read_nothing(uint64_t floor_ms, uint64_t ttl_ms, NowBounds now) const;
 
-  // The time of an acknowledged write; 0: it is not known.
+  // Returns the timestamp of an acknowledged write, or 0 if it is unknown.
   uint64_t timestamp_of(uint64_t call) const;
-  // Some write that is not refused began.
+  // Whether a write has begun and was not rejected.
   bool ever_written() const { return standing_ > 0; }
   bool deletes_open() const { return open_deletes_ > 0; }
-  // No delete is as late as this.
+  // Whether every delete certainly has an earlier timestamp.
   bool surely_after_deletes(uint64_t timestamp_ms) const {
     return open_deletes_ == 0 && deleted_ms_ < timestamp_ms;
   }
@@ -52,7 +52,7 @@ class WeakRegister {
   struct Write {
     uint64_t call;
     Step end;         // kNever: not acknowledged
-    uint64_t low_ms;  // of its hybrid time
+    uint64_t low_ms;  // bounds on its HLC timestamp
     uint64_t high_ms;
     bool value;
     bool open;
@@ -64,8 +64,8 @@ class WeakRegister {
   const Write* find(uint64_t call) const { return const_cast<WeakRegister*>(this)->find(call); }
   void close(Write& write, uint64_t low_ms, uint64_t high_ms);
 
-  std::vector<Write> writes_;  // by call
-  uint64_t deleted_ms_ = 0;    // no settled delete is later
+  std::vector<Write> writes_;  // sorted by call
+  uint64_t deleted_ms_ = 0;  // upper bound on the timestamps of settled deletes
   uint32_t open_deletes_ = 0;
   uint32_t standing_ = 0;
   Step dropped_ = 0;

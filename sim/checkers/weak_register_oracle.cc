@@ -84,23 +84,23 @@ void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
   if (verdict == Verdict::kDropped) property = Property::kBucketDroppedStays;
   if (verdict == Verdict::kNeverWritten) property = Property::kWeakValueWritten;
   static constexpr const char* kWhy[] = {"",
-                                         "was refused or never made",
+                                         "was rejected or never written",
                                          "is too old",
                                          "has expired",
-                                         "hides what must be there",
+                                         "contradicts an acknowledged put",
                                          "was dropped with its bucket"};
   findings.violated(property,
                     name_of(call) + " read " +
                         (writer.has_value() ? "the value of call " + std::to_string(*writer)
                                             : std::string("nothing")) +
-                        ", which " + kWhy[int(verdict)] + "; at least as new as " +
-                        std::to_string(floor.timestamp_ms) + " is expected");
+                        ", which " + kWhy[int(verdict)] + "; expected a timestamp of at least " +
+                        std::to_string(floor.timestamp_ms));
 }
 
 void WeakRegisterOracle::refused(const Call& call) {
   if (call.is_mutation() && !key_of(call).model.refused(call.id))
     context_->findings->violated(Property::kWeakValueWritten,
-                                 name_of(call) + " was refused, but its value was read");
+                                 name_of(call) + " was rejected, but its value was read");
 }
 
 void WeakRegisterOracle::lost_sight(const Call& call, Step) {

@@ -1,6 +1,6 @@
-// Registers of weak buckets: however old a read is, what it shows was put there and has not
-// expired; it is no older than what its causal token or the node asked has seen; and in the audit
-// no older than any acknowledged write.
+// Checks registers in weak buckets. A read may be stale, but its value must have been written and
+// must not have expired. It must be at least as new as the writes that the causal token covers or
+// that the serving node acknowledged, and in the final audit as every acknowledged write.
 #pragma once
 
 #include <optional>
@@ -30,7 +30,7 @@ class WeakRegisterOracle : public Oracle {
   void drop_lost_sight(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
-  // No delete may have followed the newest acknowledged put.
+  // Whether no delete can have followed the latest acknowledged put.
   bool surely_there(uint32_t bucket, uint32_t key) const;
 
  private:
@@ -48,7 +48,7 @@ class WeakRegisterOracle : public Oracle {
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   void acknowledge(const Call& call, const ClientReply& reply);
   void read(const Call& call, const ClientReply& reply);
-  // `writer`: of the value shown; nothing: none was shown.
+  // `writer` is the call that wrote the returned value, or nullopt if the read found nothing.
   void check(const Call& call, std::optional<uint64_t> writer, Floor floor, Property property);
   void forget_floors(uint32_t bucket);
 

@@ -72,24 +72,24 @@ void WeakSetOracle::check_present(const Call& call, uint32_t index) {
   const std::string name = name_of_element(call, index);
   findings.evaluated(Property::kWeakValueWritten, true);
   if (!element.may_be_there())
-    return findings.violated(Property::kWeakValueWritten, name + " is shown, but nobody added it");
+    return findings.violated(Property::kWeakValueWritten, name + " was returned, but it was never added");
   if (context_->ttl_ms(call) > 0) {
     findings.evaluated(Property::kWeakExpiredHidden, true);
     if (key.deadline.surely_expired(call.now) && key.deadline.last_end() < call.span.begin)
-      return findings.violated(Property::kWeakExpiredHidden, name + " is shown after it expired");
+      return findings.violated(Property::kWeakExpiredHidden, name + " was returned after it expired");
   }
   const uint32_t node = context_->carried_out_by(call);
   findings.evaluated(Property::kNodeReadsOwn, element.removed_before(call.span.begin, node));
   if (!element.may_be_there(call.span.begin, node))
     return findings.violated(Property::kNodeReadsOwn,
-                             name + " is shown, but this node has removed it");
+                             name + " was returned, but this node has removed it");
   if (!call.audits) return;
   findings.evaluated(Property::kAuditRemovedStays, element.ever_removed());
   if (element.surely_dropped())
     return findings.violated(Property::kBucketDroppedStays,
-                             name + " is shown, but its bucket was dropped");
+                             name + " was returned, but its bucket was dropped");
   if (!element.may_be_there_at_last())
-    findings.violated(Property::kAuditRemovedStays, name + " is shown, but it was removed");
+    findings.violated(Property::kAuditRemovedStays, name + " was returned, but it was removed");
 }
 
 void WeakSetOracle::check_missing(const Call& call, uint32_t index, const WeakElement::Add& floor,
@@ -129,7 +129,7 @@ void WeakSetOracle::carried_out(const Call& call, Step end) {
                  [&](WeakElement& element) { element.carried_out(call.id, adds, end); });
 }
 
-// A client knows that its own adds are there, until it removes them itself.
+// A session must see its own adds until it removes them.
 std::shared_ptr<const Promise> WeakSetOracle::promise_of(const Call& call,
                                                          const ClientReply& reply) {
   auto promise = std::make_shared<Promise>();

@@ -1,6 +1,7 @@
-// Sets of weak buckets: a member was added by someone and has not expired; what the causal token or
-// the node asked has seen added is there unless it may have been removed; and in the audit the same
-// goes for every acknowledged add, and what was surely removed is gone.
+// Checks sets in weak buckets. A returned element must have been added and must not have expired.
+// An add that the causal token covers or that the serving node acknowledged must be visible unless
+// it may have been removed. In the final audit this applies to every acknowledged add, and elements
+// that were certainly removed must be absent.
 #pragma once
 
 #include <vector>

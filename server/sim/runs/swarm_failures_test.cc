@@ -51,7 +51,7 @@ TEST_CASE("swarm failures: one block a signature, and what it says is so") {
   REQUIRE(result.exit_status == 1);
   std::smatch block;
   const std::regex shape(
-      "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  promised:  Nothing: .*\n"
+      "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  promised:  Tests failure reporting: .*\n"
       "  seen:      this run is one of those.*\n  story:\n(    .*\n)+"
       "  replay:    (vordb-sim run .*)\n             vordb-sim replay '.*small.rec' --verbose\n  "
       "signature: (canary-[0-9a-f]{8})\n");
