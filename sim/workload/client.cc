@@ -14,10 +14,9 @@ namespace {
 
 constexpr uint32_t kAttemptsMax = 6;
 constexpr uint64_t kRetryAfterUs = 20'000;
-// A request token is remembered for 10 minutes of the node's hybrid clock; a retry later than this
-// proves nothing.
+// A node keeps an idempotency key for 10 minutes of HLC time, so a later retry may execute again.
 constexpr uint64_t kTokenLifeMs = 9 * 60'000;
-// So often in a row nobody listened there: the node is gone for good.
+// After this many consecutive refused connections, even a sticky client switches nodes.
 constexpr uint32_t kUnheardMax = 20;
 
 }  // namespace
@@ -98,7 +97,7 @@ void SimClient::send() {
   if (!current_->pinned) current_->node = node_;
   if (!host_->send_request(index_, current_->node, current_->user,
                            encode_call(catalogue_, *current_, request_id_))) {
-    // Connection refused: this attempt reached nobody.
+    // Connection refused: the attempt does not count.
     --current_->attempts;
     waiting_ = false;
     if (!sticky() || ++unheard_ > kUnheardMax) {
@@ -125,7 +124,7 @@ NowBounds SimClient::bounds_at_end(const Call& call) const {
 
 void SimClient::answer(std::string_view bytes, bool of_earlier_life) {
   const std::optional<Answer> answer = decode_answer(bytes);
-  if (!answer.has_value()) return host_->late_answer(index_, "bytes that are no Response");
+  if (!answer.has_value()) return host_->late_answer(index_, "bytes that are not a valid Response");
   if (behind_.has_value() && answer->request_id == behind_->request_id) {
     behind_->early = std::string(bytes);
     return;
@@ -138,16 +137,15 @@ void SimClient::answer(std::string_view bytes, bool of_earlier_life) {
   finish(answer->reply);
 }
 
-// An answer to a call whose client had hung up: it says when the call ended, which is all that is
-// new.
+// Handles the response to an abandoned call. It only establishes when the call ended.
 void SimClient::late(uint32_t request_id, const ClientReply& reply) {
   const auto found = std::find_if(abandoned_.begin(), abandoned_.end(), [&](const Abandoned& a) {
     return a.request_id == request_id && request_id != 0;
   });
-  if (found == abandoned_.end()) return host_->late_answer(index_, "an answer to no open request");
+  if (found == abandoned_.end()) return host_->late_answer(index_, "a response that matches no open request");
   found->request_id = 0;
   if (reply.kind == ClientReply::Kind::kError) return;
-  // Only mutations are told of; and one that is retried meanwhile is still open.
+  // Only mutations are reported, and one that is being retried stays open.
   if (!found->call.is_mutation() || found->call.id == 0) {
     abandoned_.erase(found);
     return;
@@ -162,7 +160,7 @@ void SimClient::late(uint32_t request_id, const ClientReply& reply) {
 void SimClient::abandon(bool may_be_answered) {
   Abandoned abandoned{*current_, may_be_answered ? request_id_ : 0, sent_at_us_};
   const bool retry = !current_->request_token.empty();
-  if (retry) abandoned.call.id = 0;  // the retry speaks for it
+  if (retry) abandoned.call.id = 0;  // the retry reports the outcome
   if (retry) {
     abandoned_.push_back(std::move(abandoned));
     waiting_ = false;
@@ -243,7 +241,7 @@ void SimClient::failed(const ClientError& error) {
     call.span.end = host_->step();
     call.now = bounds_at_end(call);
     ++figures_->refused;
-    trace_call(call, "refused");
+    trace_call(call, "rejected");
     ClientReply reply;
     reply.kind = ClientReply::Kind::kError;
     reply.error = error;
@@ -252,13 +250,13 @@ void SimClient::failed(const ClientError& error) {
   }
   oracles_->attempt_failed(call, error, causes);
   if (refused && mode_ == Mode::kScript && call.is_mutation()) {
-    // This attempt was none.
+    // The attempt had no effect, so it does not count.
     --call.attempts;
     ++figures_->retries;
     host_->think_later(index_, kRetryAfterUs);
     return;
   }
-  // What was sent behind it is not overtaken by a retry.
+  // A retry must not be reordered after a pipelined call.
   const bool repeatable =
       !behind_.has_value() && (!call.is_mutation() || !call.request_token.empty());
   if (repeatable && (call.attempts < kAttemptsMax || mode_ == Mode::kScript)) {
@@ -313,7 +311,7 @@ void SimClient::look_at_clock() {
   impatient_ = false;
   if (!sticky()) look_elsewhere();
   if (repeating_.has_value()) {
-    // Both its answers would say the same.
+    // The original response is already recorded, so there is nothing to report.
     current_->id = 0;
     abandoned_.push_back({*current_, request_id_, sent_at_us_});
     repeating_.reset();
@@ -325,7 +323,7 @@ void SimClient::look_at_clock() {
   abandon(true);
 }
 
-// From now on nobody knows whether it took effect or will.
+// Keeps a call with an unknown outcome open until on_settled().
 void SimClient::lose(Call call) { abandoned_.push_back({std::move(call), 0, sent_at_us_}); }
 
 void SimClient::disconnected() {
@@ -354,7 +352,7 @@ void SimClient::disconnected() {
   end_call();
 }
 
-// A mutation whose connection is gone.
+// Gives up on a mutation whose connection was closed.
 void SimClient::give_up(Call call) {
   ++figures_->unknown;
   call.now.high_ms = host_->now_bounds().high_ms;

@@ -1,11 +1,10 @@
-// A simulated client: one call at a time to one node at a time, now and then a second one right
-// behind it on the same connection (client_behind.cc), retries with its request token
-// after an unknown outcome, and now and then rudeness (hanging up before the answer, asking again
-// for what was answered). Sticky clients stay with their node; others go to another one when they
-// are refused, wait too long, or feel like it.
+// A simulated client. It has one call in flight at a time, occasionally with a second one pipelined
+// on the same connection, and retries with its idempotency key after an unknown outcome. It also
+// sometimes disconnects before the response, or resends an acknowledged request. Sticky clients
+// stay with one node; the others switch after an error or a timeout, or at random.
 //
-// A client keeps the truth about its calls: what it cannot know it tells the oracles as unknown,
-// never as refused. What it lost sight of stays open until the world says that all is settled.
+// A client never reports an uncertain outcome to the oracles as a rejection. Such a call stays open
+// until the world calls on_settled().
 #pragma once
 
 #include <cstdint>
@@ -26,41 +25,44 @@ namespace vordb::sim {
 struct ErrorCauses;
 class Oracles;
 
-// What a client needs of the world around it.
+// The interface through which a client uses the simulated world.
 class ClientHost {
  public:
   virtual ~ClientHost() = default;
-  // How many nodes there are to ask, 0 .. nodes() - 1; of which some may be down, have left or not
-  // joined yet. Never lowered in a run.
+  // The number of nodes, including those that are down, have left or have not joined yet. Never
+  // decreases during a run.
   virtual uint32_t nodes() const = 0;
-  // Sends a request to a node; false: nobody listens there and nothing was sent.
+  // Sends a request to a node. Returns false if the connection is refused and nothing was sent.
   virtual bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) = 0;
-  // As whom a call of the load is made.
+  // Chooses the user for a generated call.
   virtual UserId pick_user(const Choices& choices) const = 0;
+  // Schedules a call of the client's on_wakeup().
   virtual void think_later(uint32_t client, uint64_t delay_us) = 0;
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;
   virtual const uint64_t& now_us() const = 0;
-  // Bounds of all nodes' clocks for a call that began now (low) or ends now (high), and how often
-  // any of their wall clocks was stepped.
+  // The clock bounds for a call that begins (low) or ends (high) now, and the total number of
+  // wall-clock steps on all nodes.
   virtual NowBounds now_bounds() const = 0;
   virtual uint32_t clock_steps() const = 0;
-  // What may have made `node` refuse a request that was sent to it at `since_us` or later.
+  // The conditions that could justify an error from `node` for a request sent at or after
+  // `since_us`.
   virtual ErrorCauses causes(uint32_t node, uint64_t since_us) const = 0;
-  // Requests sent before this time have been carried out wherever they ever will be: no coordinator
-  // and no vnode has them waiting, though an effect may still be on its way to others.
+  // Requests sent before this time are no longer queued at any coordinator or vnode. Their effects
+  // may still be propagating.
   virtual uint64_t carried_out_before_us() const = 0;
-  // A line of the trace that nobody hashes; only worth making when there is a sink.
+  // Adds a line to the trace without affecting its hash. Useful only if is_tracing().
   virtual void note(uint32_t client, const std::string& text) = 0;
   virtual bool is_heard() const = 0;
   // An attempt that was sent at `sent_at_us` got this response, which may be an error.
   virtual void check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) = 0;
-  // A mutation was acknowledged, and the oracles know it.
+  // Called for an acknowledged mutation, after the oracles have recorded it.
   virtual void acknowledged(const Call& call, const ClientReply& reply) = 0;
+  // Reports a response that is malformed or matches no open request.
   virtual void late_answer(uint32_t client, const std::string& text) = 0;
 };
 
-// What all clients of a run did.
+// Totals over all clients of a run.
 struct ClientFigures {
   uint64_t calls = 0;
   uint64_t acknowledged = 0;  // mutations
@@ -70,15 +72,15 @@ struct ClientFigures {
   uint64_t retries = 0;
   uint64_t abandoned = 0;
   uint64_t repeats = 0;
-  uint64_t pipelined = 0;  // calls sent right behind another
-  uint64_t ordered = 0;    // of those: calls that had to wait for it
+  uint64_t pipelined = 0;  // calls sent before the previous response
+  uint64_t ordered = 0;  // pipelined calls that had to wait for the previous one
   uint64_t contexts_given = 0;
-  uint64_t timeouts = 0;  // clients that would not wait any longer
+  uint64_t timeouts = 0;  // calls abandoned after a client timeout
   uint64_t switches = 0;  // to another node
   std::array<uint64_t, kOperations> by_operation{};
 };
 
-// A client that rests does so until some time before this; longer than any run.
+// Upper bound on the time until which a client may idle. Longer than any run.
 inline constexpr uint64_t kRestUsMax = uint64_t{1} << 37;
 
 class SimClient {
@@ -89,7 +91,7 @@ class SimClient {
             const Workload& workload, Chooser& chooser, Oracles& oracles, ClientFigures& figures,
             ClientHost& host);
 
-  // For a copy that shall live in another world.
+  // Rebinds a copy of this object to another world.
   void attach(const Workload& workload, Chooser& chooser, Oracles& oracles, ClientFigures& figures,
               ClientHost& host) {
     workload_.bind(workload);
@@ -102,46 +104,48 @@ class SimClient {
   }
 
   void set_mode(Mode mode) { mode_ = mode; }
-  // Calls to make in order in mode kScript; each is repeated until it is answered.
+  // Sets the calls to make, in order, in mode kScript. Each is retried until it gets a final
+  // response.
   void give_script(std::vector<Call> calls) { script_.assign(calls.begin(), calls.end()); }
 
+  // Performs the client's next action: a retry or a new call.
   void think();
-  // `of_earlier_life`: the node that sent it has crashed since.
+  // `before_crash` means that the node has crashed since it sent the response.
   void answer(std::string_view bytes, bool of_earlier_life);
-  // This answer must reach the client in the moment in which it is given: what was asked right
-  // behind begins then.
+  // Whether this response must be delivered without delay, because a pipelined call begins at that
+  // step.
   bool takes_at_once(std::string_view bytes) const;
-  // A node went down: what was asked of it will not be answered.
+  // A node crashed and will not respond to its open requests.
   void node_crashed(uint32_t node);
-  // The client notices that its connection is gone.
+  // The client detects that its connection is closed.
   void disconnected();
-  // Whatever it asked so far and got no answer to has taken effect by now, on every node, or never
-  // will: a node alone has crashed, or a cluster has been whole and at rest for long enough.
+  // Every call that has no response has by now taken effect on all nodes, or never will: the only
+  // node has crashed, or the cluster has been healthy and quiescent for long enough.
   void settled();
-  // Time has passed.
+  // Marks abandoned calls as drained and checks the client's timeout.
   void look_at_clock();
 
   bool busy() const { return current_.has_value(); }
   bool done() const { return !busy() && (mode_ != Mode::kScript || script_.empty()); }
-  // When the request under way was sent; nothing: none is.
+  // Returns when the request in flight was sent, or nullopt if there is none.
   std::optional<uint64_t> waiting_since_us() const;
   // The first step of the oldest call that is still open.
   Step oldest_open() const { return current_.has_value() ? current_->span.begin : kNever; }
   const Call* current() const { return current_.has_value() ? &*current_ : nullptr; }
 
  private:
-  struct Seen {  // a causal token and the call that brought it
+  struct Seen {  // a causal token and the call that returned it
     uint32_t bucket;
     uint32_t key;
     std::string context;
     Span origin;
-    bool of_all;  // it read the whole key
+    bool of_all;  // that call read the whole key
     std::shared_ptr<const std::vector<uint32_t>> shows;
     std::shared_ptr<const Promise> promise;
   };
   struct Abandoned {
-    Call call;            // id 0: nothing is left to be told of it
-    uint32_t request_id;  // 0: no answer can come any more
+    Call call;  // ID 0: nothing remains to be reported to the oracles
+    uint32_t request_id;  // 0: no response can arrive any more
     uint64_t sent_at_us;
   };
   struct Repeat {
@@ -149,12 +153,12 @@ class SimClient {
     ClientReply first;
   };
 
-  // Sent while `current_` had no answer, to the same node on the same connection.
+  // A call that was sent on the same connection before the response to `current_`.
   struct Behind {
     Call call;
     uint32_t request_id = 0;
-    bool begun = false;                // the oracles know of it
-    std::optional<std::string> early;  // its answer, come before that of `current_`
+    bool begun = false;  // reported to the oracles
+    std::optional<std::string> early;  // its response, if it arrived before that of `current_`
   };
 
   void think_again();
@@ -186,8 +190,8 @@ class SimClient {
   const Catalogue& catalogue_;
   Bound<const Workload> workload_;
   Choices choices_;
-  Choices calls_;         // what it asks
-  Choices calls_behind_;  // and right behind that
+  Choices calls_;  // generates calls
+  Choices calls_behind_;  // generates pipelined calls
   Bound<Oracles> oracles_;
   Bound<ClientFigures> figures_;
   Bound<ClientHost> host_;
@@ -195,25 +199,25 @@ class SimClient {
   Mode mode_ = Mode::kSilent;
   std::optional<Call> current_;
   std::optional<Behind> behind_;
-  std::optional<std::string> early_answer_;  // to `current_`, to be looked at next
-  std::optional<Repeat> repeating_;          // `current_` is this call, sent once more
+  std::optional<std::string> early_answer_;  // for `current_`; handled next
+  std::optional<Repeat> repeating_;  // set while `current_` is being resent
   std::optional<Repeat> to_repeat_;
   std::vector<Abandoned> abandoned_;
   std::vector<Seen> seen_;
   CollidingKeys colliding_keys_;
   std::deque<Call> script_;
   uint32_t node_ = 0;
-  uint32_t unheard_ = 0;             // attempts in a row that reached nobody
-  bool chosen_ = false;              // `node_` was
-  bool impatient_ = false;           // for the call under way
+  uint32_t unheard_ = 0;  // consecutive refused connections
+  bool chosen_ = false;  // `node_` is initialized
+  bool impatient_ = false;  // the current call has a client timeout
   std::vector<std::string> listed_;  // the pages of a listing so far
   uint32_t request_id_ = 0;
   uint64_t sent_at_us_ = 0;
   uint32_t clock_steps_at_begin_ = 0;
   Step crashed_at_ = 0;
   Step settled_at_ = 0;
-  bool waiting_ = false;       // an answer is expected
-  bool disconnected_ = false;  // the crash is known to the world, not yet to this client
+  bool waiting_ = false;  // a response is expected
+  bool disconnected_ = false;  // the node has crashed, but the client has not detected it yet
   bool hang_up_ = false;
 };
 

@@ -1,9 +1,9 @@
-// Two calls on one connection, the second sent before the first is answered.
+// Pipelining: a second call is sent on the same connection before the response to the first.
 //
-// A node carries out the second after it has answered the first where they meet: on one key unless
-// both only read, on a bucket and what is in it. So the oracles are told that the second begins
-// when the answer to the first is given, and whatever it shows or does sooner is a violation.
-// Answers reach the client in the order of the calls, as a connection brings them.
+// If the calls conflict, a node executes the second only after it has responded to the first. They
+// conflict if they use the same key and one is a mutation, or if one operates on the other's
+// bucket. The oracles then treat the second call as beginning at the first response, so any earlier
+// read or effect is a violation. The client handles the responses in the order of the calls.
 #include <utility>
 
 #include "sim/checkers/oracle.h"
@@ -27,7 +27,7 @@ bool waits_for(const Call& first, const Call& call, bool node_alone) {
   if (on_bucket(first.operation) || on_bucket(call.operation)) return true;
   if (call.operation == Operation::kListKeys) return first.is_mutation();
   if (first.key != call.key) return false;
-  // Two mutations are carried out in order by a node alone, but answered together.
+  // A single node executes two mutations in order, but acknowledges them together.
   if (first.is_mutation() && call.is_mutation()) return !node_alone;
   return first.is_mutation() || call.is_mutation();
 }
@@ -35,7 +35,7 @@ bool waits_for(const Call& first, const Call& call, bool node_alone) {
 }  // namespace
 
 void SimClient::send_behind() {
-  // All pages of a listing would have to be answered first.
+  // The pipelined call would have to wait for all pages of the listing.
   if (current_->operation == Operation::kListKeys) return;
   Behind behind;
   behind.call = workload_->next_after(*current_, calls_behind_);
@@ -53,7 +53,7 @@ void SimClient::send_behind() {
   } else {
     ++figures_->ordered;
   }
-  if (host_->is_heard()) trace_call(call, "sent behind");
+  if (host_->is_heard()) trace_call(call, "pipelined");
   host_->send_request(index_, call.node, call.user,
                       encode_call(catalogue_, call, behind.request_id));
   behind_ = std::move(behind);
@@ -65,14 +65,14 @@ bool SimClient::takes_at_once(std::string_view bytes) const {
   return answer.has_value() && answer->request_id == request_id_;
 }
 
-// The call ahead has ended.
+// Makes the pipelined call current, after the previous call has ended.
 void SimClient::take_behind() {
   Behind behind = *std::exchange(behind_, std::nullopt);
   request_id_ = behind.request_id;
   waiting_ = true;
   listed_.clear();
   if (!behind.begun) {
-    // It can show or do nothing before the event that comes next.
+    // The call cannot read or write anything before the next event.
     tell_begun(behind.call, host_->step() + 1);
     sent_at_us_ = host_->now_us();
   }
@@ -81,7 +81,7 @@ void SimClient::take_behind() {
   if (early_answer_.has_value()) host_->think_later(index_, kSoonUs);
 }
 
-// The connection is gone. A call that waited for the one ahead, which has no answer, was not begun.
+// The connection was closed. A call that was waiting for the previous response never began.
 void SimClient::drop_behind() {
   if (!behind_.has_value()) return;
   const Behind behind = *std::exchange(behind_, std::nullopt);

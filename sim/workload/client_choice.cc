@@ -1,4 +1,4 @@
-// What a client decides for itself: whom to ask, and what to add to a call.
+// The client's random choices: the target node and the optional fields of a call.
 #include <algorithm>
 #include <utility>
 
@@ -11,8 +11,8 @@ namespace {
 constexpr size_t kContextsKept = 8;
 }
 
-// A place at which a record can be edited: a call is left out, and the next may come when it would
-// have. No run decides that by itself.
+// Always true in a normal run. An edited recording can skip a call here and still keep the timing
+// of the next one.
 bool SimClient::asks() {
   if (calls_.yes(Decision::kAsks)) return true;
   if (calls_.chance(Decision::kRestsLong, 0)) {
@@ -25,7 +25,7 @@ bool SimClient::asks() {
 }
 
 bool SimClient::sticky() const {
-  // With calls that must be made somewhere nobody waits for a node that is not there.
+  // Scripted calls must complete, so the client does not wait for an unavailable node.
   if (mode_ == Mode::kScript) return false;
   return uint64_t{index_} * 1'000'000 < uint64_t{plan_.sticky_per_million} * plan_.clients;
 }
@@ -49,14 +49,13 @@ void SimClient::look_elsewhere() {
   node_ = next;
 }
 
-// What a client adds to a bare call: its user, a token to retry with, a causal token of what it has
-// seen.
+// Adds a user to the call, and possibly an idempotency key and a saved causal token.
 void SimClient::dress(Call& call, const Choices& choices) {
   call.user = host_->pick_user(choices);
   const bool on_key = row_of(call.operation).of_key;
   const bool churns = catalogue_.bucket(call.bucket).churns;
-  // A token is forgotten with its bucket: a retry would be a request of its own on the next one of
-  // that name.
+  // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated
+  // one.
   if (call.is_mutation() && on_key && !churns && call.w == 0 &&
       choices.chance(Decision::kHasToken, plan_.token_per_million))
     call.request_token =
@@ -71,7 +70,7 @@ void SimClient::dress(Call& call, const Choices& choices) {
   }
   if (!on_key || churns || !choices.chance(Decision::kGivesContext, plan_.context_per_million))
     return;
-  // A counter's reset with a context has a meaning of its own; it is not modelled.
+  // A counter reset with a context has special semantics, which the oracles do not model.
   if (call.operation == Operation::kDelete) return;
   for (const Seen& seen : seen_) {
     if (seen.bucket != call.bucket || seen.key != call.key) continue;

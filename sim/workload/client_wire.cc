@@ -19,7 +19,7 @@ void describe_bucket(const Catalogue& catalogue, const Call& call, pb::BucketCon
   config.set_read_quorum(plan.read_quorum);
 }
 
-// What the call has for each field of the operation's message.
+// Sets each field that the operation's message has from `call`.
 template <typename Body>
 void fill(const Catalogue& catalogue, const Call& call, Body* body) {
   const BucketPlan& plan = catalogue.bucket(call.bucket);
@@ -27,7 +27,8 @@ void fill(const Catalogue& catalogue, const Call& call, Body* body) {
     describe_bucket(catalogue, call, *body->mutable_config());
   if constexpr (requires { body->set_name(""); }) body->set_name(plan.config.name);
   if constexpr (requires { body->set_bucket(""); }) {
-    // An empty name is the default bucket of the operation's type; a delete's is the registers'.
+    // An empty name selects the default bucket of the operation's type; for a delete, that of
+    // registers.
     const bool must_name = !row_of(call.operation).of_key || call.operation == Operation::kDelete;
     if (must_name || !plan.is_default) body->set_bucket(plan.config.name);
   }

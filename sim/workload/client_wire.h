@@ -1,6 +1,5 @@
-// The client's side of the binary protocol, written from proto/client.proto alone: requests are
-// encoded here and answers decoded here, so that a mistake of the node's codec meets an independent
-// reading.
+// The client side of the binary protocol. It is written from proto/client.proto alone, so that the
+// node's codec is tested against an independent implementation.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +12,7 @@
 
 namespace vordb::sim {
 
-// The bytes of one Request (without the frame's length).
+// Returns the serialized Request, without the frame's length prefix.
 std::string encode_call(const Catalogue& catalogue, const Call& call, uint32_t request_id);
 
 struct Answer {
@@ -21,8 +20,8 @@ struct Answer {
   ClientReply reply;
 };
 
-// Nothing: the bytes are no Response. An error's code is only as exact as the protocol is:
-// UNAVAILABLE stands for kUnavailable, BAD_REQUEST for kBadRequest.
+// Returns nullopt if `bytes` is not a valid Response. The protocol merges some error codes:
+// UNAVAILABLE is always decoded as kUnavailable, and BAD_REQUEST as kBadRequest.
 std::optional<Answer> decode_answer(std::string_view bytes);
 
 }  // namespace vordb::sim

@@ -59,7 +59,7 @@ ClusterChange UserWorkload::next_change(const Configuration& known, const Choice
   }
   if (change.kind == Kind::kRevoke) {
     Grant held = user->grants[size_t(choices.below(Decision::kGrant, user->grants.size()))];
-    // A part of its rights, or all.
+    // Revoke some or all of the grant's rights.
     if (const uint32_t part = held.rights & pick_grant(choices).rights) held.rights = part;
     change.grants.push_back(held);
   }

@@ -1,5 +1,6 @@
-// What operators do to users during the load, and as whom clients ask. Secrets are checked outside
-// of core, so a simulated request carries its user's id as a connection would hand it on.
+// Generates operators' changes to users during the load, and chooses the user of each client call.
+// Secrets are verified outside of core, so a simulated request carries the user ID that an
+// authenticated connection would supply.
 #pragma once
 
 #include <cstdint>
@@ -12,18 +13,20 @@
 
 namespace vordb::sim {
 
-// Requests for changes of users are numbered from here, above those for changes of members.
+// The first request ID for user changes. Lower IDs are for membership changes.
 inline constexpr uint64_t kFirstUserRequest = uint64_t{1} << 32;
 
 class UserWorkload {
  public:
   explicit UserWorkload(const WorkloadPlan& plan) : plan_(plan) {}
 
-  // Some shard uses this configuration. Clients learn of its users at once, before other nodes do.
+  // Records that some shard uses `configuration`. Clients start to use its users immediately,
+  // possibly before it reaches other nodes.
   void used(const Configuration& configuration);
-  // Admin, a user of the newest configuration, or now and then a deleted one or kNoUser.
+  // Returns admin, a user of the newest configuration, or occasionally a deleted user or kNoUser.
   UserId pick_user(const Choices& choices) const;
-  // A change that `known` allows. It may meet a concurrent one, or `known` may be stale.
+  // Returns a change that is valid in `known`. It may still conflict with a concurrent change, or
+  // `known` may be stale.
   ClusterChange next_change(const Configuration& known, const Choices& choices);
 
  private:

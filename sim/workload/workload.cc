@@ -13,7 +13,7 @@ constexpr uint32_t kElementsPerCallMax = 5;
 constexpr uint32_t kPageMax = 40;
 constexpr uint32_t kSameKeyPerMillion = 850'000;
 
-// Those on keys of that type, in the order of their table, then those on buckets.
+// Returns the key operations of this type in table order, followed by the bucket operations.
 std::vector<Operation> operations_of(BucketType type) {
   std::vector<Operation> operations;
   for (const OperationRow& row : kOperationTable) {
@@ -23,19 +23,19 @@ std::vector<Operation> operations_of(BucketType type) {
   operations.insert(operations.end(),
                     {Operation::kDelete, Operation::kListKeys, Operation::kCreateBucket,
                      Operation::kDeleteBucket, Operation::kGetBucket});
-  // One list tells of all buckets, so clients ask for it only among the registers.
+  // Listing buckets does not depend on the type, so it is generated only for register buckets.
   if (type == BucketType::kLww) operations.push_back(Operation::kListBuckets);
   return operations;
 }
 
-// One element, or several where the operation takes them.
+// Picks one element, or possibly more if `several`.
 void pick_elements(bool several, const BucketPlan& plan, const Choices& choices, Call& call) {
   uint32_t count = 1;
   if (several && choices.chance(Decision::kManyElements, plan.huge ? 700'000 : 250'000))
     count = uint32_t(choices.between(Decision::kElementCount, 2, kElementsPerCallMax));
   for (uint32_t i = 0; i < count; ++i)
     call.elements.push_back(uint32_t(choices.below(Decision::kElement, plan.elements)));
-  // A call names an element once: the oracles count by element.
+  // The oracles track each element separately, so a call must not name one twice.
   sort_unique(call.elements);
 }
 
@@ -92,7 +92,7 @@ Call Workload::next_after(const Call& first, const Choices& choices) const {
   return call;
 }
 
-// Everything but the key.
+// Chooses everything except the bucket and the key.
 void Workload::pick_rest(Call& call, const Choices& choices) const {
   const BucketPlan& plan = catalogue_.bucket(call.bucket);
   call.operation = pick_operation(plan, choices);
@@ -114,8 +114,8 @@ void Workload::pick_rest(Call& call, const Choices& choices) const {
   }
   if (call.operation == Operation::kListKeys && choices.chance(Decision::kHasLimit, 500'000))
     call.limit = uint32_t(choices.between(Decision::kLimit, 1, kPageMax));
-  // More replicas than a node alone has; never fewer than the bucket's own quorums, for what a
-  // bucket promises follows from these.
+  // Request more replicas than a single node has. Never go below the bucket's quorums, because the
+  // checked guarantees depend on them.
   if (choices.chance(Decision::kAsksForQuorum, plan_.quorum_per_million) &&
       row_of(call.operation).of_key) {
     call.w = std::max<uint32_t>(2, plan.config.write_quorum);
