@@ -16,9 +16,9 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr int kDepthMax = 16;  // of objects and arrays within one another
+constexpr int kDepthMax = 16;  // nesting depth of objects and arrays
 
-// Where a parser is, as a JSON pointer.
+// Tracks the parser's position as a JSON pointer.
 class ParsePlace {
  public:
   void at(Json::parse_event_t event, const Json& parsed) {
@@ -46,11 +46,11 @@ class ParsePlace {
 
  private:
   static constexpr size_t kNone = SIZE_MAX;
-  std::vector<std::string> names_;  // of objects and arrays that are open
-  std::vector<size_t> indices_;     // and of arrays how many elements there were
+  std::vector<std::string> names_;  // current key at each nesting level
+  std::vector<size_t> indices_;  // current array index at each level, or kNone in an object
 };
 
-// What is nested too deeply is not read: others go through it by recursion.
+// Rejects deeply nested input, because later processing is recursive.
 absl::StatusOr<Json> parse_json(std::string_view text) {
   bool deep = false;
   ParsePlace place;
@@ -66,20 +66,20 @@ absl::StatusOr<Json> parse_json(std::string_view text) {
     Json json = Json::parse(text, look);
     if (!deep) return json;
   } catch (const Json::parse_error& error) {
-    return absl::InvalidArgumentError(absl::StrCat("byte ", error.byte, ": not JSON"));
+    return absl::InvalidArgumentError(absl::StrCat("byte ", error.byte, ": invalid JSON"));
   } catch (const Json::out_of_range&) {
     return absl::InvalidArgumentError(
-        absl::StrCat(place.pointer(), ": a number beyond all that can be read"));
+        absl::StrCat(place.pointer(), ": number out of range"));
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("more than ", kDepthMax, " objects and arrays within one another"));
+      absl::StrCat("JSON is nested more than ", kDepthMax, " levels deep"));
 }
 
-// Replaces or adds the value at a JSON pointer. Objects on the way are made; an array grows by one
-// at most, for an index may be any number.
+// Replaces or adds the value at a JSON pointer, creating missing objects. An array can grow by only
+// one element, so that a huge index cannot exhaust memory.
 absl::Status apply_override(Json& json, const std::string& pointer, const std::string& value) {
   const auto no_such_place = [&] {
-    return absl::InvalidArgumentError(absl::StrCat(pointer, ": no such place"));
+    return absl::InvalidArgumentError(absl::StrCat(pointer, ": no such path in the scenario"));
   };
   if (std::count(pointer.begin(), pointer.end(), '/') > kDepthMax) return no_such_place();
   absl::StatusOr<Json> parsed = parse_json(value);
@@ -120,7 +120,7 @@ absl::StatusOr<Scenario> parse_scenario(
   if (absl::Status status = check_by_schema(json); !status.ok()) return status;
   Scenario scenario = read_scenario(json);
   if (absl::Status status = check_scenario(scenario); !status.ok()) return status;
-  // A word to editors.
+  // Only editors use this key.
   json.erase("$schema");
   scenario.text = json.dump();
   return scenario;

@@ -1,6 +1,6 @@
-// A scenario: what a run is made of, as a JSON file under scenarios/ says it. Reading checks
-// everything: what the schema (sim/scenario/scenario_schema.h) does not allow is an error that
-// names its place, such as "/faults/crash_every_ms", and so is what makes no sense together.
+// A scenario defines the nodes, clients and faults of a simulation run. It is parsed from a JSON
+// file such as those in scenarios/. Schema violations (scenario_schema.h) and inconsistent settings
+// are errors that include a JSON pointer, such as "/faults/crash_every_ms".
 #pragma once
 
 #include <cstdint>
@@ -38,22 +38,23 @@ struct OpenLoopPlan {
 
 struct Scenario {
   enum class Durability : uint8_t { kFsync, kBuffered, kEither };
-  // Node 0 founds the cluster and the others join, or they all found it together, under faults.
+  // kJoin: node 0 bootstraps the cluster and the others join. Otherwise all nodes bootstrap it
+  // together, under faults.
   enum class Founding : uint8_t { kJoin, kMembers, kSeeds };
 
-  std::string text;  // all of it, as JSON: what this was read from, with its overrides
+  std::string text;  // the source JSON, with overrides applied
   std::string name;
-  uint64_t seed = 1;                 // of a run that is given none
+  uint64_t seed = 1;  // default seed of a run
   uint64_t duration_ms = 10'000;     // of the phase with faults and load
   uint64_t permanent_faults_ms = 0;  // of the phase with permanent faults; 0: none
-  uint64_t settle_ms = 2'000;        // after it: no faults, then every key is read
-  uint64_t converge_ms = 60'000;     // so long at most, until all owners of all data are equal
+  uint64_t settle_ms = 2'000;  // fault-free time before the final audit
+  uint64_t converge_ms = 60'000;  // time limit for all replicas to converge
   NodeOptions node;
   struct Nodes {
-    uint32_t count = 1;  // found the cluster before the load begins
+    uint32_t count = 1;  // form the cluster before the load begins
     uint32_t spare = 0;  // may join during the load
-    uint32_t least = 1;  // no operator goes below
-    uint32_t zones = 0;  // dealt out in turn; 0: none
+    uint32_t least = 1;  // operators keep at least this many nodes serving
+    uint32_t zones = 0;  // assigned round-robin; 0: none
     Founding founding = Founding::kJoin;
     VORDB_FIELDS(Nodes, count, spare, least, zones, founding)
   } nodes;
@@ -62,13 +63,13 @@ struct Scenario {
   OpenLoopPlan open_loop;
   CpuCost cost;
   FaultPlan faults;
-  bool canary = false;  // has the property `canary`, whose failures must be reported
+  bool canary = false;  // enables the property `canary`, which tests failure reporting
 
-  // Below any of these a run, or a swarm, is UNDER-TESTED.
+  // A run or swarm that misses any of these thresholds is UNDER-TESTED.
   struct Minimum {
-    uint64_t acknowledged = 1;  // mutations of one run
-    uint64_t crashes = 0;       // of the runs of a swarm in which crashes were on, on average
-    // Properties that must have been relevant somewhere in a swarm, and in a run of
+    uint64_t acknowledged = 1;  // mutations per run
+    uint64_t crashes = 0;  // average over the runs of a swarm that enable crashes
+    // Properties that must be relevant at least once in a swarm, and in every run of
     // `run_relevant_ms` or longer.
     std::vector<Property> relevant;
     uint64_t run_relevant_ms = 10'000;
@@ -78,12 +79,12 @@ struct Scenario {
                node, nodes, durability, workload, open_loop, cost, faults, canary, minimum)
 };
 
-// `overrides`: JSON pointers to values that replace the file's, such as {"/duration_ms", "2000"}.
+// Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such
+// as {"/duration_ms", "2000"}. Returns InvalidArgument for the first error.
 absl::StatusOr<Scenario> parse_scenario(
     std::string_view json, const std::vector<std::pair<std::string, std::string>>& overrides = {});
 
-// The scenarios that ship, by file name without ".json". A file that is not named here fails a
-// test.
+// The names of the files in scenarios/, without ".json". A test checks that the list is complete.
 const std::vector<std::string>& registered_scenarios();
 
 }  // namespace vordb::sim

@@ -13,8 +13,8 @@ namespace vordb::sim {
 
 namespace {
 
-// What one run may have to keep in memory: all keys are read through every node at its end, and may
-// hold values of full length on every node.
+// Limits on the memory of one run. The final audit reads every key through every node, and every
+// node may hold a value of maximum size for each key.
 constexpr uint64_t kAuditedMax = 1'000'000;
 constexpr uint64_t kHeldBytesMax = 1ull << 30;
 
@@ -28,18 +28,18 @@ bool is_default_name(const std::string& name) {
 }
 
 absl::Status check_nodes(const Scenario::Nodes& nodes) {
-  if (nodes.least > nodes.count) return wrong("/nodes/least", "is at most /nodes/count");
+  if (nodes.least > nodes.count) return wrong("/nodes/least", "must be at most /nodes/count");
   if (nodes.founding != Scenario::Founding::kJoin && nodes.count > cluster::kFoundersMax)
     return wrong("/nodes/count",
-                 absl::StrCat("is at most ", cluster::kFoundersMax, " where all found together"));
+                 absl::StrCat("must be at most ", cluster::kFoundersMax, " when all nodes bootstrap together"));
   return absl::OkStatus();
 }
 
 absl::Status check_node(const NodeOptions& node) {
   if (node.default_write_quorum > node.replication_n)
-    return wrong("/node/default_write_quorum", "is at most replication_n");
+    return wrong("/node/default_write_quorum", "must be at most replication_n");
   if (node.default_read_quorum > node.replication_n)
-    return wrong("/node/default_read_quorum", "is at most replication_n");
+    return wrong("/node/default_read_quorum", "must be at most replication_n");
   return absl::OkStatus();
 }
 
@@ -53,33 +53,33 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
   const BucketTypeRow& type = row_of(config.type);
   if (!plan.is_default && is_default_name(config.name))
     return wrong_here("name",
-                      "is that of a bucket that every node has: it wants \"default\": true");
+                      "is reserved for a default bucket: set \"default\": true or choose another name");
   if (plan.is_default && config.name != type.default_bucket)
     return wrong_here("name", absl::StrCat("must be ", type.default_bucket,
-                                           ", the bucket of this type that every node has"));
+                                           ", the default bucket of this type"));
   if (plan.is_default && config.ttl_seconds > 0)
     return wrong_here("ttl_seconds",
-                      "must be 0: the buckets that every node has keep their values");
+                      "must be 0: default buckets have no TTL");
   if (plan.churns && (plan.is_default || config.ttl_seconds > 0))
-    return wrong_here("churns", "is neither for default buckets nor for ones with a ttl");
+    return wrong_here("churns", "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
-    return wrong_here("write_quorum", "and read_quorum are at most replication_n");
+    return wrong_here("write_quorum", "write_quorum and read_quorum must be at most replication_n");
   if (const absl::Status valid = check_bucket_config(config); !valid.ok())
     return wrong_here("name", std::string(valid.message()));
   for (size_t other = 0; other < index; ++other) {
     if (buckets[other].config.name == config.name)
-      return wrong_here("name", "is that of an earlier bucket: each needs its own");
+      return wrong_here("name", "duplicates the name of an earlier bucket");
   }
-  // What no read can reach, the audit at the end of a run would wait for.
+  // The final audit would wait indefinitely for an unreachable read quorum.
   if (config.read_quorum > scenario.nodes.least)
     return wrong(plan.is_default ? "/node/default_read_quorum"
                                  : absl::StrCat("/buckets/", index, "/read_quorum"),
-                 absl::StrCat("is at most the number of nodes that always serve, which is ",
+                 absl::StrCat("must be at most the minimum number of serving nodes, which is ",
                               scenario.nodes.least));
   return absl::OkStatus();
 }
 
-// A fault that can never come is a mistake.
+// Rejects faults that can never fire or that the scenario cannot tolerate.
 absl::Status check_faults(const Scenario& scenario) {
   const uint32_t machines = scenario.nodes.count + scenario.nodes.spare;
   for (int number = 0; number < kFaultKinds; ++number) {
@@ -90,7 +90,7 @@ absl::Status check_faults(const Scenario& scenario) {
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
     if (joins && scenario.nodes.spare == 0) return wrong(place, "needs spare nodes");
     if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
-      return wrong(place, "a node that buffers may lose what a power cut takes: set it to 0");
+      return wrong(place, "must be 0 with buffered durability, which may lose acknowledged writes on power loss");
   }
   return absl::OkStatus();
 }
@@ -116,7 +116,7 @@ absl::Status check_open_loop(const Scenario& scenario) {
   return absl::OkStatus();
 }
 
-// A run must fit into memory, however unlucky its draws.
+// Checks that a run fits in memory in the worst case.
 absl::Status check_size(const Scenario& scenario) {
   const uint64_t machines = scenario.nodes.count + scenario.nodes.spare;
   uint64_t audited = 0;
@@ -129,15 +129,14 @@ absl::Status check_size(const Scenario& scenario) {
     longest = std::max<uint64_t>(longest, plan.value_bytes_max);
   }
   if (audited > kAuditedMax)
-    return wrong("/buckets", absl::StrCat("must have at most ", kAuditedMax,
-                                          " keys, all together, times the number of nodes"));
+    return wrong("/buckets", absl::StrCat("the total number of keys times the number of nodes must be at most ", kAuditedMax));
   if (held > kHeldBytesMax)
     return wrong("/buckets",
                  absl::StrCat("must hold at most ", kHeldBytesMax,
-                              " bytes: keys x value_bytes_max, or keys x elements x 100, x nodes"));
+                              " bytes: nodes x keys x value_bytes_max, or nodes x keys x elements x 100 for sets"));
   if (longest * scenario.workload.clients > kHeldBytesMax)
     return wrong("/clients/count",
-                 absl::StrCat("times the largest value_bytes_max must be at most ", kHeldBytesMax));
+                 absl::StrCat("count times the largest value_bytes_max must be at most ", kHeldBytesMax));
   return absl::OkStatus();
 }
 
@@ -152,7 +151,7 @@ absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
   if (scenario.workload.hostile > scenario.workload.clients)
-    return wrong("/clients/hostile", "is at most /clients/count");
+    return wrong("/clients/hostile", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)
     return wrong("/permanent_faults_ms",
                  "needs a healthy majority: set /nodes/count to at least 3");

@@ -1,4 +1,4 @@
-// What a schema cannot say of a scenario: values that make no sense together.
+// Validates the constraints between scenario settings that the schema cannot express.
 #pragma once
 
 #include "absl/status/status.h"
@@ -6,7 +6,7 @@
 
 namespace vordb::sim {
 
-// The first mistake, with its place, such as "/faults/join_every_ms: needs spare nodes".
+// Returns InvalidArgument for the first error, such as "/faults/join_every_ms: needs spare nodes".
 absl::Status check_scenario(const Scenario& scenario);
 
 }  // namespace vordb::sim

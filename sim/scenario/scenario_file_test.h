@@ -1,4 +1,4 @@
-// The scenarios that the repository ships, for tests.
+// Test helpers that load the files in scenarios/.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -13,7 +13,7 @@
 
 namespace vordb::sim {
 
-// scenarios/<name>.json with these values replaced, each named as parse_scenario() wants it.
+// Loads scenarios/<name>.json, with `values` as the overrides of parse_scenario().
 inline Scenario load_scenario(const std::string& name,
                               const std::vector<std::pair<std::string, std::string>>& values) {
   std::ostringstream text;

@@ -11,13 +11,13 @@ namespace {
 
 using Json = nlohmann::json;
 
-// What an object says of a setting; where it says nothing, `out` stays as it is.
+// Leaves `out` unchanged if the object has no member `name`.
 template <typename Number>
 void number(const Json& object, const char* name, Number& out) {
   const auto found = object.find(name);
   if (found == object.end()) return;
   const uint64_t value = found->get<uint64_t>();
-  VORDB_ASSERT(value <= std::numeric_limits<Number>::max(), "the schema's maximum has room");
+  VORDB_ASSERT(value <= std::numeric_limits<Number>::max(), "the schema's maximum overflows the field");
   out = Number(value);
 }
 

@@ -1,4 +1,4 @@
-// A scenario as a struct, from JSON that the schema allows.
+// Converts JSON that has passed schema validation into a Scenario.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,7 +7,7 @@
 
 namespace vordb::sim {
 
-// All but the text.
+// Fills in every field except `text`.
 Scenario read_scenario(const nlohmann::json& json);
 
 }  // namespace vordb::sim

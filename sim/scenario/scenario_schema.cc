@@ -20,7 +20,7 @@ namespace {
 using Json = nlohmann::json;
 using Adapter = valijson::adapters::NlohmannJsonAdapter;
 
-// Longer lists are no help in an error.
+// An error message lists at most this many allowed names.
 constexpr size_t kNamesListed = 8;
 
 const Json& schema_json() {
@@ -37,7 +37,7 @@ const valijson::Schema& schema() {
   return *schema;
 }
 
-// A value of a scenario, and what the schema says of it.
+// A value in a scenario, with its JSON pointer and its subschema.
 struct SchemaPlace {
   std::string pointer;
   const Json* value;
@@ -69,7 +69,7 @@ std::string or_meant(std::string_view name, const std::vector<std::string_view>&
 std::string not_known_here(const std::string& name, const Json& settings) {
   std::vector<std::string_view> names;
   for (const auto& [known, setting] : settings.items()) names.push_back(known);
-  return absl::StrCat("is not known here", or_meant(name, names));
+  return absl::StrCat("unknown setting", or_meant(name, names));
 }
 
 std::string must_be_one_of_these(const Json& names, const Json& value) {
@@ -77,7 +77,7 @@ std::string must_be_one_of_these(const Json& names, const Json& value) {
   std::vector<std::string_view> known;
   for (const Json& name : names) known.push_back(name.get_ref<const std::string&>());
   return absl::StrCat(
-      "must be one of the names that docs/scenario_settings.md lists",
+      "must be one of the names listed in docs/scenario_settings.md",
       value.is_string() ? or_meant(value.get_ref<const std::string&>(), known) : "");
 }
 
@@ -92,15 +92,15 @@ std::string must_be(const Json& schema, const Json& value) {
   if (type == "array")
     return schema.contains("maxItems")
                ? absl::StrCat("must be an array of ", schema.at("minItems").dump(), " to ",
-                              schema["maxItems"].dump())
+                              schema["maxItems"].dump(), " items")
                : "must be an array";
   if (schema.contains("maxLength"))
     return absl::StrCat("must be a string of ", schema.at("minLength").dump(), " to ",
                         schema["maxLength"].dump(), " characters");
-  return schema.contains("minLength") ? "must be a string that is not empty" : "must be a string";
+  return schema.contains("minLength") ? "must be a non-empty string" : "must be a string";
 }
 
-// What is wrong at this place; empty when it is something further inside.
+// Returns the error message for this location, or "" if the error is in a nested value.
 std::string complaint(const SchemaPlace& place) {
   const Json& schema = *place.schema;
   const Json& value = *place.value;
@@ -113,7 +113,7 @@ std::string complaint(const SchemaPlace& place) {
     if (schema.contains("required")) {
       for (const Json& name : schema["required"]) {
         if (!value.contains(name.get<std::string>()))
-          return absl::StrCat(place.pointer, "/", name.get<std::string>(), ": must be given");
+          return absl::StrCat(place.pointer, "/", name.get<std::string>(), ": is required");
       }
     }
     return "";

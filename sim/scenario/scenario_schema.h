@@ -1,7 +1,6 @@
-// The schema of scenario files: scenarios/schema.json, a JSON Schema that the build puts into the
-// program (cmake/embed.cmake). It is the one place where the settings stand with their types,
-// ranges, defaults and meanings: files are checked by it, editors complete from it, and the page of
-// all settings is made of it.
+// Access to scenarios/schema.json, the JSON Schema of scenario files, which the build embeds in the
+// binary (cmake/embed.cmake). It defines the type, range, default and description of each setting,
+// and is used for validation, for completion in editors, and to generate the settings reference.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -12,14 +11,14 @@
 
 namespace vordb::sim {
 
-// In a source that the build writes.
+// Defined in a generated source file.
 std::string_view schema_text();
 
-// Every name is known, every value of its type and in its range. An error names the place and what
-// would be right: "/faults/crash_every_ms: must be an integer in [0, 1000000000]".
+// Checks names, types and ranges. Returns InvalidArgument with the setting and its constraint, such
+// as "/faults/crash_every_ms: must be an integer in [0, 1000000000]".
 absl::Status check_by_schema(const nlohmann::json& scenario);
 
-// docs/scenario_settings.md, all of it: a table an object of the schema.
+// Returns the contents of docs/scenario_settings.md, with one table per object of the schema.
 std::string settings_page();
 
 }  // namespace vordb::sim

@@ -1,5 +1,5 @@
-// The schema of scenarios says the same as the code: each setting that it has is read, no other is,
-// and each default is the one that a scenario gets that does not name the setting.
+// Checks that the scenario schema matches the code: every setting is read, and the documented
+// defaults are the actual ones.
 #include "sim/scenario/scenario_schema.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ const Json& schema() {
 }
 
 struct Setting {
-  std::string pointer;  // "/buckets/0/keys" of those of a bucket
+  std::string pointer;  // bucket settings use index 0, as in "/buckets/0/keys"
   const Json* schema;
 };
 
@@ -56,7 +56,7 @@ std::set<std::string> names_of(const Json& object) {
   return names;
 }
 
-// Without its text, and with these values at these places.
+// Parses `json` with these overrides and clears `text`, so that results can be compared.
 absl::StatusOr<Scenario> parsed(const Json& json,
                                 const std::vector<std::pair<std::string, std::string>>& values) {
   absl::StatusOr<Scenario> scenario = parse_scenario(json.dump(), values);
@@ -68,7 +68,7 @@ const Json kPlain = {{"name", "x"}, {"buckets", {{{"name", "b"}}}}};
 
 }  // namespace
 
-TEST_CASE("schema: each default is what a scenario gets that leaves the setting out") {
+TEST_CASE("schema: each default equals the value used when the setting is omitted") {
   const auto plain = parsed(kPlain, {});
   REQUIRE(plain.ok());
   Json whole = kPlain;
@@ -79,9 +79,9 @@ TEST_CASE("schema: each default is what a scenario gets that leaves the setting 
     ++defaults;
     whole[Json::json_pointer(setting.pointer)] = *found;
     const auto one = parsed(kPlain, {{setting.pointer, found->dump()}});
-    REQUIRE_MESSAGE(one.ok(), one.status().ToString());  // so it lies in its own range
+    REQUIRE_MESSAGE(one.ok(), one.status().ToString());  // the default is within its range
     CHECK_MESSAGE(same_fields(*one, *plain),
-                  setting.pointer << " is not " << found->dump() << " by itself");
+                  setting.pointer << " does not default to " << found->dump());
   }
   CHECK(defaults > 85);
   const auto scenario = parsed(whole, {});
@@ -89,7 +89,7 @@ TEST_CASE("schema: each default is what a scenario gets that leaves the setting 
   CHECK(same_fields(*scenario, *plain));
 }
 
-TEST_CASE("schema: each setting is read, up to its highest value, and into a place of its own") {
+TEST_CASE("schema: each setting is read into its own field, up to its maximum") {
   const Json base = {
       {"name", "x"},
       {"nodes", {{"count", 4}, {"spare", 1}}},
@@ -115,7 +115,7 @@ TEST_CASE("schema: each setting is read, up to its highest value, and into a pla
       const auto after = parsed(base, overrides);
       if (!after.ok() || same_fields(*after, *before)) continue;
       read = true;
-      // Another name for two others.
+      // Shorthand for the two quorum settings.
       if (setting.pointer == "/buckets/0/consistency") continue;
       for (const auto& other : changed) {
         if (other.first == setting.pointer) continue;
@@ -128,12 +128,12 @@ TEST_CASE("schema: each setting is read, up to its highest value, and into a pla
   }
 }
 
-TEST_CASE("schema: it lists what the code has names for") {
+TEST_CASE("schema: lists the same names and limits as the code") {
   std::set<std::string> faults = {"swarm", "odd_knobs_max", "sites_per_million"};
   for (int kind = 0; kind < kFaultKinds; ++kind) faults.insert(setting_of(FaultKind(kind)));
   CHECK(names_of(settings_of("faults")) == faults);
 
-  // Who has nothing else to ask pings, so that a weight for it would mean nothing.
+  // Clients ping only if all weights are 0, so ping has no weight.
   std::set<std::string> operations;
   for (const OperationRow& row : kOperationTable) operations.insert(row.name);
   operations.erase("ping");
@@ -160,7 +160,7 @@ TEST_CASE("schema: it lists what the code has names for") {
 }
 
 TEST_CASE(
-    "schema: every setting says what it does, and every object refuses what it does not know") {
+    "schema: every setting has a description, and every object rejects unknown keys") {
   for (const Setting& setting : settings()) {
     CAPTURE(setting.pointer);
     CHECK(setting.schema->value("description", "").ends_with('.'));
@@ -178,7 +178,7 @@ TEST_CASE(
   look(schema());
 }
 
-TEST_CASE("schema: a scenario may name it, and is the same scenario") {
+TEST_CASE("schema: a $schema key does not change the scenario") {
   const std::string named =
       R"({"$schema": "schema.json", "name": "x", "buckets": [{"name": "b"}]})";
   const auto scenario = parse_scenario(named);

@@ -1,5 +1,5 @@
-// Scenario files: those that ship are valid and registered, and every mistake is named with its
-// place.
+// Checks that the files in scenarios/ are valid and registered, and that errors identify the
+// offending setting.
 #include "sim/scenario/scenario.h"
 
 #include <doctest/doctest.h>
@@ -18,7 +18,7 @@ std::string text_of(const std::filesystem::path& path) {
   return text.str();
 }
 
-TEST_CASE("scenarios: every file under scenarios/ is registered, valid, and bears its own name") {
+TEST_CASE("scenarios: every file under scenarios/ is registered, valid, and matches its name") {
   std::vector<std::string> found;
   for (const auto& entry : std::filesystem::directory_iterator(VORDB_SOURCE_DIR "/scenarios")) {
     if (entry.path().extension() != ".json" || entry.path().filename() == "schema.json") continue;
@@ -31,18 +31,18 @@ TEST_CASE("scenarios: every file under scenarios/ is registered, valid, and bear
   CHECK(found == registered_scenarios());
 }
 
-TEST_CASE("scenarios: a mistake is an error that names its place") {
+TEST_CASE("scenarios: an error identifies the offending setting") {
   const std::string good = R"({"name": "x", "buckets": [{"name": "b"}]})";
   REQUIRE(parse_scenario(good).ok());
   std::string two_bytes_each;
   for (int i = 0; i < 33; ++i) two_bytes_each += "\u00e4";
   const std::vector<std::pair<std::string, std::string>> cases = {
-      {R"({"name": "x", )", "not JSON"},
+      {R"({"name": "x", )", "invalid JSON"},
       {R"([])", "must be an object"},
-      {R"({"buckets": [{"name": "b"}]})", "/name: must be given"},
-      {R"({"name": "x"})", "/buckets: must be given"},
+      {R"({"buckets": [{"name": "b"}]})", "/name: is required"},
+      {R"({"name": "x"})", "/buckets: is required"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "durations_ms": 5})",
-       "/durations_ms: is not known"},
+       "/durations_ms: unknown setting"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "duration_ms": 0})",
        "/duration_ms: must be an integer"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "duration_ms": -5})",
@@ -54,13 +54,13 @@ TEST_CASE("scenarios: a mistake is an error that names its place") {
       {R"({"name": "x", "buckets": [{"name": "b"}], "nodes": {"founding": "alone"}})",
        "/nodes/founding: must be join, members or seeds"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "nodes": {"count":10, "founding": "members"}})",
-       "/nodes/count: is at most 9"},
+       "/nodes/count: must be at most 9"},
       {R"({"name": "x", "buckets": [{"name": "b"}, {"keys": 2}]})",
-       "/buckets/1/name: must be given"},
+       "/buckets/1/name: is required"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "faults": {"crash": 5}})",
-       "/faults/crash: is not known"},
+       "/faults/crash: unknown setting"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "faults": {"crash_evry_ms": 5}})",
-       "/faults/crash_evry_ms: is not known here; did you mean crash_every_ms?"},
+       "/faults/crash_evry_ms: unknown setting; did you mean crash_every_ms?"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "minimum": {"relevant": ["converge"]}})",
        "; did you mean converged?"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "minimum": {"relevant": "converged"}})",
@@ -71,7 +71,7 @@ TEST_CASE("scenarios: a mistake is an error that names its place") {
       {R"({"name": "x", "buckets": [{"name": "b", "huge": 1}]})",
        "/buckets/0/huge: must be true or false"},
       {R"({"name": "x", "buckets": [{"name": 5}]})", "/buckets/0/name: must be a string"},
-      {R"({"name": "", "buckets": [{"name": "b"}]})", "/name: must be a string that is not empty"},
+      {R"({"name": "", "buckets": [{"name": "b"}]})", "/name: must be a non-empty string"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "seed": 9223372036854775808})",
        "/seed: must be an integer in [0, 9223372036854775807]"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "duration_ms": 1.0})",
@@ -91,7 +91,7 @@ TEST_CASE("scenarios: a mistake is an error that names its place") {
       {R"({"name": "x", "buckets": [{"name": "b"}], "nodes": {"count": 3, "least": 4}})",
        "/nodes/least"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "nodes": {"count": 3, "racks": 4}})",
-       "/nodes/racks: is not known"},
+       "/nodes/racks: unknown setting"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "faults": {"split_every_ms": 5}})",
        "/faults/split_every_ms"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "nodes": {"count": 3},
@@ -101,19 +101,19 @@ TEST_CASE("scenarios: a mistake is an error that names its place") {
           "faults": {"power_loss_every_ms": 5}})",
        "power_loss_every_ms"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "duration_ms": 1e999})",
-       "/duration_ms: a number beyond"},
+       "/duration_ms: number out of range"},
       {R"({"name": "x", "buckets": [{"name": "b"}, {"name": "c", "keys": [[], [1, 1e999]]}]})",
-       "/buckets/1/keys/1/1: a number beyond"},
-      {"{\"name\": \"x\xff\", \"buckets\": [{\"name\": \"b\"}]}", "byte 12: not JSON"},
-      {std::string(1'000'000, '[') + std::string(1'000'000, ']'), "more than 16 objects"},
+       "/buckets/1/keys/1/1: number out of range"},
+      {"{\"name\": \"x\xff\", \"buckets\": [{\"name\": \"b\"}]}", "byte 12: invalid JSON"},
+      {std::string(1'000'000, '[') + std::string(1'000'000, ']'), "more than 16 levels"},
       {R"({"name": "x", "buckets": [{"name": "b"}, {"name": "b"}]})",
-       "/buckets/1/name: is that of an earlier bucket"},
+       "/buckets/1/name: duplicates the name of an earlier bucket"},
       {R"({"name": "x", "buckets": [{"name": ")" + std::string(65, 'b') + R"("}]})",
        "/buckets/0/name: must be a string of 1 to 64 characters"},
       {R"({"name": "x", "buckets": [{"name": ")" + two_bytes_each + R"("}]})",
        "/buckets/0/name: a bucket's name has 1 to 64 bytes"},
       {R"({"name": "x", "buckets": [{"name": "__default_set__", "type": "orswot"}]})",
-       "/buckets/0/name: is that of a bucket that every node has"},
+       "/buckets/0/name: is reserved for a default bucket"},
       {R"({"name": "x", "buckets": [{"name": "__default_set__", "default": true}]})",
        "/buckets/0/name: must be __default_lww__"},
       {R"({"name": "x", "buckets": [{"name": "__default_lww__", "default": true,
@@ -121,16 +121,16 @@ TEST_CASE("scenarios: a mistake is an error that names its place") {
        "/buckets/0/ttl_seconds: must be 0"},
       {R"({"name": "x", "buckets": [{"name": "b"}],
           "node": {"replication_n": 2, "default_read_quorum": 3}})",
-       "/node/default_read_quorum: is at most replication_n"},
+       "/node/default_read_quorum: must be at most replication_n"},
       {R"({"name": "x", "buckets": [{"name": "b", "consistency": "paranoid"}]})",
-       "/buckets/0/read_quorum: is at most the number of nodes that always serve, which is 1"},
+       "/buckets/0/read_quorum: must be at most the minimum number of serving nodes, which is 1"},
       {R"({"name": "x", "buckets": [{"name": "b", "keys": 100000}], "nodes": {"count": 11}})",
-       "/buckets: must have at most 1000000 keys"},
+       "/buckets: the total number of keys times the number of nodes must be at most 1000000"},
       {R"({"name": "x", "buckets": [{"name": "b", "keys": 100000, "value_bytes_max": 1000000}]})",
        "/buckets: must hold at most 1073741824 bytes"},
       {R"({"name": "x", "buckets": [{"name": "b", "value_bytes_max": 1000000}],
           "clients": {"count": 10000}})",
-       "/clients/count: times the largest value_bytes_max"},
+       "/clients/count: count times the largest value_bytes_max"},
   };
   for (const auto& [text, place] : cases) {
     const auto scenario = parse_scenario(text);
@@ -140,7 +140,7 @@ TEST_CASE("scenarios: a mistake is an error that names its place") {
   }
 }
 
-TEST_CASE("scenarios: default buckets have the quorums that the nodes give them") {
+TEST_CASE("scenarios: default buckets use the quorums of the node settings") {
   const auto scenario = parse_scenario(
       R"({"name": "x", "nodes": {"count": 3, "spare": 2, "zones": 2},
           "node": {"default_write_quorum": 2, "default_read_quorum": 3},
@@ -157,7 +157,7 @@ TEST_CASE("scenarios: default buckets have the quorums that the nodes give them"
   CHECK(scenario->workload.buckets[1].config.read_quorum == 1);
 }
 
-TEST_CASE("scenarios: a value can be replaced by its place") {
+TEST_CASE("scenarios: a value can be overridden by its JSON pointer") {
   const std::string text =
       R"({"name": "x", "buckets": [{"name": "b"}], "faults": {"swarm": true}})";
   const auto scenario = parse_scenario(text, {{"/duration_ms", "77"}, {"/faults/swarm", "false"}});
