@@ -67,7 +67,7 @@ test_it() {
   local kind=${1%% *} what=${1#* } status=0 log=$out/test.log
   if [ "$kind" = walks ]; then
     VORDB_WALKS=${what#* } VORDB_WALK=1 \
-      timeout 1800 "$build/bin/sim_test" --test-case="set-up ${what%% *}:*" >"$log" 2>&1 || status=$?
+      timeout 1800 "$build/bin/sim_test" --test-case="model ${what%% *}:*" >"$log" 2>&1 || status=$?
   elif [ "$kind" = proofs ] || [ "$kind" = explore ]; then
     local command=("$build/bin/vordb-proofs" "$what")
     if [ "$kind" = explore ]; then

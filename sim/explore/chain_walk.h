@@ -1,5 +1,5 @@
-// One way through a set-up of chain_setups(), drawn from a seed: when operators ask, which letters
-// are late, when disks are done, and which members crash.
+// A seeded random walk through one of paxos_models(). The seed decides when admin commands are
+// issued, which messages are delayed, when disk writes complete and which members crash.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,8 @@
 namespace vordb::sim::explore {
 
 struct ChainWalkResult : WalkReport {
-  size_t done = 0;    // wishes that were answered as done
-  size_t epochs = 0;  // that were chosen
+  size_t done = 0;  // admin commands that succeeded
+  size_t epochs = 0;  // distinct configuration epochs observed
 };
 
 class ChainWalk {
@@ -31,7 +31,7 @@ class ChainWalk {
   Situation now_;
   Chooser chooser_;
   ChainWalkResult result_;
-  std::vector<uint32_t> link_speed_;  // in percent
+  std::vector<uint32_t> link_speed_;  // per link: delivery probability in percent
 };
 
 }  // namespace vordb::sim::explore

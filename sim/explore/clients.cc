@@ -26,17 +26,17 @@ ClientRequest request_of(Operation operation) {
 }
 
 void Clients::write(size_t node, SmallCluster& cluster, WalkReport& report) {
-  VORDB_ASSERT(writes_ < 32, "an element has a bit");
+  VORDB_ASSERT(writes_ < 32, "more elements than bits in Elements");
   ClientRequest request = request_of(Operation::kSetAdd);
   request.elements = {element(writes_)};
-  report.say("through " + SmallCluster::name(node) + " '" + element(writes_) + "' is added");
+  report.say("client adds '" + element(writes_) + "' via " + SmallCluster::name(node));
   const ClientId client = cluster.submit(node, std::move(request));
   waiting_.push_back({client, node, Elements{1} << writes_++, true});
 }
 
 void Clients::read(size_t node, SmallCluster& cluster, WalkReport& report) {
   ++reads_;
-  report.say("through " + SmallCluster::name(node) + " the set is read");
+  report.say("client reads the set via " + SmallCluster::name(node));
   const ClientId client = cluster.submit(node, request_of(Operation::kSetMembers));
   waiting_.push_back({client, node, strict_ ? known_ : 0, false});
 }
@@ -46,8 +46,8 @@ void Clients::read_in_the_end(size_t node, SmallCluster& cluster, WalkReport& re
   const ClientReply* reply = cluster.await(last.client, kTicksToAnswer);
   if (reply && reply->kind != ClientReply::Kind::kError)
     return check_shown(last, reply->items, report);
-  report.fail(Property::kAuditAgrees, "in the end " + SmallCluster::name(node) + " says " +
-                                          (reply ? reply->error.message : std::string("nothing")));
+  report.fail(Property::kAuditAgrees, "final read via " + SmallCluster::name(node) + " failed: " +
+                                          (reply ? reply->error.message : std::string("no response")));
 }
 
 void Clients::look(SmallCluster& cluster, uint64_t newest, WalkReport& report) {
@@ -70,7 +70,7 @@ void Clients::judge(const Waiting& waiting, const ClientReply& reply, WalkReport
   const bool failed = reply.kind == ClientReply::Kind::kError;
   if (!waiting.writes) {
     if (!failed) return check_shown(waiting, reply.items, report);
-    return report.say("the read through " + SmallCluster::name(waiting.node) + ": " +
+    return report.say("read via " + SmallCluster::name(waiting.node) + " failed: " +
                       reply.error.message);
   }
   size_t index = 0;
@@ -94,17 +94,17 @@ void Clients::check_shown(const Waiting& read, const std::vector<std::string>& i
     shown |= Elements{1} << index_of(item);
     text += item;
   }
-  report.say("the read through " + SmallCluster::name(read.node) + " shows '" + text + "'");
+  report.say("read via " + SmallCluster::name(read.node) + " returns '" + text + "'");
   for (size_t index = 0; index < writes_; ++index) {
     const Elements bit = Elements{1} << index;
     if ((read.elements & ~shown & bit) != 0) {
       report.fail(
           Property::kQuorumReadSeesAck,
-          "a read lacks '" + element(index) + "', which was acknowledged or shown before it began");
+          "read is missing previously acknowledged or observed element '" + element(index) + "'");
     }
     if ((refused_ & shown & bit) != 0)
       report.fail(Property::kSetMemberAdded,
-                  "a read shows '" + element(index) + "', which was refused");
+                  "read returned element '" + element(index) + "', whose write was rejected");
   }
   known_ |= shown;
 }

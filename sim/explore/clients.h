@@ -1,6 +1,6 @@
-// Clients that add elements to one set and read it, and what they may rely on: an element that was
-// acknowledged or shown is in every later read of quorums that overlap; one that was refused is in
-// none.
+// The client workload of a model, and its safety checks. Clients add elements to one set and read
+// it. If quorums overlap, a read must return every element that was acknowledged or observed before
+// the read started. No read may return an element whose write was rejected.
 #pragma once
 
 #include <cstddef>
@@ -15,23 +15,24 @@
 
 namespace vordb::sim::explore {
 
-// Of the one key that explorations are about.
+// Returns a request for the single key that all models use.
 ClientRequest request_of(Operation operation);
 
 class Clients {
  public:
-  // `strict`: W + R > N, so that reads are held to what was acknowledged before they began.
+  // If `strict` (W + R > N), reads must include all writes acknowledged before they started.
   explicit Clients(bool strict) : strict_(strict) {}
 
-  // Through this node the next element is added: 'a', then 'b', ...
+  // Adds the next element ('a', then 'b', ...) through `node`.
   void write(size_t node, SmallCluster& cluster, WalkReport& report);
   void read(size_t node, SmallCluster& cluster, WalkReport& report);
-  // In the end a read shows everything, whatever the quorums are. Time passes until it is answered.
+  // Checks that a read returns all acknowledged or observed elements, regardless of the quorums.
+  // Advances time until the read completes.
   void read_in_the_end(size_t node, SmallCluster& cluster, WalkReport& report);
-  // Judges the answers that have come. `newest`: epoch of the configuration chosen last.
+  // Checks the responses that have arrived. `newest` is the latest committed configuration epoch.
   void look(SmallCluster& cluster, uint64_t newest, WalkReport& report);
 
-  // A node crashes: who asked through it hears nothing.
+  // Stops waiting for the requests submitted through `node`, which has crashed.
   void lose_answers(size_t node) {
     std::erase_if(waiting_, [&](const Waiting& waiting) { return waiting.node == node; });
   }
@@ -40,8 +41,8 @@ class Clients {
   size_t writes() const { return writes_; }
   size_t reads() const { return reads_; }
   size_t acknowledged() const { return acknowledged_; }
-  // Reads that were answered; those of them that had to show something; and those that went through
-  // a node that did not know the newest configuration.
+  // Coverage counters: successful reads; those that had to return at least one element; and those
+  // coordinated by a node with a stale configuration.
   size_t shown() const { return shown_; }
   size_t held() const { return held_; }
   size_t behind() const { return behind_; }
@@ -49,12 +50,12 @@ class Clients {
   void add_to(Fingerprint& fingerprint) const;
 
  private:
-  using Elements = uint32_t;  // a bit each
+  using Elements = uint32_t;  // one bit per element
 
   struct Waiting {
     ClientId client = 0;
     size_t node = 0;
-    Elements elements = 0;  // that are added, or that must be shown
+    Elements elements = 0;  // write: the element added; read: the required elements
     bool writes = false;
   };
 
@@ -69,7 +70,7 @@ class Clients {
   size_t held_ = 0;
   size_t behind_ = 0;
   std::vector<Waiting> waiting_;
-  Elements known_ = 0;  // acknowledged or shown
+  Elements known_ = 0;  // acknowledged or observed
   Elements refused_ = 0;
 };
 

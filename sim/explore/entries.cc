@@ -61,7 +61,7 @@ std::optional<Configuration> EntryChain::with_drained(const SmallCluster& cluste
     if (report.drained().empty()) continue;
     operation.drained.push_back({SmallCluster::number(node), kPartition, report.epoch()});
   }
-  // Node 0 has nobody to report to.
+  // Node 0 receives the move reports and sends none, so inspect it directly.
   if (cluster.used(0).epoch == newest().epoch && cluster.draining_vnodes(0) == 0) {
     operation.drained.push_back({SmallCluster::number(0), kPartition, newest().epoch});
   }

@@ -1,6 +1,6 @@
-// The configuration chain of a small cluster, kept by whoever explores it: entries follow each
-// other in the order that a set-up asks for, each as soon as the cluster's rules allow it, and
-// nodes hear of them when they are told.
+// A configuration log that the model checker controls in place of the nodes' Paxos. Entries are
+// appended in the order that the model lists them, each once the cluster's rules allow it. A node
+// learns of a new configuration only through an explicit step.
 #pragma once
 
 #include <cstddef>
@@ -17,10 +17,10 @@ namespace vordb::sim::explore {
 
 struct Entry {
   enum class Kind : uint8_t {
-    kMove,     // the partition begins to go to `owners`; those that it has: the move is called off
-    kCutOver,  // the move ends, once enough of its owners to be count
-    kLeave,    // `node` has handed over all that it had, and is removed
-    kLost,     // `node` is removed: its disk is lost
+    kMove,  // starts a move to `owners`; aborts the move if they are the current owners
+    kCutOver,  // completes the move once enough pending owners have caught up
+    kLeave,  // removes `node` after it has handed off all its data
+    kLost,  // removes `node`, whose disk is lost
   };
   Kind kind = Kind::kMove;
   std::vector<size_t> owners;
@@ -39,17 +39,19 @@ class EntryChain {
   }
 
   void append(Configuration next) { chosen_.edit().push_back(std::move(next)); }
-  // The configuration that the entry leads to; nothing: its time has not come.
+  // Returns the configuration that results from `entry`, or nullopt if the entry is not yet
+  // enabled.
   std::optional<Configuration> with(const Entry& entry, const SmallCluster& cluster) const;
-  // The same for what old owners say that they have handed over since.
+  // Returns the configuration that records the handoffs completed by former owners, or nullopt if
+  // there are none.
   std::optional<Configuration> with_drained(const SmallCluster& cluster) const;
-  // False: nothing to append.
+  // Returns false if `next` is nullopt.
   bool try_append(std::optional<Configuration> next);
 
  private:
   bool may_cut_over(const SmallCluster& cluster) const;
 
-  Cow<std::vector<Configuration>> chosen_;  // each the successor of the one before
+  Cow<std::vector<Configuration>> chosen_;  // consecutive epochs
 };
 
 }  // namespace vordb::sim::explore

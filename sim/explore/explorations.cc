@@ -16,7 +16,7 @@ SetUp three_owners(size_t writes, size_t reads, size_t crashes, uint8_t w = 2, u
   return setup;
 }
 
-// One of setups() with so many calls.
+// Returns the named model with the given numbers of client requests and no crashes.
 SetUp few_calls(std::string_view name, size_t writes, size_t reads) {
   SetUp setup = named(setups(), name);
   setup.writes = writes;
@@ -25,7 +25,7 @@ SetUp few_calls(std::string_view name, size_t writes, size_t reads) {
   return setup;
 }
 
-// One of setups() without clients, in which one thing goes wrong.
+// Explores the named model without clients and with at most one deviation.
 Exploration one_departure(std::string_view name, std::string_view setup, std::string_view text) {
   Exploration exploration;
   exploration.name = name;
@@ -33,18 +33,18 @@ Exploration one_departure(std::string_view name, std::string_view setup, std::st
   exploration.setup = few_calls(setup, 0, 0);
   exploration.all_orders = false;
   exploration.departures = 1;
-  // Of the nodes 1 to 4: the owner that goes, the one that comes, alone or with others.
+  // Subsets of nodes 1 to 4: the outgoing or the incoming owner, alone or with others.
   exploration.groups = {0b00010, 0b00110, 0b01010, 0b01110, 0b10000, 0b11000, 0b10100};
   return exploration;
 }
 
 Exploration grow() {
-  Exploration exploration = one_departure("grow", "grow", "one owner becomes three");
-  exploration.setup.w = exploration.setup.r = 1;  // as long as there is one owner
+  Exploration exploration = one_departure("grow", "grow", "one owner grows to three");
+  exploration.setup.w = exploration.setup.r = 1;  // the partition starts with a single owner
   return exploration;
 }
 
-// A partition with one owner goes to another one.
+// A partition moves from its only owner to another node.
 Exploration one_owner(std::string_view name, std::string_view text, size_t writes, size_t reads,
                       size_t departures) {
   Exploration exploration;
@@ -64,7 +64,7 @@ Exploration one_owner(std::string_view name, std::string_view text, size_t write
   return exploration;
 }
 
-// The new owner has to hold what the old one acknowledged though it was not told of it.
+// The new owner must obtain a write that the old owner acknowledged but did not replicate to it.
 Exploration lost_write() {
   Exploration exploration = one_owner(
       "move-one-lost", "a write through the old owner, then a read through the new one", 1, 1, 0);
@@ -75,7 +75,8 @@ Exploration lost_write() {
   return exploration;
 }
 
-// One of two owners is exchanged while it is cut off, or a node misses that.
+// One of two owners is replaced, with one deviation: it is isolated, or (without reads) a node
+// crashes.
 Exploration one_of_two(std::string_view name, std::string_view text, uint8_t r, size_t reads) {
   Exploration exploration = one_owner(name, text, 1, reads, 0);
   SetUp& setup = exploration.setup;
@@ -92,8 +93,8 @@ Exploration one_of_two(std::string_view name, std::string_view text, uint8_t r, 
   return exploration;
 }
 
-// Operators ask for changes at any moment, and the members keep the configuration chain. One thing
-// goes wrong.
+// Admin commands are issued at arbitrary points and the members run Paxos, with at most one
+// deviation.
 Exploration operators(std::string_view name, std::string_view setup, std::string_view text) {
   Exploration exploration;
   exploration.name = name;
@@ -108,7 +109,7 @@ Exploration operators(std::string_view name, std::string_view setup, std::string
   return exploration;
 }
 
-// The same in every order.
+// Like admin_exploration(), but explores all interleavings.
 Exploration operators_in_any_order(std::string_view name, std::string_view setup,
                                    std::string_view text, size_t crashes) {
   Exploration exploration = operators(name, setup, text);
@@ -131,7 +132,7 @@ const std::vector<Exploration>& explorations() {
   static const std::vector<Exploration> all = {
       {.name = "write", .text = "a write", .setup = three_owners(1, 0, 0), .writers = {0}},
       {.name = "write-lost",
-       .text = "a write, and two messages that are lost",
+       .text = "a write, with up to two lost messages",
        .setup = three_owners(1, 0, 0),
        .losses = 2,
        .writers = {0}},
@@ -145,12 +146,12 @@ const std::vector<Exploration>& explorations() {
        .writers = {0},
        .readers = {2}},
       {.name = "write-read-crash",
-       .text = "the same, and a crash of any node",
+       .text = "a write, a read through another node, and a crash of any node",
        .setup = three_owners(1, 1, 1),
        .writers = {0},
        .readers = {2}},
       {.name = "write-one-read-all",
-       .text = "a write that one owner acknowledges, a read of all, and a crash of any node",
+       .text = "a write with W=1, a read with R=3, and a crash of any node",
        .setup = three_owners(1, 1, 1, 1, 3),
        .writers = {0},
        .readers = {2}},
@@ -160,57 +161,57 @@ const std::vector<Exploration>& explorations() {
        .writers = {0},
        .readers = {2}},
       {.name = "two-writes-crash",
-       .text = "two writes through one node, and a crash of any",
+       .text = "two writes through one node, and a crash of any node",
        .setup = three_owners(2, 0, 1),
        .writers = {0}},
       {.name = "write-ticks",
-       .text = "a write, while time passes twice",
+       .text = "a write, with up to two ticks",
        .setup = three_owners(1, 0, 0),
        .ticks = 2,
        .writers = {0}},
       {.name = "canary",
-       .text = "reads of one owner are held to more than they promise: a violation must be found",
+       .text = "requires strict reads with W=1 and R=1, so a violation must be found",
        .setup = canary(),
        .writers = {0},
        .readers = {2}},
-      one_departure("move", "move-234", "an owner of three is exchanged"),
-      one_departure("move-back", "aba", "an owner goes and comes back"),
-      one_departure("move-called-off", "abort", "a move is called off and begun again"),
-      one_departure("move-twice", "twice", "two owners are exchanged, one after the other"),
-      one_departure("shrink", "shrink", "three owners become two, of which one is lost"),
+      one_departure("move", "move-234", "one of three owners is replaced"),
+      one_departure("move-back", "aba", "an owner is replaced and then restored"),
+      one_departure("move-called-off", "abort", "a move is aborted and restarted"),
+      one_departure("move-twice", "twice", "two owners are replaced in sequence"),
+      one_departure("shrink", "shrink", "three owners shrink to two, then one is lost"),
       grow(),
-      one_departure("leave", "leave", "an owner is exchanged and leaves the cluster"),
+      one_departure("leave", "leave", "an owner is replaced and leaves the cluster"),
       one_departure("replace-wiped", "wipe-one", "an owner loses its disk and is replaced"),
-      one_departure("replace-dead", "replace-dead", "two owners are lost, one after the other"),
-      one_owner("move-one", "the only owner is exchanged; a write and a read through either", 1, 1,
+      one_departure("replace-dead", "replace-dead", "two owners are lost in sequence"),
+      one_owner("move-one", "the only owner is replaced; a write and a read through either node", 1, 1,
                 0),
       lost_write(),
-      one_owner("move-one-write", "the same with a write, and one departure", 1, 0, 1),
-      one_owner("move-one-read", "the same with a read, and one departure", 0, 1, 1),
+      one_owner("move-one-write", "the only owner is replaced; a write and one deviation", 1, 0, 1),
+      one_owner("move-one-read", "the only owner is replaced; a read and one deviation", 0, 1, 1),
       one_of_two("move-two",
-                 "one of two owners is exchanged; a write that it takes alone, and a read", 2, 1),
-      one_of_two("move-two-write", "the same with a write that reads need not show at once", 1, 0),
+                 "one of two owners is replaced; a W=1 write through it, and a read", 2, 1),
+      one_of_two("move-two-write", "one of two owners is replaced; a write with W=1 and R=1", 1, 0),
       {.name = "move-calls",
-       .text = "an owner is exchanged; a write and a read through old and new owners",
+       .text = "an owner is replaced; a write and a read through the old and new owners",
        .setup = few_calls("move-234", 1, 1),
        .all_orders = false,
        .writers = {1, 4},
        .readers = {1, 4}},
       {.name = "move-write",
-       .text = "an owner is exchanged; a write through the one that goes, and one departure",
+       .text = "an owner is replaced; a write through the outgoing owner, and one deviation",
        .setup = few_calls("move-234", 1, 0),
        .all_orders = false,
        .departures = 1,
        .writers = {1}},
       operators_in_any_order("create", "chain-create", "a bucket is created", 0),
-      operators_in_any_order("create-crash", "chain-create", "the same, and a crash of any node",
+      operators_in_any_order("create-crash", "chain-create", "a bucket is created, and any node crashes",
                              1),
-      operators("two-create", "chain-two-create", "two members create a bucket each"),
+      operators("two-create", "chain-two-create", "two members each create a bucket"),
       operators("join-and-remove", "chain-2prop", "a node joins while another is removed"),
-      operators("two-join", "chain-grow", "two nodes join a single one"),
+      operators("two-join", "chain-grow", "two nodes join a single-node cluster"),
       operators("leave-and-create", "chain-leave",
-                "of two members one leaves; a bucket is created"),
-      operators("two-leave", "chain-leave-two", "two of four members leave at once"),
+                "one of two members leaves while a bucket is created"),
+      operators("two-leave", "chain-leave-two", "two of four members leave concurrently"),
   };
   return all;
 }

@@ -1,4 +1,4 @@
-// What `vordb-sim explore` can go through: small clusters, and what may happen to them.
+// The models that `vordb-sim explore` can check, each with the bounds of its search.
 #pragma once
 
 #include <cstddef>
@@ -11,25 +11,27 @@
 
 namespace vordb::sim::explore {
 
-// A search is one of two kinds.
-// All orders: whatever may happen next is tried, so that the set-up must be small.
-// Departures: everything goes its plain way (disks first, then letters in their order, then the
-// next entry of the set-up, then time), but for so many departures from it, at any moment: a letter
-// that is lost or delayed, a crash, a group of nodes that is cut off until all else is over, a node
-// that hears of no new configuration until then. Client calls come at any moment and are no
-// departures; reads come once the writes are answered. (Emmi, Qadeer, Rakamaric: "Delay-bounded
-// scheduling", POPL 2011.)
+// A model and its search bounds. There are two search modes:
+//
+// - Exhaustive: every enabled step is explored in every state, so the model must be tiny.
+// - Deviation-bounded: execution follows a default schedule (disk writes, then messages in FIFO
+//   order, then the next configuration entry, then a tick), with at most `deviations` deviations at
+//   arbitrary points. A deviation loses or delays a message, crashes a node, isolates a group of
+//   nodes, or withholds configuration updates from a node; the last two persist until the rest of
+//   the cluster is idle. Client requests may start at any point and do not count as deviations;
+//   reads start after all writes have completed. See Emmi, Qadeer and Rakamaric, "Delay-bounded
+//   scheduling", POPL 2011.
 struct Exploration {
   std::string_view name;
   std::string_view text;
-  SetUp setup;  // `restarts`: crashes, of any node at any moment
+  SetUp setup;  // `restarts` bounds the crashes, of any node at any point
   size_t losses = 0;
   size_t ticks = 0;
-  bool letters_overtake = false;  // those of one link, too
+  bool letters_overtake = false;  // also reorder messages within a link
   bool all_orders = true;
   size_t departures = 0;
-  std::vector<Step::Kind> departure_kinds;  // only these; empty: all
-  std::vector<uint64_t> groups;  // that may be cut off, with a bit for each of their nodes
+  std::vector<Step::Kind> departure_kinds;  // allowed kinds; empty: all
+  std::vector<uint64_t> groups;  // node groups that may be isolated, as bit masks
   std::vector<size_t> writers;   // nodes through which clients write
   std::vector<size_t> readers;
 };

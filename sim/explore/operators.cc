@@ -14,9 +14,9 @@ constexpr int kTicksToChange = 100;
 std::string text_of(const Wish& wish) {
   switch (wish.kind) {
     case Wish::Kind::kJoin:
-      return "admit a node";
+      return "add a node";
     case Wish::Kind::kLeave:
-      return "let " + SmallCluster::name(wish.node) + " leave";
+      return "decommission " + SmallCluster::name(wish.node);
     case Wish::Kind::kRemove:
       return "remove " + SmallCluster::name(wish.node);
     case Wish::Kind::kCreateBucket:
@@ -39,7 +39,7 @@ const Member* member_named(const Configuration& configuration, const std::string
   return nullptr;
 }
 
-// Null: it is down, not admitted yet, or removed.
+// Returns null if the node is down, not yet admitted, or removed.
 const Member* as_member(const SmallCluster& cluster, size_t node) {
   return cluster.is_up(node) ? member_named(cluster.used(node), SmallCluster::name(node)) : nullptr;
 }
@@ -53,7 +53,7 @@ void Operators::ask(SmallCluster& cluster, WalkReport& report) {
     asked.answered = true;
     return;
   }
-  report.say(SmallCluster::name(wish.through) + " is asked to " + text_of(wish));
+  report.say(SmallCluster::name(wish.through) + " receives admin command: " + text_of(wish));
   if (wish.kind == Wish::Kind::kJoin) {
     asked.joiner = cluster.nodes();
     cluster.add(wish.through);
@@ -93,10 +93,10 @@ void Operators::judge(size_t index, SmallCluster& cluster, WalkReport& report) {
   }
   if (!asked.done) return;
   ++done_;
-  report.say("done: " + text_of(wish));
+  report.say("admin command succeeded: " + text_of(wish));
   if (!holds_anywhere(index, cluster))
-    report.fail(Property::kOperatorAnswered, "answered as done too early: " + text_of(wish));
-  // A node that has left may be switched off at once.
+    report.fail(Property::kOperatorAnswered, "success reported too early: " + text_of(wish));
+  // An operator may shut down a removed node immediately.
   if (wish.kind == Wish::Kind::kLeave || wish.kind == Wish::Kind::kRemove)
     cluster.destroy(wish.node);
 }
@@ -127,7 +127,7 @@ void Operators::lose_answers(size_t node) {
 
 std::string Operators::why_unsettled(const SmallCluster& cluster) const {
   for (size_t wish = 0; wish < asked_.size(); ++wish) {
-    if (!asked_[wish].answered) return "nothing becomes of a wish: " + text_of((*wishes_)[wish]);
+    if (!asked_[wish].answered) return "admin command does not finish: " + text_of((*wishes_)[wish]);
   }
   uint64_t epoch = 0;
   for (size_t node = 0; node < cluster.nodes(); ++node) {
@@ -135,17 +135,17 @@ std::string Operators::why_unsettled(const SmallCluster& cluster) const {
     const Configuration& used = cluster.used(node);
     if (used.epoch == 0) return SmallCluster::name(node) + " is not admitted";
     if (!as_member(cluster, node)) continue;
-    if (epoch != 0 && used.epoch != epoch) return "the members do not come to one configuration";
+    if (epoch != 0 && used.epoch != epoch) return "members do not converge on one configuration";
     for (const Member& m : used.members) {
       if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kLeaving)
-        return m.node_id + " remains about to join or leave";
+        return m.node_id + " is stuck joining or leaving";
     }
     epoch = used.epoch;
   }
-  return epoch != 0 ? "" : "no member is left";
+  return epoch != 0 ? "" : "no members remain";
 }
 
-// Whether what was asked for is so.
+// Returns whether `configuration` reflects the command at `index`.
 bool Operators::holds(size_t wish, const Configuration& configuration) const {
   const Wish& asked = (*wishes_)[wish];
   switch (asked.kind) {
@@ -173,14 +173,14 @@ void Operators::check_end(SmallCluster& cluster, WalkReport& report) const {
   for (size_t wish = 0; wish < asked_.size(); ++wish) {
     if (asked_[wish].done && !holds(wish, cluster.used(member))) {
       report.fail(Property::kOperatorAnswered,
-                  "answered as done, and undone: " + text_of((*wishes_)[wish]));
+                  "successful admin command was undone: " + text_of((*wishes_)[wish]));
     }
   }
   const ClientReply* reply =
       cluster.await(cluster.submit(member, creation_of("last")), kTicksToChange);
   if (!reply || reply->kind == ClientReply::Kind::kError) {
-    report.fail(Property::kClusterSettles, "those who are left cannot change anything any more: " +
-                                               (reply ? reply->error.message : "no answer"));
+    report.fail(Property::kClusterSettles, "remaining members cannot change the configuration: " +
+                                               (reply ? reply->error.message : "no response"));
   }
 }
 

@@ -86,7 +86,7 @@ bool Retracing::advance() {
   return !over_;
 }
 
-// One number more than there are steps stands for the plain way from here on.
+// The choice steps.size() means "follow the default schedule from here on".
 std::optional<Step> Retracing::next_step() {
   if (!then_plain_) {
     const std::vector<Step> steps = state_.choices().steps;
@@ -95,7 +95,7 @@ std::optional<Step> Retracing::next_step() {
     if (chooser_.parting()) return std::nullopt;
     if (choice < steps.size()) return steps[choice];
     then_plain_ = true;
-    said_.push_back("from here on everything goes its plain way");
+    said_.push_back("switching to the default schedule");
     state_.go_plain_way();
   }
   return state_.plain_step();
@@ -140,7 +140,7 @@ void Retracing::tell(const Step& step, const std::string& what, const SmallClust
   if (arrives) tell_passage(before.letters()[step.what], Fate::kArrived);
   if (kind == EventKind::kDisk) trace_.brought(now_us_, uint32_t(step.node), "a durable batch");
   if (step.kind == Step::Kind::kTell)
-    trace_.brought(now_us_, uint32_t(step.node), "a change of owners");
+    trace_.brought(now_us_, uint32_t(step.node), "an ownership change");
   if (step.kind == Step::Kind::kCrash) {
     trace_.note(now_us_, {Voice::Kind::kNode, uint32_t(step.node), kStops}, "crashes");
     trace_.comment(now_us_, {Voice::Kind::kNode, uint32_t(step.node), kStarts}, "is up");
@@ -186,10 +186,10 @@ void Retracing::choose_plain_way() { choose(state_.choices().steps.size()); }
 
 Retracing::Verdict Retracing::verdict(const Record& record) const {
   if (const auto& parting = chooser_.parting())
-    return {false, "parts from the record at " + text_of(*parting)};
-  if (!over_) return {true, "as recorded, so far"};
-  if (record.end && record.end->hash == trace_.hash()) return {true, "the same way, step for step"};
-  return {false, "no decision differs, but what happens does"};
+    return {false, "diverges from the recording at " + text_of(*parting)};
+  if (!over_) return {true, "matches the recording so far"};
+  if (record.end && record.end->hash == trace_.hash()) return {true, "identical to the recording"};
+  return {false, "all decisions match the recording, but the events differ"};
 }
 
 RecordedWay record_of(const Exploration& exploration, const Violation& violation) {
@@ -210,7 +210,7 @@ RecordedWay record_of(const Exploration& exploration, const Violation& violation
     for (const std::string& line : way.said())
       recorded.story += absl::StrFormat("%4d  %s\n", step + 1, line);
   }
-  VORDB_ASSERT(way.violation() == violation.what, "a way leads to its violation again");
+  VORDB_ASSERT(way.violation() == violation.what, "replaying the counterexample did not reproduce its violation");
   const Trace& trace = way.trace();
   writer.finish({trace.events(), way.decisions().draws(), trace.hash(), RunOutcome::kViolation});
   return recorded;
@@ -224,13 +224,13 @@ absl::StatusOr<std::optional<Exploration>> exploration_of(const Record& record) 
     return run[kExploration] == each.name;
   });
   if (found == all.end())
-    return absl::InvalidArgumentError("no set-up is called " + run[kExploration].dump() +
-                                      " any more: vordb-sim explore --list names them");
+    return absl::InvalidArgumentError("unknown model " + run[kExploration].dump() +
+                                      "; run vordb-sim explore --list to see the available models");
   Exploration exploration = *found;
   for (const Bound& bound : kBounds) {
     const auto value = run.find(bound.name);
     if (value == run.end() || !value->is_number_unsigned())
-      return absl::InvalidArgumentError(std::string("its bound ") + bound.name + " is no number");
+      return absl::InvalidArgumentError(std::string("bound ") + bound.name + " is missing or not an unsigned integer");
     bound.of(exploration) = *value;
   }
   return exploration;

@@ -1,6 +1,6 @@
-// The way to a violation that a search found, gone again step by step. Each step is a decision of a
-// chooser, so that the way is recorded as a run is (sim/replay/record.h), and told as one
-// (sim/replay/story.h).
+// Replays a counterexample found by the model checker, step by step. Each step is a decision of a
+// Chooser, so a counterexample can be recorded, replayed and rendered as a timeline just like a
+// simulation run.
 #pragma once
 
 #include <cstdint>
@@ -25,28 +25,28 @@ namespace vordb::sim::explore {
 
 class Retracing {
  public:
-  // The exploration outlives it, and so does the listener, if any.
+  // `exploration` and `listener` (if not null) must outlive this object.
   Retracing(const Exploration& exploration, Chooser chooser, TraceListener* listener = nullptr);
 
-  // Gets a line an event and what it brought.
+  // The sink receives one line per event, followed by the event's payload.
   void set_sink(Trace::Sink sink) { trace_.set_sink(std::move(sink)); }
-  // Takes one step. False: there is a violation, nothing is left to happen, or the chooser's record
-  // does not fit what may happen.
+  // Takes one step. Returns false after a violation, in a terminal state, or if the chooser's
+  // recording does not match the enabled steps.
   bool advance();
-  // The next step, whatever the chooser has: this one of those that may happen, or from then on the
-  // plain way.
+  // Overrides the chooser's next decision: take the enabled step with index `choice`, or follow the
+  // default schedule from now on.
   void choose(uint64_t choice) { chooser_.decide(Decision::kNext, choice); }
   void choose_plain_way();
 
-  // What the last step was, for people.
+  // A human-readable description of the last step.
   const std::vector<std::string>& said() const { return said_; }
   const Chooser& decisions() const { return chooser_; }
   const Trace& trace() const { return trace_; }
-  // Empty: none so far.
+  // Empty if no violation has occurred.
   const std::string& violation() const { return violation_; }
   Property violated() const { return violated_; }
   uint64_t now_us() const { return now_us_; }
-  // How it compares with the record that the chooser follows.
+  // The result of comparing the replay with the recording that the chooser follows.
   struct Verdict {
     bool same = false;
     std::string text;
@@ -54,10 +54,10 @@ class Retracing {
   Verdict verdict(const Record& record) const;
 
  private:
-  // Nothing: the way is at its end.
+  // Returns nullopt at the end of the path.
   std::optional<Step> next_step();
   void take(const Step& step);
-  // Begins the next event of the trace, of this node or of none.
+  // Starts the next trace event. `node` is nullopt for a cluster-wide event.
   void begin_event(EventKind kind, std::optional<size_t> node, uint64_t cause = 0);
   void tell(const Step& step, const std::string& what, const SmallCluster& before);
   void tell_changes(size_t node, const SmallCluster& before);
@@ -74,21 +74,22 @@ class Retracing {
   std::string violation_;
   Property violated_ = Property::kClusterSettles;
   uint64_t now_us_ = 0;
-  std::map<size_t, uint64_t> last_of_node_;  // its last event
+  std::map<size_t, uint64_t> last_of_node_;  // per node: its last event
   uint64_t last_entry_ = 0;                  // the event that last changed the configuration
-  // By letter, the event that sent it. Kept, so that no other letter gets its address.
+  // The event that sent each message. The key keeps the message alive so that its address is not
+  // reused.
   std::map<std::shared_ptr<const pb::PeerMessage>, uint64_t> sent_by_;
 };
 
 struct RecordedWay {
-  std::string bytes;  // of the record
-  std::string story;  // for people, a line a step
+  std::string bytes;  // the encoded recording
+  std::string story;  // human-readable, with numbered steps
 };
 RecordedWay record_of(const Exploration& exploration, const Violation& violation);
-// The exploration that a record leads through; nothing: it is the record of a scenario's run. An
-// error says what is wrong with it.
+// Returns the exploration that a recording belongs to, or nullopt if it is a recording of a
+// scenario run. Returns InvalidArgument if the model is unknown or a bound is missing or invalid.
 absl::StatusOr<std::optional<Exploration>> exploration_of(const Record& record);
-// Retraces the record, up to the end of the bounds.
+// Replays the recording up to `bounds.until` and returns its timeline.
 Story tell_story(const Record& record, const Exploration& exploration, const StoryBounds& bounds);
 
 }  // namespace vordb::sim::explore

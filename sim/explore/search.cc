@@ -8,7 +8,7 @@ namespace vordb::sim::explore {
 
 namespace {
 
-// So many states are gone through between two looks at whether to stop.
+// The number of states expanded between two calls of `stop`.
 constexpr size_t kStatesUnasked = 256;
 
 }  // namespace
@@ -25,14 +25,14 @@ std::vector<std::string> never_seen(const Exploration& exploration, const Search
   std::vector<std::string> missing;
   for (const Step::Kind kind : expected_steps(exploration)) {
     if (figures.taken[size_t(kind)] == 0)
-      missing.push_back("no step of the kind " + std::string(name_of(kind)) + " came");
+      missing.push_back("step kind " + std::string(name_of(kind)) + " was never taken");
   }
   const std::vector<Promise> promises = promises_of(exploration, check_ends);
   for (const Promise promise : promises) {
     if (figures.relevant[size_t(promise)] == 0)
-      missing.push_back("nothing could have shown that " + std::string(text_of(promise)));
+      missing.push_back("property was never checked: " + std::string(text_of(promise)));
   }
-  if (promises.empty()) missing.push_back("no promise was put to the test");
+  if (promises.empty()) missing.push_back("no property was checked");
   return missing;
 }
 
@@ -59,14 +59,14 @@ void Search::expand(VisitedStates* ending, const std::function<bool()>& stop) {
   std::vector<Reached> next;
   for (size_t i = 0; i < layer_.size(); ++i) {
     if (i % kStatesUnasked == 0 && stop()) return;
-    const Reached from = std::move(layer_[i]);  // its memory is free after this turn
+    const Reached from = std::move(layer_[i]);  // freed at the end of this iteration
     if (ending && !leads_to_end(from, *ending)) return;
     if (!expand(from, next)) return;
   }
   layer_ = std::move(next);
 }
 
-// False: there is a violation.
+// Returns false on a violation.
 bool Search::expand(const Reached& from, std::vector<Reached>& next) {
   const auto [steps, over] = from.state.choices();
   if (over && from.state.goes_plain_way() && !ends_well(from, from.state)) return false;
@@ -93,7 +93,8 @@ bool Search::expand(const Reached& from, std::vector<Reached>& next) {
   return true;
 }
 
-// From each state that it comes by the plain way leads to an end, which ends other ways sooner.
+// Follows the default schedule from `from` and returns false on a violation. States on the path are
+// added to `terminating`, so later paths can stop as soon as they reach one.
 bool Search::leads_to_end(const Reached& from, VisitedStates& ending) {
   SearchState state = from.state;
   state.go_plain_way();
@@ -110,7 +111,7 @@ bool Search::leads_to_end(const Reached& from, VisitedStates& ending) {
   return true;
 }
 
-// `end`: where the plain way from a state has led to.
+// `end` is the terminal state that the default schedule reaches from `from`.
 bool Search::ends_well(const Reached& from, const SearchState& end) {
   ++figures_.relevant[size_t(promise_of_ends(end.exploration()))];
   WalkReport report;

@@ -1,5 +1,5 @@
-// Goes through everything that may happen in an exploration, breadth-first, so that a violation is
-// found on one of the shortest ways that lead to it.
+// Explicit-state model checking: a breadth-first search of the state space of an Exploration. The
+// search order ensures that a counterexample is as short as possible.
 #pragma once
 
 #include <array>
@@ -15,44 +15,45 @@
 
 namespace vordb::sim::explore {
 
-// What a search has seen, in numbers; those of several processes can be added.
+// Search statistics. Those of several worker processes can be summed.
 struct SearchFigures {
   uint64_t states = 0;
   uint64_t steps = 0;
-  std::array<uint64_t, kStepKinds> taken = {};    // steps by kind
-  std::array<uint64_t, kPromises> relevant = {};  // steps or ends that a promise was held against
+  std::array<uint64_t, kStepKinds> taken = {};  // transitions per step kind
+  std::array<uint64_t, kPromises> relevant = {};  // non-vacuous checks per property
 
   void add(const SearchFigures& other);
 };
 
-// Kinds of steps that the bounds allow and that never came, and promises that were never put to the
-// test.
+// Vacuity check. Returns one message for each step kind that the bounds allow but that was never
+// taken, and for each property that was never checked.
 std::vector<std::string> never_seen(const Exploration& exploration, const SearchFigures& figures,
                                     bool check_ends);
 
-// A way that ends in a violation: which of the possible steps was taken, from the first state on.
+// A path from the initial state to a violation. Each choice is an index into the enabled steps.
 struct Violation {
   std::string what;
   std::vector<size_t> choices;
-  bool then_plain = false;  // after the choices everything went its plain way
+  bool then_plain = false;  // the path continues with the default schedule
 };
 
 class Search {
  public:
-  // The table is empty, or other parts of the same search fill it too.
+  // `visited` must be empty or shared only with other workers of the same search.
   Search(const SearchState& first, VisitedStates& visited);
 
-  // Takes every step that is possible in the states of the present layer, until there is a
-  // violation or `stop` says so, which is asked now and then. What is new is the next layer.
-  // `ending`: and from each state of the layer the plain way must lead to an end; the states from
-  // which one is known to follow.
+  // Expands every state of the frontier; the newly discovered states become the next frontier.
+  // Returns early on a violation or if `stop`, which is polled periodically, returns true.
+  //
+  // If `terminating` is not null, also checks that the default schedule leads from each state to a
+  // valid terminal state. The table caches the states for which this was already checked.
   void expand(VisitedStates* ending, const std::function<bool()>& stop);
-  // Keeps one of `shares` parts of the layer; others go on with the others.
+  // Splits the frontier into `shares` parts and keeps part `share`. Other workers take the rest.
   void keep_share(size_t share, size_t shares);
 
   size_t layer_size() const { return layer_.size(); }
   const SearchFigures& figures() const { return figures_; }
-  // Empty: none so far.
+  // Empty if no violation was found.
   const std::string& violation() const { return violation_.what; }
   Violation found() const { return violation_; }
 

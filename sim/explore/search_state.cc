@@ -10,14 +10,14 @@ namespace vordb::sim::explore {
 
 namespace {
 
-// So long a group of nodes stays cut off when nothing else is left to happen: twice what a move
-// takes.
+// How long an isolation or a withheld configuration lasts once no other step is enabled: twice the
+// duration of a move.
 constexpr size_t kTicksParted = 14;
 
-// visit(its index, the receiver, whether it is the next that this link brings).
+// Calls visit(index, receiver, is_first_on_its_link) for each in-flight message.
 template <typename Visit>
 void for_each_letter(const SmallCluster& cluster, Visit visit) {
-  uint64_t links = 0;  // that have brought one, a bit each
+  uint64_t links = 0;  // bit mask of the links seen so far
   for (size_t i = 0; i < cluster.letters().size(); ++i) {
     const SmallCluster::Letter& letter = cluster.letters()[i];
     const uint64_t link = uint64_t{1} << (letter.from * 8 + letter.to);
@@ -26,13 +26,13 @@ void for_each_letter(const SmallCluster& cluster, Visit visit) {
   }
 }
 
-// A broken assertion is a violation.
+// Runs `act` and reports a failed assertion as a violation.
 template <typename Act>
 void report_broken_assertions(WalkReport& report, Act act) {
   try {
     act();
   } catch (const BrokenAssertion& broken) {
-    const std::string what = "an assertion is broken: " + broken.text;
+    const std::string what = "assertion failed: " + broken.text;
     report.say(what);
     report.fail(Property::kAssertionsHold, what);
   }
@@ -43,7 +43,7 @@ bool is_departure(Step::Kind kind) {
          kind == Step::Kind::kPart || kind == Step::Kind::kMiss;
 }
 
-// Whether a departure of this search may be one of this kind.
+// Returns whether the exploration allows deviations of this kind.
 bool departs_by(const Exploration& exploration, Step::Kind kind) {
   const std::vector<Step::Kind>& only = exploration.departure_kinds;
   return !exploration.all_orders && is_departure(kind) &&
@@ -61,13 +61,13 @@ SearchState::SearchState(const Exploration& exploration)
 const char* text_of(Promise promise) {
   switch (promise) {
     case Promise::kReadShowsAll:
-      return "a read shows all that was acknowledged or shown before it began";
+      return "a read returns every element acknowledged or observed before it started";
     case Promise::kEnds:
-      return "everything ends, then all owners hold the same bytes and all members show them";
+      return "the cluster quiesces with byte-identical owners, and all members return all data";
     case Promise::kOneConfiguration:
-      return "of an epoch there is one configuration, whoever uses it";
+      return "each epoch has exactly one configuration";
     case Promise::kSettles:
-      return "every operator is answered, all members agree, and the answers are so";
+      return "admin commands finish, successful ones take effect, and all members agree";
   }
   return "";
 }
@@ -79,9 +79,9 @@ std::string kind_of(const Exploration& exploration) {
     text += ", N=" + std::to_string(setup.n) + ", W=" + std::to_string(setup.w) +
             ", R=" + std::to_string(setup.r);
   text += "; ";
-  text += exploration.all_orders ? "all orders of events"
-                                 : "the plain way with at most " +
-                                       counted(exploration.departures, "departure") + " from it";
+  text += exploration.all_orders ? "all interleavings"
+                                 : "default schedule with at most " +
+                                       counted(exploration.departures, "deviation");
   if (exploration.departures > 0) {
     const char* separator = " (";
     for (const Step::Kind kind : exploration.departure_kinds)
@@ -89,7 +89,7 @@ std::string kind_of(const Exploration& exploration) {
     if (!exploration.departure_kinds.empty()) text += ")";
   }
   const std::pair<size_t, const char*> bounds[] = {
-      {setup.writes, "write"},   {setup.reads, "read"},        {setup.wishes.size(), "wish"},
+      {setup.writes, "write"},   {setup.reads, "read"},        {setup.wishes.size(), "command"},
       {setup.restarts, "crash"}, {exploration.losses, "loss"}, {exploration.ticks, "tick"}};
   for (const auto& [count, name] : bounds) {
     if (count > 0) text += ", " + counted(count, name);
@@ -134,7 +134,7 @@ Promise promise_of_ends(const Exploration& exploration) {
 std::vector<Promise> promises_of(const Exploration& exploration, bool check_ends) {
   std::vector<Promise> promises;
   const SetUp& setup = exploration.setup;
-  // Without writes, reads must show what the set-up begins with.
+  // Even without writes, reads must return the initial element.
   if (setup.reads > 0 && setup.holds_reads()) promises.push_back(Promise::kReadShowsAll);
   if (!setup.wishes.empty()) promises.push_back(Promise::kOneConfiguration);
   if (check_ends || !exploration.all_orders) promises.push_back(promise_of_ends(exploration));
@@ -155,8 +155,8 @@ void SearchState::add_calls(std::vector<Step>& steps) const {
   }
 }
 
-// A batch may be durable though the node never hears so, and a connection that ends may have lost
-// what was under way.
+// Enumerates the outcomes of a crash: any prefix of the pending batches may have become durable,
+// and in-flight messages may be lost with the connections.
 void SearchState::add_crashes(size_t node, std::vector<Step>& steps) const {
   if (!now_.cluster().is_up(node)) return;
   const auto& letters = now_.cluster().letters();
@@ -211,7 +211,7 @@ void SearchState::add_departures(std::vector<Step>& steps) const {
   }
 }
 
-// The first that is not between nodes which are cut off from each other.
+// Returns the oldest message whose sender and receiver are not isolated from each other.
 std::optional<size_t> SearchState::next_letter() const {
   const auto& letters = now_.cluster().letters();
   for (size_t i = 0; i < letters.size(); ++i) {
@@ -262,7 +262,7 @@ void SearchState::take(const Step& step, WalkReport& report) {
   if (plain_) {
     departures_ += is_departure(step.kind);
     if (ticks_ > size_t(kTicksToEnd))
-      report.fail(Property::kClusterSettles, "it does not end: " + now_.why_not_over());
+      report.fail(Property::kClusterSettles, "cluster does not quiesce: " + now_.why_not_over());
   }
   report_broken_assertions(report, [&] { now_.take(step, report); });
 }

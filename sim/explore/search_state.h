@@ -1,4 +1,5 @@
-// One state of a search: a situation, and what of the exploration's bounds is used up.
+// A node of the state graph that the model checker searches: the system state, plus the consumed
+// part of the exploration's bounds.
 #pragma once
 
 #include <array>
@@ -13,46 +14,49 @@
 
 namespace vordb::sim::explore {
 
-// What explorations hold nodes to.
+// The safety and liveness properties that the model checker verifies.
 enum class Promise : uint8_t {
-  kReadShowsAll,  // a read of quorums that overlap shows what was acknowledged or shown before it
-  kEnds,          // everything ends: all owners hold the same bytes, and all members show them
-  kOneConfiguration,  // of an epoch, whoever uses it
-  kSettles,           // every operator is answered, all members agree, and the answers are so
+  kReadShowsAll,  // with overlapping quorums, reads see acknowledged or observed writes
+  kEnds,  // the cluster quiesces, owners are identical, and all members return the data
+  kOneConfiguration,  // each epoch has exactly one configuration
+  kSettles,  // admin commands finish and take effect; members converge
 };
 inline constexpr size_t kPromises = size_t(Promise::kSettles) + 1;
 const char* text_of(Promise promise);
 
-// Which kind of search it is, and within which bounds.
+// Describes the search mode and bounds in one line.
 std::string kind_of(const Exploration& exploration);
-// The kinds of steps that must come in it, or it has shown little.
+// The step kinds that must occur for the search not to be vacuous.
 std::vector<Step::Kind> expected_steps(const Exploration& exploration);
-// What it puts to the test. `check_ends`: every state is shown to lead to an end.
+// The property that is checked in terminal states.
 Promise promise_of_ends(const Exploration& exploration);
+// All checked properties. With `check_termination`, every state must lead to a terminal state.
 std::vector<Promise> promises_of(const Exploration& exploration, bool check_ends);
 
 class SearchState {
  public:
-  // The exploration outlives it.
+  // `exploration` must outlive this object.
   explicit SearchState(const Exploration& exploration);
   explicit SearchState(Exploration&& exploration) = delete;
 
-  // What may happen next, in a fixed order.
+  // The enabled steps, in a deterministic order.
   struct Choices {
     std::vector<Step> steps;
-    bool over = false;  // nothing is left to happen but client calls and departures
+    bool over = false;  // only client requests and deviations remain enabled
   };
   Choices choices() const;
-  // What happens next when everything goes its plain way. Nothing: all is over.
+  // The next step of the default schedule, or nullopt in a terminal state.
   std::optional<Step> plain_step() const;
-  // Broken assertions are violations while they are thrown (sim/checkers/broken_assertion.h).
+  // A failed assertion is reported as a violation if assertions are set to throw
+  // (sim/checkers/broken_assertion.h).
   void take(const Step& step, WalkReport& report);
-  // Where all is over, every member must show all that was acknowledged or shown.
+  // Checks a terminal state; see SystemState::check_final_state().
   void check_end(WalkReport& report) const;
 
-  // From now on everything goes its plain way, and no bounds count.
+  // Switches to the default schedule and resets the counters of losses, ticks and deviations.
   void go_plain_way();
   bool goes_plain_way() const { return plain_; }
+  // The 64-bit fingerprint that identifies this state in the visited set.
   uint64_t key() const;
   const Situation& now() const { return now_; }
   const Exploration& exploration() const { return *exploration_; }
@@ -66,8 +70,8 @@ class SearchState {
 
   const Exploration* exploration_;
   Situation now_;
-  size_t first_writes_;  // that were there before the search began
-  bool plain_;           // all goes its plain way but for departures
+  size_t first_writes_;  // writes completed before the search started
+  bool plain_;  // follows the default schedule, except for deviations
   size_t losses_ = 0;
   size_t ticks_ = 0;
   size_t ticks_parted_ = 0;

@@ -1,5 +1,5 @@
-// Searches through small set-ups: they find what is there, count what there is, and take two states
-// for one only if both go on alike.
+// Tests of the model checker: it finds violations, counts states correctly, and merges two states
+// only if they have the same successors.
 #include "sim/explore/search.h"
 
 #include <doctest/doctest.h>
@@ -20,10 +20,10 @@ using namespace vordb::sim::explore;
 
 namespace {
 
-// A copy: its bounds may be changed.
+// Returns a copy, so that the test can change its bounds.
 Exploration exploration(std::string_view name) { return named(explorations(), name); }
 
-// All states of an exploration, or those up to a violation.
+// Runs a search to completion or to the first violation.
 struct Searched {
   std::vector<VisitedStates::Slot> slots, ending_slots;
   VisitedStates visited, ending;
@@ -40,14 +40,14 @@ struct Searched {
   }
 };
 
-// What a write through n0 comes down to, written down without any of the nodes' code: n0 stores it
-// and sends it to two other owners; each stores it and says so; the first of these answers settles
-// the write, and the other one is heard by nobody.
+// An abstract model of a write through n0, independent of the production code. n0 persists the
+// write and sends it to the two other owners, which each persist and acknowledge it. The first
+// acknowledgement completes the write and the second is ignored.
 struct ModelState {
-  int own = 0;  // 0: not asked for, 1: being stored, 2: stored and sent
+  int own = 0;  // 0: not submitted, 1: being persisted, 2: persisted and sent
   struct Other {
     int at =
-        0;  // 0: nothing came, 1: it is on its way, 2: being stored, 3: the answer is on its way
+        0;  // 0: idle, 1: write in flight, 2: being persisted, 3: acknowledgement in flight
     bool holds = false;
     auto operator<=>(const Other&) const = default;
   };
@@ -89,7 +89,7 @@ size_t states_of_model(int losses) {
   return seen.size();
 }
 
-// What may follow a state.
+// Returns the fingerprints of a state's successors.
 std::multiset<std::pair<Step::Kind, uint64_t>> futures(const SearchState& state) {
   std::multiset<std::pair<Step::Kind, uint64_t>> keys;
   for (const Step& step : state.choices().steps) {
@@ -103,7 +103,7 @@ std::multiset<std::pair<Step::Kind, uint64_t>> futures(const SearchState& state)
 
 }  // namespace
 
-TEST_CASE("search: a write has as many states as a model of it without any code of the nodes") {
+TEST_CASE("search: the state count of a write matches an independent abstract model") {
   for (const int losses : {0, 1, 2}) {
     CAPTURE(losses);
     Exploration write = exploration("write");
@@ -115,7 +115,7 @@ TEST_CASE("search: a write has as many states as a model of it without any code 
   CHECK(states_of_model(0) == 18);
 }
 
-TEST_CASE("search: what counts as one state goes on as one") {
+TEST_CASE("search: states with the same fingerprint have the same successors") {
   for (const std::string_view name : {"write-read", "write-crash", "two-writes-read", "grow"}) {
     CAPTURE(std::string(name));
     const Exploration all = exploration(name);
@@ -145,12 +145,12 @@ TEST_CASE("search: what counts as one state goes on as one") {
   }
 }
 
-TEST_CASE("search: a violation is found on a shortest way, which can be gone again") {
+TEST_CASE("search: a counterexample is minimal and can be replayed") {
   const Exploration canary = exploration("canary");
   const Searched searched(canary);
   const Violation found = searched.search.found();
-  CHECK(found.what == "a read lacks 'b', which was acknowledged or shown before it began");
-  CHECK(found.choices.size() == 3);  // written, stored, read
+  CHECK(found.what == "read is missing previously acknowledged or observed element 'b'");
+  CHECK(found.choices.size() == 3);  // write, persist, read
   SearchState state(canary);
   WalkReport report;
   for (const size_t choice : found.choices) {
@@ -160,13 +160,13 @@ TEST_CASE("search: a violation is found on a shortest way, which can be gone aga
   CHECK(report.violation == found.what);
 }
 
-TEST_CASE("search: a way is recorded with its plain end, and gone again") {
+TEST_CASE("search: a path is recorded with its default-schedule suffix and replayed") {
   const Exploration move = exploration("move-write");
-  Violation way;  // of nothing: the way ends well
+  Violation way;  // a path without a violation
   way.choices = {0, 0, 0};
   way.then_plain = true;
   const RecordedWay recorded = record_of(move, way);
-  CHECK(recorded.story.find("\n   4  from here on everything goes its plain way\n") !=
+  CHECK(recorded.story.find("\n   4  switching to the default schedule\n") !=
         std::string::npos);
   const auto record = vordb::sim::read_record(recorded.bytes);
   REQUIRE(record.ok());
@@ -178,13 +178,13 @@ TEST_CASE("search: a way is recorded with its plain end, and gone again") {
   CHECK(story.over);
   CHECK(story.events.size() > 150);
   CHECK(record->end->events == story.events.size());
-  // With another bound other steps are possible.
+  // A different bound enables different steps.
   Exploration other = **again;
   other.departures = 0;
-  CHECK(tell_story(*record, other, {}).parting.starts_with("parts from the record at decision 0"));
+  CHECK(tell_story(*record, other, {}).parting.starts_with("diverges from the recording at decision 0"));
 }
 
-TEST_CASE("search: a table without room is no complete search") {
+TEST_CASE("search: a full visited table marks the search as incomplete") {
   std::vector<VisitedStates::Slot> slots(16);
   VisitedStates visited(slots);
   const Exploration all = exploration("write-crash");
@@ -195,12 +195,12 @@ TEST_CASE("search: a table without room is no complete search") {
   CHECK(search.figures().states == 16);
 }
 
-TEST_CASE("search: every state leads to an end where all owners hold what was acknowledged") {
+TEST_CASE("search: every state leads to a terminal state in which all owners hold acknowledged writes") {
   const Searched searched(exploration("write-crash"));
   CHECK(searched.search.violation() == "");
   CHECK(searched.search.figures().relevant[size_t(Promise::kEnds)] > 10);
 
-  // It is no good end when the one disk that held an acknowledged element is lost.
+  // The final check fails if the only disk that held an acknowledged element is lost.
   const Exploration canary = exploration("canary");
   Situation lost(canary.setup);
   WalkReport report;
@@ -210,7 +210,7 @@ TEST_CASE("search: every state leads to an end where all owners hold what was ac
   while (!lost.cluster().letters().empty()) lost.take({Step::Kind::kLose, 0, 0}, report);
   lost.cluster().destroy(0);
   lost.check_end(report);
-  CHECK(report.violation == "a read lacks 'a', which was acknowledged or shown before it began");
+  CHECK(report.violation == "read is missing previously acknowledged or observed element 'a'");
 }
 
 }  // namespace search_test

@@ -1,7 +1,8 @@
-// Small set-ups in which everything that owners of one partition can do to each other happens
-// within a few steps: the partition moves, owners are lost or leave, and clients write and read
-// through nodes that know of it and through nodes that do not. Each was kept because it shows what
-// goes wrong without some rule of the cluster (docs/architecture.md).
+// Models for the model checker and for random walks: clusters of a few nodes with a single
+// partition, in which the interesting interactions between owners occur within a few steps. The
+// partition moves, owners are lost or leave, and clients write and read through nodes with current
+// and with stale configurations. Each model exposes the failure that some protocol rule prevents
+// (docs/architecture.md).
 #pragma once
 
 #include <cstddef>
@@ -19,32 +20,32 @@ namespace vordb::sim::explore {
 struct SetUp {
   std::string_view name;
   size_t nodes = 6;
-  std::vector<size_t> owners;  // without node 0 where the partition moves
-  uint8_t n = 3;               // of the bucket, with its quorums
+  std::vector<size_t> owners;  // initial owners; must exclude node 0 if the partition moves
+  uint8_t n = 3;  // the bucket's replication factor and quorums
   uint8_t w = 2;
   uint8_t r = 2;
   std::vector<Entry> entries;
-  std::vector<Wish> wishes;  // instead of entries: the members keep the configuration chain
+  std::vector<Wish> wishes;  // replaces `entries`: the members run Paxos
   size_t writes = 8;
   size_t reads = 12;
   size_t restarts = 0;
-  bool canary = false;  // reads are held to more than the quorums promise
+  bool canary = false;  // require strict reads even if the quorums do not overlap
 
-  // Reads must show what was acknowledged before they began.
+  // Whether reads must include all writes acknowledged before they started.
   bool holds_reads() const { return canary || quorums_meet(w, r, n); }
 };
 
 const std::vector<SetUp>& setups();
-// Operators ask several members at once for changes that get in each other's way.
+// Models in which several members concurrently receive conflicting admin commands.
 const std::vector<SetUp>& chain_setups();
 
-// Of these the one of this name.
+// Returns the element of `all` with the given name, which must exist.
 template <typename Any>
 const Any& named(const std::vector<Any>& all, std::string_view name) {
   for (const Any& each : all) {
     if (each.name == name) return each;
   }
-  VORDB_ASSERT(false, "a set-up has this name");
+  VORDB_ASSERT(false, "no model has this name");
   return all.front();
 }
 

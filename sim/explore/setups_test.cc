@@ -1,5 +1,5 @@
-// Walks through every set-up: none may break what quorums promise. VORDB_WALKS asks for another
-// number of them, VORDB_WALK for another first seed than the fresh one of this commit.
+// Random walks through every model; none may violate the quorum guarantees. VORDB_WALKS sets the
+// number of walks. VORDB_WALK sets the first seed, which by default changes with each commit.
 #include "sim/explore/setups.h"
 
 #include <doctest/doctest.h>
@@ -21,8 +21,8 @@ std::string text_of(const std::vector<std::string>& story) {
   return text;
 }
 
-// None of the walks may break anything; `count` takes what `walk` returned for a seed. Returns how
-// many there were.
+// Runs `walk` for each seed, requires that it finds no violation, and passes its result to `count`.
+// Returns the number of walks.
 template <typename Walk, typename Count>
 uint64_t go_through(Walk walk, Count count) {
   const uint64_t asked = vordb::sim::number_from_environment("VORDB_WALK", 0, 1);
@@ -67,26 +67,26 @@ void walk_chain(std::string_view name) {
 
 }  // namespace
 
-TEST_CASE("set-up read-two: two reads, a write and a crash") { walk("read-two"); }
-TEST_CASE("set-up wipe-one: an owner loses its disk and is replaced") { walk("wipe-one"); }
-TEST_CASE("set-up move-234: one owner of three is exchanged") { walk("move-234"); }
-TEST_CASE("set-up move-31: the same with W=3 and R=1") { walk("move-31"); }
-TEST_CASE("set-up move-13: the same with W=1 and R=3") { walk("move-13"); }
-TEST_CASE("set-up shrink: three owners become two, of which one is lost") { walk("shrink"); }
-TEST_CASE("set-up grow: one owner becomes three") { walk("grow"); }
-TEST_CASE("set-up aba: owners go and come back") { walk("aba"); }
-TEST_CASE("set-up abort: a move is called off and begun again") { walk("abort"); }
-TEST_CASE("set-up leave: what one owner alone acknowledged outlives it") { walk("leave"); }
-TEST_CASE("set-up replace-dead: two owners are lost, one after the other") { walk("replace-dead"); }
-TEST_CASE("set-up twice: two moves in a row") { walk("twice"); }
+TEST_CASE("model read-two: two reads, a write and a crash") { walk("read-two"); }
+TEST_CASE("model wipe-one: an owner loses its disk and is replaced") { walk("wipe-one"); }
+TEST_CASE("model move-234: one of three owners is replaced") { walk("move-234"); }
+TEST_CASE("model move-31: an owner is replaced with W=3 and R=1") { walk("move-31"); }
+TEST_CASE("model move-13: an owner is replaced with W=1 and R=3") { walk("move-13"); }
+TEST_CASE("model shrink: three owners shrink to two, then one is lost") { walk("shrink"); }
+TEST_CASE("model grow: one owner grows to three") { walk("grow"); }
+TEST_CASE("model aba: an owner is replaced and then restored") { walk("aba"); }
+TEST_CASE("model abort: a move is aborted and restarted") { walk("abort"); }
+TEST_CASE("model leave: a W=1 write survives when its owner leaves") { walk("leave"); }
+TEST_CASE("model replace-dead: two owners are lost in sequence") { walk("replace-dead"); }
+TEST_CASE("model twice: two consecutive moves") { walk("twice"); }
 
-TEST_CASE("set-up chain-2prop: a node is admitted while another is removed") {
+TEST_CASE("model chain-2prop: a node is admitted while another is removed") {
   walk_chain("chain-2prop");
 }
-TEST_CASE("set-up chain-grow: one member becomes three") { walk_chain("chain-grow"); }
-TEST_CASE("set-up chain-2epochs: buckets from all sides") { walk_chain("chain-2epochs"); }
-TEST_CASE("set-up chain-leave: of two the founder leaves") { walk_chain("chain-leave"); }
-TEST_CASE("set-up chain-leave-two: two of four leave at once") { walk_chain("chain-leave-two"); }
-TEST_CASE("set-up chain-bucket: buckets and members at once") { walk_chain("chain-bucket"); }
+TEST_CASE("model chain-grow: one member grows to three") { walk_chain("chain-grow"); }
+TEST_CASE("model chain-2epochs: all members create buckets concurrently") { walk_chain("chain-2epochs"); }
+TEST_CASE("model chain-leave: the first of two members leaves") { walk_chain("chain-leave"); }
+TEST_CASE("model chain-leave-two: two of four members leave concurrently") { walk_chain("chain-leave-two"); }
+TEST_CASE("model chain-bucket: concurrent bucket and membership changes") { walk_chain("chain-bucket"); }
 
 }  // namespace setups_test

@@ -11,9 +11,9 @@ namespace vordb::sim::explore {
 
 namespace {
 
-// Shorter than nodes stay cut off, so that searches come to writes whose outcome is unknown.
+// Shorter than an isolation lasts, so that the search reaches writes with an unknown outcome.
 constexpr uint64_t kPatienceMs = 500;
-// A change of the configuration takes longer than a write.
+// A configuration change takes longer than a write.
 constexpr uint64_t kPatienceOfOperatorsMs = 1000;
 
 std::string text_of(const Partition& partition) {
@@ -24,7 +24,7 @@ std::string text_of(const Partition& partition) {
   };
   std::string text = list(partition.owners);
   if (partition.move != 0) text += "->" + list(partition.next);
-  if (!partition.draining.empty()) text += ", to hand over: " + list(partition.draining);
+  if (!partition.draining.empty()) text += ", draining: " + list(partition.draining);
   return text;
 }
 
@@ -37,7 +37,7 @@ bool are_owners(const std::vector<size_t>& nodes, const Partition& partition) {
 
 EntryChain first_chain(const SetUp& setup, const Configuration& founded) {
   EntryChain chain(founded);
-  if (!setup.wishes.empty()) return chain;  // and no client asks for anything
+  if (!setup.wishes.empty()) return chain;  // such models have no data requests
   BucketConfig bucket;
   bucket.name = "b";
   bucket.type = BucketType::kOrswot;
@@ -45,7 +45,7 @@ EntryChain first_chain(const SetUp& setup, const Configuration& founded) {
   bucket.write_quorum = setup.w;
   bucket.read_quorum = setup.r;
   absl::StatusOr<Configuration> with_bucket = create_bucket(chain.newest(), bucket);
-  VORDB_ASSERT(with_bucket.ok(), "a set-up has a sound bucket");
+  VORDB_ASSERT(with_bucket.ok(), "the model's bucket configuration is invalid");
   chain.append(*std::move(with_bucket));
   return chain;
 }
@@ -101,7 +101,7 @@ Situation::Situation(const SetUp& setup)
     to_owners.entries = {{Entry::Kind::kMove, setup.owners, 0}, {Entry::Kind::kCutOver, {}, 0}};
   setup_ = &to_owners;
   const bool there = come_to_rest();
-  VORDB_ASSERT(there, "an empty partition goes to the owners that a set-up begins with");
+  VORDB_ASSERT(there, "the empty partition did not move to the model's initial owners");
   cluster_.run(kQuietTicks);
   setup_ = &setup;
   entries_ = 0;
@@ -128,9 +128,9 @@ bool Situation::take(const Step& step, WalkReport& report) {
       clients_.lose_answers(step.node);
       operators_.lose_answers(step.node);
       report.say(SmallCluster::name(step.node) + " crashes" +
-                 (crash.kept > 0 ? " with a batch that has just become durable" : "") +
-                 (crash.loses_letters ? ", what is under way to it and from it is lost," : "") +
-                 " and starts again");
+                 (crash.kept > 0 ? " just after a batch became durable" : "") +
+                 (crash.loses_letters ? ", loses its in-flight messages," : "") +
+                 " and restarts");
       cluster_.restart(step.node, crash.kept, crash.loses_letters);
       break;
     }
@@ -178,7 +178,7 @@ void Situation::look(WalkReport& report) {
 std::string Situation::describe(const Step& step) const {
   const auto letter = [&] {
     const SmallCluster::Letter& letter = cluster_.letters()[step.what];
-    return "the " + name_of_message(letter.message->SerializeAsString()) + " of " +
+    return "the " + name_of_message(letter.message->SerializeAsString()) + " from " +
            SmallCluster::name(letter.from) + " to " + SmallCluster::name(letter.to);
   };
   switch (step.kind) {
@@ -187,24 +187,24 @@ std::string Situation::describe(const Step& step) const {
     case Step::Kind::kLose:
       return letter() + " is lost";
     case Step::Kind::kDelay:
-      return letter() + " is held up behind all others";
+      return letter() + " is delayed behind all other messages";
     case Step::Kind::kDurable:
       return "a batch of " + SmallCluster::name(step.node) + " becomes durable";
     case Step::Kind::kTick:
-      return "time passes";
+      return "the clock ticks";
     case Step::Kind::kDrained:
-      return "chosen: old owners have handed over what they held";
+      return "committed: former owners have completed their handoff";
     case Step::Kind::kPart: {
       std::string nodes;
       for (size_t node = 0; node < cluster_.nodes(); ++node) {
         if ((step.what >> node & 1) != 0) nodes += " " + SmallCluster::name(node);
       }
-      return "cut off from the others:" + nodes;
+      return "isolated from the other nodes:" + nodes;
     }
     case Step::Kind::kMiss:
-      return SmallCluster::name(step.node) + " hears of no change of owners for a while";
+      return SmallCluster::name(step.node) + " stops receiving configuration updates";
     case Step::Kind::kHeal:
-      return "from here on nobody is cut off, and all hear of every change of owners";
+      return "all faults heal: no node is isolated and all receive configuration updates";
     default:
       return "";
   }
@@ -213,7 +213,7 @@ std::string Situation::describe(const Step& step) const {
 bool Situation::tell(size_t node, uint64_t epoch, WalkReport& report) {
   if (!cluster_.is_up(node) || epoch <= cluster_.used(node).epoch) return false;
   const Configuration& told = chain_.at(epoch);
-  report.say(SmallCluster::name(node) + " is told of " + text_of(told.partitions[0]));
+  report.say(SmallCluster::name(node) + " receives configuration " + text_of(told.partitions[0]));
   cluster_.tell(node, told);
   return true;
 }
@@ -225,9 +225,9 @@ bool Situation::choose_next_entry(WalkReport& report) {
   ++entries_;
   if (entry.removes_node()) {
     cluster_.destroy(entry.node);
-    report.say(SmallCluster::name(entry.node) + " is removed, and gone with its disk");
+    report.say(SmallCluster::name(entry.node) + " is removed and its disk is destroyed");
   }
-  report.say("chosen: " + text_of(chain_.newest().partitions[0]));
+  report.say("committed: " + text_of(chain_.newest().partitions[0]));
   return true;
 }
 
@@ -247,10 +247,10 @@ std::optional<Step> Situation::chain_step() const {
 
 std::string Situation::why_not_over() const {
   if (members_keep_chain()) return operators_.why_unsettled(cluster_);
-  if (has_entries()) return "an entry of the set-up is never due";
-  if (chain_.newest().partitions[0].move != 0) return "the partition still moves";
-  if (!at_rest()) return "old owners have not handed over what they hold";
-  if (clients_.waiting() > 0) return "a client has no answer";
+  if (has_entries()) return "a configuration entry of the model never becomes enabled";
+  if (chain_.newest().partitions[0].move != 0) return "the partition move is still in progress";
+  if (!at_rest()) return "former owners have not completed their handoff";
+  if (clients_.waiting() > 0) return "a client request is still pending";
   return cluster_.why_owners_differ(chain_.newest());
 }
 
@@ -260,7 +260,7 @@ bool Situation::at_rest() const {
 }
 
 void Situation::tell_all() {
-  cluster_.settle();  // who is still storing one takes no other
+  cluster_.settle();  // a node that is still persisting a configuration ignores newer ones
   for (size_t node = 0; node < cluster_.nodes(); ++node) {
     if (cluster_.is_up(node) && cluster_.used(node).epoch < chain_.newest().epoch)
       cluster_.tell(node, chain_.newest());
@@ -295,7 +295,7 @@ void Situation::add_first_element() {
   cluster_.run(kQuietTicks);
   clients_.look(cluster_, chain_.newest().epoch, report);
   VORDB_ASSERT(clients_.acknowledged() == 1 && cluster_.why_owners_differ(chain_.newest()).empty(),
-               "a write that nothing disturbs reaches all owners");
+               "a fault-free write did not reach all owners");
 }
 
 void Situation::check_end(WalkReport& report) {

@@ -1,5 +1,5 @@
-// A small cluster, its configuration chain and its clients at one moment, and the steps that lead
-// to the next one. Random walks and searches take the same steps and keep the same watch.
+// The state of a model (cluster, configuration log and clients) and its transition relation. Random
+// walks and the model checker share these steps and their checks.
 #pragma once
 
 #include <cstddef>
@@ -17,39 +17,39 @@
 
 namespace vordb::sim::explore {
 
-// So much time must be enough for all entries of a set-up, and for all owners to hold the same: 40
-// seconds, for a node may wait for another's answer for 30 (VnodeKnobs::give_patience_us).
+// The time limit for committing all entries of a model and for the owners to converge. It is 40
+// seconds because a node may wait 30 seconds for a response from a peer (see VnodeKnobs).
 inline constexpr int kTicksToEnd = 800;
-// After a change, until nodes have told each other all about it.
+// The time allowed for a change to propagate to all nodes.
 inline constexpr int kQuietTicks = 40;
 
 struct Step {
   enum class Kind : uint8_t {
-    kDeliver,  // a letter arrives
-    kLose,     // a letter is lost
-    kDelay,    // a letter arrives after all others that are under way
-    kDurable,  // the oldest batch of `node` is durable
-    kCrash,    // `node` crashes and starts again (Crash)
-    kTick,     // time passes
-    kTell,     // `node` hears of the configuration of an epoch
-    kEntry,    // the next entry of the set-up is chosen
-    kDrained,  // what old owners have handed over is chosen
+    kDeliver,  // delivers a message
+    kLose,  // drops a message
+    kDelay,  // moves a message behind all other in-flight messages
+    kDurable,  // makes the oldest pending batch of `node` durable
+    kCrash,  // crashes and restarts `node` (see Crash)
+    kTick,  // advances time by one tick
+    kTell,  // sends the configuration of an epoch to `node`
+    kEntry,  // commits the model's next configuration entry
+    kDrained,  // commits the handoffs that former owners have completed
     kWrite,    // a client adds an element through `node`
     kRead,     // a client reads the set through `node`
-    kWish,     // an operator asks `node` for the next wish of the set-up
-    kPart,     // a group of nodes is cut off
-    kMiss,     // `node` hears of no new configuration
-    kHeal,     // no group is cut off any more, and all hear of everything
+    kWish,  // an operator sends the model's next admin command to `node`
+    kPart,  // isolates a group of nodes
+    kMiss,  // withholds configuration updates from `node`
+    kHeal,  // ends kIsolate and kWithhold
   };
 
   Kind kind = Kind::kTick;
   size_t node = 0;
-  // The letter's index, the epoch, a bit for each node of the group, or how it crashes.
+  // Depending on `kind`: a message index, an epoch, a bit mask of nodes, or Crash::encoded().
   uint64_t what = 0;
 };
 
-// How a node crashes, as Step::what has it: with so many batches that are durable though it has not
-// heard so, and whether what is under way to it and from it is lost.
+// The parameters of a kCrash step: how many pending batches become durable before the crash, and
+// whether in-flight messages to and from the node are lost.
 struct Crash {
   size_t kept = 0;
   bool loses_letters = false;
@@ -64,7 +64,8 @@ inline constexpr size_t kStepKinds = size_t(Step::Kind::kHeal) + 1;
 
 class Situation {
  public:
-  // Before the first entry of the set-up, with a bucket of its quorums; or before its first wish.
+  // Builds the initial state, before the model's first entry or admin command. A model without
+  // admin commands starts with one bucket. `model` must outlive this object.
   explicit Situation(const SetUp& setup);
 
   const SetUp& setup() const { return *setup_; }
@@ -76,36 +77,37 @@ class Situation {
   size_t crashes() const { return crashes_; }
   bool is_cut_off(size_t node) const { return (group_ >> node & 1) != 0; }
   uint64_t group() const { return group_; }
-  // Instead of EntryChain: wishes are asked for, not entries chosen.
+  // If true, the model issues admin commands and the ConfigLog is not used.
   bool members_keep_chain() const { return !setup_->wishes.empty(); }
   size_t misses_chain() const { return misses_chain_; }
   bool has_parted() const { return group_ != 0 || misses_chain_ != 0; }
 
-  // False: the step is not possible now, and nothing has happened.
+  // Returns false, without changing the state, if the step is not enabled.
   bool take(const Step& step, WalkReport& report);
-  // How many entries of the set-up were chosen, and whether some were not.
+  // The number of the model's entries committed so far, and whether any remain.
   size_t entries() const { return entries_; }
   bool has_entries() const { return entries_ < setup_->entries.size(); }
-  // What becomes of the configuration chain next, when it goes its plain way: the next entry is
-  // chosen, or a node hears of one. Nothing: the members keep it, or nothing is due.
+  // The next configuration step of the default schedule: committing an entry or notifying a node.
+  // Returns nullopt if none is enabled or the members run Paxos.
   std::optional<Step> chain_step() const;
-  // All entries are chosen and nothing moves any more.
+  // Whether all entries are committed and no move or handoff is in progress.
   bool at_rest() const;
-  // Nothing is left to happen: it is at rest, clients have their answers and all owners hold the
-  // same. Else what is missing.
+  // Returns why this is not a terminal state, or an empty string if it is: the configuration is
+  // stable, all requests have completed and all owners hold identical data.
   std::string why_not_over() const;
 
-  // Everybody is told of everything, and time passes.
+  // Sends the latest configuration to all nodes and runs one tick.
   void let_pass(WalkReport& report);
-  // The same, with an entry whenever one is due, until it is at rest. False: it never is.
+  // Runs ticks and commits each entry once it is enabled, until the configuration is stable.
+  // Returns false if that takes more than kTicksToEnd.
   bool come_to_rest();
-  // What the step is, for people, before it is taken. Empty: taking it says so.
+  // Describes a step before it is taken. Returns an empty string for steps that take() logs itself.
   std::string describe(const Step& step) const;
 
-  // Once it is over: every member shows all that was acknowledged or shown, and what operators were
-  // told is so. Time passes.
+  // Checks a terminal state: every member returns all acknowledged or observed elements, and
+  // successful admin commands are still in effect. Advances time.
   void check_end(WalkReport& report);
-  // An element is added and reaches all owners.
+  // Adds one element and waits until it has reached all owners.
   void add_first_element();
 
  private:
@@ -122,7 +124,7 @@ class Situation {
   size_t entries_ = 0;
   size_t crashes_ = 0;
   uint64_t group_ = 0;
-  size_t misses_chain_ = 0;  // this node; 0: none does
+  size_t misses_chain_ = 0;  // 0: none
 };
 
 }  // namespace vordb::sim::explore

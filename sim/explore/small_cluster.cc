@@ -12,14 +12,14 @@ namespace vordb::sim::explore {
 
 namespace {
 
-// More than any set-up has under way: beyond it nodes keep each other busy for ever.
+// Far more rounds than any model needs. Exceeding it indicates a livelock.
 constexpr size_t kSmallMovesMax = 100'000;
 constexpr int kFoundingTicks = 200;
 
 std::string address_of(size_t node) { return SmallCluster::name(node) + ":1"; }
 
-// Reports are made as soon as there is something to report, always to node 0. Who starts serves at
-// once: its disk is never an older copy.
+// Nodes report move progress immediately, and always to node 0. A starting node serves without
+// delay, because its disk is never a stale clone.
 Knobs eager() {
   Knobs knobs;
   knobs.report_ticks = knobs.report_look_ticks = 1;
@@ -33,7 +33,7 @@ const Knobs kKnobs = eager();
 
 }  // namespace
 
-// What a node sees of the world besides its disk, during one call.
+// A node's environment, except for its disk, for the duration of one call.
 class SmallCluster::Interfaces final : public Clock,
                                        public Network,
                                        public Random,
@@ -58,21 +58,21 @@ class SmallCluster::Interfaces final : public Clock,
   void set_peers(const Peers& peers) override {
     cluster_.nodes_[node_].edit().addresses = peers.addresses;
   }
-  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a node of one shard has no other"); }
+  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a single-shard node sent a cross-shard message"); }
   void reply(ClientId client, ClientReply&& reply) override {
-    VORDB_ASSERT(std::erase(cluster_.unanswered_, client) == 1, "each request is answered once");
+    VORDB_ASSERT(std::erase(cluster_.unanswered_, client) == 1, "reply to a request that is not pending");
     cluster_.replies_.emplace(client, std::move(reply));
   }
   void reply_to_operator(ClusterChangeReply&& reply) override {
     const bool first = cluster_.answers_.emplace(reply.request, std::move(reply.error)).second;
-    VORDB_ASSERT(first, "each change is answered once");
+    VORDB_ASSERT(first, "duplicate reply to an admin request");
   }
 
   void received(ActorKind, uint8_t) override {}
   void sent(ActorKind, uint8_t) override {}
   void transition(ActorKind, uint8_t) override {}
   void violated(std::string_view) override {
-    VORDB_ASSERT(false, "nodes send each other what is well-formed");
+    VORDB_ASSERT(false, "a node received a malformed peer message");
   }
   void log(LogLevel, std::string_view) override {}
 
@@ -98,7 +98,7 @@ SmallCluster::SmallCluster(size_t nodes, uint64_t patience_ms) : patience_ms_(pa
   for (size_t i = 0; i < nodes; ++i) place(members, {});
   run(kFoundingTicks);
   for (size_t i = 0; i < nodes; ++i) {
-    VORDB_ASSERT(used(i).members.size() == nodes, "the listed members found a cluster");
+    VORDB_ASSERT(used(i).members.size() == nodes, "the initial members did not bootstrap a cluster");
   }
 }
 
@@ -114,7 +114,7 @@ void SmallCluster::place(std::vector<std::string> members, std::vector<std::stri
   options.seed_nodes = std::move(seeds);
   options.ring_size = 1;
   options.column_families = 1;
-  options.cache_bytes = 0;  // or states would differ by what is cached
+  options.cache_bytes = 0;  // cache contents would multiply the states
   options.sync_interval_ms = 100;
   options.ttl_sweep_interval_ms = 200;
   options.ring_gossip_interval_ms = 2500;
@@ -128,7 +128,7 @@ void SmallCluster::start(size_t node) {
   Interfaces interfaces(*this, node);
   Env env = interfaces.env();
   const absl::Status started = nodes_[node].edit().shard->start(env);
-  VORDB_ASSERT(started.ok(), "a node starts on its own disk");
+  VORDB_ASSERT(started.ok(), "a node failed to start from its own disk");
 }
 
 void SmallCluster::restart(size_t node, size_t kept, bool loses_letters) {
@@ -266,7 +266,7 @@ std::pair<uint64_t, uint64_t> SmallCluster::digest_of(const Node& node) {
 
 void SmallCluster::settle() {
   for (size_t moves = 0;; ++moves) {
-    VORDB_ASSERT(moves < kSmallMovesMax, "nodes come to rest");
+    VORDB_ASSERT(moves < kSmallMovesMax, "livelock: the cluster does not quiesce");
     bool moved = false;
     for (size_t node = 0; node < nodes_.size(); ++node) {
       for (; pending(node) > 0; moved = true) make_durable(node);

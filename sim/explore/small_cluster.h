@@ -1,9 +1,11 @@
-// A few whole nodes around one partition, as a value: the world of the set-ups in setups.h. Nothing
-// happens by itself. Whoever holds it hands over letters, makes batches durable, lets time pass and
-// tells nodes of configurations, one by one and in any order; a copy goes on by itself.
+// A copyable cluster of a few complete nodes with one partition, on which the models run. It is
+// fully passive: the caller delivers messages, makes batches durable, advances time and distributes
+// configurations, one step at a time and in any order. A copy evolves independently of the
+// original.
 //
-// The configuration chain is the nodes' own until the caller keeps it (entries.h): then each node
-// hears of a configuration when it is told, and may be kept behind for as long as it takes.
+// By default the nodes agree on configurations with Paxos. With an external ConfigLog, a node
+// learns of a configuration only through send_config(), so the caller can keep it stale
+// indefinitely.
 #pragma once
 
 #include <algorithm>
@@ -24,77 +26,79 @@ namespace vordb::sim::explore {
 
 class SmallCluster {
  public:
-  // Nodes 0 to `nodes` - 1, founded together and up. They give up requests after `patience_ms`.
+  // Bootstraps a cluster of nodes 0 to `nodes` - 1. Requests time out after `timeout_ms`.
   explicit SmallCluster(size_t nodes, uint64_t patience_ms = 1000);
-  // From now on what memberships tell each other is lost, but for signs of life. Node 0 is to own
-  // nothing: what moves have reached is reported to it.
+  // From now on, drops all membership messages except heartbeats. Node 0 must not own the
+  // partition, because it is the recipient of move reports.
   void keep_chain() { chain_is_kept_ = true; }
-  // One more node, which asks this one to be admitted.
+  // Starts one more node, which joins through `seed`.
   void add(size_t seed);
 
   size_t nodes() const { return nodes_.size(); }
   static NodeNumber number(size_t node) { return NodeNumber(node + 1); }
   static std::string name(size_t node) { return "n" + std::to_string(node); }
   bool is_up(size_t node) const { return nodes_[node]->shard.has_value(); }
-  // Null: it is gone.
+  // Returns null if the node was destroyed.
   const Shard* shard(size_t node) const { return is_up(node) ? &*nodes_[node]->shard : nullptr; }
-  // The configuration that this node uses.
+  // The configuration that the node currently uses.
   const Configuration& used(size_t node) const { return *nodes_[node]->shard->configuration(); }
   uint64_t draining_vnodes(size_t node) const;
-  // Whether all owners of the partition hold the same bytes; else how they differ.
+  // Describes how the owners' data differs, or returns an empty string if it is byte-identical.
   std::string why_owners_differ(const Configuration& configuration) const;
 
-  // ---- what may happen next
+  // ---- transitions
   struct Letter {
     size_t from = 0;
     size_t to = 0;
-    NodeNumber member = 0;  // that it is for; 0: whoever listens there
+    NodeNumber member = 0;  // the addressee; 0: any node at the destination address
     std::shared_ptr<const pb::PeerMessage> message;
     std::pair<uint64_t, uint64_t> digest;  // of the message
   };
   const std::vector<Letter>& letters() const { return letters_; }
   void deliver(size_t letter);
   void lose(size_t letter) { letters_.erase(letters_.begin() + ptrdiff_t(letter)); }
-  // It arrives after all that are under way.
+  // Moves the message behind all other in-flight messages.
   void delay(size_t letter) {
     std::rotate(letters_.begin() + ptrdiff_t(letter), letters_.begin() + ptrdiff_t(letter) + 1,
                 letters_.end());
   }
   size_t pending(size_t node) const { return nodes_[node]->disk.pending(); }
-  // The oldest batch of this node.
+  // Makes the node's oldest pending batch durable.
   void make_durable(size_t node);
-  // So much time passes for all nodes, which know that the others live.
+  // Advances all nodes by one tick and delivers heartbeats immediately, so that no node is
+  // suspected.
   void tick();
-  // As if a member had told it; it becomes durable before it is used.
+  // Delivers a configuration as if a member had sent it. The node persists it before using it.
   void tell(size_t node, const Configuration& configuration);
-  // The process dies, and starts on what is durable. The oldest `kept` of its batches were, though
-  // it has not heard so. What is under way to it and from it is lost, or still arrives.
+  // Crashes the process and restarts it from its durable state. The oldest `kept` pending batches
+  // survive the crash. If `loses_packets`, in-flight messages to and from the node are dropped.
   void restart(size_t node, size_t kept = 0, bool loses_letters = false);
-  // The node dies with its disk and does not come back.
+  // Permanently stops the node and wipes its disk.
   void destroy(size_t node);
-  // Until no letter is under way and everything is durable.
+  // Runs until no message is in flight and all batches are durable.
   void settle();
-  // So many ticks, each of which settles.
+  // Runs `ticks` ticks and settles after each.
   void run(int ticks);
 
-  // Whether two states count as one that differ in the order of the letters under way.
+  // Whether states that differ only in the order of in-flight messages are distinct.
   enum class LetterOrder : uint8_t { kMatters, kMattersWithinLink, kMattersNot };
-  // Of all that decides what may happen from now on.
+  // A hash of all state that affects future behavior.
   std::pair<uint64_t, uint64_t> fingerprint(LetterOrder order) const;
 
   // ---- clients
   ClientId submit(size_t node, ClientRequest request);
-  // Null while it is not answered.
+  // Returns null while the request is pending.
   const ClientReply* reply(ClientId client) const;
-  // The same after at most so many ticks.
+  // Like reply(), but first runs for up to `ticks` ticks.
   const ClientReply* await(ClientId client, int ticks);
   void forget_reply(ClientId client) { replies_.erase(client); }
-  // As an operator asks. Null while it is not answered; what it holds then: no error, all is done.
+  // Submits an admin request and returns its ID. change_result() returns null while the request is
+  // pending, and afterwards a pointer to its error (nullopt on success).
   uint64_t change(size_t node, ClusterChange change);
   const std::optional<ClientError>* answer(uint64_t request) const;
 
   // ---- moves
-  // The last report of each node: what its vnodes have reached.
+  // The latest move report of each node.
   const std::map<size_t, pb::MoveReport>& reports() const { return *reports_; }
 
  private:
@@ -103,7 +107,7 @@ class SmallCluster {
     std::optional<Shard> shard;
     MemoryDisk disk;
     uint64_t random = 0;
-    std::map<NodeNumber, std::string> addresses;  // of the members, as it knows them
+    std::map<NodeNumber, std::string> addresses;  // this node's view of the members' addresses
   };
   class Interfaces;
 

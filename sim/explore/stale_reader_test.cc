@@ -1,4 +1,4 @@
-// What a walk comes by too rarely: step by step.
+// A scripted schedule that random walks reach too rarely.
 #include <set>
 #include <string>
 
@@ -15,7 +15,7 @@ using namespace vordb::sim::explore;
 
 namespace {
 
-// Among these nodes everything arrives and becomes durable; what they send to others is lost.
+// Delivers all messages among `nodes` and makes their batches durable. Drops all other messages.
 void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
   for (bool moved = true; moved;) {
     moved = false;
@@ -35,9 +35,10 @@ void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
 
 }  // namespace
 
-// Its coordinator cannot know that the owners to be are the owners by now, and write alone.
+// The coordinator cannot know whether the cutover has happened, after which the new owners accept
+// writes on their own.
 TEST_CASE(
-    "C14: who believes that a partition still moves does not read from the old owners alone") {
+    "C14: a coordinator that still sees a move in progress does not read only from the old owners") {
   const SetUp& setup = named(setups(), "move-234");
   Situation beginning(setup);
   SmallCluster& cluster = beginning.cluster();
@@ -61,7 +62,7 @@ TEST_CASE(
 
   const ClientId read = cluster.submit(1, request_of(Operation::kSetMembers));
   settle_among(cluster, {1, 2});
-  CHECK(cluster.reply(read) == nullptr);  // n1 and n2 do not hold it
+  CHECK(cluster.reply(read) == nullptr);  // n1 and n2 lack the element
   for (const size_t node : {0, 1, 2, 5}) cluster.tell(node, chain.newest());
   cluster.run(20);
   REQUIRE(cluster.reply(read));

@@ -6,7 +6,7 @@ namespace vordb::sim::explore {
 
 namespace {
 
-// In a table that is half full nearly every state has its slot among the first ten.
+// At a load factor of 0.5, almost every insertion needs fewer than ten probes.
 constexpr size_t kSlotsTried = 4096;
 
 }  // namespace

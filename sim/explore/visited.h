@@ -1,5 +1,6 @@
-// The states that a search has come to, each with the step that first led to it. The table may lie
-// in memory that several processes share.
+// The visited set of the model checker: a lock-free open-addressing table of state fingerprints
+// (hash compaction), each with the transition that first reached the state. The table may be in
+// memory shared by several processes.
 #pragma once
 
 #include <cstddef>
@@ -18,16 +19,16 @@ class VisitedStates {
     uint32_t choice = 0;
   };
 
-  // The slots are free; their number is a power of two, at most 2^32.
+  // All slots must be free, and their number must be a power of two, at most 2^32.
   explicit VisitedStates(std::span<Slot> slots) : slots_(slots) {}
 
-  // The slot of the state, if this call is the first with its key. `choice`: which of the steps
-  // that were possible in the state of slot `parent` led here. Different states have one key with a
-  // probability of n^2 / 2^65 for n states.
+  // Inserts a state and returns its slot, or nullopt if the key is already present or the table is
+  // full. `choice` is the index of the step that led here from the state in slot `parent`. For n
+  // states, the probability of a fingerprint collision is about n^2 / 2^65.
   std::optional<uint32_t> add(uint64_t key, uint32_t parent, size_t choice);
-  // The table has had no room for a state, which was left out: the search is not complete.
+  // Whether a state was dropped because the table was full. If so, the search is incomplete.
   bool overflowed() const { return overflowed_; }
-  // The choices from the first state, which has the slot `first`, to the one of `slot`.
+  // Returns the choices that lead from the initial state, in slot `first`, to the state in `slot`.
   std::vector<size_t> path(uint32_t first, uint32_t slot) const;
 
  private:

@@ -10,7 +10,7 @@ namespace vordb::sim::explore {
 namespace {
 
 constexpr int kSteps = 800;
-constexpr int kStepsParted = 100;  // on average
+constexpr int kStepsParted = 100;  // mean number of steps between fault changes
 
 }  // namespace
 
@@ -19,7 +19,7 @@ Walk::Walk(Situation beginning, uint64_t seed)
       chooser_(seed),
       group_(now_.cluster().nodes()),
       slow_disk_(now_.cluster().nodes()) {
-  // Who does not listen stops at the same entry as the others who do not: they go on together.
+  // All lagging nodes stop at the same epoch, so that they can keep operating together.
   const uint64_t last =
       now_.chain().newest().epoch + chooser_.below(now_.setup().entries.size() + 1);
   for (size_t node = 0; node < now_.cluster().nodes(); ++node) {
@@ -34,8 +34,8 @@ size_t Walk::any_node() {
   }
 }
 
-// Half of the time all letters arrive, else only those within two groups: of chance, or of those
-// who go on listening and those who do not.
+// With probability 1/2, partitions the network into two groups, either at random or into lagging
+// and current nodes. Otherwise heals the network. Also picks the slow disks.
 void Walk::part() {
   const bool parted = chooser_.below(2) == 0;
   const bool by_chance = chooser_.below(2) == 0;
@@ -71,7 +71,7 @@ void Walk::deliver() {
   const size_t from = now_.cluster().letters()[first].from, to = now_.cluster().letters()[first].to;
   if (parted_from(from, to)) return;
   if (chooser_.below(4) == 0) return take(Step::Kind::kDeliver, 0, first);  // out of order
-  // All that is under way there now, in order.
+  // Deliver all messages now in flight on this link, in order.
   size_t count = 0;
   for (const auto& letter : now_.cluster().letters())
     count += letter.from == from && letter.to == to;
@@ -99,7 +99,7 @@ void Walk::next_entry() {
   if (!now_.take({Step::Kind::kEntry}, result_) || !entry.removes_node()) return;
   if (chooser_.below(2) == 0) return;
   lose_letters([&](size_t from, size_t) { return from == entry.node; });
-  result_.say("what " + SmallCluster::name(entry.node) + " has sent is lost");
+  result_.say("in-flight messages from " + SmallCluster::name(entry.node) + " are lost");
 }
 
 void Walk::write() {
@@ -134,10 +134,10 @@ void Walk::finish() {
     }
     if (now_.entries() == before)
       result_.fail(Property::kClusterSettles,
-                   "an entry is never due: the partition does not get on");
+                   "no progress: the next configuration entry never becomes enabled");
   }
   if (!now_.come_to_rest())
-    result_.fail(Property::kClusterSettles, "old owners never hand over what they hold");
+    result_.fail(Property::kClusterSettles, "former owners never complete their handoff");
   for (int ticks = 0; ticks < kQuietTicks; ++ticks) now_.let_pass(result_);
   now_.check_end(result_);
 }

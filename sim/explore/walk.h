@@ -1,7 +1,8 @@
-// One way through a set-up, drawn from a seed: who is told what, whose letters arrive, when disks
-// are done, and when clients ask. Nodes are parted for a while, and some hear of no entry after a
-// certain one, so that they fall far behind each other. In the end every node shows all that was
-// acknowledged, and every move has ended.
+// A seeded random walk through a model. The seed decides which node receives which configuration,
+// which messages are delivered, when disk writes complete and when clients send requests. The
+// network is partitioned temporarily, and some nodes stop receiving configurations after a chosen
+// epoch, so that they fall far behind. In the final state, every move must have completed and every
+// node must return all acknowledged writes.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +16,8 @@ namespace vordb::sim::explore {
 
 struct WalkResult : WalkReport {
   size_t acknowledged = 0;
-  size_t shown = 0;   // reads that were answered
-  size_t behind = 0;  // reads answered through a node that did not know of the newest entry
+  size_t shown = 0;  // reads that succeeded
+  size_t behind = 0;  // of those, reads via a node with a stale configuration
 };
 
 class Walk {
@@ -45,10 +46,10 @@ class Walk {
   Situation now_;
   Chooser chooser_;
   WalkResult result_;
-  std::vector<size_t> group_;  // by node: letters between groups do not arrive for now
-  bool one_way_ = false;       // or only those from group 0 do not
+  std::vector<size_t> group_;  // per node: its side of the network partition
+  bool one_way_ = false;  // only messages from group 0 are blocked
   std::vector<bool> slow_disk_;
-  std::vector<uint64_t> last_heard_;  // by node: the epoch at which it stops to listen
+  std::vector<uint64_t> last_heard_;  // per node: the last epoch that it may receive
 };
 
 }  // namespace vordb::sim::explore

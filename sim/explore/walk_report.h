@@ -1,4 +1,4 @@
-// What is told of one walk through a set-up.
+// The log and the first violation of one execution path through a model.
 #pragma once
 
 #include <string>
@@ -10,8 +10,8 @@
 namespace vordb::sim::explore {
 
 struct WalkReport {
-  std::string violation;                          // the first; empty: none
-  Property property = Property::kClusterSettles;  // that it violates
+  std::string violation;  // empty if there is none
+  Property property = Property::kClusterSettles;  // the violated property
   std::vector<std::string> story;
 
   void say(std::string line) { story.push_back(std::move(line)); }

@@ -47,12 +47,12 @@ TEST_CASE("explore: a violation is told step by step, the same by one process an
   const ProgramResult alone = explore("canary --jobs 1");
   CHECK(alone.exit_status == 1);
   CHECK_MESSAGE(says(alone,
-                     "VIOLATION a read lacks 'b', which was acknowledged or shown before it began\n"
-                     "   1  through n0 'b' is added\n"
+                     "VIOLATION read is missing previously acknowledged or observed element 'b'\n"
+                     "   1  client adds 'b' via n0\n"
                      "   2  a batch of n0 becomes durable\n"
                      "   2  'b': acknowledged\n"
-                     "   3  through n2 the set is read\n"
-                     "   3  the read through n2 shows 'a'\n"
+                     "   3  client reads the set via n2\n"
+                     "   3  read via n2 returns 'a'\n"
                      "CUT by the violation"),
                 alone.out);
   const std::string story = alone.out.substr(alone.out.find("VIOLATION"));
@@ -66,12 +66,12 @@ TEST_CASE("explore: the way to a violation is a record that other commands open"
   CHECK(says(explore("canary --record " + record), "\nthe way: vordb-sim report "));
   const ProgramResult replayed = run_sim("replay " + record);
   CHECK(replayed.exit_status == 1);
-  CHECK(says(replayed, "canary: at event 3\nVIOLATION a read lacks 'b'"));
-  CHECK_MESSAGE(says(replayed, "\nreplay: the same way, step for step\n"), replayed.out);
-  CHECK(says(run_sim("replay --until 2 " + record), "replay: as recorded, so far"));
+  CHECK(says(replayed, "canary: at event 3\nVIOLATION read is missing"));
+  CHECK_MESSAGE(says(replayed, "\nreplay: identical to the recording\n"), replayed.out);
+  CHECK(says(run_sim("replay --until 2 " + record), "replay: matches the recording so far"));
   CHECK(says(run_sim("report --text " + record), "violated quorum_read_sees_ack at event 3"));
   CHECK(run_sim("report " + record + " -o '" + page + "'").exit_status == 0);
-  CHECK(read_file(page).find("the read through n2 shows 'a'") != std::string::npos);
+  CHECK(read_file(page).find("read via n2 returns 'a'") != std::string::npos);
   CHECK(run_sim("export --as shiviz -o '" + page + "' " + record).exit_status == 0);
   const ProgramResult blamed = run_sim("blame " + record);
   CHECK(blamed.exit_status == 2);
@@ -85,7 +85,7 @@ TEST_CASE("explore: a search that is cut says so, and one that shows little is n
   CHECK_MESSAGE(says(cut, "\nCUT by --states or --memory at depth "), cut.out);
   const ProgramResult little = explore("write-read --states 3 --allow-partial");
   CHECK(little.exit_status == 3);
-  CHECK_MESSAGE(says(little, "UNDER-TESTED no step of the kind deliver came\n"), little.out);
+  CHECK_MESSAGE(says(little, "UNDER-TESTED step kind deliver was never taken\n"), little.out);
 }
 
 TEST_CASE("explore: several processes see the same states as one") {
