@@ -89,7 +89,7 @@ test_it() {
 # histories PROGRAM PROFILE FIRST COUNT: status 0 if they pass; what it says is in histories.log.
 histories() {
   VORDB_HISTORY_PROFILE=$2 VORDB_HISTORY_SEED=$3 VORDB_HISTORIES=$4 \
-    timeout 1800 "$1" --test-case='*as many as the environment asks for' >"$out/histories.log" 2>&1
+    timeout 1800 "$1" --test-case='*long run configured by the environment' >"$out/histories.log" 2>&1
 }
 
 begun=$SECONDS red=0 equivalent=0 simulated=0 failed=()

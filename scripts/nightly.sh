@@ -139,7 +139,7 @@ step_histories() {
   seq "$first" "$each" $((first + each * (jobs - 1))) |
     VORDB_HISTORIES=$each xargs -P "$jobs" -I{} bash -c 'VORDB_HISTORY_SEED={} limited 14400 \
       build/release/bin/sim_test \
-      --test-case="histories of three owners: as many as the environment asks for"'
+      --test-case="histories of three owners: long run configured by the environment"'
 }
 
 # A hundred nodes that join one cluster.

@@ -1,6 +1,6 @@
-// Random histories of three imaginary nodes against the oracles of a cluster. Good ones, with stale
-// reads, clocks far apart, lost answers and effects that arrive late, must never be refused; each
-// way of lying must be found nearly always.
+// Tests the cluster oracles on random histories of an abstract three-node store. Correct histories,
+// with stale reads, clock skew, lost responses and late effects, must never be rejected. Each
+// injected bug must be detected in most histories.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -17,14 +17,14 @@ namespace {
 
 enum class Lie {
   kNone,
-  kLosesAcked,     // one acknowledged write is nowhere in the end
-  kForgetsOwn,     // a node now and then does not show what it has acknowledged
-  kIgnoresTokens,  // a read does not wait for what its causal token has seen
-  kCountsTwice,    // an increment counts twice
-  kRevives,        // what was removed is shown in the end
-  kDisagrees,      // one node lacks something in the end
-  kStaleQuorum,    // a read of a strict bucket shows an older state
-  kInvents,        // a read shows an effect that was refused
+  kLosesAcked,  // the final audit misses acknowledged writes
+  kForgetsOwn,  // a node sometimes omits a write that it acknowledged
+  kIgnoresTokens,  // a read does not wait for the causal past of its token
+  kCountsTwice,  // an increment is applied twice
+  kRevives,  // removed data reappears in the final audit
+  kDisagrees,  // one node misses data in the final audit
+  kStaleQuorum,  // a read of a strict bucket returns stale state
+  kInvents,  // a read returns the effect of a rejected write
 };
 
 constexpr uint32_t kNodes = 3, kKeys = 2, kElements = 2;
@@ -44,8 +44,8 @@ Catalogue make_catalogue() {
   return Catalogue(plans);
 }
 
-// What a mutation does, once it is carried out somewhere: state-based, so that it may arrive
-// anywhere, in any order, any number of times.
+// The effect of an executed mutation. It is state-based, so it can be delivered to any node, in any
+// order and any number of times.
 struct Effect {
   uint64_t call;
   uint32_t bucket, key, node;
@@ -108,7 +108,8 @@ class Play {
   };
 
   bool strict(uint32_t bucket) const { return bucket >= 3; }
-  // Strict buckets have one truth, which view 0 holds; what was lost on the way comes to it late.
+  // View 0 is the single authoritative state of strict buckets. Effects whose response was lost
+  // reach it late.
   View& view_of(const Call& call) { return views_[strict(call.bucket) ? 0 : call.node]; }
 
   void deliver_all(View& view) {
@@ -135,7 +136,7 @@ class Play {
     finish(at);
   }
 
-  // A node hears something from another; the truth hears of what was lost on the way.
+  // One node receives some effects from another, and view 0 receives one late effect.
   void gossip() {
     const size_t to = size_t(chooser_.below(kNodes));
     const size_t from = size_t(chooser_.below(kNodes));
@@ -226,7 +227,7 @@ class Play {
           effect.removed.insert(other);
       }
     }
-    // Nobody has heard of it yet.
+    // The request may be rejected, since no view contains its effect yet.
     if (chooser_.chance(60'000)) {
       effect.refused = true;
       open.reply = ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected, "no", ""});
@@ -235,7 +236,7 @@ class Play {
     open.reply.timestamp_ms = effect.timestamp_ms;
     effects_.push_back(effect);
     if (effect.refused && lie_ != Lie::kInvents) return;
-    // The answer may get lost, and then the effect comes to others late, or never.
+    // The response may be lost. The effect then reaches other nodes late or never.
     if (chooser_.chance(80'000) && !effect.refused) {
       open.call.crossed_crash = true;
       if (strict(effect.bucket)) late_.push_back(open.effect);
@@ -368,7 +369,7 @@ class Play {
   Oracles oracles_;
   std::vector<Effect> effects_;
   std::array<View, kNodes> views_;
-  std::vector<size_t> late_;  // effects on strict buckets that nobody has heard of yet
+  std::vector<size_t> late_;  // effects on strict buckets that have not been delivered
   std::vector<Open> open_;
   std::vector<Call> lost_;
   std::vector<Token> tokens_;
@@ -382,7 +383,7 @@ std::string first_of(const Play& play) {
   return std::string(to_string(violation.property)) + ": " + violation.text;
 }
 
-TEST_CASE("cluster histories: 1,000 good ones are never refused, and every property is relevant") {
+TEST_CASE("cluster histories: 1,000 correct histories pass, and every property is exercised") {
   std::array<uint64_t, kProperties> relevant{};
   for (uint64_t seed = 1; seed <= 1000; ++seed) {
     Play play(seed, Lie::kNone);
@@ -398,12 +399,12 @@ TEST_CASE("cluster histories: 1,000 good ones are never refused, and every prope
     CHECK_MESSAGE(relevant[size_t(property)] > 1'000, std::string(to_string(property)));
 }
 
-TEST_CASE("cluster histories: lies are found") {
+TEST_CASE("cluster histories: injected bugs are detected") {
   struct Kind {
     Lie lie;
     std::string name;
-    int least;                 // of 200 histories
-    std::vector<Property> by;  // each of these finds some of them first
+    int least;  // minimum detections in 200 histories
+    std::vector<Property> by;  // each must be the first violation in some history
   };
   const Kind kinds[] = {
       {Lie::kLosesAcked, "loses", 195, {Property::kAuditKeepsAcked}},

@@ -12,14 +12,14 @@ namespace vordb::sim {
 
 namespace {
 
-// More than any test has under way: beyond it nodes keep each other busy for ever.
+// Far more deliveries than any test needs. Exceeding it indicates a livelock.
 constexpr size_t kMovesMax = 200'000;
 
 std::string address_of_node(size_t index) { return "n" + std::to_string(index + 1) + ":7001"; }
 
 }  // namespace
 
-// What the shards of one node see of the world besides their disk.
+// The environment that the shards of one node share, except for the disk.
 class ClusterLab::Interfaces : public Clock, public Network, public Random, public Telemetry {
  public:
   Interfaces(ClusterLab& lab, Node& node);
@@ -34,7 +34,7 @@ class ClusterLab::Interfaces : public Clock, public Network, public Random, publ
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override {
     const bool first = lab_.replies_.emplace(client, std::move(reply)).second;
-    VORDB_ASSERT(first && client < lab_.next_client_, "each request is answered once");
+    VORDB_ASSERT(first && client < lab_.next_client_, "duplicate reply, or reply to an unknown request");
   }
 
   uint64_t next() override { return last_ += 0x9e3779b97f4a7c15; }
@@ -64,7 +64,7 @@ struct ClusterLab::Node {
 
   Env env() { return {*interfaces, *interfaces, disk, *interfaces, *interfaces}; }
 
-  // Where an actor lives: the shards share the disk and the queue.
+  // Returns the shard that hosts `actor`. The shards share the disk and the local queue.
   Shard& shard_of(const ActorId& actor) {
     switch (actor.kind) {
       case ActorKind::kCoordinator:
@@ -77,7 +77,7 @@ struct ClusterLab::Node {
   }
 };
 
-// Each node draws numbers of its own.
+// Each node has its own random sequence.
 ClusterLab::Interfaces::Interfaces(ClusterLab& lab, Node& node)
     : lab_(lab), node_(node), last_(uint64_t(node.index) << 32) {}
 
@@ -121,7 +121,7 @@ void ClusterLab::add() {
   if (node->index > 0) own.seed_nodes = {address_of_node(node->index - 1)};
   nodes_.push_back(std::move(node));
   const absl::Status started = start(*nodes_.back());
-  VORDB_ASSERT(started.ok(), "a node starts on an empty disk");
+  VORDB_ASSERT(started.ok(), "a node failed to start on an empty disk");
 }
 
 absl::Status ClusterLab::start(Node& node) {
@@ -241,9 +241,9 @@ void ClusterLab::settle() {
       const Sent next = std::move(under_way_.front());
       under_way_.pop_front();
       pb::PeerMessage message;
-      VORDB_ASSERT(message.ParseFromString(next.bytes), "what was encoded decodes");
+      VORDB_ASSERT(message.ParseFromString(next.bytes), "an encoded peer message failed to decode");
       feed(next.to, next.member, message);
-      VORDB_ASSERT(++moves < kMovesMax, "nodes come to rest");
+      VORDB_ASSERT(++moves < kMovesMax, "livelock: the cluster does not quiesce");
     }
   }
 }

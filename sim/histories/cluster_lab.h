@@ -1,7 +1,7 @@
-// Several whole nodes, each of several shards over a memory disk, with one clock and a network
-// that loses nothing but what it is told to. Every message between nodes is recorded as the bytes
-// that it was sent as, and a test may hand any bytes to any node as if a peer had sent them. What
-// nodes make of their peers is tested here.
+// A test harness for a cluster of complete nodes, each with several shards on an in-memory disk.
+// All nodes share one clock, and the network drops only the messages that a test selects. Every
+// peer message is recorded in its encoded form, and a test can inject arbitrary messages into any
+// node.
 #pragma once
 
 #include <cstdint>
@@ -26,27 +26,28 @@ class ClusterLab {
   ClusterLab(const ClusterLab&) = delete;
   ClusterLab& operator=(const ClusterLab&) = delete;
 
-  // Of the nodes that are added from now on; names, addresses and seeds are their own. Its
-  // intervals are short ones.
+  // Options for nodes added from now on; the name, address and seed nodes are set per node. The
+  // background intervals default to short values.
   NodeOptions options;
 
-  // Adds a node; the first founds the cluster, each other one asks that before it to admit it.
+  // Adds a node. The first bootstraps the cluster, and each later one joins through its
+  // predecessor.
   void add();
   size_t nodes() const { return nodes_.size(); }
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
   Shard& shard(size_t node, uint16_t index = 0);
   MemoryDisk& disk(size_t node);
-  // The process dies and starts again on what is durable.
+  // Crashes the process and restarts it from its durable state.
   absl::Status restart(size_t node);
 
   // ---- clients
   ClientId submit(size_t node, ClientRequest request);
-  // Null while it is not answered.
+  // Returns null while the request is pending.
   const ClientReply* reply(ClientId client) const;
-  // Submits and settles; the answer, if it has come.
+  // Submits the request, settles, and returns reply().
   const ClientReply* ask(size_t node, ClientRequest request);
 
-  // As an operator asks for it; of a change of members the answer is not kept.
+  // Admin requests. Both settle afterwards. The result of a membership change is discarded.
   void full_sync(size_t node);
   void change(size_t node, ClusterChange change);
 
@@ -55,26 +56,27 @@ class ClusterLab {
     size_t from = 0;
     size_t to = 0;
     std::string bytes;
-    NodeNumber member = 0;  // that it is for; 0: whoever listens there
+    NodeNumber member = 0;  // the addressee; 0: any node at the destination address
   };
-  std::vector<Sent> sent;  // every message between nodes since the test cleared it
-  // Set: what it returns true for is lost.
+  std::vector<Sent> sent;  // all peer messages since the test last cleared this
+  // If set, messages for which it returns true are dropped.
   std::function<bool(const pb::PeerMessage&)> loses;
-  // From now on whatever carries data of this node is lost.
+  // From now on, drops all data-carrying messages from this node.
   void lose_data_of(size_t node);
-  // As a driver hands over what has arrived for this member. False: it is for no shard of this
-  // node.
+  // Injects a message as if it had arrived from the network. Returns false if it addresses a shard
+  // that the node does not have.
   bool feed(size_t node, const pb::PeerMessage& message) {
     return feed(node, number(node), message);
   }
-  // Messages that broke a constraint, over all shards, and what was said of the last.
+  // The number of messages that violated a schema constraint, over all shards, and the latest error
+  // text.
   uint64_t refused(size_t node) const;
   const std::string& last_refusal(size_t node) const;
 
   // ---- time
-  // Everything becomes durable and arrives until nothing moves.
+  // Delivers all messages and makes all batches durable, until the cluster is quiescent.
   void settle();
-  // Ticks every shard for so long, settling after each tick.
+  // Ticks every shard for `ms` milliseconds and settles after each tick.
   void run_for(uint64_t ms);
 
  private:

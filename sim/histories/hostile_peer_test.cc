@@ -1,12 +1,13 @@
-// A node among peers that are not whole. Genuine messages of every kind that a cluster sends are
-// changed, from a seed, and handed to one of its nodes in their tens of thousands. Nothing that is
-// refused leaves a trace, nothing that is taken breaks the node: it never asserts, takes no dot
-// twice, keeps its clocks within bounds, makes no vnode for a stranger, serves its clients and
-// starts again on its disk.
+// Fuzzes a node with corrupt peer messages. Valid messages of every kind are mutated, from a seed,
+// and tens of thousands are injected into one node (the victim). Rejected messages must have no
+// effect, and accepted ones must not break the node: it never fails an assertion, never reuses a
+// dot, keeps its clocks in range, creates no vnode for a non-member, serves its clients and can
+// restart from its disk.
 //
-// A plausible lie is believed: nodes trust one another to mean well. So where a lie may rightly
-// stop the service (that this disk is an older copy, that this vnode lives elsewhere, another
-// configuration) the node must only stay alive and answer.
+// Peers are not assumed to be Byzantine, so a plausible forged message is accepted. If such a
+// message may legitimately stop service (it claims that this disk is a stale clone, that this vnode
+// runs elsewhere, or that the configuration has changed), the node must only stay alive and
+// respond.
 #include <doctest/doctest.h>
 #include <google/protobuf/stubs/logging.h>
 
@@ -38,10 +39,10 @@ using Kind = ClientReply::Kind;
 namespace {
 
 constexpr size_t kVictim = 0;
-constexpr size_t kSamplesMax = 60;  // of one body
+constexpr size_t kSamplesMax = 60;  // per message type
 constexpr int kRounds = kSanitized ? 1 : 4;
-constexpr int kMutations = 2500;  // a round
-constexpr int kEach = 25;         // mutations between two looks at the node
+constexpr int kMutations = 2500;  // per round
+constexpr int kEach = 25;  // mutations between two checks of the victim
 
 ClientRequest request_of(Operation operation, const std::string& bucket, const std::string& key) {
   ClientRequest request;
@@ -75,14 +76,14 @@ std::set<std::string> all_bodies() {
   return names;
 }
 
-// A life of the vnode of the placement that a message concerns.
+// Identifies one generation of the vnode for the message's placement.
 std::string life_of(const pb::PeerMessage& message, const pb::ReplicaId& life) {
   return std::to_string(message.replication_n()) + " " + std::to_string(message.partition()) + " " +
          life.SerializeAsString();
 }
 
-// A cluster of four nodes with buckets of every type and reach, and what they told one another
-// while all that happened which makes them speak.
+// A four-node cluster with buckets of every type and several replication factors. It runs a
+// workload that produces every kind of peer message, and keeps samples of them.
 class Cluster {
  public:
   Cluster() {
@@ -94,13 +95,13 @@ class Cluster {
     create("counts", BucketType::kPnCounter, 3, 1, 1);
     create("short", BucketType::kOrswot, 3, 1, 1, 2);
     work("a");
-    // What deltas do not bring, pushes do, and then gossip.
+    // Without deltas, data travels in pushes and later in gossip.
     lab.loses = [](const pb::PeerMessage& m) { return m.has_delta() || m.has_gossip(); };
     work("b");
     lab.run_for(1'500);
     lab.loses = nullptr;
     lab.run_for(10'000);
-    // Who comes later gets a snapshot.
+    // A node that joins later receives a snapshot.
     lab.add();
     lab.run_for(40'000);
     work("c");
@@ -111,8 +112,8 @@ class Cluster {
     make_call_sample();
   }
 
-  // One for each placement of each configuration that the victim has had: a forged one may know
-  // fewer, and a vnode that nobody owns any more stays.
+  // One vnode per placement of every configuration that the victim has used. A forged configuration
+  // may have fewer placements, but vnodes that lose their owners are not removed.
   uint32_t expected_vnodes_max() {
     const auto& since = configuration().replication_since;
     for (size_t i = 0; i < since.size(); ++i) {
@@ -125,8 +126,8 @@ class Cluster {
 
   ClusterLab lab;
   std::map<std::string, std::vector<pb::PeerMessage>>
-      samples;                      // by body, of others than the victim
-  std::set<std::string> own_lives;  // of the victim's vnodes, as others have named them
+      samples;  // by message type; not from the victim
+  std::set<std::string> own_lives;  // of the victim's vnodes, taken from its messages
 
  private:
   void create(const std::string& name, BucketType type, uint8_t n, uint8_t w, uint8_t r,
@@ -173,7 +174,7 @@ class Cluster {
 
   void keep_samples() {
     const NodeNumber own = lab.number(kVictim);
-    for (size_t i = lab.sent.size(); i > 0; --i) {  // the newest are of the present configuration
+    for (size_t i = lab.sent.size(); i > 0; --i) {  // newest first: current configuration
       pb::PeerMessage message;
       REQUIRE(message.ParseFromString(lab.sent[i - 1].bytes));
       if (message.from_node() == own) {
@@ -188,7 +189,7 @@ class Cluster {
     lab.sent.clear();
   }
 
-  // No member was missing.
+  // No member was ever unreachable, so the workload produced no handshake.
   void make_call_sample() {
     pb::PeerMessage message = samples.at("heartbeat").front();
     const pb::Heartbeat heartbeat = message.cluster_message().heartbeat();
@@ -200,7 +201,8 @@ class Cluster {
     samples["call"].push_back(std::move(message));
   }
 
-  // This cluster was not founded by a list: what members say then, from one that is no member.
+  // This cluster was not bootstrapped from a member list, so build those messages by hand, as sent
+  // by a non-member.
   void make_founding_samples() {
     const std::string disk_id(16, 'd');
     const auto keep = [&](pb::ClusterMessage body) {
@@ -233,21 +235,22 @@ class Cluster {
     keep(body);
   }
 
-  std::set<size_t> replications_;  // of the configurations that the victim has had
+  std::set<size_t> replications_;  // of all configurations that the victim has used
 };
 
 struct Figures {
   uint64_t fed = 0;
-  uint64_t refused = 0;   // by the interface or by a vnode
-  uint64_t no_bytes = 0;  // were no message any more
-  uint64_t answered = 0;  // genuine requests, acknowledged or read back
+  uint64_t refused = 0;  // by schema validation or by a vnode
+  uint64_t no_bytes = 0;  // mutations that no longer parsed
+  uint64_t answered = 0;  // valid writes that were acknowledged and read back
   uint64_t failed = 0;
 };
 
-// Which lies a round may tell.
+// Which messages a round may forge.
 enum class Lies { kOfData, kAny };
 
-// That some vnode of the victim lives on elsewhere is believed.
+// The victim accepts a claim that one of its vnodes has a newer generation elsewhere, and stops
+// serving.
 bool ends_the_victim(const pb::PeerMessage& message, const Cluster& cluster) {
   for (const pb::ReplicaId& latest : message.announcement().fence()) {
     if (latest.node() == cluster.lab.number(kVictim) &&
@@ -257,7 +260,7 @@ bool ends_the_victim(const pb::PeerMessage& message, const Cluster& cluster) {
   return false;
 }
 
-// A fresh key of the default bucket that the victim owns, if it owns any.
+// Returns a new key in the default bucket, owned by the victim if possible.
 std::string own_key(const Cluster& cluster, int count) {
   const Configuration& configuration = cluster.configuration();
   const NodeNumber own = cluster.lab.number(kVictim);
@@ -279,18 +282,18 @@ void serve(Cluster& cluster, Lies lies, int count, Figures& figures) {
                     got->value == "value of " + key && put->timestamp_ms <= Hlc::kMsMax;
   ++(done ? figures.answered : figures.failed);
   if (lies == Lies::kOfData) {
-    const std::string put_error = put ? put->error.message : "no answer";
-    const std::string get_error = got ? got->error.message : "no answer";
+    const std::string put_error = put ? put->error.message : "no response";
+    const std::string get_error = got ? got->error.message : "no response";
     CHECK_MESSAGE(done, put_error, "; ", get_error);
   }
 }
 
 Figures play(uint64_t seed, Lies lies, int mutations) {
   CAPTURE(seed);
-  const google::protobuf::LogSilencer silence;  // of strings that are no UTF-8
+  const google::protobuf::LogSilencer silence;  // suppresses invalid UTF-8 errors
   Cluster cluster;
   ClusterLab& lab = cluster.lab;
-  CHECK(lab.refused(kVictim) == 0);  // whole peers break no rule
+  CHECK(lab.refused(kVictim) == 0);  // correct peers violate no constraint
   PeerMutations hostile(seed);
   std::vector<std::string> bodies;
   for (const auto& [body, messages] : cluster.samples) {
@@ -316,7 +319,7 @@ Figures play(uint64_t seed, Lies lies, int mutations) {
     figures.fed += lab.feed(kVictim, message);
     figures.refused += lab.refused(kVictim) != before;
     if (i % kEach != 0) continue;
-    // Requests that wait for peers: their operations may be answered by anything.
+    // Start requests that wait for peers, so that forged responses can match their operation IDs.
     std::vector<uint64_t> operations;
     for (const auto& [operation, bucket] :
          std::vector<std::pair<Operation, std::string>>{{Operation::kPut, "strict"},
@@ -349,8 +352,8 @@ Figures play(uint64_t seed, Lies lies, int mutations) {
 }
 
 void check_engaged(const Figures& figures, const std::string& what) {
-  MESSAGE(what, ": ", figures.fed, " fed, ", figures.refused, " refused, ", figures.no_bytes,
-          " no message, ", figures.answered, " genuine requests served, ", figures.failed, " not");
+  MESSAGE(what, ": ", figures.fed, " injected, ", figures.refused, " rejected, ", figures.no_bytes,
+          " unparsable, ", figures.answered, " valid requests served, ", figures.failed, " failed");
   CHECK(figures.refused > figures.fed / 20);
   CHECK(figures.fed - figures.refused > figures.fed / 20);
   CHECK(figures.answered > 0);
@@ -358,7 +361,7 @@ void check_engaged(const Figures& figures, const std::string& what) {
 
 }  // namespace
 
-TEST_CASE("hostile peer: every kind of message is among those that are changed") {
+TEST_CASE("hostile peer: the samples cover every message type") {
   Cluster cluster;
   for (const std::string& body : all_bodies()) {
     CAPTURE(body);
@@ -367,26 +370,26 @@ TEST_CASE("hostile peer: every kind of message is among those that are changed")
   CHECK(cluster.lab.refused(kVictim) == 0);
 }
 
-TEST_CASE("hostile peer: data from peers breaks no node and stops no service") {
+TEST_CASE("hostile peer: fuzzed data messages neither break a node nor stop its service") {
   for (int round = 0; round < kRounds; ++round) {
     check_engaged(play(uint64_t(round + 1), Lies::kOfData, kMutations), "fixed seed");
   }
 }
 
-TEST_CASE("hostile peer: nothing that a peer may say breaks a node") {
+TEST_CASE("hostile peer: no fuzzed message of any type breaks a node") {
   for (int round = 0; round < kRounds; ++round) {
     check_engaged(play(uint64_t(round + 101), Lies::kAny, kMutations), "fixed seed");
   }
 }
 
-TEST_CASE("hostile peer: nor with seeds that nobody has tried") {
+TEST_CASE("hostile peer: fuzzing with fresh seeds breaks no node") {
   const uint64_t first = sim::first_fresh_seed();
   check_engaged(play(first, Lies::kOfData, kMutations), "fresh seed");
   check_engaged(play(first + 1, Lies::kAny, kMutations), "fresh seed");
 }
 
-// VORDB_HOSTILE=<rounds>, and VORDB_HOSTILE_SEED=<first> for other seeds than the fresh ones.
-TEST_CASE("hostile peer: as many seeds as the environment asks for") {
+// VORDB_HOSTILE sets the number of rounds. VORDB_HOSTILE_SEED overrides the first seed.
+TEST_CASE("hostile peer: long run configured by the environment") {
   const uint64_t rounds = sim::number_from_environment("VORDB_HOSTILE", 0, 1);
   if (rounds == 0) return;
   const uint64_t begin =

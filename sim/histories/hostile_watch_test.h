@@ -1,5 +1,6 @@
-// What a node promises of itself on its disk, looked at again and again while peers lie to it: own
-// dots, times and the meaning of each dot.
+// Invariants of a node's durable state, checked repeatedly while the node receives fuzzed peer
+// messages: its dot counters stay plausible, its HLC upper bounds never decrease, and no dot is
+// reused.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -20,12 +21,11 @@
 
 namespace vordb::sim {
 
-// What the victim promises of itself, looked at again and again.
 class Watch {
  public:
   Watch(ClusterLab& lab, size_t victim) : lab_(lab), victim_(victim) {}
 
-  // A vnode more than that would be one that a stranger has made.
+  // More than `vnodes_max` vnodes would mean that a forged message created one.
   void look(uint32_t vnodes_max) {
     look_at_disk();
     uint32_t vnodes = 0;
@@ -53,13 +53,14 @@ class Watch {
         look_at_dot(key, value);
       }
     }
-    // Own dots are as many as the vnode can have taken.
+    // The dot counter must not exceed what the vnode can have issued.
     for (const auto& [id, vnode] : stored) {
       CHECK(vnode.clock.highest_of(from_pb(vnode.record.self())) < 1'000'000);
     }
   }
 
-  // A node that comes back as another member gives up what it was, one shard after the other.
+  // A node that rejoins as a new member discards its state, one shard at a time, so each upper
+  // bound may then decrease once.
   void look_at_identity() {
     const std::string key = vnode::node_record_key();
     const std::string& value = lab_.disk(victim_).records().at({kMetaFamily, key});
@@ -69,7 +70,7 @@ class Watch {
     for (const auto& [hlc_upper_bound, time] : upper_bounds_) given_up_.insert(hlc_upper_bound);
   }
 
-  // Times stay within bounds and never go back.
+  // HLC upper bounds stay in range and never decrease.
   void look_at_upper_bound(const std::string& key, const std::string& value) {
     Hlc now;
     REQUIRE(vnode::decode_hlc_upper_bounds({{key, value}}, &now).ok());
@@ -79,7 +80,7 @@ class Watch {
     before = now;
   }
 
-  // One dot, one meaning.
+  // A dot always refers to the same key.
   void look_at_dot(const std::string& key, const std::string& value) {
     crdt::Dot dot;
     pb::DotRecord record;
@@ -95,8 +96,8 @@ class Watch {
   size_t victim_;
   NodeNumber node_ = 0;
   std::map<std::string, Hlc> upper_bounds_;
-  std::set<std::string> given_up_;               // of them
-  std::map<std::string, std::string> meanings_;  // of the victim's own dots
+  std::set<std::string> given_up_;  // keys of upper_bounds_ that may decrease once
+  std::map<std::string, std::string> meanings_;  // the bucket and key of each of the victim's dots
 };
 
 }  // namespace vordb::sim

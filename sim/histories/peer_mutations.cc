@@ -16,7 +16,7 @@ using google::protobuf::Reflection;
 
 namespace {
 
-constexpr size_t kPartsMax = 64;  // kept of one type
+constexpr size_t kPartsMax = 64;  // corpus entries per type
 constexpr size_t kHugeBytes = 70'000;
 
 constexpr uint64_t kExtremes[] = {0,
@@ -38,7 +38,7 @@ constexpr uint64_t kExtremes[] = {0,
                                   UINT64_MAX - 1,
                                   UINT64_MAX};
 
-// Every message inside, itself first.
+// Appends `message` and all its submessages to `all`, in preorder.
 void collect(AnyMessage* message, std::vector<AnyMessage*>& all) {
   all.push_back(message);
   const Reflection& reflection = *message->GetReflection();
@@ -86,7 +86,7 @@ bool PeerMutations::mutate(pb::PeerMessage* message) {
     collect(message, all);
     change_field(all[choose_.below(all.size())]);
   }
-  // What arrives has been bytes: an ill-formed string is none of a message.
+  // Round-trip through the wire format, which rejects strings that are not valid UTF-8.
   return message->ParseFromString(message->SerializeAsString());
 }
 
@@ -104,7 +104,7 @@ void PeerMutations::change_field(AnyMessage* message) {
   const Descriptor* type = message->GetDescriptor();
   if (type->field_count() == 0) return;
   const FieldDescriptor* field = type->field(int(choose_.below(uint64_t(type->field_count()))));
-  // Of a choice, rather the one that is there.
+  // In a oneof, prefer the field that is set.
   if (field->containing_oneof() && choose_.below(8) != 0) {
     const FieldDescriptor* set =
         message->GetReflection()->GetOneofFieldDescriptor(*message, field->containing_oneof());
@@ -164,7 +164,7 @@ void PeerMutations::change_list(AnyMessage* message, const FieldDescriptor* fiel
   }
 }
 
-// By copies of its last element, or by one of another list.
+// Appends `by` elements: copies of the last one, corpus entries or mutated numbers.
 void PeerMutations::grow_list(AnyMessage* message, const FieldDescriptor* field, size_t by) {
   const Reflection& reflection = *message->GetReflection();
   const int size = reflection.FieldSize(*message, field);
@@ -175,7 +175,7 @@ void PeerMutations::grow_list(AnyMessage* message, const FieldDescriptor* field,
                                      ? known_part(field->message_type())
                                      : &reflection.GetRepeatedMessage(*message, field, size - 1);
         if (part == nullptr) return;
-        std::unique_ptr<AnyMessage> copy(part->New());  // the list moves as it grows
+        std::unique_ptr<AnyMessage> copy(part->New());  // growth may invalidate `part`
         copy->CopyFrom(*part);
         reflection.AddMessage(message, field)->CopyFrom(*copy);
         break;
@@ -199,7 +199,7 @@ void PeerMutations::grow_list(AnyMessage* message, const FieldDescriptor* field,
   }
 }
 
-// Of a list, its element `index`; else the field itself.
+// Mutates element `index` of a repeated field, or a singular field if `index` is negative.
 void PeerMutations::set_number(AnyMessage* message, const FieldDescriptor* field, int index) {
   const Reflection& r = *message->GetReflection();
   switch (field->cpp_type()) {

@@ -1,6 +1,6 @@
-// Genuine messages of peers made hostile, from a seed: flipped bytes, numbers at their extremes,
-// lists emptied, doubled, reordered and blown up, strings emptied and huge, parts taken away or
-// put in the place of other parts of their type.
+// A seeded, structure-aware fuzzer for peer messages. It mutates valid messages: it flips bits,
+// sets numbers to extreme values, clears, extends and reorders lists, makes strings empty or huge,
+// and removes submessages or replaces them with others of the same type.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -22,12 +22,12 @@ class PeerMutations {
  public:
   explicit PeerMutations(uint64_t seed) : choose_(seed) {}
 
-  // Parts of it may be put into others from now on.
+  // Adds the message's submessages to the corpus from which replacements are drawn.
   void learn(const pb::PeerMessage& message);
-  // Operations that somebody waits for: an `op` becomes one of these now and then.
+  // Sets the IDs of pending operations. A mutated `op` field sometimes takes one of these values.
   void set_operations(std::vector<uint64_t> operations) { operations_ = std::move(operations); }
 
-  // One to three changes. False: the bytes are no message any more.
+  // Applies one to three mutations. Returns false if the result no longer parses.
   bool mutate(pb::PeerMessage* message);
 
   Chooser& choose() { return choose_; }
@@ -48,7 +48,7 @@ class PeerMutations {
 
   Chooser choose_;
   std::vector<uint64_t> operations_;
-  std::map<std::string, std::vector<std::unique_ptr<Message>>> parts_;  // by the name of their type
+  std::map<std::string, std::vector<std::unique_ptr<Message>>> parts_;  // the corpus, by type name
 };
 
 }  // namespace vordb::sim

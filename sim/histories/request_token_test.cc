@@ -1,5 +1,5 @@
-// A request token stands for one request, whoever answers it: an owner that takes this over from
-// another answers no token before it knows what was answered there (core/vnode/handover).
+// An idempotency key identifies one request, regardless of which owner handles it. An owner that
+// takes over this role serves no request with such a key until it has the previous owner's results.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -36,8 +36,8 @@ PlacementId placement_of(BucketId bucket, int key, const Configuration& configur
   return {3, cluster::partition_of(hash, configuration.ring_size)};
 }
 
-// The first of three nodes answers requests with tokens while nobody hears what it did; then a
-// fourth joins, and others come to answer for some of the keys.
+// The first of three nodes executes requests with idempotency keys while its replication messages
+// are dropped. A fourth node then joins, which moves the role to other owners for some keys.
 struct Takeover {
   Takeover(Operation operation, BucketId bucket) : request(operation) {
     for (int i = 0; i < 3; ++i) lab.add();
@@ -63,7 +63,7 @@ struct Takeover {
     REQUIRE(!keys.empty());
   }
 
-  // The first request again, now that another owner answers.
+  // Retries the original request, which another owner now handles.
   const ClientReply* again(int key) {
     const ClientId client = lab.submit(1, request_of(request, key));
     lab.run_for(12'000);
@@ -71,13 +71,13 @@ struct Takeover {
   }
 
   Operation request;
-  std::vector<int> keys;  // whose tokens another owner answers now
+  std::vector<int> keys;  // keys whose idempotent requests another owner now handles
   ClusterLab lab;
 };
 
 }  // namespace
 
-TEST_CASE("request tokens: another owner answers only once it knows what was answered") {
+TEST_CASE("idempotency keys: a new owner serves retries only after it has the earlier results") {
   Takeover takeover(Operation::kCounterIncrement, kDefaultCounter);
   for (const int key : takeover.keys) {
     const ClientReply* early = takeover.again(key);
@@ -97,8 +97,8 @@ TEST_CASE("request tokens: another owner answers only once it knows what was ans
   }
 }
 
-// Nothing was there to be removed. What came later is not removed by the same request.
-TEST_CASE("request tokens: that a request changed nothing is known to whoever answers later") {
+// The original removal found nothing. Its retry must not remove an element that was added later.
+TEST_CASE("idempotency keys: a request without effect is still deduplicated after a takeover") {
   Takeover takeover(Operation::kSetRemove, kDefaultSet);
   takeover.lab.loses = nullptr;
   takeover.lab.run_for(10'000);
@@ -115,8 +115,8 @@ TEST_CASE("request tokens: that a request changed nothing is known to whoever an
   }
 }
 
-// Node 1 has been asked, and its batch is on its way to the disk, when node 2 comes to answer.
-TEST_CASE("request tokens: what an owner answered last is told before it says that it is done") {
+// Node 1 has executed the request, but its batch is not yet durable when node 2 takes over.
+TEST_CASE("idempotency keys: an owner replicates its last results before it completes the handoff") {
   sim::VnodeLab lab(3);
   lab.quiesce();
   lab.count_once(1, "c", "token");

@@ -1,5 +1,5 @@
-// A shard is a value: a copy goes on as the original would, bit for bit, and neither sees what the
-// other does.
+// A Shard has value semantics: a copy behaves exactly like the original, and the two are
+// independent.
 #include <doctest/doctest.h>
 
 #include <deque>
@@ -27,7 +27,7 @@ using vordb::sim::MemoryDisk;
 
 namespace {
 
-// What a shard did, in order.
+// The side effects of a shard, in order.
 using Deeds = std::vector<std::pair<char, uint64_t>>;
 
 class RecordingDisk : public MemoryDisk {
@@ -44,7 +44,7 @@ class RecordingDisk : public MemoryDisk {
   }
 };
 
-// A node of one shard with all that it sees of the world: copied whole.
+// A single-shard node with its entire environment, so that both can be copied together.
 class Machine : public Clock, public Network, public Random, public Telemetry {
  public:
   Machine() : shard(0, options()) {
@@ -58,7 +58,7 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     options.column_families = 4;
     options.sync_interval_ms = 100;
     options.ttl_sweep_interval_ms = 200;
-    options.cache_bytes = 4'000;  // a few keys: what is cached is a matter of chance
+    options.cache_bytes = 4'000;  // room for only a few keys, so the cache contents vary
     return options;
   }
 
@@ -143,7 +143,7 @@ ClientRequest random_request(Chooser& choose) {
   return request;
 }
 
-// The same random event for each of them.
+// Applies the same random event to each machine.
 void happen(Chooser& choose, std::vector<Machine*> machines) {
   const uint64_t kind = choose.below(10);
   const ClientRequest request = random_request(choose);
@@ -169,7 +169,7 @@ bool same(const Machine& a, const Machine& b) {
 
 }  // namespace
 
-TEST_CASE("a copy of a shard goes on as the original does") {
+TEST_CASE("a copy of a shard behaves exactly like the original") {
   size_t deeds = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
@@ -189,7 +189,7 @@ TEST_CASE("a copy of a shard goes on as the original does") {
     }
     deeds += machine.disk.deeds.size();
 
-    // From a moment long gone it goes the same way once more.
+    // Copies of an old state also behave identically.
     Machine again = before;
     Machine twin = before;
     for (int i = 0; i < 50; ++i) happen(choose, {&again, &twin});
@@ -199,7 +199,7 @@ TEST_CASE("a copy of a shard goes on as the original does") {
   CHECK(deeds > 10'000);
 }
 
-TEST_CASE("what one of two copies is told the other does not know") {
+TEST_CASE("two copies of a shard are independent") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     Chooser choose(seed);
@@ -219,7 +219,7 @@ TEST_CASE("what one of two copies is told the other does not know") {
     CHECK_FALSE(machine.shard.fingerprint() == copy.shard.fingerprint());
     CHECK_FALSE(machine.disk.deeds == copy.disk.deeds);
     CHECK_FALSE(machine.shard.fingerprint() == before.shard.fingerprint());
-    // Assigned, it forgets what it was.
+    // Assignment replaces the entire state.
     copy = machine;
     CHECK(same(copy, machine));
     machine = before;
@@ -229,8 +229,8 @@ TEST_CASE("what one of two copies is told the other does not know") {
 
 namespace {
 
-// All that the nodes of a cluster sent one another, and what became of their shards. With
-// `copying` shards are often replaced by copies, and the originals kept for a while.
+// Returns the digests of all peer messages of a cluster run and the final shard fingerprints. If
+// `copying`, shards are frequently replaced by copies, and the originals are retained for a while.
 std::pair<std::vector<uint64_t>, std::vector<std::pair<uint64_t, uint64_t>>> cluster_history(
     bool copying) {
   struct Kept {
@@ -269,7 +269,7 @@ std::pair<std::vector<uint64_t>, std::vector<std::pair<uint64_t, uint64_t>>> clu
 
 }  // namespace
 
-TEST_CASE("a cluster whose shards are copied all the time does what it would do anyway") {
+TEST_CASE("a cluster behaves identically when its shards are repeatedly replaced by copies") {
   const auto plain = cluster_history(false);
   const auto copied = cluster_history(true);
   CHECK(plain.first.size() > 1'000);

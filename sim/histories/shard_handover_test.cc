@@ -1,6 +1,5 @@
-// An owner that hands a partition over keeps what it holds until every present owner has told that
-// it holds that too, however long this takes and though it crashes in between
-// (core/vnode/handover).
+// An owner that hands off a partition keeps its data until every current owner has confirmed that
+// it has that data too, however long this takes and even across crashes.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -39,7 +38,7 @@ uint64_t draining(ClusterLab& lab, size_t node) {
   return count;
 }
 
-// The lives of the vnodes that a node has, by partition; of those that were dropped 0.
+// Returns the generation of each of the node's vnodes, by partition; 0 for a dropped vnode.
 std::map<uint16_t, uint64_t> lives(ClusterLab& lab, size_t node) {
   std::map<uint16_t, uint64_t> found;
   for (uint16_t partition = 0; partition < 8; ++partition) {
@@ -52,7 +51,7 @@ std::map<uint16_t, uint64_t> lives(ClusterLab& lab, size_t node) {
   return found;
 }
 
-// Of three nodes the first takes writes with W=1 that reach nobody.
+// Three nodes, of which the first accepts W=1 writes that are never replicated.
 struct Untold {
   Untold() {
     for (int i = 0; i < 3; ++i) lab.add();
@@ -78,7 +77,7 @@ struct Untold {
   ClusterLab lab;
 };
 
-// Then a fourth joins, and takes over a share of the partitions with what the other two held.
+// A fourth node then joins and takes over some partitions, with only the data of the other two.
 struct Handover : Untold {
   Handover() {
     lab.add();
@@ -87,7 +86,7 @@ struct Handover : Untold {
   }
 };
 
-// Damages one entry; returns how many its partition has.
+// Corrupts one entry and returns the number of entries in its partition.
 int damage_one(ClusterLab& lab, size_t node) {
   constexpr size_t kPlacementBytes = 3;
   std::string partition;
@@ -112,7 +111,7 @@ MemberStatus status_of(ClusterLab& lab, NodeNumber node) {
 
 }  // namespace
 
-TEST_CASE("handover: what only the old owner holds is dropped once the new ones have it") {
+TEST_CASE("handoff: the old owner drops unreplicated data only once the new owners have it") {
   for (const bool crashes : {false, true}) {
     CAPTURE(crashes);
     Handover handover;
@@ -131,12 +130,12 @@ TEST_CASE("handover: what only the old owner holds is dropped once the new ones 
   }
 }
 
-// Its entries may show what it does not know: nobody takes them before it holds the rest.
-// However long that takes: with a limit, time passes between the parts of a snapshot.
-TEST_CASE("handover: an owner that never held all hands over what only it was given") {
+// An incomplete owner's entries may depend on data that it lacks, so no peer accepts them before it
+// has the rest. With a rate limit, time also passes between the parts of a snapshot.
+TEST_CASE("handoff: an owner that was never complete hands off the writes that only it received") {
   ClusterLab lab;
-  SUBCASE("as fast as it goes") { lab.options.handoff_bytes_per_s = 0; }
-  SUBCASE("slowly") { lab.options.handoff_bytes_per_s = 10'000; }
+  SUBCASE("without a rate limit") { lab.options.handoff_bytes_per_s = 0; }
+  SUBCASE("with a rate limit") { lab.options.handoff_bytes_per_s = 10'000; }
   for (int i = 0; i < 3; ++i) lab.add();
   lab.run_for(20'000);
   for (int key = 0; key < kKeys; ++key) lab.ask(0, request_of(Operation::kPut, key));
@@ -146,7 +145,7 @@ TEST_CASE("handover: an owner that never held all hands over what only it was gi
            message.has_snapshot_part();
   };
   lab.add();
-  lab.run_for(40'000);  // the others count
+  lab.run_for(40'000);  // the other owners suffice for the cutover
   for (int key = kKeys; key < 2 * kKeys; ++key) {
     const ClientReply* put = lab.ask(3, request_of(Operation::kPut, key));
     REQUIRE(put != nullptr);
@@ -169,9 +168,9 @@ TEST_CASE("handover: an owner that never held all hands over what only it was gi
   }
 }
 
-// All within one boot: the count of creations alone puts the later life above the earlier one.
-// Who gave a snapshot would else keep it open for 30 s, in case that a part is asked for again.
-TEST_CASE("handover: an old owner lets go as soon as the new one says that it holds all") {
+// Otherwise the snapshot sender would keep the snapshot open for 30 s, in case a part is requested
+// again.
+TEST_CASE("handoff: an old owner finishes as soon as the new owner reports that it is complete") {
   ClusterLab lab;
   for (int i = 0; i < 3; ++i) lab.add();
   lab.run_for(20'000);
@@ -192,7 +191,8 @@ TEST_CASE("handover: an old owner lets go as soon as the new one says that it ho
   CHECK(waited_ms < 10'000);
 }
 
-TEST_CASE("handover: a partition that comes back begins a life above the one that it had there") {
+// All within one process start, so only the creation count orders the two generations.
+TEST_CASE("handoff: a partition that returns to a node starts a higher generation") {
   ClusterLab lab;
   for (int i = 0; i < 3; ++i) lab.add();
   lab.run_for(20'000);
@@ -219,14 +219,14 @@ TEST_CASE("handover: a partition that comes back begins a life above the one tha
   CHECK(came_back > 0);
 }
 
-// Enough of both owner sets must hold it: those who do not execute it say so by themselves, and
-// nobody waits until the coordinator asks them.
-TEST_CASE("handover: while partitions move a write with W=1 is answered without a wait") {
+// Enough owners of both the old and the new set must have the write. Those that do not execute it
+// acknowledge it unprompted, without waiting for a request from the coordinator.
+TEST_CASE("handoff: a W=1 write completes without delay while partitions move") {
   ClusterLab lab;
   for (int i = 0; i < 3; ++i) lab.add();
   lab.run_for(20'000);
   for (int key = 0; key < kKeys; ++key) lab.ask(0, request_of(Operation::kPut, key));
-  lab.run_for(20'000);  // the dot logs forget, so that data moves in snapshots
+  lab.run_for(20'000);  // the dot logs are truncated, so data moves in snapshots
   lab.options.handoff_bytes_per_s = 200;
   lab.add();
   const auto moving = [&] {
@@ -244,15 +244,15 @@ TEST_CASE("handover: while partitions move a write with W=1 is answered without 
   CHECK(answered == 3 * kKeys);
 }
 
-// A node that meets damage gives up all that it holds and comes back empty: what it alone held is
-// lost in the damaged partition, and nowhere else (core/cluster/healing.h).
-TEST_CASE("damage: a member hands over what is sound, and comes back for what others have") {
+// A node that detects corruption hands off all its data and rejoins empty. Unreplicated writes are
+// lost only in the corrupt partition (core/cluster/healing.h).
+TEST_CASE("corruption: a member hands off its intact data, rejoins and is rebuilt from its peers") {
   Untold untold;
   ClusterLab& lab = untold.lab;
   const int lost = damage_one(lab, 0);
   REQUIRE(lost > 0);
   REQUIRE(lost < kKeys / 2);
-  REQUIRE(lab.restart(0).ok());  // nothing is in its memory
+  REQUIRE(lab.restart(0).ok());  // clears the cache
   lab.full_sync(0);
   lab.run_for(2'000);
   CHECK(status_of(lab, lab.number(0)) == MemberStatus::kLeaving);
@@ -268,10 +268,10 @@ TEST_CASE("damage: a member hands over what is sound, and comes back for what ot
                     [](const Partition& p) { return p.owners.size() == 3 && p.move == 0; }));
 }
 
-// Where one owner is enough to read, whoever takes over must hold what each of them held: also what
-// no other owner was given, and no client was told.
+// With R=1, a successor must have everything that any owner had, including writes that were neither
+// replicated nor acknowledged.
 TEST_CASE(
-    "damage: where writes need all owners, only an operator can give up what one alone held") {
+    "corruption: if writes need all owners, only an operator can discard unreplicated data") {
   for (const bool alone : {false, true}) {
     CAPTURE(alone);
     ClusterLab lab;

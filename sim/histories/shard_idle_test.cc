@@ -1,5 +1,5 @@
-// What a cluster costs while nobody uses it: no commit, few bytes, and yet it forgets what may be
-// forgotten and tells again what was lost.
+// The cost of an idle cluster: it commits nothing and sends few bytes, but still collects garbage
+// and retransmits lost updates.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -22,9 +22,9 @@ using Kind = ClientReply::Kind;
 namespace {
 
 constexpr size_t kNodes = 3;
-constexpr uint64_t kLaterMs = 2'000'000'000'000;  // than anything here happens
+constexpr uint64_t kLaterMs = 2'000'000'000'000;  // later than any time in these tests
 
-// Nodes with the intervals and the ring that operators get.
+// A cluster with the default intervals and ring size.
 struct Idle {
   explicit Idle(size_t nodes = kNodes) {
     const NodeOptions defaults;
@@ -59,7 +59,7 @@ struct Idle {
     return sum;
   }
 
-  // Of all nodes: mutations that were followed until every owner had them, and how long that took.
+  // The replication lag of the sampled mutations, over all nodes.
   LagHistogram convergence() {
     LagHistogram sum;
     for (size_t node = 0; node < kNodes; ++node) {
@@ -80,7 +80,7 @@ struct Idle {
 
 }  // namespace
 
-TEST_CASE("idle: three nodes commit nothing and send less than 2 KB a second each") {
+TEST_CASE("idle: three nodes commit nothing and each send less than 2 KB per second") {
   Idle idle;
   for (int key = 0; key < 40; ++key) {
     idle.ask(size_t(key) % kNodes, Operation::kPut, "k" + std::to_string(key));
@@ -101,7 +101,7 @@ TEST_CASE("idle: three nodes commit nothing and send less than 2 KB a second eac
   CHECK(bytes_a_second > 10);
 }
 
-TEST_CASE("idle: a deleted key is forgotten by all, and then nothing is written any more") {
+TEST_CASE("idle: all owners purge a deleted key and then stop writing") {
   Idle idle;
   for (int key = 0; key < 10; ++key) {
     const std::string name = "k" + std::to_string(key);
@@ -120,8 +120,8 @@ TEST_CASE("idle: a deleted key is forgotten by all, and then nothing is written 
   CHECK(idle.sum(&ShardFigures::commits) == commits);
 }
 
-// Counters are forgotten by the time that all owners have reached.
-TEST_CASE("idle: an owner that is away holds up its own partitions alone") {
+// Counters are purged based on the stable time of all their owners.
+TEST_CASE("idle: an unreachable owner delays garbage collection only in its own partitions") {
   Idle idle(kNodes + 1);
   ClusterLab& lab = idle.lab;
   const NodeNumber away = lab.number(kNodes);
@@ -145,13 +145,13 @@ TEST_CASE("idle: an owner that is away holds up its own partitions alone") {
   CHECK(idle.sum(&ShardFigures::keys_purged) == of_others.size() * kNodes);
 }
 
-// A digest that may rest does so for five seconds, wherever in them the loss ends.
-TEST_CASE("idle: what was lost is told again at once, for its owners do not agree") {
+// Idle digests are five seconds apart, so end the message loss at each offset within that period.
+TEST_CASE("idle: a lost update is retransmitted promptly because the owners disagree") {
   for (const uint64_t away_ms : {30'000, 31'000, 32'000, 33'000, 34'000}) {
     CAPTURE(away_ms);
     Idle idle;
     idle.lab.run_for(10'000);
-    // The mutation reaches nobody, and what is announced afterwards does not either.
+    // Drop the mutation and all later announcements.
     idle.lab.loses = [](const pb::PeerMessage& message) { return !message.has_cluster_message(); };
     idle.ask(0, Operation::kPut, "k");
     idle.lab.run_for(away_ms);
@@ -162,9 +162,9 @@ TEST_CASE("idle: what was lost is told again at once, for its owners do not agre
   }
 }
 
-// Nobody but the node that doubts waits for anything: the others learn from it which time they are
-// to announce.
-TEST_CASE("idle: a difference between two owners is found, though nothing happens") {
+// Only the node that suspects a mismatch waits for a stable time. It requests that time from the
+// other owners.
+TEST_CASE("idle: divergence between two owners is detected without any traffic") {
   Idle idle;
   idle.ask(0, Operation::kPut, "k");
   idle.lab.run_for(30'000);

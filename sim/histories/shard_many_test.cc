@@ -1,6 +1,6 @@
-// Many nodes and the ring that operators get: they come to one configuration, serve, and at rest a
-// node says no more than in a small cluster but that it is there. 30 nodes; the environment may ask
-// for more (`make nightly STEP=many`: 100).
+// A large cluster with the default ring size converges on one configuration and serves requests.
+// Apart from heartbeats, an idle node sends no more than in a small cluster. The test uses 30 nodes
+// unless VORDB_NODES is set (`make nightly STEP=many` uses 100).
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -18,7 +18,7 @@ using vordb::sim::ClusterLab;
 namespace {
 
 constexpr size_t kFew = 10;
-constexpr uint64_t kSignOfLifeBytes = 85;  // to each other member, every second
+constexpr uint64_t kSignOfLifeBytes = 85;  // per peer and second
 
 size_t many() { return vordb::sim::number_from_environment("VORDB_NODES", 30, kFew + 1); }
 
@@ -37,8 +37,8 @@ void grow(ClusterLab& lab, size_t nodes) {
   uint64_t waited_ms = 0;
   for (; waited_ms < 120'000 && !at_rest(lab); waited_ms += 1000) lab.run_for(1000);
   REQUIRE(at_rest(lab));
-  MESSAGE(nodes, " nodes at rest after ", waited_ms, " ms, ", lab.shard(0).configuration()->epoch,
-          " entries of the chain");
+  MESSAGE(nodes, " nodes stable after ", waited_ms, " ms, ", lab.shard(0).configuration()->epoch,
+          " configuration log entries");
 }
 
 uint64_t idle_bytes_a_second(ClusterLab& lab) {
@@ -63,7 +63,7 @@ ClientReply::Kind ask(ClusterLab& lab, size_t node, Operation operation, int key
 
 }  // namespace
 
-TEST_CASE("many nodes: they agree, serve, and idle at the cost of few") {
+TEST_CASE("many nodes: they converge and serve, and only heartbeats add to the idle traffic") {
   ClusterLab lab;
   const NodeOptions defaults;
   lab.options.ring_size = defaults.ring_size;
@@ -74,7 +74,7 @@ TEST_CASE("many nodes: they agree, serve, and idle at the cost of few") {
   const uint64_t few = idle_bytes_a_second(lab);
   grow(lab, many());
   const uint64_t idle = idle_bytes_a_second(lab);
-  MESSAGE("idle, bytes a second a node: ", few, " of ", kFew, ", ", idle, " of ", lab.nodes());
+  MESSAGE("idle bytes per second per node: ", few, " at cluster size ", kFew, ", ", idle, " at cluster size ", lab.nodes());
   CHECK(few > 0);
   CHECK(idle < few + kSignOfLifeBytes * (lab.nodes() - kFew));
   for (size_t node = 0; node < lab.nodes(); ++node) {

@@ -1,5 +1,5 @@
-// What a whole node makes of messages between nodes that nobody sane sent: it refuses them, tells
-// so, makes no vnode for strangers, and goes on.
+// How a complete node handles invalid peer messages: it rejects and reports them, creates no vnode
+// for non-members, and keeps serving.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -39,7 +39,7 @@ uint32_t vnodes(ClusterLab& lab, size_t node) {
   return count;
 }
 
-// A node that holds its one cluster alone: vnodes come with the first request for them.
+// A single-node cluster, in which a vnode is created by the first request for it.
 struct Alone {
   Alone() {
     lab.add();
@@ -58,7 +58,7 @@ struct Alone {
     return message;
   }
 
-  // Requests of each kind for a vnode.
+  // One vnode request of each kind.
   std::vector<pb::PeerMessage> requests(NodeNumber node) {
     std::vector<pb::PeerMessage> all(4, from(node));
     const auto fill = [](auto* request) {
@@ -104,13 +104,13 @@ struct Three {
 
 }  // namespace
 
-TEST_CASE("shard: who is not admitted makes nothing here") {
+TEST_CASE("shard: requests from a non-member create no vnode") {
   Alone alone;
   REQUIRE(vnodes(alone.lab, 0) == 0);
   for (const NodeNumber stranger : {NodeNumber{0}, NodeNumber{2}, NodeNumber{77}}) {
     for (const pb::PeerMessage& message : alone.requests(stranger)) alone.lab.feed(0, message);
   }
-  // Nor does whoever claims to be this very node.
+  // Neither do requests that claim to come from this node itself.
   for (const pb::PeerMessage& message : alone.requests(1)) alone.lab.feed(0, message);
   alone.lab.run_for(1000);
   CHECK(vnodes(alone.lab, 0) == 0);
@@ -121,8 +121,8 @@ TEST_CASE("shard: who is not admitted makes nothing here") {
   CHECK(vnodes(alone.lab, 0) == 1);
 }
 
-// A node of another cluster has come to the address of a member, and bears its number.
-TEST_CASE("shard: what another cluster sends changes nothing and is not answered") {
+// A node of another cluster has taken over a member's address and has the same node number.
+TEST_CASE("shard: a message from another cluster has no effect and gets no response") {
   Three three;
   ClusterLab& lab = three.lab;
   const uint16_t partition = cluster::partition_of(cluster::ring_hash(kDefaultLww, "k"), 8);
@@ -149,14 +149,14 @@ TEST_CASE("shard: what another cluster sends changes nothing and is not answered
   CHECK_FALSE(lab.sent.empty());
 }
 
-TEST_CASE("shard: a request for a placement that is not served here makes no vnode") {
+TEST_CASE("shard: a request for a placement that is not served here creates no vnode") {
   Three three;
   ClusterLab& lab = three.lab;
   const uint32_t before = vnodes(lab, 0);
   REQUIRE(before == 8);
   lab.sent.clear();
   pb::PeerMessage mutate = three.from(1);
-  mutate.set_replication_n(5);  // of no bucket
+  mutate.set_replication_n(5);  // no bucket has this replication factor
   mutate.mutable_mutate()->mutable_origin()->set_op(9);
   mutate.mutable_mutate()->set_bucket_id(1);
   mutate.mutable_mutate()->set_key("k");
@@ -177,7 +177,7 @@ TEST_CASE("shard: a request for a placement that is not served here makes no vno
   push.mutable_push_request()->add_subkeys("");
   for (const pb::PeerMessage& message : {mutate, read, list, push}) REQUIRE(lab.feed(0, message));
   CHECK(vnodes(lab, 0) == before);
-  // Each is told to look elsewhere.
+  // Each request gets an error response.
   int told = 0;
   for (const ClusterLab::Sent& sent : lab.sent) {
     pb::PeerMessage answer;
@@ -191,7 +191,7 @@ TEST_CASE("shard: a request for a placement that is not served here makes no vno
   CHECK(told == 4);
 }
 
-TEST_CASE("shard: a message that breaks a constraint is counted by its field, and refused") {
+TEST_CASE("shard: a message that violates a constraint is rejected and counted by field") {
   Three three;
   ClusterLab& lab = three.lab;
   pb::PeerMessage digest = three.from(1);
@@ -205,8 +205,8 @@ TEST_CASE("shard: a message that breaks a constraint is counted by its field, an
   CHECK(lab.refused(1) == 0);
 }
 
-// The difference of two clocks must have room in 64 bits.
-TEST_CASE("shard: a clock that no calendar knows is refused, whoever tells it") {
+// The difference between two clocks must fit in 64 bits.
+TEST_CASE("shard: a heartbeat with an out-of-range wall clock is rejected") {
   Three three;
   ClusterLab& lab = three.lab;
   pb::PeerMessage message = three.from(1);
@@ -215,7 +215,7 @@ TEST_CASE("shard: a clock that no calendar knows is refused, whoever tells it") 
   CHECK(lab.last_refusal(0) == "Heartbeat.wall_ms: must be at most 140737488355327");
 }
 
-TEST_CASE("shard: an answer for a shard that this node does not have is nobody's") {
+TEST_CASE("shard: a response addressed to a nonexistent shard is dropped") {
   Three three;
   ClusterLab& lab = three.lab;
   pb::PeerMessage read = three.from(1);

@@ -1,5 +1,5 @@
-// When all nodes catch up at once (hazard H32): what is sent grows with what is missing, not with
-// what is there, and few snapshots run at a time.
+// All nodes catch up at once (hazard H32). Traffic must grow with the missing data, not with the
+// total data, and few snapshots may run concurrently.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -31,7 +31,7 @@ struct Storm {
     REQUIRE(lab.shard(0).configuration()->members.size() == 3);
   }
 
-  // Each node takes a third.
+  // Each node coordinates a third of the writes.
   void write() {
     for (int key = 0; key < kKeys; ++key) {
       ClientRequest request;
@@ -44,7 +44,7 @@ struct Storm {
     }
   }
 
-  // Of messages that carried entries, since `sent` was cleared.
+  // The size of all messages that carried entries since `sent` was cleared.
   uint64_t data_bytes() const {
     uint64_t bytes = 0;
     for (const ClusterLab::Sent& sent : lab.sent) {
@@ -60,7 +60,7 @@ struct Storm {
 
 }  // namespace
 
-TEST_CASE("storm: nodes that all start again at once send each other no data") {
+TEST_CASE("storm: nodes that all restart at once exchange no data") {
   Storm storm;
   storm.write();
   storm.lab.run_for(5'000);
@@ -72,7 +72,7 @@ TEST_CASE("storm: nodes that all start again at once send each other no data") {
   CHECK(storm.data_bytes() == 0);
 }
 
-TEST_CASE("storm: owners that all lack something are sent that, and about once") {
+TEST_CASE("storm: owners that all miss writes receive each about once") {
   Storm quiet;
   quiet.lab.sent.clear();
   quiet.write();
@@ -93,7 +93,7 @@ TEST_CASE("storm: owners that all lack something are sent that, and about once")
 TEST_CASE("storm: a shard receives eight snapshots at a time") {
   Storm storm;
   storm.write();
-  storm.lab.run_for(20'000);  // the dot logs forget: gossip could not bring this any more
+  storm.lab.run_for(20'000);  // the dot logs are truncated, so gossip cannot send this data
   storm.lab.options.handoff_bytes_per_s = 20'000;
   storm.lab.add();
   uint64_t most = 0;

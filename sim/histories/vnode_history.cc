@@ -1,4 +1,4 @@
-// The steps of a random history: time, network, disks, restarts, the configuration.
+// The steps of a random history: time, network, disks, restarts and configuration changes.
 #include "sim/histories/vnode_history.h"
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace vordb::sim {
 namespace {
 
 constexpr uint32_t kQuietSteps = 100;
-constexpr size_t kPacketsMax = 80;  // the network loses what is above
+constexpr size_t kPacketsMax = 80;  // the network drops any excess
 constexpr size_t kKeptMax = 40;
 constexpr size_t kDiskCopiesMax = 3;
 constexpr size_t kBucketsMax = 4;
@@ -38,7 +38,7 @@ VnodeHistory::VnodeHistory(const HistoryProfile& profile, uint64_t seed)
     : profile_(profile),
       choose_(seed),
       knobs_(std::make_shared<const Knobs>(some_knobs(choose_))),
-      // Without a cache every task reads the disk, which may be slow or fail.
+      // Without a cache, every task reads from the disk, which may be slow or fail.
       lab_(kOwners, choose_.below(2) == 0 ? 0 : VnodeLab::kCacheBytes, *knobs_) {
   mutations_ = std::make_unique<PeerMutations>(choose_.bits());
   lab_.quiesce(2);
@@ -76,7 +76,8 @@ void VnodeHistory::step(bool mutates) {
   const bool checks =
       what == HistoryAct::kSettle || what == HistoryAct::kFlush || what == HistoryAct::kPurge;
   if (!checks || profile_.loses_disks()) return;
-  // A delta or gossip of a renewed set brings what was removed before the renewal.
+  // A delta or gossip message that renews a set must also carry the removals that preceded the
+  // renewal.
   const auto live = lab_.live_elements(at, "u", VnodeLab::kTtlSet);
   wrong_ = record_.expired_shown({live.begin(), live.end()});
 }
@@ -159,7 +160,7 @@ void VnodeHistory::act(HistoryAct what, NodeNumber at) {
       const size_t index = choose_.below(copies_.size());
       if (!others_whole(copies_[index].node)) break;
       ++figures_.disks;
-      // Nothing of earlier lives is on its way: an old disk has forgotten who was retired since.
+      // Drop all messages of earlier generations: an old disk has no record of later retirements.
       lab_.lose_all();
       lab_.restore(copies_[index].node, copies_[index].records);
       copies_.erase(copies_.begin() + std::ptrdiff_t(index));
@@ -204,8 +205,8 @@ void VnodeHistory::network() {
   }
 }
 
-// As one of another version may leave out what it does not know: what came with it must not count
-// as all.
+// Simulates a peer of another version that omits an entry it does not understand. The receiver must
+// not treat the remaining entries as complete.
 void VnodeHistory::lose_an_entry() {
   if (lab_.packets.empty()) return;
   VnodeLab::Packet& packet = lab_.packets[choose_.below(lab_.packets.size())];
@@ -214,7 +215,7 @@ void VnodeHistory::lose_an_entry() {
                          : message.has_gossip() ? message.mutable_gossip()
                                                 : nullptr;
   if (!updates || updates->keys().empty()) return;
-  // step() demands that what a renewal of this key removed comes with the renewal.
+  // step() requires that a renewal of this key arrives together with its removals.
   if (updates->keys(0).key() == "u") return;
   auto* entries = updates->mutable_keys(0)->mutable_entries();
   if (entries->empty()) return;
@@ -230,9 +231,9 @@ void VnodeHistory::restart(NodeNumber node) {
   purged_.erase(node);
 }
 
-// It holds what an owner must hold and knows who is retired, and others may take it from there:
-// from it alone they can recover. An owner that is lost before that was the third in turn, which
-// only an operator can mend (D16).
+// Returns whether the owner is fenced, synced and complete, so that the others can recover from it
+// alone. Losing a disk while no owner is healthy amounts to losing all three in turn, which only an
+// operator can repair (D16).
 bool VnodeHistory::whole(NodeNumber node) {
   const vnode::ReplicaStatus& status = lab_.vnode(node).state().status;
   return status.fenced && status.synced && status.complete;
@@ -248,13 +249,13 @@ bool VnodeHistory::others_whole(NodeNumber node) {
 void VnodeHistory::wipe(NodeNumber node) {
   ++figures_.disks;
   const NodeNumber other = any_node();
-  // What becomes of that one meanwhile, if anything.
+  // Choose a concurrent fault for the other owner, if any.
   const uint64_t fate = other == node ? 0 : choose_.below(8);
   const bool reads_wait = fate == 1 || fate == 2;
   const bool writes_wait = fate == 3 || fate == 4;
   const bool gives_alone = fate == 5;
   if (reads_wait) lab_.disk(other).reads_wait = true;
-  // Of its last words only the very last may have been heard.
+  // Peers may receive only the last few messages that the node sent.
   if (choose_.below(2) == 0) {
     lab_.lose_from(node, choose_.below(3));
     for (size_t left = kDeliveriesMax; left > 0; --left) network();
@@ -269,11 +270,13 @@ void VnodeHistory::wipe(NodeNumber node) {
     lab_.lose_from(node, 0);
   }
   lab_.wipe(node, !profile_.has(HistoryAct::kLearn) || choose_.below(2) == 0);
-  // What it said waits at one owner until all have done with it.
+  // One owner's reads stall, so it processes the lost generation's messages only after the others
+  // have finished with that generation.
   if (reads_wait) meet({.apart = other, .hears = Hears::kAll, .reads_wait = true});
   if (gives_alone) fill_from_one(node, other);
   if (!writes_wait) return;
-  // One owner forgets that the disk was lost, and only then hears what the lost life said last.
+  // One owner restarts before it has persisted the disk loss, and only then receives the last
+  // messages of the lost generation.
   meet({.apart = other, .hears = Hears::kAll, .writes_wait = true});
   lab_.restart(other);
   lab_.packets.insert(lab_.packets.begin(), unheard.begin(), unheard.end());
@@ -296,7 +299,8 @@ void VnodeHistory::deliver_kept(bool hostile) {
   const size_t index = choose_.below(kept_.size());
   VnodeLab::Packet packet = kept_[index];
   if (hostile) {
-    // A lie of an owner that is believed may do any harm; one of a retired id must do none.
+    // A forged message from a trusted owner can do arbitrary harm, but one from a retired replica
+    // ID must have no effect.
     pb::PeerMessage message = parsed(packet);
     const pb::ReplicaId from = message.from_replica();
     if (!lab_.knows_retired(packet.to, from_pb(from))) return;

@@ -1,7 +1,7 @@
-// One random history of three owners of a partition: mutations and faults drawn from a seed with
-// the weights of a profile, then quiet. In the end all owners are equal byte for byte, nothing is
-// left over that could be forgotten, what was acknowledged is there unless a disk was lost, and
-// nothing is that was never written.
+// A randomized test of three replicas (owners) of one partition. A history is a seeded sequence of
+// mutations and faults, weighted by a profile, followed by a fault-free period. At the end, all
+// owners must be byte-identical, all garbage must be collected, acknowledged writes must be present
+// unless a disk was lost, and no value may appear that was never written.
 #pragma once
 
 #include <cstdint>
@@ -22,46 +22,46 @@ namespace vordb::sim {
 enum class HistoryAct : uint8_t {
   kMutate,
   kSettle,
-  kFlush,         // one batch more is on its way; some become durable
-  kNetwork,       // a message arrives, arrives and stays, or is lost
-  kPart,          // a message loses an entry on its way
-  kPass,          // a moment passes, and somebody ticks
-  kPassTtl,       // so much time that what has a deadline expires
-  kStepClock,     // of one owner, by seconds
-  kStepClockFar,  // by an hour
-  kRestart,       // any number of batches are lost
+  kFlush,  // submits a batch; may make one durable
+  kNetwork,  // delivers, duplicates or drops a message
+  kPart,  // removes one entry from an in-flight message
+  kPass,  // advances time briefly and ticks one owner
+  kPassTtl,  // advances time past the TTL
+  kStepClock,  // steps one owner's clock by seconds
+  kStepClockFar,  // steps it by up to an hour
+  kRestart,  // may lose pending batches
   kRepair,
-  kMeet,         // all tell each other everything, and forget what they may
-  kMeetWithout,  // the same, but one hears less, or its disk is slow
+  kMeet,  // all owners synchronize and collect garbage
+  kMeetWithout,  // likewise, but one misses messages or has a slow disk
   kSweep,
-  kPurge,       // an owner sweeps when all that it did is durable
-  kPurgeAlone,  // the same again and again, while the others do not
+  kPurge,  // one owner sweeps once all its writes are durable
+  kPurgeAlone,  // likewise, repeatedly, while the others do not
   kSlowReads,
   kFailReads,
-  kWipe,     // while both others are whole
-  kWipeTwo,  // while the third is whole
+  kWipe,  // only if both other owners are healthy
+  kWipeTwo,  // only if the third owner is healthy
   kCopyDisk,
   kRestoreDisk,
   kCreateBucket,
   kDropBucket,
-  kLearn,    // an owner hears of the newest configuration
-  kKeep,     // a message is kept for long
-  kDeliver,  // what was kept arrives
-  kHostile,  // what was kept arrives, if its sender is retired there, and says anything at all
+  kLearn,  // an owner receives the newest configuration
+  kKeep,  // saves a message for late delivery
+  kDeliver,  // delivers a saved message
+  kHostile,  // delivers a saved message, fuzzed, if the receiver has retired its sender
 };
 
 enum class HistorySubject : uint8_t {
   kRegister,        // never deleted
-  kErasedRegister,  //
-  kSet,             // elements that are added once and removed
-  kBusySet,         // few elements, added and removed again and again, and deletions of the set
+  kErasedRegister,  // written and deleted
+  kSet,  // each element is added once and may be removed
+  kBusySet,  // a few elements are added and removed repeatedly; the set may be deleted
   kCounter,         // never reset
   kResetCounter,
   kTtlRegister,
   kTtlSet,
-  kRenewedSet,  // of a bucket with a deadline; elements that are added once
+  kRenewedSet,  // in a bucket with a TTL; each element is added once
   kTtlCounter,
-  kOwnBucket,  // sets in buckets that come and go
+  kOwnBucket,  // sets in buckets that are created and dropped
 };
 
 struct HistoryProfile {
@@ -88,7 +88,7 @@ struct HistoryProfile {
 
 const std::vector<HistoryProfile>& history_profiles();
 
-// What a history had in it, so that a profile that does nothing shows.
+// Coverage counters of a history, which reveal a profile that exercises nothing.
 struct HistoryFigures {
   uint64_t additions = 0;
   uint64_t lost_packets = 0;
@@ -96,8 +96,8 @@ struct HistoryFigures {
   uint64_t disks = 0;  // wiped or restored
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
-  uint64_t late = 0;      // messages that were kept and came
-  uint64_t hostile = 0;   // and those that were changed
+  uint64_t late = 0;  // saved messages that were delivered
+  uint64_t hostile = 0;  // of those, the fuzzed ones
   uint64_t renewals = 0;  // of expired sets
 };
 
@@ -106,22 +106,23 @@ class VnodeHistory {
   VnodeHistory(const HistoryProfile& profile, uint64_t seed);
   ~VnodeHistory();
 
-  // So many steps, then some in which nobody mutates: what was not told yet becomes known amid the
-  // same faults. Returns what is wrong; empty: nothing.
+  // Runs `steps` steps, then further steps with the same faults but no mutations, so that pending
+  // updates propagate under faults. Finally heals the cluster and checks it. Returns the first
+  // violation, or an empty string.
   std::string run(uint32_t steps);
 
   const HistoryFigures& figures() const { return figures_; }
 
  private:
   static constexpr NodeNumber kOwners = 3;
-  static constexpr size_t kDeliveriesMax = 500;  // in a round of all with all
+  static constexpr size_t kDeliveriesMax = 500;  // per all-to-all round
   static constexpr int64_t kHourMs = 3'600'000;
 
   enum class Hears : uint8_t { kNothing, kAnnouncements, kAll };
   struct Meeting {
     NodeNumber apart;
     Hears hears;
-    bool writes_wait = false;  // those of its disk
+    bool writes_wait = false;  // its disk writes stall
     bool reads_wait = false;
   };
 
@@ -140,14 +141,14 @@ class VnodeHistory {
   void create_bucket();
   void drop_bucket();
 
-  // vnode_history_apart.cc
+  // Lagging owners.
   void meet_without(NodeNumber apart);
   void meet(const Meeting& meeting);
   void fill_from_one(NodeNumber node, NodeNumber giver);
   void announce();
   void purge_alone(NodeNumber at);
 
-  // vnode_history_mutate.cc
+  // Client operations.
   void mutate(NodeNumber at);
   void put(NodeNumber at, const std::string& key, BucketId bucket);
   std::set<std::string> known_puts(NodeNumber at);
@@ -159,7 +160,7 @@ class VnodeHistory {
   void purge(NodeNumber at);
   void look(NodeNumber at, const std::string& key, BucketId bucket);
 
-  // vnode_history_end.cc
+  // Healing and final checks.
   std::string heal();
   std::string come_to_rest();
   void go_on();
@@ -180,7 +181,7 @@ class VnodeHistory {
     MemoryDisk::Records records;
   };
   std::vector<Copy> copies_;
-  // What some client was shown, to remove by it later.
+  // The causal context of an earlier read, for use in a later removal.
   struct Look {
     std::string key;
     BucketId bucket;
@@ -188,18 +189,19 @@ class VnodeHistory {
     uint64_t time;
   };
   std::vector<Look> looks_;
-  // The value of "q" that the client who added an element had been shown.
+  // Per element: the value of "q" that the client had observed when it added the element.
   std::map<std::string, std::string> put_before_;
-  // Elements of the renewed set that the present life of a node has purged.
+  // Per node: the elements of the renewed set that its current generation has purged.
   std::map<NodeNumber, std::set<std::string>> purged_;
-  std::vector<BucketId> buckets_;  // that were created and not dropped
+  std::vector<BucketId> buckets_;  // created and not dropped
   std::vector<BucketId> dropped_;
   uint64_t serial_ = 0;
-  uint32_t bits_ = 0;  // of the counter that is reset, used up by its counts
+  uint32_t bits_ = 0;  // bits used so far; each increment of the reset counter has its own
   std::string wrong_;
 };
 
-// Runs one; of a failure it tells the fewest steps that show it too.
+// Runs one history. Returns an empty string on success; otherwise describes the violation in the
+// shortest failing prefix.
 std::string run_history(const HistoryProfile& profile, uint64_t seed, HistoryFigures* figures);
 
 inline constexpr uint32_t kHistorySteps = 250;

@@ -1,11 +1,12 @@
-// One owner of a random history is apart while the others go on: it hears less, or its disk is
-// slow, or it purges before they do.
+// Steps in which one owner is out of step with the others: it misses messages, has a slow disk, or
+// purges before they do.
 #include "proto/peer.pb.h"
 #include "sim/histories/vnode_history.h"
 
 namespace vordb::sim {
 
-// What a rule forgets too early, or counts on too early, shows once the one that was apart goes on.
+// Exposes rules that discard state or rely on it too early: the error shows when the laggard
+// resumes.
 void VnodeHistory::meet_without(NodeNumber apart) {
   const Meeting meeting{.apart = apart,
                         .hears = Hears(choose_.below(3)),
@@ -13,7 +14,7 @@ void VnodeHistory::meet_without(NodeNumber apart) {
                         .reads_wait = choose_.below(4) == 0};
   if (choose_.below(2) == 0) lab_.lose_all();
   if (choose_.below(4) == 0) {
-    // What it did last, only its next life can tell.
+    // Only the node's next generation can propagate its last mutation.
     const NodeNumber other = any_node();
     if (choose_.below(2) == 0) {
       mutate(other);
@@ -64,8 +65,8 @@ void VnodeHistory::meet(const Meeting& meeting) {
   }
 }
 
-// A new disk is filled by one owner alone, whose snapshot shows a removal by nothing; another owner
-// that has not heard of it repairs the key then.
+// A wiped node is rebuilt from a single owner, whose snapshot represents removals only by absence.
+// The third owner, which has missed the removals, then repairs the key on the rebuilt node.
 void VnodeHistory::fill_from_one(NodeNumber node, NodeNumber giver) {
   const NodeNumber other = NodeNumber(6 - node - giver);
   const std::string key = choose_.below(2) == 0 ? "s" : "w";
@@ -82,7 +83,7 @@ void VnodeHistory::fill_from_one(NodeNumber node, NodeNumber giver) {
   if (!lab_.packets.empty()) lab_.deliver(0);
 }
 
-// Nothing gets through but what time it is, and who has what.
+// Exchanges only announcements (times and clocks) and drops all data.
 void VnodeHistory::announce() {
   lab_.advance(1000);
   for (NodeNumber node = 1; node <= kOwners; ++node) lab_.tick(node);
@@ -96,8 +97,8 @@ void VnodeHistory::announce() {
   }
 }
 
-// One owner takes away all of an expired set, before it has heard of every addition and before the
-// others have heard of any removal; it may be lost then.
+// One owner purges a whole expired set before it has received every addition and before the others
+// have received any removal. Its disk may then be lost.
 void VnodeHistory::purge_alone(NodeNumber at) {
   const NodeNumber first = NodeNumber(1 + at % kOwners);
   const NodeNumber second = NodeNumber(1 + first % kOwners);

@@ -1,5 +1,5 @@
-// How a random history ends: every fault is over, time passes, all owners meet. Then nothing may
-// differ, be left over, be lost or have come back.
+// The end of a random history: all faults stop, time advances and the owners synchronize.
+// Afterwards there must be no divergence, uncollected garbage, lost write or resurrected data.
 #include <set>
 
 #include "sim/histories/vnode_history.h"
@@ -8,12 +8,13 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr int kRounds = 100;  // with some knobs a page of a walk is one record
+constexpr int kRounds = 100;  // with some knobs, a scan advances by one record per page
 
 }  // namespace
 
 std::string VnodeHistory::heal() {
-  // Once all is delivered, only its owner itself takes up again what a failed read ended.
+  // Once all messages are delivered, only the owner itself can retry work that a failed read
+  // aborted.
   if (choose_.below(4) == 0) lab_.quiesce(1);
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     lab_.disk(node).reads_wait = false;
@@ -32,7 +33,7 @@ std::string VnodeHistory::heal() {
     const std::string wrong = come_to_rest();
     if (!wrong.empty()) return wrong;
   }
-  // And so it stays.
+  // The converged state must be stable.
   lab_.quiesce(1);
   lab_.sweep_all();
   return ended_well();
@@ -50,7 +51,7 @@ std::string VnodeHistory::come_to_rest() {
   return wrong;
 }
 
-// Owners that are equal must also take the same from then on.
+// Converged owners must also handle later mutations identically.
 void VnodeHistory::go_on() {
   for (uint64_t left = 2 + choose_.below(4); left > 0; --left) {
     const NodeNumber at = any_node();
@@ -67,8 +68,8 @@ void VnodeHistory::go_on() {
   }
 }
 
-// Also what was said before it all came to rest. What that is answered with is lost: the rounds
-// that follow bring it all again.
+// Delivers the saved messages, including those sent before convergence. The responses are dropped;
+// later rounds retransmit their contents.
 void VnodeHistory::deliver_all_kept() {
   for (const VnodeLab::Packet& packet : kept_) lab_.packets.push_back(packet);
   for (size_t left = lab_.packets.size(); left > 0; --left) {
@@ -112,14 +113,14 @@ std::string VnodeHistory::ended_well() {
   return record_.wrong_bits({kDefaultCounter, "d"}, lab_.total(1, "d"), acknowledged);
 }
 
-// What is not forgotten though it could be.
+// Describes state that should have been garbage-collected, or returns an empty string.
 std::string VnodeHistory::left_behind() {
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     const std::string who = "node " + std::to_string(node) + ": ";
     if (!lab_.vnode(node).fenced()) return who + "not fenced";
     if (!lab_.vnode(node).synced()) return who + "not synced";
     if (lab_.vnode(node).unstripped_entries() != 0) return who + "unstripped contexts";
-    if (lab_.logged_dots(node) != 0) return who + "a dot log that is not empty";
+    if (lab_.logged_dots(node) != 0) return who + "dot log is not empty";
     for (const BucketId bucket :
          {VnodeLab::kTtlRegister, VnodeLab::kTtlSet, VnodeLab::kTtlCounter}) {
       if (lab_.entries_of(node, bucket) != 0)
@@ -130,7 +131,7 @@ std::string VnodeHistory::left_behind() {
     }
     size_t values = 0;
     for (const char* key : {"q", "r"}) values += lab_.value(node, key).has_value();
-    if (lab_.entries_of(node, kDefaultLww) != values) return who + "tombstones";
+    if (lab_.entries_of(node, kDefaultLww) != values) return who + "tombstones remain";
     size_t elements = 0;
     for (const char* key : {"s", "w"}) elements += lab_.members(node, key).size();
     if (lab_.entries_of(node, kDefaultSet) != elements) return who + "entries without an element";

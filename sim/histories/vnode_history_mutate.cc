@@ -1,4 +1,4 @@
-// What the clients of a random history do, and what is written down of it.
+// The client operations of a random history, and their recording for the final checks.
 #include <algorithm>
 
 #include "sim/histories/vnode_history.h"
@@ -8,7 +8,7 @@ namespace vordb::sim {
 namespace {
 
 constexpr size_t kLooksMax = 6;
-constexpr uint32_t kBitsMax = 62;  // a total has a sign
+constexpr uint32_t kBitsMax = 62;  // the counter total is signed
 
 }  // namespace
 
@@ -75,7 +75,7 @@ void VnodeHistory::mutate(NodeNumber at) {
       }
       break;
     case HistorySubject::kOwnBucket: {
-      // Also to one that was dropped: not everybody has heard of it.
+      // Also write to dropped buckets, since an owner may have a stale configuration.
       const auto& from = dropped_.empty() || choose_.below(3) > 0 ? buckets_ : dropped_;
       if (from.empty()) break;
       const BucketId bucket = from[choose_.below(from.size())];
@@ -99,8 +99,8 @@ void VnodeHistory::put(NodeNumber at, const std::string& key, BucketId bucket) {
   for (const std::string& earlier : known) record_.overwrites({bucket, key}, op, earlier);
 }
 
-// What a client knows to have been put before, though it may not be here yet: it is shown elements
-// that were added later.
+// Returns the puts that causally precede this client's next one, even if this owner has not
+// received them: the client observes elements that were added after those puts.
 std::set<std::string> VnodeHistory::known_puts(NodeNumber at) {
   std::set<std::string> known;
   for (const std::string& element : lab_.members(at, "s", kDefaultSet)) {
@@ -146,7 +146,7 @@ void VnodeHistory::look(NodeNumber at, const std::string& key, BucketId bucket) 
   looks_.push_back({key, bucket, std::move(seen), record_.now()});
 }
 
-// Now and then by what a client was shown a while ago, at this owner or another.
+// Sometimes uses the causal context of an earlier read, at this or another owner.
 void VnodeHistory::remove_shown(NodeNumber at, const std::string& key, BucketId bucket) {
   const std::vector<std::string> shown = lab_.members(at, key, bucket);
   if (choose_.below(3) == 0) look(at, key, bucket);
@@ -178,8 +178,8 @@ void VnodeHistory::erase_collection(NodeNumber at, const std::string& key, Bucke
   for (const std::string& member : shown) record_.takes_away({bucket, key}, op, member);
 }
 
-// A set whose elements are added once: what it held when it had expired is gone for good wherever
-// the addition that renewed it is there.
+// Adds to a set whose elements are each added once. On any owner that has the renewing addition,
+// the elements that the set held when it expired must be gone permanently.
 void VnodeHistory::renew(NodeNumber at) {
   lab_.disk(at).fail_reads = 0;
   lab_.settle(at);
@@ -198,7 +198,7 @@ void VnodeHistory::renew(NodeNumber at) {
   record_.renewed(element, {purged.begin(), purged.end()});
 }
 
-// Whatever was live and is not any more, this owner has purged itself.
+// Elements that were live before the sweep and are not afterwards were purged by this owner.
 void VnodeHistory::purge(NodeNumber at) {
   lab_.settle(at);
   const BucketId bucket = VnodeLab::kTtlSet;

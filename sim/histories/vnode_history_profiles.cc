@@ -1,4 +1,4 @@
-// What the random histories are about.
+// The profiles of random histories: the weights of their actions and target keys.
 #include "sim/histories/vnode_history.h"
 
 namespace vordb::sim {
@@ -10,7 +10,7 @@ using Subject = HistorySubject;
 using Acts = HistoryProfile::Weights<HistoryAct>;
 using Subjects = HistoryProfile::Weights<HistorySubject>;
 
-// Common to all, out of 1000; a profile adds its own.
+// The weights common to all profiles, which total about 1000, plus `more`.
 Acts acts(Acts more) {
   Acts all{{Act::kMutate, 400}, {Act::kSettle, 150}, {Act::kFlush, 50},     {Act::kNetwork, 200},
            {Act::kPass, 100},   {Act::kPassTtl, 5},  {Act::kStepClock, 17}, {Act::kRestart, 17},

@@ -1,5 +1,5 @@
-// Random histories of three owners, with the profiles of sim/histories/vnode_history_profiles.cc:
-// some seeds that stay, others for every commit, and as many as VORDB_HISTORIES asks for.
+// Runs random histories of three owners for each profile (vnode_history_profiles.cc), with fixed
+// seeds, with seeds that change with each commit, and with VORDB_HISTORIES further seeds.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -75,19 +75,19 @@ TEST_CASE("histories of three owners: wiped disks") {
   CHECK(figures.snapshots > kKnownSeeds / 2);
 }
 
-TEST_CASE("histories of three owners: older copies of a disk") {
+TEST_CASE("histories of three owners: disks restored from stale clones") {
   CHECK(run_profile("restores").disks > kKnownSeeds / 2);
 }
 
-TEST_CASE("histories of three owners: clocks that are far apart") { run_profile("skews"); }
+TEST_CASE("histories of three owners: large clock skew") { run_profile("skews"); }
 
-TEST_CASE("histories of three owners: one that is apart") { run_profile("apart"); }
+TEST_CASE("histories of three owners: a lagging owner") { run_profile("apart"); }
 
-TEST_CASE("histories of three owners: buckets that come and go") {
+TEST_CASE("histories of three owners: buckets are created and dropped") {
   CHECK(run_profile("drops").dropped_buckets > kKnownSeeds);
 }
 
-TEST_CASE("histories of three owners: buckets that come and go, wiped disks") {
+TEST_CASE("histories of three owners: buckets are created and dropped, with wiped disks") {
   const HistoryFigures figures = run_profile("drops_wipes");
   CHECK(figures.dropped_buckets > kKnownSeeds);
   CHECK(figures.disks > kKnownSeeds / 2);
@@ -104,14 +104,15 @@ TEST_CASE("histories of three owners: purges and renewals") {
   CHECK(run_profile("purges").renewals > kKnownSeeds);
 }
 
-// VORDB_HISTORIES of them in all, of every profile or of VORDB_HISTORY_PROFILE alone, from seed
-// VORDB_HISTORY_SEED or from where the commit says. Of one profile it tells the first that fails.
-TEST_CASE("histories of three owners: as many as the environment asks for") {
+// Runs VORDB_HISTORIES histories in total, spread over all profiles or only of
+// VORDB_HISTORY_PROFILE. The first seed is VORDB_HISTORY_SEED, or else derived from the commit.
+// With a single profile, the run stops at the first failure.
+TEST_CASE("histories of three owners: long run configured by the environment") {
   const uint64_t asked = vordb::sim::number_from_environment("VORDB_HISTORIES", 0, 1);
   if (asked == 0) return;
   const char* only = std::getenv("VORDB_HISTORY_PROFILE");
   const uint64_t profiles = only == nullptr ? history_profiles().size() : 1;
-  // Past those that `make test` runs.
+  // By default, start after the seeds that `make test` uses.
   uint64_t first = vordb::sim::number_from_environment("VORDB_HISTORY_SEED", 0);
   if (first == 0) first = vordb::sim::first_fresh_seed() + kFreshSeeds;
   bool found = false;
