@@ -1,6 +1,6 @@
-// The exports that are text, of the story made by hand: sim/export/samples/ holds what they must
-// be, letter for letter, and can be opened in the viewers. What differs on purpose is written there
-// by VORDB_REWRITE_SAMPLES=1 and then read by somebody.
+// Golden tests of the text exporters on a handwritten timeline. The expected output is in
+// sim/export/samples/ and can be opened in the viewers. After an intended change, regenerate it
+// with VORDB_REWRITE_SAMPLES=1 and review the diff.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -25,23 +25,23 @@ void check_sample(const std::string& name, const std::string& text) {
   CHECK(text == sample);
 }
 
-TEST_CASE("export: the sample story for perfetto") {
+TEST_CASE("export: the sample timeline in Perfetto format") {
   const std::string text = perfetto_of(sample_story());
   CHECK_FALSE(nlohmann::json::parse(text, nullptr, false).is_discarded());
   check_sample("sample.json", text);
 }
 
-TEST_CASE("export: the sample story for shiviz") {
+TEST_CASE("export: the sample timeline in ShiViz format") {
   check_sample("sample.log", shiviz_of(sample_story()));
 }
 
-TEST_CASE("export: the sample story for mermaid") {
+TEST_CASE("export: the sample timeline in Mermaid format") {
   const absl::StatusOr<std::string> text = mermaid_of(sample_story());
   REQUIRE(text.ok());
   check_sample("sample.mmd", *text);
 }
 
-TEST_CASE("export: bytes that are no text break no format") {
+TEST_CASE("export: non-text bytes do not break any format") {
   Story story = sample_story();
   story.events[5].brought = "a\xff\x01\n{b";
   story.events[5].arrived[0].name = "a\xff\x01\n;b";
@@ -50,7 +50,7 @@ TEST_CASE("export: bytes that are no text break no format") {
   CHECK(mermaid_of(story)->find("n0->>n1: [6] 0.001201 s a???#59;b\n") != std::string::npos);
 }
 
-TEST_CASE("export: a diagram that nobody could follow is refused, and the reason helps") {
+TEST_CASE("export: an oversized diagram is rejected with a remedy") {
   Story story = sample_story();
   const std::vector<StoryMessage> lost(kMermaidArrowsMax - 4, story.events[5].lost[0]);
   story.events[5].lost = lost;
@@ -63,7 +63,7 @@ TEST_CASE("export: a diagram that nobody could follow is refused, and the reason
   CHECK(status.message().find("--from-event and --until") != std::string::npos);
 }
 
-TEST_CASE("export: a client that says two things at once is heard with both") {
+TEST_CASE("export: two client notes in one event both appear") {
   Story story = sample_story();
   story.events[1].notes.push_back({Voice::client(0), "call 0 abandoned"});
   const std::string diagram = *mermaid_of(story);
@@ -72,14 +72,14 @@ TEST_CASE("export: a client that says two things at once is heard with both") {
   CHECK(diagram.find("Note over c0: [2] call 0 abandoned\n") != std::string::npos);
 }
 
-TEST_CASE("export: a part of a story has what lasts into it, and no half of a flow") {
+TEST_CASE("export: a partial timeline includes ongoing faults and no incomplete flows") {
   Story story = sample_story();
   story.events.erase(story.events.begin(), story.events.begin() + 5);
   CHECK(perfetto_of(story).find("\"id\":6") == std::string::npos);
   const std::string diagram = *mermaid_of(story);
   CHECK(diagram.find("since 0.001200 s, until 0.006200 s: partition") != std::string::npos);
   CHECK(diagram.find("n0->>n1: [6]") != std::string::npos);
-  // Who sent the answer is not known.
+  // The sender of the response is unknown.
   CHECK(diagram.find("Note over c0: [8] call 1") != std::string::npos);
   CHECK(diagram.find(">>c0") == std::string::npos);
 }

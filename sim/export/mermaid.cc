@@ -14,8 +14,8 @@ namespace {
 
 constexpr size_t kTextMax = 120;
 
-// Everything that Mermaid might read as its own (ends of statements, entities, tags, directives,
-// formulas) goes as an entity.
+// Truncates `text` and writes as an entity every character that Mermaid might interpret (statement
+// separators, entities, tags, directives and formulas).
 std::string escaped(std::string_view text) {
   std::string result;
   for (const char c : one_line(text.substr(0, kTextMax))) {
@@ -56,7 +56,7 @@ class Diagram {
   void name_participants() {
     for (uint32_t node = 0; node < story_.nodes; ++node)
       absl::StrAppend(&text_, "    participant ", Lane{Lane::Kind::kNode, node}.name(), "\n");
-    std::set<uint32_t> clients;  // that ask, are answered or say something
+    std::set<uint32_t> clients;  // those that appear in an arrow or a note
     for (const Arrow& arrow : arrows_) {
       if (arrow.kind != Arrow::Kind::kMessage)
         clients.insert((arrow.kind == Arrow::Kind::kCall ? arrow.from : arrow.to).index);
@@ -112,7 +112,7 @@ class Diagram {
                     escaped(absl::StrCat("[", event.number, "] ", what)), "\n");
   }
 
-  // Over all nodes.
+  // Adds a note that spans all nodes.
   void note_all(const std::string& what) {
     absl::StrAppend(&text_, "    Note over n0", story_.nodes > 1 ? ",n" : "",
                     story_.nodes > 1 ? absl::StrCat(story_.nodes - 1) : "", ": ", escaped(what),
@@ -121,12 +121,12 @@ class Diagram {
 
   const Story& story_;
   std::vector<Arrow> arrows_;
-  // What clients say that stands on an arrow, and during which event.
+  // The client notes that already label an arrow, with their event numbers.
   std::set<std::pair<uint64_t, std::string>> told_;
   std::string text_;
   std::string phase_;
-  size_t arrow_ = 0;      // the next
-  size_t violation_ = 0;  // the next
+  size_t arrow_ = 0;  // index of the next arrow
+  size_t violation_ = 0;  // index of the next violation
 };
 
 }  // namespace
@@ -135,10 +135,9 @@ absl::StatusOr<std::string> mermaid_of(const Story& story) {
   Diagram diagram(story);
   if (diagram.arrows() <= kMermaidArrowsMax) return diagram.text();
   return absl::InvalidArgumentError(absl::StrCat(
-      "has ", diagram.arrows(), " messages, calls and answers, and a sequence diagram shows ",
+      "has ", diagram.arrows(), " messages, requests and responses, but the diagram limit is ",
       kMermaidArrowsMax,
-      " at most: export a part with --from-event and --until, or make the run shorter with "
-      "`vordb-sim shrink`"));
+      ": export a range with --from-event and --until, or shorten the run with `vordb-sim shrink`"));
 }
 
 }  // namespace vordb::sim

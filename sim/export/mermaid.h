@@ -1,6 +1,6 @@
-// A story as a sequence diagram of Mermaid: messages, calls and answers as arrows where they end,
-// lost ones with a cross; faults, phases, violations and what clients say as notes. For short
-// stories: what has more arrows than a reader can follow is refused.
+// Exports a timeline as a Mermaid sequence diagram. Peer messages, client requests and responses
+// become arrows, in the order of their arrival or loss; a lost one ends in a cross. Faults, phases,
+// violations and client log lines become notes. Only short timelines are supported.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ struct Story;
 
 inline constexpr size_t kMermaidArrowsMax = 400;
 
-// InvalidArgument: too many arrows; the text says what to do.
+// Returns InvalidArgument if the diagram would have more than kMermaidArrowsMax arrows.
 absl::StatusOr<std::string> mermaid_of(const Story& story);
 
 }  // namespace vordb::sim

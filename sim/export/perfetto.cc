@@ -15,12 +15,12 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr uint64_t kNs = 1000;  // of a microsecond
+constexpr uint64_t kNs = 1000;  // nanoseconds per microsecond
 
-// Events take no time; a slice of none would not be seen.
+// Simulated events take no time, but a slice of length zero would be invisible.
 constexpr uint64_t kSliceNs = 20 * kNs;
 
-// Thread numbers are unique over all processes: viewers sort and select by them.
+// Thread IDs are unique across processes, because viewers sort and select by them.
 constexpr uint64_t kThreads = 100'000;
 constexpr uint64_t kRunProcess = 1;
 constexpr uint64_t kClientProcess = 2;
@@ -88,11 +88,12 @@ std::string microseconds(uint64_t ns) {
   return text;
 }
 
-// Slices of a thread must not overlap. Events of one thread at one moment, which may be hundreds,
-// are spread over its microsecond in their order; no slice is longer than until the next.
+// Slices of one thread must not overlap. Events with the same thread and timestamp, of which there
+// may be hundreds, are spread in order over that microsecond, and each slice ends no later than the
+// next one starts.
 std::vector<Slice> slices_of(const Story& story) {
-  std::map<std::pair<uint64_t, uint64_t>, uint64_t> crowds;  // by thread and moment
-  std::vector<uint64_t> places;                              // of each event in its crowd
+  std::map<std::pair<uint64_t, uint64_t>, uint64_t> crowds;  // by thread and timestamp
+  std::vector<uint64_t> places;  // each event's rank in its group
   for (const StoryEvent& event : story.events)
     places.push_back(crowds[{track_of(event).thread, event.time_us}]++);
   std::vector<Slice> slices(story.events.size());
@@ -151,7 +152,7 @@ class Document {
     absl::StrAppend(&lines_, lines_.empty() ? "" : ",\n", line);
   }
 
-  // `json` has fields already. Times are put before them as text: they are exact fractions.
+  // `json` must not be empty. Times are prepended as text to keep their decimal fractions exact.
   void add(const char* what, uint64_t time_ns, const Track& track, Json json) {
     place(absl::StrCat("\"ts\":", microseconds(time_ns)), what, track, std::move(json));
   }
@@ -177,7 +178,7 @@ class Document {
                    {"args", {{"name", name}}}}));
   }
 
-  // Only those that something happens on.
+  // Names only the tracks that have events.
   void name_tracks() {
     std::map<uint64_t, const StoryEvent*> first;
     for (const StoryEvent& event : story_.events) first.emplace(track_of(event).thread, &event);
@@ -204,7 +205,7 @@ class Document {
     }
   }
 
-  // Flows stand right behind their slice: a viewer binds them to the one that is open then.
+  // Flow events must directly follow their slice, because viewers bind them to the open slice.
   void add_event(size_t index, const Slice& slice) {
     const StoryEvent& event = story_.events[index];
     const Track track = track_of(event);
@@ -226,7 +227,7 @@ class Document {
     uint64_t told = 0;
     for (const Arrow* arrow : ended_[index]) {
       if (is_lost(arrow)) {
-        // Within the slice: a viewer draws no instant at its very begin.
+        // Place it inside the slice: viewers do not draw an instant event at a slice's start.
         const uint64_t behind_ns = slice.length_ns * ++told / (lost + 1);
         add_lost(*arrow, track, slice.begin_ns + std::max<uint64_t>(behind_ns, 1));
       } else if (arrow->sent) {
@@ -238,7 +239,7 @@ class Document {
     for (const Arrow* arrow : sent_[index]) add("s", slice.begin_ns, track, flow_of(*arrow));
   }
 
-  // No event has two arrivals: its number names the arrow.
+  // An event has at most one arrival, so its number identifies the arrow.
   static Json flow_of(const Arrow& arrow) {
     return {{"cat", to_string(arrow.kind)},
             {"name", to_string(arrow.kind)},
@@ -259,8 +260,8 @@ class Document {
 
   const Story& story_;
   std::vector<Arrow> arrows_;
-  std::vector<std::vector<const Arrow*>> sent_;   // of each event: those that arrive
-  std::vector<std::vector<const Arrow*>> ended_;  // of each event
+  std::vector<std::vector<const Arrow*>> sent_;  // per event: arrows it sent that arrive
+  std::vector<std::vector<const Arrow*>> ended_;  // per event: arrows that end there
   std::string lines_;
 };
 

@@ -1,6 +1,7 @@
-// A story for ui.perfetto.dev and chrome://tracing: Chrome's trace JSON. A process per node with a
-// thread per shard, a process of clients with a thread each, and a process "run" for phases, faults
-// and what nobody else does. Messages are flows, in order and in pairs.
+// Exports a timeline in Chrome's trace JSON format, for ui.perfetto.dev and chrome://tracing. Each
+// node is a process with one thread per shard. Clients share one process with a thread each, and
+// the process "run" shows phases, faults and other global events. Each message is a pair of flow
+// events.
 #pragma once
 
 #include <string>

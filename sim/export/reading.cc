@@ -9,7 +9,7 @@ namespace vordb::sim {
 
 namespace {
 
-// A machine that stands still puts off what reaches it: the same event comes again later.
+// A paused machine defers incoming events: the same event recurs later.
 bool is_put_off(const StoryEvent& event, const StoryEvent& cause) {
   return event.kind == cause.kind && event.lane == cause.lane;
 }
@@ -20,7 +20,7 @@ const StoryEvent* sender_of(const Story& story, const StoryEvent& event) {
   return cause;
 }
 
-// What came of an event, by its index.
+// Whether an event caused other events, and whether one of them is its own deferral.
 struct Consequence {
   bool any = false;
   bool put_off = false;
@@ -40,7 +40,7 @@ std::vector<Consequence> consequences_of(const Story& story) {
   return result;
 }
 
-// What the event's client says of it, if that is one thing.
+// Returns the event's client note, or null unless there is exactly one.
 const std::string* word_of_client(const StoryEvent& event) {
   const std::string* word = nullptr;
   for (const StoryNote& note : event.notes) {
@@ -66,7 +66,7 @@ Arrow call_of(const StoryEvent& sent, const StoryEvent& ended, const Consequence
   Arrow arrow{Arrow::Kind::kCall, sent.lane, ended.lane, &sent, &ended};
   const std::string* word = word_of_client(sent);
   arrow.what = word ? *word : ended.brought.empty() ? "request" : ended.brought;
-  // A node that is down, or was started since, takes nothing from it.
+  // A node that is down, or has restarted since the request was sent, does not receive it.
   if (ended.brought.empty() && !consequence.any) arrow.fate = Fate::kNobody;
   return arrow;
 }
@@ -74,7 +74,7 @@ Arrow call_of(const StoryEvent& sent, const StoryEvent& ended, const Consequence
 Arrow answer_of(const StoryEvent& sent, const StoryEvent& ended) {
   Arrow arrow{Arrow::Kind::kAnswer, sent.lane, ended.lane, &sent, &ended};
   const std::string* word = word_of_client(ended);
-  arrow.what = word ? *word : "answer";
+  arrow.what = word ? *word : "response";
   return arrow;
 }
 

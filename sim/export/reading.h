@@ -1,5 +1,5 @@
-// What every export reads out of a story: what went from one place to another, which faults touch
-// it, and how long its phases were. Pointers are into the story, which must outlive them.
+// Views of a timeline that all exporters share: its messages, the faults that overlap it, and its
+// phases. The results point into the timeline, which must outlive them.
 #pragma once
 
 #include <cstdint>
@@ -11,46 +11,47 @@
 
 namespace vordb::sim {
 
-// A message between nodes, or a call of a client, or its answer.
+// A peer message, a client request or a response.
 struct Arrow {
   enum class Kind : uint8_t { kMessage, kCall, kAnswer };
   Kind kind = Kind::kMessage;
   Lane from;
   Lane to;
-  const StoryEvent* sent = nullptr;   // null: it was sent before the story begins
-  const StoryEvent* ended = nullptr;  // during which it arrived or was lost; never null
+  const StoryEvent* sent = nullptr;  // null: sent before the timeline starts
+  const StoryEvent* ended = nullptr;  // the event of its arrival or loss; never null
   Fate fate = Fate::kArrived;
   std::string what;
-  const StoryMessage* message = nullptr;  // null: not between nodes
+  const StoryMessage* message = nullptr;  // null unless it is a peer message
 };
 const char* to_string(Arrow::Kind kind);
 
-// In the order in which they ended. A call or an answer whose sender is not in the story is none:
-// who sent it is not known.
+// Returns the arrows in the order in which they ended. Requests and responses sent before the
+// timeline starts are omitted, because their sender is unknown.
 std::vector<Arrow> arrows_of(const Story& story);
 
-// Those that begin in the story or last into it.
+// Returns the faults that start in the timeline or last into it.
 std::vector<const StoryFault*> faults_within(const Story& story);
 
 struct StoryPhase {
   std::string name;
   const StoryEvent* first = nullptr;
-  uint64_t end_us = 0;  // when the next begins, or the story ends
+  uint64_t end_us = 0;  // the start of the next phase, or the end of the timeline
 };
 std::vector<StoryPhase> phases_of(const Story& story);
 
-// Its place in the story.
+// Returns the event's index in `timeline.events`.
 inline size_t index_of(const Story& story, const StoryEvent& event) {
   return size_t(&event - story.events.data());
 }
 
-// "partitions seed 1, events 1 to 297: VIOLATION"; of a run that goes on, without an outcome.
+// For example, "partitions seed 1, events 1 to 297: VIOLATION". The outcome is omitted if the run
+// continues after the timeline.
 std::string title_of(const Story& story);
 
 // "12.000345 s"
 std::string seconds_text(uint64_t time_us);
 
-// For formats of lines: what would break a line, or is no ASCII, becomes a question mark.
+// For line-based formats: replaces control and non-ASCII characters with question marks.
 std::string one_line(std::string_view text);
 
 }  // namespace vordb::sim

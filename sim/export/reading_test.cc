@@ -1,4 +1,4 @@
-// What exports read out of a story: who sent what arrives, and what became of it.
+// Tests the arrows, faults and phases that exporters derive from a timeline.
 #include "sim/export/reading.h"
 
 #include <doctest/doctest.h>
@@ -8,7 +8,7 @@
 namespace vordb::sim::reading_test {
 namespace {
 
-TEST_CASE("export: arrows have their senders, in the order of their ends") {
+TEST_CASE("export: arrows have their senders and are ordered by their end") {
   const Story story = sample_story();
   const std::vector<Arrow> arrows = arrows_of(story);
   REQUIRE(arrows.size() == 4);
@@ -24,9 +24,9 @@ TEST_CASE("export: arrows have their senders, in the order of their ends") {
   CHECK(arrows[3].ended->number == 8);
 }
 
-TEST_CASE("export: what a machine that stands still puts off arrives once, from its sender") {
+TEST_CASE("export: a request deferred by a paused machine arrives once, from its original sender") {
   Story story = sample_story();
-  // The request comes to a node that is paused, and again after the pause.
+  // The request reaches a paused node and is redelivered after the pause.
   StoryEvent later = story.events[2];
   later.number = story.events.size() + 1;
   later.cause = 3;
@@ -41,14 +41,14 @@ TEST_CASE("export: what a machine that stands still puts off arrives once, from 
   CHECK(arrows[3].fate == Fate::kArrived);
 }
 
-TEST_CASE("export: a request that a node takes nothing from is lost") {
+TEST_CASE("export: a request that the node does not process counts as lost") {
   Story story = sample_story();
   story.events[2].brought.clear();
   story.events[3].cause = 0;
   CHECK(arrows_of(story)[0].fate == Fate::kNobody);
 }
 
-TEST_CASE("export: a fault is within a story that it lasts into") {
+TEST_CASE("export: a fault belongs to every timeline that it overlaps") {
   Story story = sample_story();
   story.faults.push_back({"crash", "n1", 3, 1100, 1100});
   CHECK(faults_within(story).size() == 2);
@@ -57,7 +57,7 @@ TEST_CASE("export: a fault is within a story that it lasts into") {
   CHECK(faults_within(story)[0]->what == "n0 | n1 for 5000 us");
 }
 
-TEST_CASE("export: phases follow each other") {
+TEST_CASE("export: phases are contiguous") {
   const Story story = sample_story();
   const std::vector<StoryPhase> phases = phases_of(story);
   REQUIRE(phases.size() == 3);

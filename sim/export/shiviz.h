@@ -1,6 +1,7 @@
-// A story for ShiViz (https://bestchai.bitbucket.io/shiviz/): a line with a lane and its vector
-// clock, then a line that tells the event. ShiViz takes the expression that parses this from the
-// first line of the file; the second is the delimiter of runs, of which there is one.
+// Exports a timeline for ShiViz (https://bestchai.bitbucket.io/shiviz/). Each event takes two
+// lines: its lane and vector clock, then its description. The first line of the file is the regular
+// expression that parses this. The second is the run delimiter, which is empty because there is
+// only one run.
 #pragma once
 
 #include <string>

@@ -15,8 +15,8 @@ namespace vordb::sim {
 
 namespace {
 
-// Numbers of 64 bits that may not fit a signed one are text. An event that is referred to may be
-// outside of the part that was exported, and a run that goes on behind it has no outcome.
+// Unsigned 64-bit values that may overflow a signed integer are stored as text. A referenced event
+// may be outside the exported range. The outcome is NULL if the run continues after that range.
 constexpr const char* kSchema = R"sql(
 CREATE TABLE run(
   scenario TEXT NOT NULL, seed TEXT NOT NULL, outcome TEXT,
@@ -41,7 +41,7 @@ CREATE TABLE violations(
   time_us INTEGER NOT NULL);
 )sql";
 
-// Made when all is written.
+// Created after all rows are inserted.
 constexpr const char* kIndices = R"sql(
 CREATE INDEX events_time ON events(time_us);
 CREATE INDEX events_cause ON events(cause);
@@ -125,13 +125,12 @@ absl::StatusOr<std::string> sqlite_of(const Story& story) {
                        execute(opened, kIndices);
   if (!written)
     return absl::ResourceExhaustedError(
-        absl::StrCat("the database could not be made: ", sqlite3_errmsg(opened)));
+        absl::StrCat("cannot create the SQLite database: ", sqlite3_errmsg(opened)));
   sqlite3_int64 size = 0;
   unsigned char* const bytes = sqlite3_serialize(opened, "main", &size, 0);
   if (bytes == nullptr)
-    return absl::ResourceExhaustedError(absl::StrCat("the database has ", size,
-                                                     " bytes, which is too much: export a part "
-                                                     "with --from-event and --until"));
+    return absl::ResourceExhaustedError(absl::StrCat("the SQLite database is too large (", size,
+                                                     " bytes): export a range with --from-event and --until"));
   std::string result(reinterpret_cast<const char*>(bytes), size_t(size));
   sqlite3_free(bytes);
   return result;

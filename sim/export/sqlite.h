@@ -1,6 +1,5 @@
-// A story as a database of SQLite, to be asked. The bytes are those of the database's file, and the
-// same for the same story. Tables and columns are kSchema of sqlite.cc; docs/simulation.md has a
-// query.
+// Exports a timeline as the contents of an SQLite database file, for ad hoc queries. The output is
+// deterministic. See kSchema in sqlite.cc for the tables and docs/simulation.md for a sample query.
 #pragma once
 
 #include <string>
@@ -11,7 +10,8 @@ namespace vordb::sim {
 
 struct Story;
 
-// ResourceExhausted: it does not fit into memory, or into the 2 GB that SQLite hands out at once.
+// Returns ResourceExhausted if the database does not fit in memory or exceeds SQLite's 2 GB
+// allocation limit.
 absl::StatusOr<std::string> sqlite_of(const Story& story);
 
 }  // namespace vordb::sim

@@ -1,5 +1,5 @@
-// A statement of SQLite: values are bound one after the other, then it is stepped through. What
-// fails is remembered: the database says what, and ok() that.
+// A prepared SQLite statement. Bind its parameters in order, then call write() or next(). Errors
+// are sticky: ok() reports a failure, and sqlite3_errmsg() has the details.
 #pragma once
 
 #include <sqlite3.h>
@@ -18,7 +18,7 @@ class SqliteStatement {
   SqliteStatement(sqlite3* database, const std::string& sql) {
     ok_ = sqlite3_prepare_v2(database, sql.c_str(), -1, &statement_, nullptr) == SQLITE_OK;
   }
-  // INSERT of a row of so many columns.
+  // Prepares an INSERT of one row with `columns` values.
   SqliteStatement(sqlite3* database, const std::string& table, int columns)
       : SqliteStatement(database, insert_of(table, columns)) {}
   ~SqliteStatement() { sqlite3_finalize(statement_); }
@@ -37,14 +37,14 @@ class SqliteStatement {
   }
   SqliteStatement& nothing() { return bound(sqlite3_bind_null(statement_, ++at_)); }
 
-  // To its end; then it may be bound anew.
+  // Executes the statement and resets it for new bindings.
   void write() {
     ok_ = ok_ && sqlite3_step(statement_) == SQLITE_DONE;
     sqlite3_reset(statement_);
     at_ = 0;
   }
 
-  // To its next row. False: there is none.
+  // Advances to the next row. Returns false at the end or on an error.
   bool next() {
     if (!ok_) return false;
     const int code = sqlite3_step(statement_);

@@ -1,4 +1,4 @@
-// The database of the story made by hand, asked.
+// Queries the SQLite export of a handwritten timeline.
 #include "sim/export/sqlite.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ class Asked {
   Asked(const Asked&) = delete;
   Asked& operator=(const Asked&) = delete;
 
-  // Rows of columns with | between them.
+  // Returns one string per row, with the columns separated by |.
   std::vector<std::string> operator()(const std::string& sql) const {
     std::vector<std::string> rows;
     const auto take = [](void* rows, int columns, char** values, char**) {
@@ -46,7 +46,7 @@ class Asked {
 
 using Rows = std::vector<std::string>;
 
-TEST_CASE("export: the sample story in a database") {
+TEST_CASE("export: the sample timeline in SQLite format") {
   const absl::StatusOr<std::string> bytes = sqlite_of(sample_story());
   REQUIRE(bytes.ok());
   const Asked ask(*bytes);
@@ -69,17 +69,17 @@ TEST_CASE("export: the sample story in a database") {
   CHECK(ask("PRAGMA foreign_key_check").empty());
 }
 
-TEST_CASE("export: the same story is the same database, byte for byte") {
+TEST_CASE("export: the SQLite output is deterministic") {
   CHECK(*sqlite_of(sample_story()) == *sqlite_of(sample_story()));
 }
 
-TEST_CASE("export: a part of a run has no outcome") {
+TEST_CASE("export: a partial run has no outcome") {
   Story story = sample_story();
   story.over = false;
   CHECK(Asked(*sqlite_of(story))("SELECT outcome FROM run") == Rows{"NULL"});
 }
 
-TEST_CASE("export: a seed is kept whole") {
+TEST_CASE("export: a 64-bit seed is stored exactly") {
   Story story = sample_story();
   story.seed = UINT64_MAX;
   CHECK(Asked(*sqlite_of(story))("SELECT seed FROM run") == Rows{"18446744073709551615"});

@@ -1,5 +1,5 @@
-// A story made by hand for the golden tests of the exports: two nodes, one client, a message that
-// arrives, one that is lost, a fault that lasts, a call with its answer, and a violation.
+// A handwritten timeline for the golden tests of the exporters: two nodes, one client, a delivered
+// and a lost message, an ongoing fault, a request with its response, and a violation.
 #pragma once
 
 #include "sim/replay/story.h"
@@ -58,7 +58,7 @@ inline Story sample_story() {
   arrival.arrived = {{0, 1, Fate::kArrived, "replicate", "key: \"k;1\" # 100%", 42}};
   arrival.lost = {{1, 0, Fate::kCut, "replicated", "ok: true", 9}};
   add(arrival);
-  // Two at the same moment.
+  // A second event with the same timestamp.
   StoryEvent turn_1 = sample_event(story, EventKind::kEndTurn, n1, 1201, 6);
   turn_1.life = 1;
   turn_1.shard = 1;
