@@ -13,8 +13,9 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kFirstPlaces = 8;  // the curve begins with so many spans of equal length
-constexpr uint64_t kPatience = 2;     // a fork may take so many times as long as the run
+// The initial sample points divide the run into this many parts.
+constexpr uint64_t kFirstPlaces = 8;
+constexpr uint64_t kPatience = 2;  // time limit of a fork, as a multiple of the run's duration
 
 class Recorder : public DecisionSink {
  public:
@@ -48,7 +49,7 @@ class Blamer {
   }
 
  private:
-  // The run as it was recorded, to its end.
+  // Replays the whole recording, collecting its decisions, event times and checkpoints.
   absl::Status walk() {
     Recorder recorder;
     Replay replay(record_, scenario_, &recorder);
@@ -62,13 +63,13 @@ class Blamer {
     const Replay::Verdict verdict = replay.verdict();
     if (!verdict.same) return absl::FailedPreconditionError(verdict.text);
     if (result.findings.clean())
-      return absl::FailedPreconditionError("its run violates nothing: there is nothing to blame");
+      return absl::FailedPreconditionError("the recorded run has no violation to analyze");
     blame_.property = result.findings.violations()[0].property;
     made_ = std::move(recorder.made);
     return absl::OkStatus();
   }
 
-  // Bisects the highest jump, until each is one decision. False: no more time.
+  // Bisects the largest inexact jump until all jumps are exact. Returns false if time ran out.
   bool look_closer() {
     for (;;) {
       const BlamePoint* before = nullptr;
@@ -93,13 +94,13 @@ class Blamer {
     if (points_.contains(kept)) return;
     BlamePoint point{kept, event_of(kept)};
     point.time_us = times_us_[point.event];
-    // With all decisions kept there is nothing left to draw.
+    // A fork that keeps all decisions is the failing run itself.
     point.failed = kept == made_.size() ? options_.forks : failures(point);
     points_[kept] = point;
     if (options_.progress) options_.progress(points_.size());
   }
 
-  // During which the decision was made that comes after so many.
+  // Returns the event during which the decision after the first `kept` was made.
   uint64_t event_of(uint64_t kept) const {
     return kept < made_.size() ? made_[kept].event : times_us_.size() - 1;
   }
@@ -114,7 +115,8 @@ class Blamer {
     return failed;
   }
 
-  // Null before the first event: what a world draws when it is made, a copy cannot draw again.
+  // Returns null for event 0: those decisions are made while the world is constructed, so a copy
+  // cannot redraw them.
   std::unique_ptr<World> world_before(uint64_t event) const {
     if (event == 0) return nullptr;
     std::unique_ptr<World> world = checkpoints_.before(event - 1);
@@ -123,7 +125,7 @@ class Blamer {
     return world;
   }
 
-  // Of the event during which the forks part from the run.
+  // Returns the kept decisions of the event during which the forks diverge from the run.
   std::shared_ptr<const Script> decisions_of(const BlamePoint& point) const {
     auto script = std::make_shared<Script>();
     script->whole = false;
@@ -133,7 +135,8 @@ class Blamer {
     return script;
   }
 
-  // Fork by fork the same seed everywhere, so that neighbours differ by what they keep alone.
+  // Fork i uses the same seed at every point, so that adjacent points differ only in the kept
+  // decisions.
   bool fork_fails(const World* before, const std::shared_ptr<const Script>& kept,
                   uint32_t fork) const {
     std::unique_ptr<World> world;
@@ -169,7 +172,7 @@ std::string text_of(const Blame& blame, const BlameJump& jump) {
                                         100 * jump.after.failed / blame.forks, "%: ");
   if (jump.exact())
     return absl::StrCat(rise, "decision ", jump.last.number, ", ", text_of(jump.last));
-  return absl::StrCat(rise, "one of the decisions ", jump.before.kept, " to ", jump.after.kept - 1,
+  return absl::StrCat(rise, "one of decisions ", jump.before.kept, " to ", jump.after.kept - 1,
                       ", events ", jump.before.event, " to ", jump.after.event);
 }
 

@@ -1,7 +1,7 @@
-// Which decision doomed a run that fails. Forks of it keep its first decisions and draw all others
-// anew. The share of forks that fail in the same way, within twice the time that the run took,
-// tells how likely the failure was by then. Where it jumps from one decision to the next, that
-// decision is to blame.
+// Finds the random decisions that caused a recorded failure. A fork of the run keeps the first N
+// decisions and draws the rest from a new seed. The fraction of forks that violate the same
+// property, within twice the simulated time of the run, estimates the probability of the failure
+// after N decisions. A decision at which this probability jumps is reported as a cause.
 #pragma once
 
 #include <cstdint>
@@ -17,50 +17,50 @@
 namespace vordb::sim {
 
 struct BlameOptions {
-  uint32_t forks = 40;  // at each place
-  // False: no more time.
+  uint32_t forks = 40;  // per sample point
+  // Returns false once the time budget is exhausted.
   std::function<bool()> go_on;
-  // How many of `count` bodies say yes. Where given, each lives in a world of its own: one that
-  // aborts says no and takes nobody along.
+  // Optional. Runs `body` for each index below `count` and returns the number of true results. Each
+  // call is isolated, so that an abort counts as false and does not affect the others.
   std::function<uint32_t(uint32_t count, const std::function<bool(uint32_t)>& body)> apart;
-  // Hears of each place that was looked at.
+  // Optional. Called after each sample point with the number of points so far.
   std::function<void(uint64_t places)> progress;
 };
 
-// Forks that keep the first `kept` decisions of the run.
+// The result of the forks that keep the first `kept` decisions of the run.
 struct BlamePoint {
   uint64_t kept = 0;
-  uint64_t event = 0;  // during which the next one was made
+  uint64_t event = 0;  // the event during which the next decision was made
   uint64_t time_us = 0;
-  uint32_t failed = 0;  // of the forks
+  uint32_t failed = 0;  // number of forks that failed
   bool operator==(const BlamePoint&) const = default;
 };
 
-// Between two neighbours of the curve more forks came to fail.
+// An increase in failed forks between two adjacent points of the curve.
 struct BlameJump {
   BlamePoint before;
   BlamePoint after;
-  Drawn last;  // of the decisions between them; the only one if the jump is exact
+  Drawn last;  // the last decision between the points; the only one if the jump is exact
   bool exact() const { return before.kept + 1 == after.kept; }
   uint32_t rise() const { return after.failed - before.failed; }
 };
 
 struct Blame {
   Property property = Property::kCanary;
-  uint32_t forks = 0;  // at each place
+  uint32_t forks = 0;  // per sample point
   uint64_t decisions = 0;
-  std::vector<BlamePoint> curve;  // by `kept`, from 0 to all
-  std::vector<BlameJump> jumps;   // the highest first; none is less than an eighth of the forks
+  std::vector<BlamePoint> curve;  // sorted by `kept`, from 0 to all decisions
+  std::vector<BlameJump> jumps;  // largest first; each is at least min_rise()
   bool finished = false;          // every jump is exact
 };
 
-// Such as "2% -> 97%: decision 412, strike one_way: target 1 of 4".
+// Formats a jump, for example "2% -> 97%: decision 412, strike one_way: target 1 of 4".
 std::string text_of(const Blame& blame, const BlameJump& jump);
 
-// Where a jump is worth to be looked at closer.
+// Returns the smallest increase in failed forks that counts as a jump: an eighth of `forks`.
 uint32_t least_rise(uint32_t forks);
 
-// FailedPrecondition: the run does not fail, or is not what this code runs.
+// Returns FailedPrecondition if the run has no violation or the replay diverges from the recording.
 absl::StatusOr<Blame> blame(const Record& record, const Scenario& scenario,
                             const BlameOptions& options);
 

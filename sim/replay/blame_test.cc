@@ -1,4 +1,4 @@
-// Runs that fail for a reason that is known, and whether that is what gets the blame.
+// Tests that blame() finds the cause of failures whose cause is known.
 #include "sim/replay/blame.h"
 
 #include <doctest/doctest.h>
@@ -16,8 +16,8 @@ namespace {
 
 using Overrides = std::vector<std::pair<std::string, std::string>>;
 
-// A client that waits 700 ms, and a network between two nodes that may be cut for longer in one
-// direction, which is all that can go wrong.
+// Clients time out after 700 ms. The only fault is a one-way partition between the two nodes, which
+// can last longer than that.
 Scenario cut_network() {
   Overrides overrides = {{"/nodes/count", "2"},
                          {"/clients/count", "2"},
@@ -46,7 +46,7 @@ BlameOptions options_for(uint32_t forks) {
   return options;
 }
 
-TEST_CASE("blame: the decision that cuts the network is found") {
+TEST_CASE("blame: finds the decision that partitions the network") {
   const Scenario scenario = cut_network();
   const Record record = failing(scenario);
   const absl::StatusOr<Blame> blame = sim::blame(record, scenario, options_for(8));
@@ -67,7 +67,7 @@ TEST_CASE("blame: the decision that cuts the network is found") {
                 text_of(*blame, blame->jumps[0]));
 }
 
-TEST_CASE("blame: where time runs out it says how far it came, and the same each time") {
+TEST_CASE("blame: returns a deterministic partial result when time runs out") {
   const Scenario scenario = cut_network();
   const Record record = failing(scenario);
   BlameOptions options = options_for(8);
@@ -85,18 +85,18 @@ TEST_CASE("blame: where time runs out it says how far it came, and the same each
   CHECK(!blame->jumps[0].exact());
 }
 
-TEST_CASE("blame: a run that passes, and one that other code made, are refused") {
+TEST_CASE("blame: rejects a passing run and a recording that diverges") {
   const Scenario scenario = cut_network();
   uint64_t seed = 1;
   RecordedResult run = run_and_record(scenario, seed);
   while (!run.result.findings.clean()) run = run_and_record(scenario, ++seed);
   CHECK(sim::blame(run.record, scenario, options_for(1)).status().message() ==
-        "its run violates nothing: there is nothing to blame");
+        "the recorded run has no violation to analyze");
 
   const Record record = failing(scenario);
   record.script->streams.begin()->second.at(0).bound += 1;
   const absl::Status parted = sim::blame(record, scenario, options_for(1)).status();
-  CHECK(std::string(parted.message()).starts_with("parts from the record at decision"));
+  CHECK(std::string(parted.message()).starts_with("diverges from the recording at decision"));
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ void Checkpoints::pass(const World& world) {
 
 std::unique_ptr<World> Checkpoints::before(uint64_t event) const {
   const auto after = copies_.upper_bound(event);
-  VORDB_ASSERT(after != copies_.begin(), "the beginning of the run was passed");
+  VORDB_ASSERT(after != copies_.begin(), "a checkpoint of the start of the run must exist");
   return std::make_unique<World>(*std::prev(after)->second);
 }
 

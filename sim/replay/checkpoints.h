@@ -1,5 +1,5 @@
-// Copies of a world along its run, so that any event that was handled is a short way off. Long runs
-// keep them further apart.
+// Periodic copies of the simulated world, from which any earlier event can be reached by a short
+// replay. The interval doubles as the run grows, which bounds the number of copies.
 #pragma once
 
 #include <cstddef>
@@ -13,17 +13,18 @@ namespace vordb::sim {
 
 class Checkpoints {
  public:
-  // Before each event that is handled: takes a copy where one is due.
+  // Copies the world if a checkpoint is due. Call before handling each event.
   void pass(const World& world);
-  // A copy of the last one at which no more than `event` events were handled, to go on from. There
-  // is one: the world was passed at its beginning.
+  // Returns a copy of the latest checkpoint with at most `event` handled events. maybe_save() must
+  // have been called at the start of the run.
   std::unique_ptr<World> before(uint64_t event) const;
-  // What comes after is another future.
+  // Discards the checkpoints after `event`, because the run may now continue differently.
   void forget_after(uint64_t event) { copies_.erase(copies_.upper_bound(event), copies_.end()); }
 
  private:
-  std::map<uint64_t, std::unique_ptr<const World>> copies_;  // by how many events were handled
-  uint64_t every_ = 500;                                     // events
+  // Keyed by the number of handled events.
+  std::map<uint64_t, std::unique_ptr<const World>> copies_;
+  uint64_t every_ = 500;  // in events
 };
 
 }  // namespace vordb::sim

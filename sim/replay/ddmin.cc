@@ -37,7 +37,7 @@ bool ddmin(const DdminList& list) {
   while (list.count() > 0) {
     const Pass pass = leave_out_chunks(list, chunk);
     if (pass == Pass::kNoTime) return false;
-    // What was needed by something that is gone may not be needed any more.
+    // Repeat until a pass removes nothing, because one removal can enable another.
     if (chunk == least && pass == Pass::kNothing) return true;
     chunk = std::max(std::min(chunk, list.count()) / 2, least);
   }

@@ -1,6 +1,6 @@
 // Delta debugging (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input",
-// 2002): what of a list can be left out while something about it stays as it is. Chunks are left
-// out, all at first, then halves of what is left, and so on down to single ones.
+// 2002): removes as many items from a list as possible while a failure still reproduces. It first
+// tries to remove the whole list, then chunks of half the size, and so on down to single items.
 #pragma once
 
 #include <cstddef>
@@ -9,27 +9,27 @@
 
 namespace vordb::sim {
 
-// [begin, end) of the list.
+// The index range [begin, end) of the list.
 struct Chunk {
   size_t begin = 0;
   size_t end = 0;
 };
 
 struct DdminList {
-  // How many there are now. What is left out may take others with it.
+  // Returns the current number of items. Removing a chunk may also remove other items.
   std::function<size_t()> count;
-  // Leaves out the first of these chunks that is not needed for what must be kept, and returns its
-  // place among them; chunks.size(): all are needed. The rest is in its order, and it cannot go on
-  // like that for ever.
+  // Removes the first of `chunks` that the failure does not need and returns its index, or
+  // chunks.size() if all are needed. It must preserve the order of the remaining items, and only
+  // finitely many calls may succeed.
   std::function<size_t(std::span<const Chunk> chunks)> leave_out_one;
-  // False: no more time.
+  // Returns false once the time budget is exhausted.
   std::function<bool()> go_on;
-  size_t least = 1;    // no smaller chunks
-  size_t at_once = 1;  // no more chunks are asked about; the outcome is the same
+  size_t least = 1;  // smallest chunk size
+  size_t at_once = 1;  // maximum chunks per remove_one() call; does not affect the result
 };
 
-// True: it came to its end, and no chunk of `least`, cut evenly, can be left out of what is there;
-// with 1, no single one.
+// Returns false if time ran out. Otherwise no aligned chunk of `min_chunk` items can be removed
+// from the remaining list; with `min_chunk` 1, the list is 1-minimal.
 bool ddmin(const DdminList& list);
 
 }  // namespace vordb::sim

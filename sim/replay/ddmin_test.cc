@@ -1,4 +1,4 @@
-// Delta debugging on plain lists of numbers.
+// Tests of delta debugging on lists of numbers.
 #include "sim/replay/ddmin.h"
 
 #include <doctest/doctest.h>
@@ -67,7 +67,7 @@ void check_no_single_one(const Numbers& list, Fails fails) {
 
 }  // namespace
 
-TEST_CASE("ddmin: it finds what is needed, wherever it is") {
+TEST_CASE("ddmin: finds the required items at any position") {
   for (const Numbers& needed : {Numbers{}, Numbers{0}, Numbers{99}, Numbers{0, 99},
                                 Numbers{13, 14, 57}, Numbers{1, 20, 40, 60, 80}}) {
     const auto fails = [&](const Numbers& list) {
@@ -79,7 +79,7 @@ TEST_CASE("ddmin: it finds what is needed, wherever it is") {
   }
 }
 
-TEST_CASE("ddmin: one of a thousand costs few tries, and nothing at all one") {
+TEST_CASE("ddmin: isolates one item of 1000 in few tries, and an empty list in one") {
   const Shrunk one = shrunk(numbers(1000), [](const Numbers& list) { return has(list, 617); });
   CHECK(one.list == Numbers{617});
   CHECK(one.tries < 40);
@@ -89,8 +89,8 @@ TEST_CASE("ddmin: one of a thousand costs few tries, and nothing at all one") {
   CHECK(shrunk({}, [](const Numbers&) { return true; }).ended);
 }
 
-TEST_CASE("ddmin: where less can be more, no single one can be left out in the end") {
-  // Not monotone: pairs hold one another up.
+TEST_CASE("ddmin: the result is 1-minimal for non-monotone failures") {
+  // Not monotone: some items can only be removed together with their partner.
   const auto pairs = [](const Numbers& list) {
     int whole = 0;
     for (const int one : list) {
@@ -106,7 +106,7 @@ TEST_CASE("ddmin: where less can be more, no single one can be left out in the e
   CHECK(result.ended);
   CHECK(pairs(result.list));
   check_no_single_one(result.list, pairs);
-  // A later one must go before an earlier one can.
+  // An item can be removed only after all later items.
   const auto ladder = [](const Numbers& list) {
     for (const int one : list) {
       if (one > 0 && !has(list, one - 1)) return false;
@@ -118,7 +118,7 @@ TEST_CASE("ddmin: where less can be more, no single one can be left out in the e
   CHECK(climbed.list == Numbers{0});
 }
 
-TEST_CASE("ddmin: however many chunks are asked about at once, the same is left") {
+TEST_CASE("ddmin: the result does not depend on parallelism") {
   const auto fails = [](const Numbers& list) {
     return has(list, 3) && (has(list, 41) || has(list, 80)) && list.size() % 7 != 1;
   };
@@ -131,7 +131,7 @@ TEST_CASE("ddmin: however many chunks are asked about at once, the same is left"
   }
 }
 
-TEST_CASE("ddmin: it stops when its time is over, with what it has") {
+TEST_CASE("ddmin: stops with a partial result when time runs out") {
   const auto fails = [](const Numbers& list) { return has(list, 10) && has(list, 700); };
   const Shrunk whole = shrunk(numbers(1000), fails);
   for (int tries = 0; tries < whole.tries; ++tries) {
@@ -143,7 +143,7 @@ TEST_CASE("ddmin: it stops when its time is over, with what it has") {
   CHECK(shrunk(numbers(1000), fails, whole.tries).ended);
 }
 
-TEST_CASE("ddmin: it cuts no finer than it is told") {
+TEST_CASE("ddmin: respects the minimum chunk size") {
   const auto fails = [](const Numbers& list) { return has(list, 500); };
   const Shrunk result = shrunk(numbers(1024), fails, 1'000'000, 16);
   CHECK(result.ended);

@@ -8,11 +8,11 @@
 
 namespace vordb::sim {
 
-// All decisions of the run so far.
+// Collects all decisions of the run so far.
 class Debugger::Decisions : public DecisionSink {
  public:
   void drawn(const Drawn& drawn) override {
-    // What was gone back over is drawn again.
+    // After stepping backward, the later decisions are drawn again.
     made_.resize(std::min<size_t>(made_.size(), drawn.number));
     made_.push_back(drawn);
   }
@@ -41,7 +41,7 @@ bool Debugger::advance(World& world) const {
 }
 
 std::unique_ptr<World> Debugger::at(uint64_t event) const {
-  VORDB_ASSERT(event <= causes_.size(), "one goes back to where one was");
+  VORDB_ASSERT(event <= causes_.size(), "the event must already have been handled");
   std::unique_ptr<World> world = checkpoints_.before(event);
   while (world->events() < event) advance(*world);
   return world;
@@ -58,7 +58,7 @@ void Debugger::restore(uint64_t event) {
 }
 
 void Debugger::go_to(uint64_t event) {
-  // The last of them is looked at closely, and so is what was before it.
+  // Going backward stops one event early, so that the loop saves the world before the target.
   if (event <= this->event()) restore(event == 0 ? 0 : event - 1);
   while (!over_ && this->event() < event) {
     checkpoints_.pass(*world_);
@@ -126,7 +126,7 @@ std::vector<Debugger::Field> Debugger::changes(size_t max) const {
   for (uint32_t node = 0; node < world_->nodes(); ++node) {
     const std::vector<Shard>& was = before_->node(node).shards();
     const std::vector<Shard>& is = world_->node(node).shards();
-    // A process that has started or ended is another one.
+    // The state of a process that has started or stopped is not comparable.
     if (before_->node(node).life() != world_->node(node).life()) continue;
     for (size_t shard = 0; shard < std::min(was.size(), is.size()); ++shard) {
       is[shard].changes(was[shard], max,
@@ -153,12 +153,12 @@ absl::Status Debugger::mark(uint64_t id, bool lost) {
     return event.sequence == id && event.kind == EventKind::kPeerMessage;
   });
   if (!found)
-    return absl::NotFoundError(absl::StrCat("no message between nodes with the number ", id,
-                                            " is on its way; `planned` shows those that are"));
+    return absl::NotFoundError(absl::StrCat("no peer message with id ", id,
+                                            " is in flight; use `planned` to list the pending events"));
   if (lost) {
     lost_.insert(id);
   } else {
-    // What comes after it may have other numbers now.
+    // Later events may now get different ids, so their marks are removed too.
     lost_.erase(lost_.lower_bound(id), lost_.end());
   }
   return absl::OkStatus();

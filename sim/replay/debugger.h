@@ -1,7 +1,6 @@
-// A recorded run that can be walked through: forward, back, to any event; with the state of every
-// actor there, what an event changed, what is planned, and other futures, in which a message is
-// lost that was not. Copies of the world are kept along the way, so that going back costs as little
-// as going on.
+// A time-travel debugger for recorded runs. It moves forward or backward to any event and shows the
+// state of each actor, the changes made by the event, and the pending events. It can also branch
+// the run by dropping a message that is in flight. Checkpoints make stepping backward cheap.
 #pragma once
 
 #include <cstdint>
@@ -23,30 +22,30 @@ namespace vordb::sim {
 
 class Debugger {
  public:
-  // At the beginning, before the first event. Both outlive the debugger.
+  // Starts before the first event. Both arguments must outlive the debugger.
   Debugger(const Record& record, const Scenario& scenario);
   ~Debugger();
 
-  // So many events were handled.
+  // The number of events handled so far.
   uint64_t event() const { return world_->events(); }
-  // The run ends here: with a violation or without.
+  // Whether the run has ended, with or without a violation.
   bool over() const { return over_; }
-  // Nothing: before the first event.
+  // The last handled event; nullopt before the first.
   const std::optional<StoryEvent>& last() const { return last_; }
   const World& world() const { return *world_; }
-  // Whether a message was lost that the record's run did not lose.
+  // Whether a message is marked as dropped, so that the run differs from the recording.
   bool branched() const { return !lost_.empty(); }
 
-  // Handles events, or goes back, until this many were handled or the run is over.
+  // Moves forward or backward until `event` events have been handled or the run ends.
   void go_to(uint64_t event);
   void go_to_end() { go_to(UINT64_MAX); }
-  // An event that was handled already, with all that belongs to it. Nothing: it was not.
+  // Returns the details of a handled event, or nullopt if it has not been handled.
   std::optional<StoryEvent> tell(uint64_t event) const;
 
-  // The next event of which this is true, from here on. Nothing: there is none.
+  // Returns the number of the next event that satisfies `matches`, or nullopt if there is none.
   std::optional<uint64_t> find(const std::function<bool(const StoryEvent&)>& is_it) const;
 
-  // What led to the last event, from it back to the beginning; at most `max`.
+  // Returns the causal chain of the last event, starting with that event; at most `max` entries.
   std::vector<uint64_t> causes(size_t max) const;
 
   struct Field {
@@ -54,26 +53,26 @@ class Debugger {
     ActorId actor;
     std::string name;
     std::string value;   // as text
-    std::string before;  // of a change; else empty
+    std::string before;  // the previous value; only set by changes()
   };
-  // Of one node, as it is now; values of at most `max` bytes.
+  // Returns the current state of one node. Values are truncated to `max` bytes.
   std::vector<Field> state(uint32_t node, size_t max) const;
-  // What the last event changed, on all nodes.
+  // Returns the fields that the last event changed, on all nodes.
   std::vector<Field> changes(size_t max) const;
 
   struct Planned {
-    uint64_t id = 0;  // for lose() and keep()
+    uint64_t id = 0;  // for drop() and undrop()
     Event event;
     std::string carries;
     bool is_lost = false;
   };
   std::vector<Planned> planned() const;
-  // A message that is on its way will not arrive; or will after all.
-  // NotFound: no message with this id is on its way.
+  // Marks an in-flight message as dropped, or removes the mark. Returns NotFound if no message with
+  // this id is in flight.
   absl::Status lose(uint64_t id) { return mark(id, true); }
   absl::Status keep(uint64_t id) { return mark(id, false); }
 
-  // The record of the run as it goes on from here, to its end.
+  // The recording and result of running from the current event to the end.
   struct Branch {
     std::string bytes;
     RunResult result;
@@ -84,22 +83,22 @@ class Debugger {
   class Decisions;
 
   absl::Status mark(uint64_t id, bool lost);
-  // Handles the next event; false: there is none.
+  // Handles the next event. Returns false if there is none.
   bool advance(World& world) const;
-  // The event that comes next in this world, which stays as it is.
+  // Describes the next event of `before` by running it on a copy.
   StoryEvent tell_next(const World& before) const;
-  // A world in which `event` events were handled, of those that have been.
+  // Reconstructs the world after `event` events, which must already have been handled.
   std::unique_ptr<World> at(uint64_t event) const;
   void restore(uint64_t event);
 
   const Record& record_;
   std::unique_ptr<World> world_;
-  std::unique_ptr<const World> before_;  // before the last event; null at the beginning
+  std::unique_ptr<const World> before_;  // before the last event; null at the start
   std::unique_ptr<Decisions> decisions_;
   std::optional<StoryEvent> last_;
   Checkpoints checkpoints_;
-  std::vector<uint64_t> causes_;  // of each event that was handled
-  std::set<uint64_t> lost_;       // messages by the ids of their arrivals
+  std::vector<uint64_t> causes_;  // the cause of each handled event
+  std::set<uint64_t> lost_;  // ids of the arrival events of dropped messages
   bool over_ = false;
 };
 

@@ -1,5 +1,5 @@
-// Walking through a recorded run: back and forth ends where going straight does, and what is lost
-// in a branch is lost in its record too.
+// Tests of the debugger: navigation is deterministic, and a branch's recording includes its dropped
+// messages.
 #include "sim/replay/debugger.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ struct Recorded {
   Record record;
 };
 
-TEST_CASE("debugger: wherever one came from, an event is the same, and so is the run") {
+TEST_CASE("debugger: the state at an event does not depend on the path to it") {
   const Recorded run("three-node-crashes", 3);
   Debugger straight(run.record, run.scenario);
   straight.go_to(5000);
@@ -43,7 +43,7 @@ TEST_CASE("debugger: wherever one came from, an event is the same, and so is the
   CHECK(debugger.branch().result.hash == run.result.hash);
 }
 
-TEST_CASE("debugger: an event tells what it brought, changed and came from") {
+TEST_CASE("debugger: reports the input, changes and causes of an event") {
   const Recorded run("three-node-crashes", 4);
   Debugger debugger(run.record, run.scenario);
   CHECK_FALSE(debugger.last());
@@ -59,7 +59,7 @@ TEST_CASE("debugger: an event tells what it brought, changed and came from") {
     messages += debugger.last()->kind == EventKind::kPeerMessage;
     for (const Debugger::Field& field : debugger.changes(1000)) {
       ++changed;
-      // Both may be cut alike.
+      // Truncated values may be equal.
       if (field.value.size() < 1000) CHECK(field.value != field.before);
     }
   }
@@ -68,7 +68,7 @@ TEST_CASE("debugger: an event tells what it brought, changed and came from") {
   CHECK(debugger.state(1, 100).size() > 10);
 }
 
-// From this event on, the first moment at which a message is on its way: that message.
+// Advances from `event` until a peer message is in flight, and returns that message.
 Debugger::Planned go_to_message(Debugger& debugger, uint64_t event) {
   for (;; ++event) {
     debugger.go_to(event);
@@ -79,7 +79,7 @@ Debugger::Planned go_to_message(Debugger& debugger, uint64_t event) {
   }
 }
 
-TEST_CASE("debugger: a message that is lost in a branch is lost in the branch's record") {
+TEST_CASE("debugger: a dropped message is also dropped when the branch is replayed") {
   const Recorded run("three-node-crashes", 5);
   Debugger debugger(run.record, run.scenario);
   const Debugger::Planned message = go_to_message(debugger, 4000);

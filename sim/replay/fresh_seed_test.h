@@ -1,5 +1,5 @@
-// Seeds that nobody has tried yet: other ones for every commit, and the same for everybody who
-// tests it.
+// Seeds for randomized tests, derived from the commit hash: each commit tests new seeds, and its
+// results are reproducible.
 #pragma once
 
 #include <stdio.h>
@@ -38,11 +38,11 @@ inline uint64_t first_fresh_seed() {
   const bool known = git != nullptr && fgets(hash.data(), int(hash.size()), git) != nullptr;
   if (git != nullptr) pclose(git);
   if (!known) {
-    MESSAGE("no commit can be told here: the fresh seeds begin at ", kWithoutCommit);
+    MESSAGE("cannot determine the commit; fresh seeds start at ", kWithoutCommit);
     return kWithoutCommit;
   }
   const uint64_t first = std::strtoull(std::string(hash.data(), 8).c_str(), nullptr, 16);
-  MESSAGE("the fresh seeds of this commit begin at ", first);
+  MESSAGE("fresh seeds for this commit start at ", first);
   return first;
 }
 

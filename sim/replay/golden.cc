@@ -21,22 +21,22 @@ namespace vordb::sim {
 
 namespace {
 
-// A run that goes another way than its script meant must end some time.
+// Bounds a run that diverges from its script.
 constexpr uint64_t kEventsMax = 2'000'000;
 
 Attempt run(const Scenario& scenario, uint64_t seed, std::shared_ptr<Script> script) {
   return run_candidate({scenario, seed, std::move(script)}, kEventsMax);
 }
 
-// A few calls that matter are no load: a script is not to be told that it tests too little.
+// A script makes only a few calls, so the scenario's minimums would mark it UNDER-TESTED.
 Scenario without_minimum(const Scenario& scenario) {
   absl::StatusOr<Scenario> out =
       parse_scenario(scenario.text, {{"/minimum", R"({"acknowledged": 0})"}});
-  VORDB_ASSERT(out.ok(), "a scenario that was read can be read again");
+  VORDB_ASSERT(out.ok(), "a parsed scenario must parse again");
   return *std::move(out);
 }
 
-// The run as lines, and how it ended.
+// Returns the timeline summary of the run, followed by its outcome.
 std::string lines_of(const Attempt& attempt) {
   const Story story = tell_story(attempt.record, attempt.scenario);
   std::string text;
@@ -45,14 +45,14 @@ std::string lines_of(const Attempt& attempt) {
   return absl::StrCat(text, "ends ", to_string(story.outcome), "\n");
 }
 
-// The same without numbers of time.
+// Returns the summary without digits, so that times do not affect comparisons.
 std::string skeleton_of(const Attempt& attempt) {
   std::string text = lines_of(attempt);
   std::erase_if(text, [](char c) { return '0' <= c && c <= '9'; });
   return text;
 }
 
-// What must stay as it is while decisions are left out.
+// The outcome that must be preserved while decisions are removed.
 class Essence {
  public:
   explicit Essence(const Attempt& attempt) : property_(property_of(attempt)) {
@@ -64,7 +64,7 @@ class Essence {
   }
 
  private:
-  // That was violated first; nothing: none was.
+  // Returns the first violated property, if any.
   static std::optional<Property> property_of(const Attempt& attempt) {
     const std::vector<Violation>& violations = attempt.result.findings.violations();
     if (violations.empty()) return std::nullopt;
@@ -84,7 +84,7 @@ std::map<std::pair<StreamKind, Decision>, std::vector<Place>> by_kind(const Scri
   return places;
 }
 
-// The decisions of a script without those of `out`, to be followed loosely.
+// Returns a loosely matched copy of `script` without the decisions in `removed`.
 std::shared_ptr<Script> without(const Script& script, const std::set<Place>& out) {
   auto rest = std::make_shared<Script>();
   rest->loose = true;
@@ -107,10 +107,10 @@ absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
   Golden golden;
   golden.scenario = without_minimum(scenario);
   golden.seed = record.run.seed;
-  // A record lacks the times of its decisions, by which they are followed loosely.
+  // Loose matching needs the times of the decisions, which a recording does not store.
   const Attempt recorded = run(scenario, golden.seed, record.script);
   if (recorded.record.end != record.end)
-    return absl::FailedPreconditionError("its run is not what this code runs, or has no end");
+    return absl::FailedPreconditionError("the recording is incomplete or does not reproduce with this build");
   const Essence essence(recorded);
   const Script& made = recorded.script();
   std::set<Place> out;
@@ -123,8 +123,8 @@ absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
   };
   if (!leave_out({}))
     return absl::FailedPreconditionError(
-        "its run is another one when its decisions are followed loosely: shrink it first");
-  // Most kinds of decisions matter nowhere.
+        "the run does not reproduce when its decisions are matched loosely; shrink it first");
+  // Most kinds of decision are irrelevant, so try removing whole kinds first.
   std::vector<Place> left;
   for (const auto& [kind, places] : by_kind(made)) {
     if (!go_on() || !leave_out(places)) left.insert(left.end(), places.begin(), places.end());
@@ -141,8 +141,8 @@ absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
   ddmin(list);
   if (left.size() > kGoldenDecisionsMax)
     return absl::FailedPreconditionError(
-        absl::StrCat(left.size(), " decisions are left, and nobody reads more than ",
-                     kGoldenDecisionsMax, ": shrink it first, or give it more time"));
+        absl::StrCat(left.size(), " decisions remain, but a golden script allows at most ",
+                     kGoldenDecisionsMax, "; shrink the run first or allow more time"));
   golden.script = without(made, out);
   golden.told = tell(golden);
   return golden;

@@ -1,7 +1,7 @@
-// A golden script: a run as a text that people read in a review and that the tests run again. It
-// has the scenario, the decisions that matter, and what happened in plain lines. Decisions are
-// followed loosely (sim/random/chooser.h), so that a change of the code that is none to the story
-// leaves it as it is; what changes the story shows in the file's diff once it is told anew.
+// Golden scripts: simulation runs stored as reviewable text and replayed by the tests. A script
+// contains the scenario, the decisions that matter, and the expected timeline summary. Decisions
+// are matched loosely (sim/random/chooser.h), so a code change that does not affect the timeline
+// leaves the file unchanged, and one that does shows up in the diff when the file is regenerated.
 #pragma once
 
 #include <cstdint>
@@ -18,28 +18,30 @@
 namespace vordb::sim {
 
 struct Golden {
-  std::string about;  // a paragraph for people, without marks of a comment; may be empty
+  std::string about;  // optional description, without comment markers
   Scenario scenario;
   uint64_t seed = 0;
-  std::shared_ptr<Script> script = std::make_shared<Script>();  // loose
-  std::string told;  // what happened, a line each, and how it ended
+  std::shared_ptr<Script> script = std::make_shared<Script>();  // matched loosely
+  std::string told;  // timeline summary and outcome; the "told" section of the file
 };
 
-// Longer ones nobody reads.
+// Limits that keep a script short enough to review.
 inline constexpr uint64_t kGoldenDecisionsMax = 1000;
 inline constexpr size_t kGoldenLinesMax = 150;
 
 std::string write_golden(const Golden& golden);
-// InvalidArgument: it is none; the message names the line.
+// Returns InvalidArgument, with the line number, if `text` is not a valid golden script.
 absl::StatusOr<Golden> read_golden(std::string_view text);
 
-// Runs it and tells what happens now; `told` is left alone.
+// Runs the script and returns the actual output, for comparison with `expected`.
 std::string tell(const Golden& golden);
 
-// Of a record: decisions are left out as long as the run violates the same property first, or,
-// where it violates none, goes through the same story apart from its times. `go_on` says whether
-// there is more time for that. FailedPrecondition: the record is not what this code runs, or too
-// long to be read.
+// Converts a recording to a golden script. Removes decisions as long as the first violated property
+// stays the same or, if there is no violation, the timeline summary stays the same apart from its
+// numbers. Stops removing when `has_time` returns false.
+//
+// Returns FailedPrecondition if the recording is incomplete or does not reproduce (also with loose
+// matching), or if more than kGoldenDecisionsMax decisions remain.
 absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
                                const std::function<bool()>& go_on);
 

@@ -1,4 +1,4 @@
-// The golden scripts that ship still tell what they told; and what is none is refused.
+// Replays the checked-in golden scripts, and tests the creation and parsing of scripts.
 #include "sim/replay/golden.h"
 
 #include <doctest/doctest.h>
@@ -21,7 +21,7 @@ std::string read(const std::filesystem::path& file) {
   return text.str();
 }
 
-TEST_CASE("golden scripts: each that ships tells the same as ever") {
+TEST_CASE("golden scripts: every checked-in script produces its expected output") {
   std::set<std::filesystem::path> files;
   for (const auto& entry :
        std::filesystem::directory_iterator(VORDB_SOURCE_DIR "/scenarios/golden"))
@@ -33,16 +33,16 @@ TEST_CASE("golden scripts: each that ships tells the same as ever") {
     const absl::StatusOr<Golden> golden = read_golden(text);
     REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
     CHECK_MESSAGE(write_golden(*golden) == text,
-                  "not as `vordb-sim promote` writes it: it was edited by hand");
-    CHECK_MESSAGE(!golden->about.empty(), "says not what it is about");
+                  "the file is not in the format that `vordb-sim promote` writes; do not edit it by hand");
+    CHECK_MESSAGE(!golden->about.empty(), "the script has no description");
     const std::string told = tell(*golden);
     CHECK_MESSAGE(told == golden->told,
-                  "tells another story now:\n"
-                      << told << "If that is meant: vordb-sim promote --rewrite " << file.string());
+                  "the output has changed to:\n"
+                      << told << "If this is intended, run: vordb-sim promote --rewrite " << file.string());
   }
 }
 
-TEST_CASE("golden scripts: of a run that passes its story is kept, and few decisions") {
+TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few decisions") {
   const Scenario scenario = load_scenario(
       "one-node-crashes", {{"/duration_ms", "40"},
                            {"/settle_ms", "0"},
@@ -68,32 +68,32 @@ TEST_CASE("golden scripts: of a run that passes its story is kept, and few decis
   CHECK(write_golden(*again) == write_golden(*golden));
 }
 
-TEST_CASE("golden scripts: without more time all decisions are kept, and too many are refused") {
+TEST_CASE("golden scripts: promotion fails if too many decisions remain when time runs out") {
   const Scenario scenario = short_scenario("one-node-crashes");
   const auto golden = promote(run_and_record(scenario, 3).record, scenario, [] { return false; });
   REQUIRE(!golden.ok());
-  CHECK(std::string(golden.status().message()).find("nobody reads more than 1000") !=
+  CHECK(std::string(golden.status().message()).find("a golden script allows at most 1000") !=
         std::string::npos);
 }
 
-TEST_CASE("golden scripts: what is none is refused, and the line is named") {
+TEST_CASE("golden scripts: an invalid script is rejected with its line number") {
   const auto refused = [](const std::string& text) {
     return std::string(read_golden(text).status().message());
   };
-  CHECK(refused("") == "line 1: must be \"VorDB golden script 1\"");
+  CHECK(refused("") == "line 1: expected \"VorDB golden script 1\"");
   const std::string head = "VorDB golden script 1\nscenario\n";
-  CHECK(refused(head + "seed 1\n").starts_with("line 2: the scenario above: "));
-  CHECK(refused("VorDB golden script 1\nseed 1\n") == "line 2: must be \"scenario\"");
+  CHECK(refused(head + "seed 1\n").starts_with("line 2: invalid scenario: "));
+  CHECK(refused("VorDB golden script 1\nseed 1\n") == "line 2: expected \"scenario\"");
   std::string scenario = short_scenario("one-node-crashes").text;
-  CHECK(refused(head + "  " + scenario + "\nseed x\n") == "line 4: must be \"seed\" and a number");
+  CHECK(refused(head + "  " + scenario + "\nseed x\n") == "line 4: expected \"seed\" and a number");
   const std::string begun = head + "  " + scenario + "\nseed 1\ndecisions\n";
-  CHECK(refused(begun) == "line 6: must be a decision, or \"told\"");
+  CHECK(refused(begun) == "line 6: expected a decision or \"told\"");
   for (const char* line :
        {"1 client 5: asks maybe", "1 client 5: asks 3 of 3", "client 5: asks yes",
         "1 nobody 5: asks yes", "1 client 5: dances yes", "1 fault x: asks yes"})
-    CHECK(refused(begun + "  " + line + "\ntold\n").starts_with("line 6: is no decision"));
+    CHECK(refused(begun + "  " + line + "\ntold\n").starts_with("line 6: invalid decision"));
   CHECK(refused(begun + "told\n  something\nelse\n") ==
-        "line 8: must be a line of what was told, after two spaces");
+        "line 8: expected a line of output, indented by two spaces");
   CHECK(read_golden(begun + "  1 fault crash: fault_is_on yes\ntold\n  something\n").ok());
 }
 

@@ -19,7 +19,7 @@ using OrderedJson = nlohmann::ordered_json;
 
 constexpr const char* kFirstLine = "VorDB golden script 1";
 
-// A member a line, so that a review sees which has changed.
+// Writes one JSON member per line, which keeps diffs readable.
 std::string scenario_lines(const std::string& text) {
   const OrderedJson json = OrderedJson::parse(text);
   std::string lines;
@@ -29,7 +29,7 @@ std::string scenario_lines(const std::string& text) {
   return lines + "}\n";
 }
 
-// Each line behind a mark. What ends without a line's end is given one.
+// Prepends `prefix` to each line and adds a final newline if it is missing.
 std::string marked(const std::string& mark, const std::string& lines) {
   std::string text;
   for (size_t at = 0; at < lines.size();) {
@@ -56,7 +56,8 @@ std::optional<FaultKind> fault_kind_of(std::string_view name) {
   return std::nullopt;
 }
 
-// "1000000 client 5: key 4 of 6", as text_of(Drawn) writes what follows the time.
+// Parses a line such as "1000000 client 5: key 4 of 6": a time in microseconds, followed by the
+// output of text_of().
 bool parse_decision(const std::string& line, Drawn& out) {
   const std::vector<std::string> words = absl::StrSplit(line, ' ');
   if (words.size() != 5 && words.size() != 7) return false;
@@ -83,7 +84,7 @@ bool parse_decision(const std::string& line, Drawn& out) {
   return absl::SimpleAtoi(words[4], &out.value);
 }
 
-// Its parts, each under a line with its name.
+// Reads a golden script line by line. Each section starts with a line that contains its name.
 class Parts {
  public:
   explicit Parts(const std::string& text) : lines_(absl::StrSplit(text, '\n')) {
@@ -96,14 +97,15 @@ class Parts {
     ++at_;
     return true;
   }
-  // The next line, without its mark; nothing: it begins otherwise.
+  // Consumes the next line and returns it without `prefix`, or returns nullopt if it lacks the
+  // prefix.
   std::optional<std::string> take_marked(std::string_view mark) {
     if (at_ == lines_.size() || !lines_[at_].starts_with(mark)) return std::nullopt;
     return lines_[at_++].substr(mark.size());
   }
   bool over() const { return at_ == lines_.size(); }
 
-  // Of the line that was taken last, or would come next.
+  // Returns an error for the next line or, if `last` is set, for the last consumed line.
   absl::Status error(const std::string& what, bool last = false) const {
     return absl::InvalidArgumentError(absl::StrCat("line ", at_ + (last ? 0 : 1), ": ", what));
   }
@@ -130,33 +132,32 @@ absl::StatusOr<Golden> read_golden(std::string_view text) {
   Parts parts{std::string(text)};
   Golden golden;
   golden.script->loose = true;
-  if (!parts.take(kFirstLine)) return parts.error(absl::StrCat("must be \"", kFirstLine, "\""));
+  if (!parts.take(kFirstLine)) return parts.error(absl::StrCat("expected \"", kFirstLine, "\""));
   while (const auto line = parts.take_marked("# ")) absl::StrAppend(&golden.about, *line, "\n");
-  if (!parts.take("scenario")) return parts.error("must be \"scenario\"");
+  if (!parts.take("scenario")) return parts.error("expected \"scenario\"");
   std::string json;
   while (const auto line = parts.take_marked("  ")) absl::StrAppend(&json, *line, "\n");
   absl::StatusOr<Scenario> scenario = parse_scenario(json);
   if (!scenario.ok())
-    return parts.error(absl::StrCat("the scenario above: ", scenario.status().message()), true);
+    return parts.error(absl::StrCat("invalid scenario: ", scenario.status().message()), true);
   golden.scenario = *std::move(scenario);
   const auto seed = parts.take_marked("seed ");
   if (!seed || !absl::SimpleAtoi(*seed, &golden.seed))
-    return parts.error("must be \"seed\" and a number", seed.has_value());
-  if (!parts.take("decisions")) return parts.error("must be \"decisions\"");
+    return parts.error("expected \"seed\" and a number", seed.has_value());
+  if (!parts.take("decisions")) return parts.error("expected \"decisions\"");
   uint64_t number = 0;
   while (const auto line = parts.take_marked("  ")) {
     Drawn drawn;
     if (!parse_decision(*line, drawn))
       return parts.error(
-          "is no decision: a time in us, a stream, a name and a value, as in "
-          "\"1000000 client 5: key 4 of 6\"",
+          "invalid decision: expected a time in us, a stream, a name and a value, as in \"1000000 client 5: key 4 of 6\"",
           true);
     drawn.number = number++;
     golden.script->streams[drawn.stream].push_back(drawn);
   }
-  if (!parts.take("told")) return parts.error("must be a decision, or \"told\"");
+  if (!parts.take("told")) return parts.error("expected a decision or \"told\"");
   while (const auto line = parts.take_marked("  ")) absl::StrAppend(&golden.told, *line, "\n");
-  if (!parts.over()) return parts.error("must be a line of what was told, after two spaces");
+  if (!parts.over()) return parts.error("expected a line of output, indented by two spaces");
   return golden;
 }
 

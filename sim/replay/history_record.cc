@@ -50,7 +50,7 @@ std::string HistoryRecord::expired_shown(const std::set<std::string>& live) cons
     if (!live.contains(renewal.element)) continue;
     for (const std::string& element : renewal.expired) {
       if (live.contains(element))
-        return element + " had expired before " + renewal.element + " came, and is there with it";
+        return element + " expired before " + renewal.element + " was added, but both are present";
     }
   }
   return {};
@@ -61,7 +61,7 @@ std::string HistoryRecord::wrong_value(const Key& key, const std::string* value,
   const auto at = registers_.find(key);
   static const Register kNone;
   const Register& history = at == registers_.end() ? kNone : at->second;
-  if (value && !history.puts.contains(*value)) return key.second + " has a value nobody put";
+  if (value && !history.puts.contains(*value)) return key.second + " has a value that was never written";
   if (!kept) return {};
   const auto acked = [&](const auto& put) { return acknowledged(put.second); };
   const bool some = std::any_of(history.puts.begin(), history.puts.end(), acked);
@@ -69,7 +69,7 @@ std::string HistoryRecord::wrong_value(const Key& key, const std::string* value,
   const uint64_t put_at = acknowledged(history.puts.at(*value));
   const auto later = [&](OpId op) { return put_at != 0 && acknowledged(op) > put_at; };
   for (const auto& [other, op] : history.puts) {
-    if (later(op)) return key.second + " has " + *value + ", but " + other + " was put later";
+    if (later(op)) return key.second + " has " + *value + ", but " + other + " was written later";
   }
   if (std::any_of(history.deletions.begin(), history.deletions.end(), later))
     return key.second + " has " + *value + ", but was deleted later";
@@ -86,7 +86,7 @@ std::string HistoryRecord::wrong_members(const Key& key, const std::set<std::str
   static const Set kNone;
   const Set& history = at == sets_.end() ? kNone : at->second;
   for (const std::string& element : shown) {
-    if (!history.added.contains(element)) return key.second + " has " + element + ", never added";
+    if (!history.added.contains(element)) return key.second + " has " + element + ", which was never added";
   }
   if (!kept) return {};
   for (const auto& [element, additions] : history.added) {
@@ -99,7 +99,7 @@ std::string HistoryRecord::wrong_members(const Key& key, const std::set<std::str
     if (stays && !shown.contains(element)) return key.second + " lost " + element;
   }
   for (const auto& [op, element] : history.taken_away) {
-    // Another addition may have been under way.
+    // With several additions, one may have been concurrent with the removal.
     const bool once = history.added.at(element).size() == 1;
     if (once && shown.contains(element) && acknowledged(op))
       return key.second + " has " + element + ", which was removed";
@@ -115,19 +115,19 @@ std::string HistoryRecord::wrong_total(const Key& key, int64_t total,
   int64_t low = 0;
   int64_t high = 0;
   for (const Write& count : history.counts) {
-    const bool sure = acknowledged(count.op);  // else it may be there
+    const bool sure = acknowledged(count.op);  // otherwise it may or may not be applied
     low += sure || count.by < 0 ? count.by : 0;
     high += sure || count.by > 0 ? count.by : 0;
   }
   if (low <= total && total <= high) return {};
-  return key.second + " is " + std::to_string(total) + ", not from " + std::to_string(low) +
+  return key.second + " is " + std::to_string(total) + ", outside the range " + std::to_string(low) +
          " to " + std::to_string(high);
 }
 
 std::string HistoryRecord::wrong_bits(const Key& key, int64_t total,
                                       const Acknowledged& acknowledged) const {
   const auto at = counters_.find(key);
-  if (at == counters_.end()) return total == 0 ? "" : key.second + " was never counted";
+  if (at == counters_.end()) return total == 0 ? "" : key.second + " has a total but was never incremented";
   const auto wrong = [&](int64_t bit, const char* what) {
     return key.second + " is " + std::to_string(total) + ": " + std::to_string(bit) + what;
   };
@@ -138,12 +138,12 @@ std::string HistoryRecord::wrong_bits(const Key& key, int64_t total,
     for (const Write& reset : at->second.resets) {
       may_be_reset |= reset.time > count.time;
       if ((reset.by & total & count.by) != 0 && acknowledged(reset.op))
-        return wrong(count.by, " came back after a reset");
+        return wrong(count.by, " reappeared after a reset");
     }
     if (!may_be_reset && (total & count.by) == 0 && acknowledged(count.op))
       return wrong(count.by, " is lost");
   }
-  return (total & ~counted) == 0 ? "" : wrong(total & ~counted, " was never counted");
+  return (total & ~counted) == 0 ? "" : wrong(total & ~counted, " was never added");
 }
 
 }  // namespace vordb::sim

@@ -1,6 +1,6 @@
-// What the clients of a random history did and what they may therefore expect, whatever the order
-// in which owners heard of it: a removal takes away only what was there when it was looked at, and
-// a write hides what its writer was shown.
+// Checks the final state of a randomized vnode test against the operations of its clients. The
+// checks hold for any delivery order: a removal affects only the elements that its client observed,
+// and a write supersedes the values that its client read.
 #pragma once
 
 #include <cstdint>
@@ -18,32 +18,36 @@ namespace vordb::sim {
 class HistoryRecord {
  public:
   using Key = std::pair<BucketId, std::string>;
-  using Acknowledged = std::function<uint64_t(OpId)>;  // its timestamp; 0: it was not
+  // Timestamp of an operation; 0: not acknowledged.
+  using Acknowledged = std::function<uint64_t(OpId)>;
 
-  // Each call is later than those before it; a look has the time at which it was taken.
+  // Returns a new logical time, greater than all earlier ones. Use it to timestamp a read.
   uint64_t now() { return ++time_; }
 
   void put(const Key& key, const std::string& value, OpId op);
   void erase_value(const Key& key, OpId op);
-  // `op` puts or deletes, and its client was shown this.
+  // Records that the put or delete `op` was issued by a client that had read `observed`.
   void overwrites(const Key& key, OpId op, const std::string& shown);
   void add(const Key& key, const std::string& element, OpId op);
-  // Of what was there at `seen_at`.
+  // Records the removal of an element, or of the whole set, as it was read at `seen_at`.
   void remove(const Key& key, const std::string& element, uint64_t seen_at);
   void erase(const Key& key, uint64_t seen_at);
-  // `op` removes this element, or the whole key, and its client was shown it.
+  // Records that `op` removes the element `observed`, which its client had read.
   void takes_away(const Key& key, OpId op, const std::string& shown);
   void count(const Key& key, int64_t by, OpId op);
-  // Of a counter whose counts are a bit each, so that its total says which of them are there: `op`
-  // deletes it, and its client was shown this total.
+  // Records that `op` deletes a counter whose value its client had read as `observed`. Each
+  // increment of this counter must be a distinct bit, so that a total identifies its increments.
   void reset(const Key& key, OpId op, int64_t shown);
-  // The addition of `element` came to a key that had expired and held these.
+  // Records that `element` was added to an expired set that had contained `expired`.
   void renewed(const std::string& element, std::vector<std::string> expired);
 
-  // Of an owner's elements of a key, also of those that are hidden: empty, or what is wrong.
+  // Checks that no expired element coexists with the element that renewed its set. `live` has all
+  // elements on one owner, including hidden ones. Like the checks below, it returns a description
+  // of the violation, or an empty string.
   std::string expired_shown(const std::set<std::string>& live) const;
 
-  // Nobody wrote it; or, if no disk was lost (`kept`), something is missing or came back.
+  // These checks detect data that was never written. check_register() and check_set() detect lost
+  // or resurrected data only if `disks_intact`; the counter checks require intact disks.
   std::string wrong_value(const Key& key, const std::string* value, bool kept,
                           const Acknowledged& acknowledged) const;
   std::string wrong_members(const Key& key, const std::set<std::string>& shown, bool kept,
@@ -64,13 +68,13 @@ class HistoryRecord {
   };
   struct Set {
     std::map<std::string, std::vector<Write>> added;
-    std::map<std::string, uint64_t> removed;  // the newest
+    std::map<std::string, uint64_t> removed;  // time of the latest removal
     std::vector<std::pair<OpId, std::string>> taken_away;
     uint64_t erased = 0;
   };
   struct Counter {
     std::vector<Write> counts;
-    std::vector<Write> resets;  // by what was shown
+    std::vector<Write> resets;  // `delta` is the observed total
   };
   struct Renewal {
     std::string element;

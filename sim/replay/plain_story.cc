@@ -18,7 +18,7 @@ constexpr size_t kLineMax = 150;
 constexpr size_t kViolationsMax = 2;
 constexpr size_t kNamesMax = 4;
 
-// What a client's note says of a call: "call 6 put 0/1 of node 0 ok at 17, attempt 1, token t-5".
+// A parsed client note, such as "call 6 put 0/1 of node 0 ok at 17, attempt 1, token t-5".
 struct CallNote {
   std::string id;    // call 6
   std::string what;  // call 6 put 0/1 of node 0
@@ -45,10 +45,10 @@ struct Line {
   uint64_t time_us = 0;
   std::string text;
   bool matters = true;
-  bool is_call = false;  // `text` still lacks how it ended
-  // ---- of messages that were lost
+  bool is_call = false;  // `text` does not have the call's result yet
+  // For lost messages:
   std::map<std::string, uint64_t> names;
-  std::string of_call;  // the first that a client's call had caused
+  std::string of_call;  // the first client request that caused one of them
 };
 
 class Teller {
@@ -75,7 +75,7 @@ class Teller {
   }
 
  private:
-  // Of the load, if the story comes to it.
+  // Returns the index of the first event of the load phase, or 0 if there is none.
   size_t first_event() const {
     for (size_t i = 0; i < story_.events.size(); ++i) {
       if (story_.events[i].phase == "load") return i;
@@ -99,7 +99,7 @@ class Teller {
     const std::string said = absl::StrCat(note.who.text(), ": ", note.what);
     switch (note.who.kind) {
       case Voice::Kind::kClient:
-        // The audit reads every key through every node.
+        // The audit reads every key through every node, so show only a read that fails.
         if (event.phase != "audit" || violates(event)) tell_call(event, note, said);
         return;
       case Voice::Kind::kFault:
@@ -113,7 +113,7 @@ class Teller {
         return;
       case Voice::Kind::kRun:
         if (note.who.name == std::string_view("phase") && note.what != "load")
-          add(event.time_us, note.what == "settle" ? "every fault ends: settle" : note.what);
+          add(event.time_us, note.what == "settle" ? "settle: all faults end" : note.what);
         return;
       case Voice::Kind::kProperty:
         return;
@@ -142,7 +142,7 @@ class Teller {
     line.matters = !call.how.starts_with("ok");
   }
 
-  // The client's request that led to this event; empty: none did.
+  // Returns the client request that caused `event`, or an empty string if there is none.
   std::string call_behind(const StoryEvent& event) const {
     const StoryEvent* at = &event;
     while (at != nullptr && at->kind != EventKind::kRequest) at = story_.find(at->cause);
@@ -165,7 +165,7 @@ class Teller {
   }
 
   static void finish(Line& line) {
-    if (line.is_call) line.text += ": no answer";
+    if (line.is_call) line.text += ": no response";
     const char* between = ": ";
     size_t told = 0;
     for (const auto& [name, count] : line.names) {
@@ -174,7 +174,7 @@ class Teller {
       between = ", ";
     }
     if (told > kNamesMax) absl::StrAppend(&line.text, " and others");
-    if (!line.of_call.empty()) absl::StrAppend(&line.text, " (of the ", line.of_call, ")");
+    if (!line.of_call.empty()) absl::StrAppend(&line.text, " (caused by ", line.of_call, ")");
   }
 
   const Story& story_;
@@ -190,7 +190,7 @@ PlainStory plain_story(const Story& story, size_t lines_max) {
   PlainStory result;
   result.left_out = lines.size() - std::min(lines.size(), lines_max);
   size_t too_many = result.left_out;
-  // The oldest go first: of those that matter only when no other is left.
+  // Drop the oldest lines first, and important lines only if no others remain.
   for (const bool matters : {false, true})
     std::erase_if(lines, [&](const Line& line) {
       if (too_many == 0 || line.matters != matters) return false;

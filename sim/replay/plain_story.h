@@ -1,5 +1,5 @@
-// The story of a failure in plain lines: who did what, which fault came, what was lost, and what it
-// led to. Best of a run that was shrunk; of a long one it tells what fits.
+// A short text summary of a run: client calls, faults, lost messages and violations. It is most
+// useful for a shrunk run; the summary of a long run omits lines.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +11,13 @@
 namespace vordb::sim {
 
 struct PlainStory {
-  std::vector<std::string> lines;  // in the order of time, without their ends
-  size_t left_out = 0;             // lines that were too many
+  std::vector<std::string> lines;  // in time order, without newlines
+  size_t left_out = 0;  // number of lines dropped because of the limit
 };
 
-// At most `lines_max` lines. A call is one line, at the time at which it was sent; messages that
-// were lost in one way on one link are one. It begins with the load, unless it was over before.
-// What is left out first are calls that went well and losses of messages that no client asked for.
+// Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is
+// one line, at the time it was sent. Messages lost on the same link for the same reason share a
+// line. Successful calls and lost messages that no client request caused are omitted first.
 PlainStory plain_story(const Story& story, size_t lines_max);
 
 }  // namespace vordb::sim

@@ -1,4 +1,4 @@
-// Text of a run as a terminal may get it.
+// Sanitizes text from a run for output to a terminal.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 
 namespace vordb::sim {
 
-// Whatever a node logs must not move the cursor. Longer texts are cut.
+// Truncates `text` to `max` bytes plus an ellipsis and replaces control characters with '?'.
 inline std::string printable(std::string text, size_t max) {
   if (text.size() > max) text = text.substr(0, max) + " ...";
   std::replace_if(

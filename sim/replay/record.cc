@@ -24,8 +24,8 @@ TraceHash read_hash(ContentReader& reader) {
   return hash;
 }
 
-// Kinds and decisions are numbers in the blocks. What they are called says what they are to a
-// program that counts them otherwise.
+// Blocks store stream kinds and decisions as numbers. The name tables let a build with different
+// enum values read them.
 template <typename Kind>
 void append_names(std::string& out, size_t count) {
   append_number(out, count);
@@ -42,16 +42,16 @@ class Reader {
     while (!frames_.at_end()) {
       const absl::StatusOr<FrameReader::Frame> frame = frames_.next();
       if (!frame.ok()) return frame.status();
-      if (record_.end) return frames_.malformed("the record has ended before it");
+      if (record_.end) return frames_.malformed("frame after the end frame");
       if (begun == (frame->kind == FrameKind::kRun))
-        return frames_.malformed("it is not where it belongs");
+        return frames_.malformed("frames are out of order");
       begun = true;
       if (absl::Status status = read_frame(*frame); !status.ok()) return status;
     }
-    if (!begun) return absl::DataLossError("is cut off before it says which run it records");
+    if (!begun) return absl::DataLossError("recording is truncated before its first frame");
     record_.script->whole = record_.end.has_value();
     if (record_.end && record_.end->draws != decisions_)
-      return frames_.malformed("there were other decisions than it says");
+      return frames_.malformed("decision count does not match the end frame");
     return absl::OkStatus();
   }
 
@@ -72,9 +72,9 @@ class Reader {
         wrong = read_end(reader);
         break;
       default:
-        wrong = "nobody knows its kind";
+        wrong = "unknown frame kind";
     }
-    if (wrong.empty() && !reader.done()) wrong = "its content has another length than it says";
+    if (wrong.empty() && !reader.done()) wrong = "wrong content length";
     return wrong.empty() ? absl::OkStatus() : frames_.malformed(wrong);
   }
 
@@ -84,36 +84,36 @@ class Reader {
     for (uint64_t count = reader.count(); count > 0; --count) {
       const std::string name = reader.text();
       const std::optional<StreamKind> kind = stream_kind_of(name);
-      if (!kind) return "no kind of stream is called " + name;
+      if (!kind) return "unknown stream kind " + name;
       kinds_.push_back(*kind);
     }
     for (uint64_t count = reader.count(); count > 0; --count) {
       const std::string name = reader.text();
       const std::optional<Decision> decision = decision_of(name);
-      if (!decision) return "no decision is called " + name;
+      if (!decision) return "unknown decision " + name;
       names_.push_back(*decision);
     }
     return "";
   }
 
-  // Column by column, which packs better than row by row.
+  // A block is stored by column, which compresses better than by row.
   std::string read_block(ContentReader& reader) {
     for (uint64_t count = reader.count(); count > 0; --count) {
       const uint64_t kind = reader.number();
       const uint64_t index = reader.number();
-      if (kind >= kinds_.size() || index > UINT32_MAX) return "it names a stream that there is not";
+      if (kind >= kinds_.size() || index > UINT32_MAX) return "invalid stream reference";
       streams_.push_back({kinds_[kind], uint32_t(index)});
     }
     std::vector<Drawn> drawn(std::min<uint64_t>(reader.count(), kDecisionsInBlock));
     uint64_t event = reader.number();
     for (Drawn& one : drawn) {
       const uint64_t slot = reader.number();
-      if (slot >= streams_.size()) return "it names a stream that there is not";
+      if (slot >= streams_.size()) return "invalid stream reference";
       one.stream = streams_[slot];
     }
     for (Drawn& one : drawn) {
       const uint64_t name = reader.number();
-      if (name >= names_.size()) return "it names a decision that there is not";
+      if (name >= names_.size()) return "invalid decision reference";
       one.decision = names_[name];
     }
     for (Drawn& one : drawn) one.bound = reader.number();
@@ -140,7 +140,7 @@ class Reader {
     end.draws = reader.number();
     end.hash = read_hash(reader);
     const uint64_t outcome = reader.number();
-    if (outcome > uint64_t(RunOutcome::kUnderTested)) return "it knows another outcome";
+    if (outcome > uint64_t(RunOutcome::kUnderTested)) return "unknown outcome";
     end.outcome = RunOutcome(outcome);
     record_.end = end;
     return "";
@@ -148,7 +148,7 @@ class Reader {
 
   FrameReader frames_;
   Record record_;
-  std::vector<StreamKind> kinds_;  // by their numbers in this record
+  std::vector<StreamKind> kinds_;  // indexed by their numbers in this recording
   std::vector<Decision> names_;
   std::vector<Stream> streams_;
   uint64_t decisions_ = 0;
@@ -237,7 +237,7 @@ std::string write_record(const Record& record) {
             [](const Drawn* one, const Drawn* other) { return one->number < other->number; });
   for (const Drawn* one : all) writer.drawn(*one);
   for (const RecordedMark& mark : record.marks) writer.mark(mark);
-  // What came of an edited run nobody knows yet; but what the record has is all of it.
+  // The outcome of an edited run is unknown. The end frame only marks the decisions as complete.
   writer.flush();
   if (!record.end) return bytes;
   RecordedEnd end = *record.end;

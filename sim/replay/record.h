@@ -1,10 +1,10 @@
-// The record of a run: which scenario and seed it was, every decision that was made, and what came
-// of it. A run that follows it is the same run byte for byte, as long as the code is the same; an
-// edited one is another future. docs/simulation.md tells what is done with it.
+// The recording of a simulation run: its scenario, seed, every random decision, and its outcome.
+// Replaying it with the same code reproduces the run byte for byte; an edited recording produces a
+// different run. See docs/simulation.md.
 //
-// The bytes are a head that names the format, then frames, each packed by zstd under a checksum:
-// the run, blocks of decisions, the end. A run that was broken off has no end; a record that was
-// cut or damaged is refused, and the error names the place.
+// The file has a header with the format version, followed by zstd-compressed, checksummed frames:
+// one run frame, blocks of decisions, and one end frame. The recording of an interrupted run has no
+// end frame.
 #pragma once
 
 #include <array>
@@ -23,11 +23,11 @@
 
 namespace vordb::sim {
 
-// The hash of the run is kept every so many events.
+// The interval, in events, at which the trace hash is recorded.
 inline constexpr uint64_t kMarkEvery = 1000;
 
 struct RecordedRun {
-  std::string scenario;  // its whole JSON
+  std::string scenario;  // the complete JSON text
   uint64_t seed = 0;
 };
 
@@ -49,10 +49,10 @@ struct Record {
   RecordedRun run;
   std::shared_ptr<Script> script = std::make_shared<Script>();
   std::vector<RecordedMark> marks;
-  std::optional<RecordedEnd> end;  // nothing: the run was broken off
+  std::optional<RecordedEnd> end;  // nullopt: the run was interrupted
 };
 
-// Writes the record of a run while it goes on. `out` gets whole frames, in order.
+// Writes a recording while the run is in progress. `out` receives complete frames, in order.
 class RecordWriter : public DecisionSink {
  public:
   using Out = std::function<void(std::string_view)>;
@@ -61,24 +61,25 @@ class RecordWriter : public DecisionSink {
 
   void drawn(const Drawn& drawn) override;
   void mark(const RecordedMark& mark) { marks_.push_back(mark); }
-  // Writes what there is so far.
+  // Writes the buffered decisions and marks as one block.
   void flush();
   void finish(const RecordedEnd& end);
 
  private:
-  // The stream's number in this record; a new one is appended to `added`.
+  // Returns the number of `stream` in this recording. Appends it to `added` on first use.
   uint64_t slot_of(Stream stream, std::vector<Stream>& added);
 
   Out out_;
-  std::array<std::vector<uint32_t>, kStreamKinds> slots_;  // by index, from 1; 0: none yet
+  std::array<std::vector<uint32_t>, kStreamKinds> slots_;  // slot + 1 by stream index; 0: none
   uint32_t streams_ = 0;
   std::vector<Drawn> drawn_;  // since the last block
   std::vector<RecordedMark> marks_;
 };
 
-// InvalidArgument: it is no record, or of another format. DataLoss: it is damaged or cut off.
+// Returns InvalidArgument if `bytes` is not a recording or has an unsupported format version, and
+// DataLoss if it is corrupt or truncated within a frame. The message gives the byte offset.
 absl::StatusOr<Record> read_record(std::string_view bytes);
-// The bytes of a record that was edited.
+// Serializes a recording, which may have been edited.
 std::string write_record(const Record& record);
 
 }  // namespace vordb::sim

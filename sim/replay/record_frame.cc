@@ -13,12 +13,12 @@ namespace {
 
 constexpr std::string_view kMagic = "VORDBREC";
 constexpr uint32_t kFormat = 1;
-// Blocks and scenarios are far smaller: a frame that claims more is none.
+// Blocks and scenarios are far smaller, so a frame that claims more is corrupt.
 constexpr uint32_t kContentBytesMax = 64 << 20;
-// Kind, size of the content, size of the packed bytes, checksum over all but itself.
+// Frame header: kind, content size, compressed size, and a checksum of the rest of the frame.
 constexpr size_t kPrefixBytes = 1 + 4 + 4;
 constexpr size_t kFrameBytes = kPrefixBytes + 8;
-// The fastest that packs well: recording may not slow a run down.
+// A fast zstd level, so that recording does not slow down the run.
 constexpr int kPackingLevel = 1;
 
 uint64_t checksum_of(std::string_view prefix, std::string_view packed) {
@@ -35,11 +35,11 @@ std::string record_head() {
 }
 
 std::string pack_frame(FrameKind kind, std::string_view content) {
-  VORDB_ASSERT(content.size() <= kContentBytesMax, "a frame can be read again");
+  VORDB_ASSERT(content.size() <= kContentBytesMax, "frame content must not exceed the reader's size limit");
   std::string packed(ZSTD_compressBound(content.size()), '\0');
   const size_t size =
       ZSTD_compress(packed.data(), packed.size(), content.data(), content.size(), kPackingLevel);
-  VORDB_ASSERT(!ZSTD_isError(size), "there is room for the packed bytes");
+  VORDB_ASSERT(!ZSTD_isError(size), "compression must fit into the ZSTD_compressBound() buffer");
   packed.resize(size);
   std::string frame(1, char(kind));
   append_big_endian(frame, uint32_t(content.size()));
@@ -51,21 +51,21 @@ std::string pack_frame(FrameKind kind, std::string_view content) {
 absl::Status FrameReader::read_head() {
   if (!bytes_.starts_with(kMagic))
     return absl::InvalidArgumentError(
-        absl::StrCat("is no record of a run: it does not begin with ", std::string(kMagic)));
+        absl::StrCat("not a recording: the file does not start with ", std::string(kMagic)));
   at_ = kMagic.size() + sizeof kFormat;
-  if (bytes_.size() < at_) return absl::DataLossError("is cut off inside its head");
+  if (bytes_.size() < at_) return absl::DataLossError("recording is truncated in its header");
   const uint32_t format = read_big_endian<uint32_t>(bytes_.substr(kMagic.size()));
   if (format == kFormat) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat("is a record of format ", format, "; this program reads format ", kFormat));
+      absl::StrCat("unsupported recording format ", format, "; this version reads format ", kFormat));
 }
 
 absl::StatusOr<FrameReader::Frame> FrameReader::next() {
   frame_at_ = at_;
   const std::string_view rest = bytes_.substr(at_);
   const auto cut_off = [this] {
-    return absl::DataLossError(absl::StrCat("is cut off at byte ", bytes_.size(),
-                                            ", inside the frame that begins at byte ", frame_at_));
+    return absl::DataLossError(absl::StrCat("recording is truncated at byte ", bytes_.size(),
+                                            ", in the frame that starts at byte ", frame_at_));
   };
   if (rest.size() < kFrameBytes) return cut_off();
   const uint32_t content_bytes = read_big_endian<uint32_t>(rest.substr(1));
@@ -74,21 +74,21 @@ absl::StatusOr<FrameReader::Frame> FrameReader::next() {
   const std::string_view packed = rest.substr(kFrameBytes, packed_bytes);
   const uint64_t checksum = read_big_endian<uint64_t>(rest.substr(kPrefixBytes));
   if (checksum != checksum_of(rest.substr(0, kPrefixBytes), packed))
-    return malformed("its checksum is wrong");
-  if (content_bytes > kContentBytesMax) return malformed("it is too long");
+    return malformed("checksum mismatch");
+  if (content_bytes > kContentBytesMax) return malformed("content exceeds the size limit");
   std::string content(content_bytes, '\0');
   const size_t size = ZSTD_decompress(content.data(), content.size(), packed.data(), packed.size());
-  if (ZSTD_isError(size) || size != content_bytes) return malformed("it cannot be unpacked");
+  if (ZSTD_isError(size) || size != content_bytes) return malformed("decompression failed");
   at_ += kFrameBytes + packed_bytes;
   return Frame{FrameKind(rest[0]), std::move(content)};
 }
 
 absl::Status FrameReader::malformed(std::string_view what) const {
-  return absl::DataLossError(absl::StrCat("is damaged in the frame that begins at byte ", frame_at_,
+  return absl::DataLossError(absl::StrCat("recording is corrupt in the frame that starts at byte ", frame_at_,
                                           ": ", std::string(what)));
 }
 
-// Seven bits a byte, the lowest first; the highest bit says that more follow.
+// Unsigned LEB128 varint.
 void append_number(std::string& out, uint64_t number) {
   for (; number >= 0x80; number >>= 7) out.push_back(char(uint8_t(number) | 0x80));
   out.push_back(char(number));

@@ -1,5 +1,5 @@
-// The outer form of a record: a head that names the format, and frames of packed bytes, each under
-// a checksum. And the numbers and texts that a frame is made of.
+// The container format of a recording: a header with the format version, followed by compressed,
+// checksummed frames. Also encodes the varints and strings inside a frame.
 #pragma once
 
 #include <cstdint>
@@ -16,21 +16,22 @@ enum class FrameKind : uint8_t { kRun = 1, kBlock = 2, kEnd = 3 };
 std::string record_head();
 std::string pack_frame(FrameKind kind, std::string_view content);
 
-// Goes through the frames of a record.
+// Iterates over the frames of a recording.
 class FrameReader {
  public:
   explicit FrameReader(std::string_view bytes) : bytes_(bytes) {}
 
-  // InvalidArgument: these are no bytes of a record that can be read here.
+  // Returns InvalidArgument for wrong magic bytes or an unsupported format version, and DataLoss if
+  // the header is truncated.
   absl::Status read_head();
   bool at_end() const { return at_ == bytes_.size(); }
   struct Frame {
     FrameKind kind;
     std::string content;
   };
-  // DataLoss: the next frame is damaged or cut off.
+  // Returns DataLoss if the next frame is corrupt or truncated.
   absl::StatusOr<Frame> next();
-  // What is wrong with the frame that next() gave last.
+  // Returns a DataLoss error for the frame that next() read last.
   absl::Status malformed(std::string_view what) const;
 
  private:
@@ -42,15 +43,15 @@ class FrameReader {
 void append_number(std::string& out, uint64_t number);
 void append_text(std::string& out, std::string_view text);
 
-// Reads what was appended, in the same order. After a mistake everything is 0 and empty, and ok()
-// says so.
+// Decodes the output of append_number() and append_text(). After an error, all reads return 0 or an
+// empty string, and ok() returns false.
 class ContentReader {
  public:
   explicit ContentReader(std::string_view content) : rest_(content) {}
 
   uint64_t number();
   std::string text();
-  // A number of things to come, each of at least one byte.
+  // Reads an element count. Fails if it exceeds the number of remaining bytes.
   uint64_t count();
   bool ok() const { return ok_; }
   bool done() const { return ok_ && rest_.empty(); }

@@ -1,5 +1,5 @@
-// The bytes of a record: what is written is read again, and what was cut, changed or is something
-// else is refused with its place.
+// Tests of the recording format: round trips, and the errors for truncated, corrupt and invalid
+// files.
 #include "sim/replay/record.h"
 
 #include <doctest/doctest.h>
@@ -17,11 +17,11 @@ constexpr Stream kStreams[] = {
 
 struct Written {
   std::vector<Drawn> drawn;
-  std::vector<size_t> ends;  // of each call of `out`, in bytes
+  std::vector<size_t> ends;  // byte offset after each call of `out`
   std::string bytes;
 };
 
-// `decisions` of three streams, a mark, and an end.
+// Writes a recording with `decisions` decisions in three streams, one mark, and an end frame.
 Written written(uint64_t decisions) {
   Written written;
   RecordWriter writer({R"({"name": "x"})", UINT64_MAX}, [&](std::string_view frame) {
@@ -53,7 +53,7 @@ bool says(const std::string& text, const std::string& what) {
   return text.find(what) != std::string::npos;
 }
 
-TEST_CASE("record: what is written is read again") {
+TEST_CASE("recording: round-trips through the writer and the reader") {
   for (const uint64_t decisions : {0, 1, 20, 100'000}) {
     const Written run = written(decisions);
     const auto record = read_record(run.bytes);
@@ -75,7 +75,7 @@ TEST_CASE("record: what is written is read again") {
   }
 }
 
-TEST_CASE("record: cut anywhere it is refused, or between frames is a run that was broken off") {
+TEST_CASE("recording: truncation is rejected except at a frame boundary") {
   const Written run = written(20);
   REQUIRE(run.ends.size() == 3);
   for (size_t size = 0; size < run.bytes.size(); ++size) {
@@ -92,15 +92,15 @@ TEST_CASE("record: cut anywhere it is refused, or between frames is a run that w
     }
     const std::string why = why_not(cut);
     if (size < 8) {
-      CHECK_MESSAGE(says(why, "is no record of a run"), why);
+      CHECK_MESSAGE(says(why, "not a recording"), why);
     } else {
-      CHECK_MESSAGE(says(why, "is cut off"), why);
+      CHECK_MESSAGE(says(why, "is truncated"), why);
       if (size > 12) CHECK_MESSAGE(says(why, "at byte " + std::to_string(size)), why);
     }
   }
 }
 
-TEST_CASE("record: no flipped bit goes unseen") {
+TEST_CASE("recording: every single-bit flip is detected") {
   const Written run = written(20);
   for (size_t at = 0; at < run.bytes.size(); ++at) {
     for (int bit = 0; bit < 8; ++bit) {
@@ -110,22 +110,22 @@ TEST_CASE("record: no flipped bit goes unseen") {
       CAPTURE(at);
       CAPTURE(why);
       if (at < 8) {
-        CHECK(says(why, "is no record of a run"));
+        CHECK(says(why, "not a recording"));
       } else if (at < 12) {
-        CHECK(says(why, "is a record of format "));
+        CHECK(says(why, "unsupported recording format "));
       } else {
-        CHECK((says(why, "is damaged in the frame that begins at byte ") ||
-               says(why, "is cut off at byte ")));
+        CHECK((says(why, "is corrupt in the frame that starts at byte ") ||
+               says(why, "is truncated at byte ")));
       }
     }
   }
 }
 
-TEST_CASE("record: what is foreign or makes no sense is refused, whatever its checksums say") {
-  CHECK(says(why_not(""), "is no record of a run"));
-  CHECK(says(why_not("1 n0/0 boot life=0\n"), "is no record of a run"));
+TEST_CASE("recording: invalid content is rejected even if its checksums match") {
+  CHECK(says(why_not(""), "not a recording"));
+  CHECK(says(why_not("1 n0/0 boot life=0\n"), "not a recording"));
   const std::string head = record_head();
-  CHECK(says(why_not(head), "is cut off before it says which run it records"));
+  CHECK(says(why_not(head), "is truncated before its first frame"));
   const Written run = written(4);
   const std::string begun = run.bytes.substr(0, run.ends[0]);
   const std::string end = run.bytes.substr(run.ends[1]);
@@ -137,31 +137,31 @@ TEST_CASE("record: what is foreign or makes no sense is refused, whatever its ch
   const auto block = [&](std::vector<uint64_t> numbers) {
     return why_not(begun + pack_frame(FrameKind::kBlock, content(std::move(numbers))));
   };
-  // No stream, no decision, event 0, no mark.
+  // An empty block: no streams, no decisions, event 0, no marks.
   CHECK(block({0, 0, 0, 0}).empty());
-  CHECK(says(block({0, 0, 0}), "another length"));
-  CHECK(says(block({0, 0, 0, 0, 0}), "another length"));
-  CHECK(says(block({1, 999, 0, 0, 0, 0}), "a stream that there is not"));
-  CHECK(says(block({0, 1, 0, 0, 0, 0, 0, 0, 0}), "a stream that there is not"));
-  CHECK(says(block({1, 1, 0, 1, 0, 0, 9999, 0, 0, 0, 0}), "a decision that there is not"));
+  CHECK(says(block({0, 0, 0}), "wrong content length"));
+  CHECK(says(block({0, 0, 0, 0, 0}), "wrong content length"));
+  CHECK(says(block({1, 999, 0, 0, 0, 0}), "invalid stream reference"));
+  CHECK(says(block({0, 1, 0, 0, 0, 0, 0, 0, 0}), "invalid stream reference"));
+  CHECK(says(block({1, 1, 0, 1, 0, 0, 9999, 0, 0, 0, 0}), "invalid decision reference"));
   CHECK(says(block({1, 1, 0, 1, 0, 0, 3, 6, 6, 0, 0}), "decision 0 is not below its bound"));
   CHECK(block({1, 1, 0, 1, 0, 0, 3, 6, 5, 0, 0}).empty());
-  CHECK(says(why_not(begun + end), "there were other decisions than it says"));
-  CHECK(says(why_not(run.bytes + end), "the record has ended before it"));
-  CHECK(says(why_not(begun + begun.substr(head.size())), "it is not where it belongs"));
-  CHECK(says(why_not(head + end), "it is not where it belongs"));
-  CHECK(says(why_not(begun + pack_frame(FrameKind(9), "")), "nobody knows its kind"));
+  CHECK(says(why_not(begun + end), "decision count does not match"));
+  CHECK(says(why_not(run.bytes + end), "frame after the end frame"));
+  CHECK(says(why_not(begun + begun.substr(head.size())), "frames are out of order"));
+  CHECK(says(why_not(head + end), "frames are out of order"));
+  CHECK(says(why_not(begun + pack_frame(FrameKind(9), "")), "unknown frame kind"));
 
-  // A program that has other decisions.
+  // A recording from a build with other stream kinds.
   std::string other;
   append_text(other, "{}");
   for (const uint64_t number : {1, 1}) append_number(other, number);
   append_text(other, "luck");
   CHECK(
-      says(why_not(head + pack_frame(FrameKind::kRun, other)), "no kind of stream is called luck"));
+      says(why_not(head + pack_frame(FrameKind::kRun, other)), "unknown stream kind luck"));
 }
 
-TEST_CASE("record: kinds and decisions are found by their names, whatever their numbers were") {
+TEST_CASE("recording: stream kinds and decisions are resolved by name, not by number") {
   std::string run;
   append_text(run, "{}");
   append_number(run, 1);

@@ -1,4 +1,4 @@
-// A run and its record, for tests of what is done with records.
+// A test helper that runs a scenario and returns its result and recording.
 #pragma once
 
 #include <doctest/doctest.h>

@@ -50,22 +50,22 @@ RunResult Replay::result() {
 
 Replay::Verdict Replay::verdict() const {
   if (const auto& parting = world_->decisions().parting())
-    return {false, "parts from the record at " + text_of(*parting)};
+    return {false, "diverges from the recording at " + text_of(*parting)};
   if (differs_)
-    return {false, "no decision differs, but what happens does: first between events " +
+    return {false, "all decisions match, but the trace first differs between events " +
                        std::to_string(differs_->first) + " and " +
                        std::to_string(differs_->second)};
   if (!record_.end && over_)
-    return {true, "as recorded, as far as the record goes: its run was broken off"};
-  if (!over_) return {true, "as recorded, so far"};
+    return {true, "matches the recording, which is incomplete because its run was interrupted"};
+  if (!over_) return {true, "matches the recording so far"};
   const RecordedEnd& end = *record_.end;
   if (end.hash == world_->trace_hash() && end.events == world_->events())
-    return {true, "the same run, byte for byte"};
-  return {false, "no decision differs, but the run ends differently: after " +
-                     std::to_string(world_->events()) + " events, not " +
+    return {true, "identical to the recording"};
+  return {false, "all decisions match, but the run ends differently: after " +
+                     std::to_string(world_->events()) + " events instead of " +
                      std::to_string(end.events) + "; " +
                      std::to_string(world_->decisions().unused()) +
-                     " decisions of the record were not asked for"};
+                     " recorded decisions were not used"};
 }
 
 }  // namespace vordb::sim

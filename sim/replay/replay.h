@@ -1,5 +1,6 @@
-// Runs that are recorded, and runs that follow a record. The same code follows it byte for byte;
-// other code is told where it has come to differ: at which decision, or else between which events.
+// Records simulation runs and replays them. With unchanged code, a replay is identical byte for
+// byte. Otherwise it reports the first decision that diverges or, if none does, the range of events
+// in which the trace hash first differs.
 #pragma once
 
 #include <cstdint>
@@ -14,35 +15,35 @@
 
 namespace vordb::sim {
 
-// Runs to the end or to the first violation, and writes the record.
+// Runs until the end or the first violation, and writes the recording to `out`.
 RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
                      RecordWriter::Out out);
 
 class Replay {
  public:
-  // `scenario` is that of the record; both outlive the replay. `sink`, if any, hears of the
-  // decisions: what follows an edited record is a run of its own. `listener`, if any, hears of the
-  // run from its beginning. Both outlive the replay.
+  // `scenario` must be that of the recording. The optional `sink` receives the decisions, so that
+  // the replay of an edited recording can itself be recorded. The optional `listener` receives the
+  // trace from the start. All arguments must outlive the replay.
   Replay(const Record& record, const Scenario& scenario, DecisionSink* sink = nullptr,
          TraceListener* listener = nullptr);
 
-  // Handles one event. False: the run is over.
+  // Handles one event. Returns false if the run has ended.
   bool advance();
   World& world() { return *world_; }
   RunResult result();
 
   struct Verdict {
-    bool same = false;  // as recorded, as far as the record goes
-    std::string text;   // and where not
+    bool same = false;  // the replay matches the recording so far
+    std::string text;  // describes the match or the divergence
   };
-  // Of what has been run so far; after result(), of the whole run.
+  // Compares the events handled so far with the recording; after result(), the whole run.
   Verdict verdict() const;
 
  private:
   const Record& record_;
   std::unique_ptr<World> world_;
-  size_t marks_ = 0;  // that were compared
-  // The events between which the hash has come to differ.
+  size_t marks_ = 0;  // number of marks compared so far
+  // The range of events in which the trace hash first differed.
   std::optional<std::pair<uint64_t, uint64_t>> differs_;
   bool over_ = false;
 };

@@ -1,4 +1,4 @@
-// Runs from their records: the same byte for byte, and where not, the first difference is named.
+// Tests that replays are identical to their recordings, and that divergences are located.
 #include "sim/replay/replay.h"
 
 #include <doctest/doctest.h>
@@ -19,7 +19,7 @@ struct Recorded {
   Scenario scenario;
   RunResult result;
   std::string bytes;
-  std::vector<size_t> ends;  // of the frames
+  std::vector<size_t> ends;  // byte offset after each frame
 
   Record record() const {
     auto record = read_record(bytes);
@@ -41,7 +41,7 @@ struct Replayed {
   RunResult result;
   Replay::Verdict verdict;
   std::optional<Parting> parting;
-  std::string bytes;  // its own record
+  std::string bytes;  // the recording of the replay itself
 };
 
 Replayed replayed(const Record& record) {
@@ -59,7 +59,7 @@ Replayed replayed(const Record& record) {
   return run;
 }
 
-// The `nth` decision of the record that is one of these.
+// Returns the `nth` decision of this kind, counted from 0 in the order in which they were made.
 Drawn& find(Record& record, Decision decision, size_t nth) {
   std::vector<Drawn*> found;
   for (auto& [stream, drawn] : record.script->streams) {
@@ -90,22 +90,22 @@ void check_replay(const std::string& name, uint64_t seed) {
   const Replayed again = replayed(record);
   CHECK(again.result.hash == straight.hash);
   CHECK(again.verdict.same);
-  CHECK_MESSAGE(again.verdict.text == "the same run, byte for byte", again.verdict.text);
-  // No number comes from anywhere else: generators of another seed change nothing.
+  CHECK_MESSAGE(again.verdict.text == "identical to the recording", again.verdict.text);
+  // All randomness comes from the recording, so changing the seed has no effect.
   ++record.run.seed;
   CHECK(replayed(record).result.hash == straight.hash);
 }
 
 }  // namespace
 
-TEST_CASE("replay: a run from its record is the same run") {
+TEST_CASE("replay: reproduces the recorded run") {
   for (const char* name :
        {"one-node-crashes", "everything", "membership-churn", "partitions", "founding"}) {
     for (const uint64_t seed : {1, 2}) check_replay(name, seed);
   }
 }
 
-TEST_CASE("replay: a run from its record is the same run, with seeds that nobody has tried") {
+TEST_CASE("replay: reproduces the recorded run for fresh seeds") {
   const uint64_t first = first_fresh_seed();
   for (uint64_t seed = first; seed < first + 3; ++seed) {
     check_replay("one-node-crashes", seed);
@@ -113,7 +113,7 @@ TEST_CASE("replay: a run from its record is the same run, with seeds that nobody
   }
 }
 
-TEST_CASE("replay: a record that was broken off is followed as far as it goes, and further") {
+TEST_CASE("replay: an incomplete recording is replayed and then continued from its seed") {
   const Recorded run = recorded("everything", 3);
   REQUIRE(run.ends.size() > 3);
   for (size_t frames = 0; frames + 1 < run.ends.size(); ++frames) {
@@ -122,11 +122,11 @@ TEST_CASE("replay: a record that was broken off is followed as far as it goes, a
     const Replayed again = replayed(*record);
     CHECK(again.result.hash == run.result.hash);
     CHECK(again.verdict.same);
-    CHECK(again.verdict.text.find("its run was broken off") != std::string::npos);
+    CHECK(again.verdict.text.find("its run was interrupted") != std::string::npos);
   }
 }
 
-TEST_CASE("replay: a copy of a world that follows a record follows it too") {
+TEST_CASE("replay: a copy of a replaying world continues the replay") {
   const Recorded run = recorded("everything", 4);
   const Record record = run.record();
   Replay replay(record, run.scenario);
@@ -142,7 +142,7 @@ TEST_CASE("replay: a copy of a world that follows a record follows it too") {
   CHECK(other.result().hash != run.result.hash);
 }
 
-TEST_CASE("replay: code that asks for something else is told at which decision and event") {
+TEST_CASE("replay: a diverging decision is reported with its number and event") {
   const Recorded run = recorded("one-node-crashes", 5);
   const std::pair<Decision, size_t> cases[] = {{Decision::kKey, 30},
                                                {Decision::kWriteTime, 50},
@@ -152,7 +152,7 @@ TEST_CASE("replay: code that asks for something else is told at which decision a
     const std::string name = to_string(one.first);
     CAPTURE(name);
     Record record = run.record();
-    // As if the code of today had another bound than that of the record.
+    // Simulate a code change that alters the bound of a decision.
     Drawn& changed = find(record, one.first, one.second);
     const Drawn was = changed;
     changed.bound = was.bound + 1;
@@ -164,14 +164,14 @@ TEST_CASE("replay: code that asks for something else is told at which decision a
     CHECK(again.parting->asked.stream == was.stream);
     CHECK(again.parting->asked.bound == was.bound);
     CHECK(again.parting->recorded == changed);
-    const std::string place = "parts from the record at decision " + std::to_string(was.number) +
+    const std::string place = "diverges from the recording at decision " + std::to_string(was.number) +
                               " (" + text_of(was.stream) + ", event " + std::to_string(was.event) +
                               ")";
     CHECK_MESSAGE(again.verdict.text.find(place) == 0, again.verdict.text);
   }
 }
 
-TEST_CASE("replay: code that decides the same and does something else is told between what") {
+TEST_CASE("replay: a trace mismatch with equal decisions is reported with its event range") {
   const Recorded run = recorded("one-node-crashes", 6);
   Record record = run.record();
   REQUIRE(record.marks.size() > 4);
@@ -179,13 +179,13 @@ TEST_CASE("replay: code that decides the same and does something else is told be
   const Replayed again = replayed(record);
   CHECK_FALSE(again.verdict.same);
   CHECK(again.verdict.text ==
-        "no decision differs, but what happens does: first between events 3000 and 4000");
+        "all decisions match, but the trace first differs between events 3000 and 4000");
   record.marks.clear();
   record.end->hash.low ^= 1;
   CHECK(replayed(record).verdict.text.find("the run ends differently") != std::string::npos);
 }
 
-TEST_CASE("replay: an edited record runs on from there, the same way each time") {
+TEST_CASE("replay: an edited recording replays deterministically") {
   for (const char* name : {"one-node-crashes", "everything"}) {
     CAPTURE(name);
     const Recorded run = recorded(name, 7);
@@ -202,14 +202,14 @@ TEST_CASE("replay: an edited record runs on from there, the same way each time")
     CHECK(first.verdict.text == second.verdict.text);
     CHECK_FALSE(first.verdict.same);
     if (first.parting) CHECK(first.parting->asked.event >= event);
-    // What it did is a run of its own, and has a record of its own.
+    // The replay is a valid run, and its own recording reproduces it.
     const auto own = read_record(first.bytes);
     REQUIRE_MESSAGE(own.ok(), own.status().ToString());
     CHECK(replayed(*own).result.hash == first.result.hash);
   }
 }
 
-// What is drawn from streams of these kinds, but for those in which something was left out.
+// Checks that the streams of `kinds` are unchanged, except for the stream of `removed`.
 void check_the_rest(const Record& record, const Replayed& changed, const Drawn& left_out,
                     const std::vector<StreamKind>& kinds) {
   const auto own = read_record(changed.bytes);
@@ -229,7 +229,7 @@ void check_the_rest(const Record& record, const Replayed& changed, const Drawn& 
   CHECK(compared > 20);
 }
 
-TEST_CASE("replay: a call or a fault that is left out shifts no other's choices") {
+TEST_CASE("replay: removing a call or fault does not change the decisions of other streams") {
   for (const char* name : {"one-node-crashes", "everything"}) {
     CAPTURE(name);
     const Recorded run = recorded(name, 8);

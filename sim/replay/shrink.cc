@@ -12,19 +12,18 @@ namespace vordb::sim {
 
 namespace {
 
-// So often everything is tried again, because what was needed by something that is gone may not be
-// needed any more.
+// All stages are repeated up to this many times, because one removal can enable another.
 constexpr int kRoundsMax = 20;
-// Of a run of no more, what is less likely to help is tried too.
+// For runs with at most this many events, less promising candidates are tried too.
 constexpr uint64_t kEventsFew = 20'000;
-// Of the calls, before they are looked at more closely.
+// The first, coarse pass over the calls uses at most about this many chunks.
 constexpr size_t kCallParts = 16;
-// Whom a fault befalls, and who is asked.
+// The decisions that select the target of a fault or call.
 constexpr Decision kWhom[] = {Decision::kOrder, Decision::kTarget, Decision::kCutPlace,
                               Decision::kMachine, Decision::kNode};
-// The last of up to 16 choices, whatever their number: one less than a multiple of all of those.
+// Selects the last option under any bound up to 16, because it is lcm(1..16) - 1.
 constexpr uint64_t kLastOfFew = 720'719;
-// What befell a machine that is gone may befall another, the first or the last.
+// Alternative targets for the faults of a removed machine: the first or the last machine.
 constexpr uint64_t kOthers[] = {0, kLastOfFew};
 
 uint64_t calls_of(const Attempt& attempt) { return size_of(attempt).operations; }
@@ -44,13 +43,14 @@ Shrinker::Shrinker(Attempt first, const ShrinkOptions& options)
       size_(size_of(best_)),
       events_least_(size_.events) {}
 
-// What takes most away comes first, so that the runs that follow are short.
+// The stages that remove the most run first, so that later runs are short.
 bool Shrinker::all() {
   if (!look_in_smaller_worlds(true)) return false;
   for (int i = 0; i < kRoundsMax; ++i) {
     changed_ = false;
     if (!leave_out_kinds()) return false;
-    // Other seeds may fail for another cause, so they get no fault that this failure does not need.
+    // Other seeds may fail for other reasons, so try them only with the fault kinds that this
+    // failure needs.
     const bool needs_faults = !fault_settings_of(best_.scenario).empty();
     if (i == 0 && needs_faults && !look_in_smaller_worlds(false)) return false;
     if (!round()) return false;
@@ -149,7 +149,7 @@ Shrinker::MaybeCandidate Shrinker::with_settings(const Overrides& overrides,
 // ---- faults
 
 bool Shrinker::leave_out_kinds() {
-  begin("kinds of faults");
+  begin("fault kinds");
   const auto kinds = [&](const Attempt& attempt) {
     return uint64_t(fault_settings_of(attempt.scenario).size());
   };
@@ -181,7 +181,7 @@ bool Shrinker::fails_without(std::span<const Place> faults) {
   return options_.fails(run_candidate(without_faults(faults), events_max()).result);
 }
 
-// ---- what there is
+// ---- machines, clients and calls
 
 bool Shrinker::leave_out_machines() {
   begin("machines");
@@ -209,7 +209,7 @@ bool Shrinker::leave_out_machines() {
   return options_.go_on();
 }
 
-// Those with the highest numbers; the others stay with their nodes if they did.
+// Removes the highest-numbered clients. Sticky clients that remain stay sticky.
 bool Shrinker::leave_out_clients() {
   begin("clients");
   const Measure clients = [](const Attempt& attempt) {
@@ -230,8 +230,8 @@ bool Shrinker::leave_out_clients() {
   return options_.go_on();
 }
 
-// Whole groups of calls; those with the highest numbers go first, so that what is left may do with
-// fewer clients and buckets.
+// Removes whole groups of calls, highest group number first, so that the remaining calls need fewer
+// clients and buckets.
 bool Shrinker::leave_out_groups(const std::function<uint64_t(const Place&)>& group_of) {
   const auto places = [this] { return places_of(best_.script(), kCallDecisions); };
   const auto groups = [&] {
@@ -249,7 +249,7 @@ bool Shrinker::leave_out_groups(const std::function<uint64_t(const Place&)>& gro
   return leave_out([&] { return groups().size(); }, without, calls_of);
 }
 
-// Not finer than `parts` chunks.
+// Chunks are no smaller than 1/`parts` of the calls.
 bool Shrinker::leave_out_calls_by_time(size_t parts) {
   const auto without = [&](size_t begin, size_t end) {
     std::vector<Place> all = places_of(best_.script(), kCallDecisions);
@@ -260,7 +260,7 @@ bool Shrinker::leave_out_calls_by_time(size_t parts) {
   return leave_out(count, without, calls_of, count() / parts);
 }
 
-// What was long ago, what others did, and what was about other keys is seldom needed.
+// Old calls, calls of other clients and calls on other keys are rarely needed.
 bool Shrinker::leave_out_calls() {
   begin("calls");
   return leave_out_calls_by_time(kCallParts) &&

@@ -1,8 +1,8 @@
-// Makes a run that fails smaller. What it does not need for its failure is left out of its record,
-// by delta debugging (sim/replay/ddmin.h) over kinds of faults, machines, clients, single faults
-// and single calls; then what is drawn is made as plain as it can be. Before that the failure is
-// looked for in smaller worlds: other seeds with fewer machines, clients and time. Every candidate
-// is run, and one that still fails takes the place of the run before it, with a record of its own.
+// Minimizes a failing run. The shrinker first looks for the same failure in smaller scenarios
+// (fewer machines and clients, less time) with other seeds. It then applies delta debugging
+// (sim/replay/ddmin.h) to fault kinds, machines, clients, individual faults and individual calls,
+// and finally simplifies the remaining decision values. Each candidate is run; if it is smaller and
+// still fails, it replaces the best run and has its own recording.
 #pragma once
 
 #include <cstdint>
@@ -19,40 +19,40 @@
 namespace vordb::sim {
 
 struct ShrinkOptions {
-  // Whether it is the failure that shall be kept.
+  // Returns whether a result has the failure to preserve.
   std::function<bool(const RunResult&)> fails;
-  // False: no more time.
+  // Returns false once the time budget is exhausted.
   std::function<bool()> go_on;
-  // Where given, begins to find out what `body` says, beside others, and returns what waits for the
-  // answer: no, where `body` aborts. An answer that is dropped is not needed any more.
+  // Optional. Starts `body` concurrently and in isolation, and returns a function that waits for
+  // its result, which is false if `body` aborts. Destroying that function cancels `body`.
   std::function<std::function<bool()>(const std::function<bool()>& body)> apart;
-  size_t at_once = 1;  // so many are asked for; one that cannot be made smaller is told sooner then
-  // Hears of each part that is begun, and of each run.
+  size_t at_once = 1;  // number of candidates started together
+  // Optional. Called at the start of each stage and for each candidate run.
   std::function<void(const char* part, const ShrinkSize& size, uint64_t runs)> progress;
 };
 
 struct Shrunk {
   Attempt attempt;
   uint64_t runs = 0;
-  // It ended by itself: no single fault, and no single call, can be left out of what there is
-  // without losing the failure, or making the run longer by more than an eighth.
+  // Whether shrinking finished. If so, removing any single fault or call loses the failure or makes
+  // the run more than an eighth longer.
   bool minimal = false;
 };
 
-// `first` fails.
+// `first` must satisfy `options.fails`.
 Shrunk shrink(Attempt first, const ShrinkOptions& options);
 
 class Shrinker {
  public:
   Shrinker(Attempt first, const ShrinkOptions& options);
 
-  // Each returns false when there was no more time.
+  // Each of these returns false if time ran out. run_all() also returns false at the round limit.
   bool all();
   bool look_in_smaller_worlds(bool without_faults);
   bool leave_out_faults();
   bool leave_out_calls();
 
-  // Whether it still fails without these faults; the run stays what it is.
+  // Returns whether the best run still fails without `faults`. Does not replace the best run.
   bool fails_without(std::span<const Place> faults);
 
   const Attempt& best() const { return best_; }
@@ -62,9 +62,9 @@ class Shrinker {
  private:
   using Measure = std::function<uint64_t(const Attempt&)>;
   using Overrides = std::vector<std::pair<std::string, std::string>>;
-  // None: there is no such run.
+  // nullopt: the candidate's scenario is invalid.
   using MaybeCandidate = std::optional<Candidate>;
-  using Without = std::function<MaybeCandidate(size_t begin, size_t end)>;
+  using Without = std::function<MaybeCandidate(size_t, size_t)>;
 
   bool round();
   bool take_from(const Scenario& world, uint64_t seeds, const Measure& measure);
@@ -80,23 +80,26 @@ class Shrinker {
   bool lessen_waits();
 
   void begin(const char* part);
-  // Takes the first that still fails, is smaller by this measure, and has grown in nothing that
-  // counts, and returns its number; candidates.size(): there is none. All are run at once.
+  // Accepts the first candidate that still fails, is smaller by `measure`, and has no more faults,
+  // calls or machines. Returns its index, or candidates.size() if there is none. With
+  // `start_isolated`, all candidates run concurrently.
   size_t take_one_of(std::span<const MaybeCandidate> candidates, const Measure& measure);
-  // The same of any number, some at once; `count`: there is none, or no more time.
+  // Like accept_one_of(), but generates `count` candidates in batches. Returns `count` if none is
+  // accepted or time runs out.
   size_t take_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
                     const Measure& measure);
   bool take_if_smaller(const MaybeCandidate& candidate, const Measure& measure);
-  // By delta debugging of a list: `without` is the run without [begin, end) of it.
+  // Applies delta debugging to a list. `without(begin, end)` builds the candidate that lacks [begin, end).
   bool leave_out(const std::function<size_t()>& count, const Without& without,
                  const Measure& measure, size_t least = 1);
   bool is_smaller(const Attempt& attempt, const Measure& measure) const;
-  // The same run with other decisions, and under other settings.
+  // These build a variant of the best run with different decisions or settings.
   Candidate with_script(std::shared_ptr<Script> script) const;
   Candidate without_faults(std::span<const Place> faults) const;
   MaybeCandidate with_settings(const Overrides& overrides,
                                std::shared_ptr<Script> script = nullptr) const;
-  // Values of these decisions, zeroed or halved in chunks; not finer than `parts` chunks.
+  // Divides the values of `decisions` by `divisor` (0 sets them to zero), in chunks no smaller than
+  // 1/`parts` of the list.
   bool lessen(std::span<const Decision> decisions, uint64_t divisor, size_t parts);
   uint64_t events_max() const { return events_least_ + events_least_ / 8 + 200; }
 

@@ -15,16 +15,16 @@ bool is_last_rest(const Drawn& drawn) {
   return drawn.decision == Decision::kRest && drawn.value == kRestUsMax - 1;
 }
 
-// From when they are drawn.
+// Waits that are measured from the time of their decision.
 constexpr Decision kWaitsThrough[] = {Decision::kFaultDue, Decision::kDuration,
                                       Decision::kRestartWait};
 
-// One call, or a rest: from one kAsks of its client to the next.
+// One call or idle period of a client, from one call decision to the next.
 struct Turn {
-  size_t begin = 0;  // of the client's calls
+  size_t begin = 0;  // index into the client's call decisions
   size_t end = 0;
   uint64_t first_event = 0;
-  uint64_t end_event = UINT64_MAX;  // the next one's first
+  uint64_t end_event = UINT64_MAX;  // first event of the next span
   uint64_t at_us = 0;
   bool stays = false;
 };
@@ -50,7 +50,7 @@ Drawn rest_draw(Drawn like, Decision decision, uint64_t bound, uint64_t value) {
   return like;
 }
 
-// Turns that do not stay are one rest until the next that does.
+// Replaces each sequence of removed spans with one idle period that lasts until the next kept span.
 std::vector<Drawn> calls_that_stay(const std::vector<Drawn>& calls,
                                    const std::vector<Turn>& turns) {
   std::vector<Drawn> kept(calls.begin(), calls.begin() + ptrdiff_t(turns[0].begin));
@@ -72,8 +72,8 @@ std::vector<Drawn> calls_that_stay(const std::vector<Drawn>& calls,
   return kept;
 }
 
-// What a client and its connection drew in turns that are gone. When it hears of a crash is nothing
-// that a call decides.
+// Removes the decisions that a client and its connection made during removed spans. Disconnect
+// delays are kept, because they result from crashes and not from calls.
 void drop_draws(std::vector<Drawn>& drawn, const std::vector<Turn>& turns) {
   std::erase_if(drawn, [&](const Drawn& one) {
     if (one.decision == Decision::kDisconnectDelay) return false;
@@ -135,7 +135,7 @@ uint64_t topic_of(const Script& script, const Place& call) {
   if (stream == script.streams.end()) return 0;
   const std::vector<Drawn>& calls = stream->second;
   size_t at = call.at;
-  // What is sent behind a call is mostly about the same.
+  // A pipelined call usually has the same key as the call before it.
   if (call.stream.kind != StreamKind::kCalls) {
     const uint64_t number = script.streams.at(call.stream)[call.at].number;
     at = size_t(std::partition_point(calls.begin(), calls.end(),

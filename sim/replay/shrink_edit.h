@@ -1,5 +1,5 @@
-// What the shrinker changes in the decisions of a run, so that something is left out of it and the
-// rest stays where it was.
+// Edits that the shrinker applies to the decisions of a run. Each removes one aspect of the run and
+// preserves the timing of the rest as far as possible. All returned scripts are matched loosely.
 #pragma once
 
 #include <cstdint>
@@ -14,41 +14,41 @@
 
 namespace vordb::sim {
 
-// The settings that let faults come, odd knobs and sites among them: 0 is none.
+// Returns the JSON pointers of the enabled fault settings, including knob randomization and fault
+// points. Setting one to 0 disables it.
 std::vector<std::string> fault_settings_of(const Scenario& scenario);
 
-// Each of these that is not 0 is a fault that can be left out.
+// Each nonzero decision of these kinds is a fault that can be removed.
 inline constexpr Decision kFaultDecisions[] = {
     Decision::kStrikes,   Decision::kLose,    Decision::kBreak,
     Decision::kDouble,    Decision::kReorder, Decision::kWriteFails,
     Decision::kReadFails, Decision::kRots,    Decision::kDiskStalls};
-// And a call.
+// Each nonzero decision of these kinds is a client call.
 inline constexpr Decision kCallDecisions[] = {Decision::kAsks, Decision::kSendsBehind};
 
-// Those of these decisions that are not 0, stream by stream. The rest of a client that asks no more
-// is none.
+// Returns the nonzero decisions of the given kinds, grouped by stream. The final idle period of a
+// client that makes no more calls is excluded.
 std::vector<Place> places_of(const Script& script, std::span<const Decision> decisions);
-// In the order in which they were drawn.
+// Sorts `refs` in the order in which the decisions were made.
 void sort_by_time(const Script& script, std::vector<Place>& places);
 uint64_t sum_of(const Script& script, std::span<const Decision> decisions);
 
-// What a call is about: calls with the same bucket and key have the same number. `call` is a place
-// of kCallDecisions.
+// Returns an id that is equal for calls with the same bucket and key. `call` must refer to one of
+// kCallDecisions.
 uint64_t topic_of(const Script& script, const Place& call);
 
-// A script to be followed loosely.
+// Returns an unedited copy.
 std::shared_ptr<Script> loose(const Script& script);
-// With other values in these places.
+// Replaces each referenced value with `transform(value)`.
 std::shared_ptr<Script> changed(const Script& script, std::span<const Place> places,
                                 const std::function<uint64_t(uint64_t)>& to);
-// Without these calls: places of kAsks, or of kSendsBehind. The other calls of the same client
-// begin when they did.
+// Removes `calls`, which refer to kCallDecisions. The client's other calls keep their start times.
 std::shared_ptr<Script> without_calls(const Script& script, std::span<const Place> calls);
-// Without the time from `begin_us` to `end_us`: what waits through it waits less.
+// Removes the interval from `begin_us` to `end_us`, shortening the waits that span it.
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us);
-// Links are numbered by how many machines there are.
+// Renumbers the link streams, whose indices depend on the number of machines.
 std::shared_ptr<Script> with_machines(const Script& script, uint32_t before, uint32_t after);
-// Calls of the buckets behind it go to the same buckets as before.
+// Renumbers the buckets after `bucket`, so that their calls keep their targets.
 std::shared_ptr<Script> without_bucket(const Script& script, uint32_t bucket);
 
 }  // namespace vordb::sim

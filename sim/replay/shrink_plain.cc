@@ -1,5 +1,4 @@
-// What the shrinker makes shorter and plainer once little is left: settings, waits, and every value
-// that need not be what it was.
+// The late stages of the shrinker, which reduce settings, waits and the remaining decision values.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -13,14 +12,14 @@ namespace {
 
 using Json = nlohmann::json;
 
-// How long clients, faults and operators wait. Less is sooner.
+// The waits of clients, faults and operators. A smaller value is a shorter wait.
 constexpr Decision kWaits[] = {
     Decision::kRest,          Decision::kThinkTime, Decision::kFaultDue,    Decision::kDuration,
     Decision::kRestartWait,   Decision::kRetryWait, Decision::kFirstStart,  Decision::kFirstThought,
     Decision::kFormFaultsEnd, Decision::kStartWait, Decision::kOperatorWait};
 
-// What a call need not have, whom it need not go to, and what need not take long; in the order in
-// which they are tried. 0 is the plainest.
+// Optional features, targets and delays, in the order in which they are tried. 0 is the simplest
+// value of each.
 constexpr Decision kPlain[] = {Decision::kHangsUp,         Decision::kIsImpatient,
                                Decision::kRepeats,         Decision::kSwitchesNode,
                                Decision::kForgetsContext,  Decision::kManyElements,
@@ -43,7 +42,7 @@ constexpr Decision kPlain[] = {Decision::kHangsUp,         Decision::kIsImpatien
                                Decision::kTurnLength,      Decision::kAimedDelay,
                                Decision::kGroupsKept,      Decision::kOperatorDelay};
 
-// There may be tens of thousands of one kind, and each is worth little.
+// Limits the granularity: one kind may have tens of thousands of decisions, each of little effect.
 constexpr size_t kParts = 16;
 
 uint64_t decisions_of(const Attempt& attempt) { return attempt.result.draws; }
@@ -63,7 +62,7 @@ bool Shrinker::lessen(std::span<const Decision> decisions, uint64_t divisor, siz
   return leave_out(count, without, sum, (count() + parts - 1) / parts);
 }
 
-// Slices of the time from the first call to the end.
+// Removes slices of the time between the first call and the end of the run.
 bool Shrinker::leave_out_time() {
   begin("time");
   uint64_t since_us = best_.result.simulated_us;
@@ -88,7 +87,7 @@ bool Shrinker::lessen_waits() {
 }
 
 bool Shrinker::make_plain() {
-  begin("plainer values");
+  begin("values");
   for (const Decision& decision : kPlain) {
     if (!lessen(std::span(&decision, 1), 0, kParts)) return false;
   }
@@ -102,7 +101,7 @@ bool Shrinker::make_shorter() {
     take_if_smaller(with_settings({{name, std::to_string(value)}}), decisions_of);
     return true;
   };
-  // A run that fails under load never sees the end of it.
+  // Shortening the run has no effect if it fails before the end of the load phase.
   const uint64_t duration_ms = best_.scenario.duration_ms;
   if (best_.result.simulated_us >= duration_ms * 1000) {
     for (const uint64_t eighths : {1, 4, 6, 7}) {
@@ -133,7 +132,7 @@ bool Shrinker::leave_out_buckets() {
                               without_bucket(best_.script(), uint32_t(bucket))},
                     buckets);
   }
-  // Every key is read in the end.
+  // Fewer keys shorten the final audit, which reads every key.
   for (size_t bucket = 0; bucket < best_.scenario.workload.buckets.size(); ++bucket) {
     if (best_.scenario.workload.buckets[bucket].keys == 1) continue;
     if (!options_.go_on()) return false;

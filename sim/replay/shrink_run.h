@@ -1,4 +1,5 @@
-// One run that the shrinker tries: it follows decisions as far as they fit, and is recorded.
+// Runs one candidate of the shrinker. The run uses the candidate's decisions where they apply, and
+// is recorded.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +16,10 @@ namespace vordb::sim {
 struct Candidate {
   Scenario scenario;
   uint64_t seed = 0;
-  std::shared_ptr<Script> script;  // null: everything is drawn
+  std::shared_ptr<Script> script;  // null: all decisions are generated from the seed
 };
 
-// What came of it: a record of its own, which a replay follows byte for byte.
+// The result of running a candidate, with a recording that replays it exactly.
 struct Attempt {
   Scenario scenario;
   Record record;
@@ -26,21 +27,21 @@ struct Attempt {
   const Script& script() const { return *record.script; }
 };
 
-// What shrinking makes smaller.
+// The quantities that shrinking reduces.
 struct ShrinkSize {
   uint64_t events = 0;
-  uint64_t decisions = 0;   // that were drawn in the run
-  uint64_t faults = 0;      // strikes, and what links and disks did wrong by chance
-  uint64_t operations = 0;  // calls under load
+  uint64_t decisions = 0;  // random decisions made during the run
+  uint64_t faults = 0;  // injected faults, including random link and disk errors
+  uint64_t operations = 0;  // client calls in the load phase
   uint32_t machines = 0;
   uint32_t clients = 0;
 };
 ShrinkSize size_of(const Attempt& attempt);
 
-// Ends with a violation, with the run, or after `events_max`.
+// Runs until the first violation, the end of the run, or `events_max` events.
 Attempt run_candidate(const Candidate& candidate, uint64_t events_max);
 
-// One decision of a script.
+// A reference to one decision of a script.
 struct Place {
   Stream stream;
   size_t at = 0;

@@ -1,4 +1,4 @@
-// Runs that fail on purpose, made smaller.
+// Tests of the shrinker on scenarios that are configured to fail.
 #include "sim/replay/shrink.h"
 
 #include <doctest/doctest.h>
@@ -31,7 +31,8 @@ bool violates(const RunResult& result, Property property) {
   return !result.findings.clean() && result.findings.violations()[0].property == property;
 }
 
-// The first seed whose run fails so, after so many faults and events.
+// Returns the first run that violates `property` with at least the given numbers of faults and
+// events.
 Attempt failing(const Scenario& scenario, Property property, uint64_t faults_least = 0,
                 uint64_t events_least = 0) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
@@ -51,7 +52,7 @@ ShrinkOptions options_for(Property property) {
   return options;
 }
 
-// What the record of the smaller run is worth: it fails again, byte for byte.
+// Checks that the recording of `attempt` replays exactly and violates `property`.
 void check_replay(const Attempt& attempt, Property property) {
   const auto record = read_record(write_record(attempt.record));
   REQUIRE_MESSAGE(record.ok(), record.status().ToString());
@@ -61,7 +62,7 @@ void check_replay(const Attempt& attempt, Property property) {
   while (replay.advance()) {
   }
   CHECK(violates(replay.result(), property));
-  CHECK_MESSAGE(replay.verdict().text == "the same run, byte for byte", replay.verdict().text);
+  CHECK_MESSAGE(replay.verdict().text == "identical to the recording", replay.verdict().text);
 }
 
 void check_no_single_fault(const Attempt& attempt, const ShrinkOptions& options) {
@@ -70,7 +71,7 @@ void check_no_single_fault(const Attempt& attempt, const ShrinkOptions& options)
     CHECK_FALSE(shrinker.fails_without(std::span(&fault, 1)));
 }
 
-// A client is impatient with a network that is cut: it takes a cut and a call to show.
+// The client timeout is shorter than a partition, so the failure needs one fault and one call.
 Scenario impatient() {
   return load_scenario(
       "partitions",
@@ -79,7 +80,7 @@ Scenario impatient() {
 
 }  // namespace
 
-TEST_CASE("shrink: a run that fails keeps its failure and hardly anything else") {
+TEST_CASE("shrink: a failing run becomes ten times smaller and still fails") {
   constexpr Property kProperty = Property::kAnsweredInTime;
   const Attempt first = failing(impatient(), kProperty, 40, 30'000);
   const ShrinkSize before = size_of(first);
@@ -102,7 +103,7 @@ TEST_CASE("shrink: a run that fails keeps its failure and hardly anything else")
           before.operations, " -> ", after.operations, ", runs ", shrunk.runs);
 }
 
-TEST_CASE("shrink: single faults are left out until each that is left is needed") {
+TEST_CASE("shrink: faults are removed until each remaining one is required") {
   constexpr Property kProperty = Property::kAnsweredInTime;
   const Attempt first = failing(impatient(), kProperty, 20);
   const ShrinkOptions options = options_for(kProperty);
@@ -114,7 +115,7 @@ TEST_CASE("shrink: single faults are left out until each that is left is needed"
   check_replay(shrinker.best(), kProperty);
 }
 
-TEST_CASE("shrink: what fails whatever happens needs nothing to happen") {
+TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") {
   const Scenario scenario = load_scenario("one-node-crashes", {{"/duration_ms", "300"},
                                                                {"/settle_ms", "100"},
                                                                {"/clients/count", "3"},
@@ -130,9 +131,9 @@ TEST_CASE("shrink: what fails whatever happens needs nothing to happen") {
   check_replay(shrunk.attempt, Property::kCanary);
 }
 
-TEST_CASE("shrink: what fails in a smaller world too is taken from there") {
+TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
   constexpr Property kProperty = Property::kAnsweredInTime;
-  // It takes longer to reach another node.
+  // A round trip to another node exceeds this timeout.
   const Attempt first = failing(
       load_scenario("partitions", {{"/duration_ms", "4000"}, {"/clients/patience_ms", "1"}}),
       kProperty);
@@ -146,7 +147,7 @@ TEST_CASE("shrink: what fails in a smaller world too is taken from there") {
   check_replay(best, kProperty);
 }
 
-TEST_CASE("shrink: calls about one key can be left out together") {
+TEST_CASE("shrink: all calls on one key can be removed together") {
   const Attempt first = recorded(short_scenario("one-node-crashes"), 3);
   const auto calls_about = [](const Attempt& attempt) {
     std::map<uint64_t, std::vector<Place>> calls;
@@ -164,7 +165,7 @@ TEST_CASE("shrink: calls about one key can be left out together") {
   CHECK_FALSE(calls_about(fewer).contains(topic));
 }
 
-TEST_CASE("shrink: when its time is over it has what it has, and says that it is not minimal") {
+TEST_CASE("shrink: returns a valid, non-minimal result when time runs out") {
   const Attempt first = failing(impatient(), Property::kAnsweredInTime);
   ShrinkOptions options = options_for(Property::kAnsweredInTime);
   uint64_t runs_max = 0;
@@ -183,7 +184,7 @@ TEST_CASE("shrink: when its time is over it has what it has, and says that it is
   }
 }
 
-TEST_CASE("shrink: without some of its calls a client makes the others when it did") {
+TEST_CASE("shrink: removing calls preserves the start times of the others") {
   const Scenario scenario = load_scenario("one-node-crashes", {{"/duration_ms", "500"},
                                                                {"/settle_ms", "0"},
                                                                {"/clients/count", "2"},
@@ -210,7 +211,7 @@ TEST_CASE("shrink: without some of its calls a client makes the others when it d
   std::vector<uint64_t> kept_at_us;
   size_t nth = 0;
   for (const auto& [at_us, place] : asked_at_us(first)) {
-    // Each of them after some that are gone: those have left a gap, whatever the answers take.
+    // Keep every third call. The removed calls leave enough of a gap for any response time.
     if (++nth % 3 == 0) {
       kept_at_us.push_back(at_us);
     } else {
@@ -227,7 +228,7 @@ TEST_CASE("shrink: without some of its calls a client makes the others when it d
   for (size_t i = 0; i < at_us.size(); ++i) CHECK(at_us[i] == kept_at_us[i]);
 }
 
-TEST_CASE("shrink: when time is left out, what was drawn stays in the order of its times") {
+TEST_CASE("shrink: removing a time interval keeps the decisions in time order") {
   const Attempt first = recorded(
       load_scenario("one-node-crashes", {{"/duration_ms", "200"}, {"/settle_ms", "0"}}), 3);
   const auto script = without_time(first.script(), 50'000, 120'000);

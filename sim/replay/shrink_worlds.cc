@@ -1,4 +1,4 @@
-// A step of the shrinker: the same failure, found anew in a world that is small from the start.
+// The stage of the shrinker that searches smaller scenarios for the same failure.
 #include <algorithm>
 #include <string>
 
@@ -10,17 +10,18 @@ namespace vordb::sim {
 
 namespace {
 
-// With more machines than that hardly anything fails that would not with these.
+// Almost every failure reproduces with this many machines.
 constexpr uint32_t kFewMachines = 3;
-// How many seeds of a world with one in `part` of the clients. A failure that is rarer there is
-// made smaller the long way.
+// The number of seeds to try with 1/`part` of the clients. A failure that is too rare to be found
+// this way is left to the other stages.
 constexpr struct {
   uint32_t part;
   uint64_t seeds;
 } kWorlds[] = {{4, 5}, {1, 15}};
-// Others may fail sooner, and none is run for longer than the best.
+// After a success, more seeds are tried: they may fail sooner, and their runs are bounded by the
+// length of the best one.
 constexpr uint64_t kSeedsOnceFound = 150;
-// So much of the time of load is left.
+// The load phase is shortened by this factor.
 constexpr uint64_t kPartOfTime = 4;
 
 std::string signature_of(const RunResult& result) {
@@ -30,7 +31,8 @@ std::string signature_of(const RunResult& result) {
 
 }  // namespace
 
-// Of the seeds behind the one that fails. Once one fails in this world others are tried too.
+// Tries the `seeds` seeds after the failing one, and more once one is accepted. Returns whether any
+// was accepted.
 bool Shrinker::take_from(const Scenario& world, uint64_t seeds, const Measure& measure) {
   const uint64_t seed = best_.record.run.seed;
   bool found = false;
@@ -46,9 +48,9 @@ bool Shrinker::take_from(const Scenario& world, uint64_t seeds, const Measure& m
   return found;
 }
 
-// The signature must be the same: another seed may violate the property for another reason.
+// The signature must match, because another seed may violate the property for a different reason.
 bool Shrinker::look_in_smaller_worlds(bool without_faults) {
-  begin("smaller worlds");
+  begin("smaller scenarios");
   const Scenario from = best_.scenario;
   const std::string signature = signature_of(best_.result);
   const Measure events = [&](const Attempt& attempt) {

@@ -13,7 +13,7 @@ constexpr std::string_view kBroken = ": assertion broken: ";
 
 bool is_digit(char c) { return '0' <= c && c <= '9'; }
 
-// Words between spaces. What begins with a quote reaches to the next one.
+// Splits `text` at whitespace. Quoted text stays in one word.
 std::vector<std::string_view> words_of(std::string_view text) {
   std::vector<std::string_view> words;
   for (size_t at = 0; at < text.size();) {

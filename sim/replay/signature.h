@@ -1,5 +1,5 @@
-// The signature of a failure: the same for one bug whatever seed, key, node and time it was seen
-// at, so that a swarm can tell it once. It is a short word such as converged-3fa91c02.
+// Failure signatures, such as converged-3fa91c02. A signature does not depend on the seed, key,
+// node or time of a failure, so a swarm can use it to report each bug once.
 #pragma once
 
 #include <string>
@@ -11,18 +11,18 @@ namespace vordb::sim {
 
 std::string signature_of(Property property, std::string_view text);
 
-// Of a run that aborted: `said` is what it wrote to standard error, `end` how its process ended. A
-// broken assertion is known by its file and what it says, not by its line; without a word of why
-// the end counts.
+// Returns the signature of an aborted run, given its standard error output and a description of how
+// its process ended. A failed assertion is identified by its file and message, not its line number.
+// `end` is used only if the output has no abort reason.
 std::string signature_of_abort(std::string_view said, std::string_view end);
 
-// The line that says why a process aborted: a broken assertion, without the folder and the line of
-// its file, or what a sanitizer or the language says. Empty: there is none.
+// Extracts the reason for an abort: a failed assertion without its directory and line number, or a
+// message of a sanitizer or the C++ runtime. Returns an empty string if there is none.
 std::string abort_reason(std::string_view said);
 
-// `text` without what differs between two sights of one failure: words with digits in them (keys,
-// nodes, times, values), names of buckets and what stands in quotes are each `#`; a list of them is
-// one.
+// Replaces the parts of `text` that vary between occurrences of a failure with `#`: words that
+// contain digits (keys, nodes, times, values), bucket names and quoted text. A list of such words
+// becomes a single `#`.
 std::string normalised(std::string_view text);
 
 }  // namespace vordb::sim

@@ -1,4 +1,5 @@
-// Signatures: one failure seen twice has one, two failures have two.
+// Tests that signatures are equal for occurrences of one failure and distinct for different
+// failures.
 #include "sim/replay/signature.h"
 
 #include <doctest/doctest.h>
@@ -16,7 +17,7 @@ std::string of(const char* text) { return signature_of(Property::kConverged, tex
 
 }  // namespace
 
-TEST_CASE("signature: a failure has the same one at other keys, nodes, times and values") {
+TEST_CASE("signature: ignores keys, nodes, times and values") {
   CHECK(of("client 5 waits for an answer since 1000000") ==
         of("client 11 waits for an answer since 2776128"));
   CHECK(of("3/1: n0 and n4 differ: entry k000001 differs") ==
@@ -30,7 +31,7 @@ TEST_CASE("signature: a failure has the same one at other keys, nodes, times and
   CHECK(of("shows e000001 e000002  e000003 , node 1") == of("shows e000004 , node 0"));
 }
 
-TEST_CASE("signature: other failures have others") {
+TEST_CASE("signature: differs for different failures") {
   const std::set<std::string> all = {of("n0 and n1 have clocks 1 and 2"),
                                      of("n0 and n1: entry 3 differs"),
                                      of("n0 is down"),
@@ -43,12 +44,12 @@ TEST_CASE("signature: other failures have others") {
   CHECK(signature_of(Property::kRestarts, "n0 is down") != of("n0 is down"));
 }
 
-TEST_CASE("signature: is a property and eight digits, the same on every platform") {
+TEST_CASE("signature: is a property name and eight platform-independent hex digits") {
   CHECK(normalised("client 5 of n0 and n1 waits: 17 us (x2)") == "client # of # waits: # us #)");
   CHECK(of("client 5 waits for an answer since 1000000") == "converged-1b35dd77");
 }
 
-TEST_CASE("signature: a broken assertion is known by file and words") {
+TEST_CASE("signature: a failed assertion is identified by its file and message") {
   const std::string one =
       "a line before\n/work/a/core/vnode/log.cc:117: assertion broken: it rises (a < b)\nmore\n";
   CHECK(abort_reason(one) == "log.cc: assertion broken: it rises (a < b)");
@@ -66,7 +67,7 @@ TEST_CASE("signature: a broken assertion is known by file and words") {
   CHECK(signature_of_abort(one, "").starts_with("abort-"));
 }
 
-TEST_CASE("promises: every property has one sentence of its own") {
+TEST_CASE("properties: each has a unique one-sentence description") {
   std::set<std::string> all;
   for (int property = 0; property < kProperties; ++property) {
     const std::string promise = promise_of(Property(property));

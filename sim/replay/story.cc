@@ -80,7 +80,7 @@ void StoryWriter::passage(const Passage& passage) {
 }
 
 void StoryWriter::note(const Voice& who, std::string_view what, uint64_t lasts_us) {
-  // The end of one that lasts was told with its begin.
+  // The end time of a lasting fault is already known from its first note.
   if (who.kind == Voice::Kind::kFault && what != "over")
     story_.faults.push_back({who.name, std::string(what), number_, now_us_, now_us_ + lasts_us});
   if (who.kind == Voice::Kind::kRun && std::string_view(who.name) == "phase") enter(what);
@@ -108,7 +108,7 @@ void StoryWriter::starts(uint32_t node) {
 void StoryWriter::enter(std::string_view phase) {
   phase_ = phase;
   if (phase != "settle" && phase != "recover") return;
-  // Every fault ends here.
+  // All faults end when these phases begin.
   for (StoryFault& fault : story_.faults) fault.end_us = std::min(fault.end_us, now_us_);
 }
 
@@ -136,7 +136,8 @@ Story tell_story(const Record& record, const Scenario& scenario, const StoryBoun
   bool more = true;
   while (more && replay.world().events() < bounds.until) more = replay.advance();
   story.over = !more || (record.end && record.end->events == replay.world().events());
-  // A part is held against the same part, a whole run against the end too.
+  // Compare a partial run only with that part of the recording, and a complete run with its end
+  // too.
   Replay::Verdict verdict = replay.verdict();
   const RunResult result = replay.result();
   if (story.over) verdict = replay.verdict();

@@ -1,6 +1,6 @@
-// A run as people read it: every event with where it happened, what it brought, what it changed and
-// which event caused it; messages that were lost; faults with their ends. What reports and exports
-// are made of. Nothing of it goes back into the run.
+// The timeline of a run: each event with its location, input, effects and cause, plus lost
+// messages, faults and node downtime. Reports and exports are generated from it. Building a
+// timeline does not affect the run.
 #pragma once
 
 #include <array>
@@ -18,69 +18,69 @@ namespace vordb::sim {
 struct Record;
 struct Scenario;
 
-// A place where events happen, one after the other.
+// A sequence of events in one node, one client, or the simulator itself.
 struct Lane {
   enum class Kind : uint8_t {
     kNode,
     kClient,
     kRun
-  };  // the last: faults, operators, the run itself
+  };  // kRun: faults, operators and the simulator itself
   Kind kind = Kind::kRun;
   uint32_t index = 0;
   bool operator==(const Lane&) const = default;
   std::string name() const;  // n0, c3, run
 };
-// Where this event happens.
+// Returns the lane in which `event` occurs.
 Lane lane_of(const Event& event);
 
 struct StoryNote {
   Voice who;
   std::string what;
-  std::vector<StateChange> changes;  // of a story with values
+  std::vector<StateChange> changes;  // only if TimelineBounds::values is set
 };
 
-// The end of a message's way; of one that was lost where and when it was sent.
+// A peer message that reached the end of its link, or was lost when it was sent.
 struct StoryMessage {
   uint32_t from = 0;
   uint32_t to = 0;
   Fate fate = Fate::kArrived;
-  std::string name;  // of core/wire/message_table.h
-  std::string body;  // as text, cut where it is long
+  std::string name;  // from core/wire/message_table.h
+  std::string body;  // in text form, truncated if long
   uint64_t bytes = 0;
 };
 
 struct StoryEvent {
-  uint64_t number = 0;  // 1, 2, ...: as `replay --until` counts them
-  uint64_t cause = 0;   // the number of the event that planned it; 0: the beginning of the run
+  uint64_t number = 0;  // starts at 1, as in `replay --until`
+  uint64_t cause = 0;  // number of the event that scheduled this one; 0: the start of the run
   uint64_t time_us = 0;
-  uint64_t draws = 0;  // decisions that were made before it
+  uint64_t draws = 0;  // number of decisions made before this event
   uint64_t digest = 0;
   Lane lane;
   uint32_t life = 0;
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
-  std::string phase;                  // the part of the run
-  std::string brought;                // what reached the node; empty: nothing that has a name
-  std::vector<StoryMessage> arrived;  // at most one: of a kPeerMessage
-  std::vector<StoryMessage> lost;     // of those that it sent
+  std::string phase;  // the phase of the run
+  std::string brought;  // description of the node's input; may be empty
+  std::vector<StoryMessage> arrived;  // at most one, and only for kPeerMessage
+  std::vector<StoryMessage> lost;  // messages that this event sent and that were lost
   std::vector<StoryNote> notes;
 };
 
 struct StoryFault {
   const char* kind = "";
   std::string what;
-  uint64_t event = 0;  // during which it began
+  uint64_t event = 0;  // the event during which the fault began
   uint64_t begin_us = 0;
-  uint64_t end_us = 0;  // the same as the begin: it was over at once
+  uint64_t end_us = 0;  // equal to begin_us for an instantaneous fault
 };
 
-// A time in which a machine ran no node.
+// A period during which a machine had no running node.
 struct StoryDown {
   uint32_t node = 0;
-  std::string why;     // empty: it had not been started yet
-  uint64_t event = 0;  // during which it stopped; 0: it was down from the beginning
+  std::string why;  // empty: the node had not been started yet
+  uint64_t event = 0;  // the event during which it stopped; 0: down from the start
   uint64_t begin_us = 0;
-  uint64_t end_us = UINT64_MAX;  // this: it was not started again
+  uint64_t end_us = UINT64_MAX;  // UINT64_MAX: never restarted
 };
 
 struct Story {
@@ -88,30 +88,30 @@ struct Story {
   uint64_t seed = 0;
   uint32_t nodes = 0;
   uint32_t clients = 0;
-  uint16_t shards = 0;                     // of a node
+  uint16_t shards = 0;  // per node
   std::vector<StoryNote> beginning;        // before the first event
-  std::vector<StoryEvent> events;          // in order; the first may have any number
-  std::vector<StoryFault> faults;          // in the order of their begins
-  std::vector<StoryDown> downs;            // likewise
-  bool over = false;                       // the run came to its end within the bounds
-  RunOutcome outcome = RunOutcome::kPass;  // if it did
+  std::vector<StoryEvent> events;  // consecutive; the first may have any number
+  std::vector<StoryFault> faults;  // sorted by begin time
+  std::vector<StoryDown> downs;  // sorted by begin time
+  bool over = false;  // the run ended within the bounds
+  RunOutcome outcome = RunOutcome::kPass;  // valid if `complete`
   std::vector<Violation> violations;
-  std::string parting;  // where it is not the run that was recorded; empty: it is
+  std::string parting;  // how the replay differs from the recording; empty if it matches
 
-  // Null: it is not in the story.
+  // Returns null if the event is not in the timeline.
   const StoryEvent* find(uint64_t number) const;
 };
 
 struct StoryBounds {
-  uint64_t from = 1;  // the first event that is kept
+  uint64_t from = 1;  // the first event to include
   uint64_t until = UINT64_MAX;
-  bool values = false;  // what the fields of actors held, and not only which have changed
+  bool values = false;  // include the old and new values of changed fields, not only their names
 };
 
-// Writes what it hears into a story: of the events only those within the bounds, of the faults all.
+// Builds a timeline from the trace of a run. It keeps the events within the bounds, and all faults.
 class StoryWriter : public TraceListener {
  public:
-  // `story` outlives the writer.
+  // `timeline` must outlive the writer.
   explicit StoryWriter(Story& story, const StoryBounds& bounds = {})
       : story_(story), bounds_(bounds) {}
 
@@ -122,7 +122,7 @@ class StoryWriter : public TraceListener {
   void changed(const Voice& who, std::string_view actor, std::vector<StateChange> changes) override;
   bool wants_values() const override { return bounds_.values && open_; }
 
-  // The run goes on from a copy of a world that has handled so many events.
+  // Sets the starting point when the run continues from a world that has handled `events` events.
   void begin_at(uint64_t events, uint64_t now_us);
 
  private:
@@ -131,22 +131,21 @@ class StoryWriter : public TraceListener {
 
   Story& story_;
   StoryBounds bounds_;
-  bool open_ = false;  // the last event of the story is the one that is being handled
+  bool open_ = false;  // the current event is within the bounds
   std::string phase_;
   uint64_t number_ = 0;
   uint64_t now_us_ = 0;
 };
 
-// Replays the record, up to the end of the bounds.
+// Replays the recording up to the end of `bounds` and returns its timeline.
 Story tell_story(const Record& record, const Scenario& scenario, const StoryBounds& bounds = {});
 
-// How often each lane had had events when each event of the story happened, itself included, as far
-// as it can have heard of them: the vector clock (Mattern 1989) of every event. Indices are those
-// of `lanes`.
+// The vector clock (Mattern 1989) of every event in a timeline. Component i counts the events of
+// `lanes[i]` that happened before the event, including the event itself.
 struct StoryClocks {
   std::vector<Lane> lanes;
-  std::vector<size_t> lane_of;                // of each event, in the story's order
-  std::vector<std::vector<uint32_t>> clocks;  // likewise
+  std::vector<size_t> lane_of;  // lane index of each event, in timeline order
+  std::vector<std::vector<uint32_t>> clocks;  // clock of each event, in timeline order
 };
 StoryClocks clocks_of(const Story& story);
 

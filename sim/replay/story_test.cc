@@ -1,4 +1,4 @@
-// The story of a run: causes, messages and faults, and that telling it changes nothing of the run.
+// Tests of the events, messages, faults and vector clocks of timelines.
 #include "sim/replay/story.h"
 
 #include <doctest/doctest.h>
@@ -28,7 +28,7 @@ struct Told {
   }
 };
 
-TEST_CASE("story: every event has its number, and a cause that came before it") {
+TEST_CASE("timeline: events are numbered consecutively and follow their causes") {
   const Told told("three-node-crashes", 3);
   const Story& story = told.story;
   REQUIRE(story.events.size() == told.result.events);
@@ -44,7 +44,7 @@ TEST_CASE("story: every event has its number, and a cause that came before it") 
     if (!event.arrived.empty()) {
       CHECK(event.kind == EventKind::kPeerMessage);
       CHECK(event.arrived[0].to == event.lane.index);
-      // Whoever sent it was at work then.
+      // The causing event ran on the sender.
       if (cause->lane.kind == Lane::Kind::kNode && cause->kind != EventKind::kPeerMessage)
         CHECK(event.arrived[0].from == cause->lane.index);
     }
@@ -55,7 +55,7 @@ TEST_CASE("story: every event has its number, and a cause that came before it") 
   CHECK(story.outcome == told.result.outcome);
 }
 
-TEST_CASE("story: messages have names, and what is lost says why") {
+TEST_CASE("timeline: messages have names, and lost messages have a reason") {
   const Told told("partitions", 2);
   uint64_t arrived = 0, lost = 0;
   bool digest = false;
@@ -81,7 +81,7 @@ TEST_CASE("story: messages have names, and what is lost says why") {
                                   }));
 }
 
-TEST_CASE("story: faults begin and end, all of them before the cluster must settle") {
+TEST_CASE("timeline: all faults end by the settle phase") {
   uint64_t lasting = 0;
   for (const uint64_t seed : {4, 5, 6, 7}) {
     const Told told("everything", seed);
@@ -100,14 +100,14 @@ TEST_CASE("story: faults begin and end, all of them before the cluster must sett
   CHECK(lasting > 0);
 }
 
-// Whether a node started there.
+// Returns whether `node` started at `time_us`.
 bool starts_at(const Story& story, uint32_t node, uint64_t time_us) {
   return std::any_of(story.events.begin(), story.events.end(), [&](const StoryEvent& event) {
     return event.kind == EventKind::kBoot && event.lane.index == node && event.time_us == time_us;
   });
 }
 
-TEST_CASE("story: a node is down from its crash to its next start, and hears nothing meanwhile") {
+TEST_CASE("timeline: a node receives no messages between a crash and its restart") {
   uint64_t crashes = 0;
   for (const uint64_t seed : {5, 6, 7}) {
     const Told told("three-node-crashes", seed);
@@ -127,7 +127,7 @@ TEST_CASE("story: a node is down from its crash to its next start, and hears not
   CHECK(crashes > 0);
 }
 
-TEST_CASE("story: a part of a run is that part of the whole") {
+TEST_CASE("timeline: a bounded timeline matches that range of the full one") {
   const Told whole("three-node-crashes", 5);
   const Story part = tell_story(whole.record, whole.scenario, {1000, 1100});
   REQUIRE(part.events.size() == 101);
@@ -146,24 +146,24 @@ TEST_CASE("story: a part of a run is that part of the whole") {
   CHECK(part.find(1101) == nullptr);
 }
 
-TEST_CASE("story: a run that parts from its record says so, and a part that does not, does not") {
+TEST_CASE("timeline: a different end is a divergence only if it is within the bounds") {
   Told told("three-node-crashes", 5);
   CHECK(told.story.parting.empty());
   ++told.record.end->events;
   const Story whole = tell_story(told.record, told.scenario);
-  CHECK(whole.parting.find("no decision differs, but the run ends differently") == 0);
+  CHECK(whole.parting.find("all decisions match, but the run ends differently") == 0);
   CHECK(tell_story(told.record, told.scenario, {1000, 1100}).parting.empty());
 }
 
-TEST_CASE("story: a run that is not the recorded one says where it parts") {
+TEST_CASE("timeline: a diverging replay reports the first differing decision") {
   const Told told("three-node-crashes", 3);
   Scenario other = told.scenario;
   ++other.workload.think_us_max;
   const Story story = tell_story(told.record, other);
-  CHECK(story.parting.starts_with("parts from the record at decision "));
+  CHECK(story.parting.starts_with("diverges from the recording at decision "));
 }
 
-TEST_CASE("story: clocks grow along every lane, and along every cause") {
+TEST_CASE("timeline: vector clocks increase along lanes and causal edges") {
   const Told told("three-node-crashes", 6);
   const StoryClocks clocks = clocks_of(told.story);
   std::vector<std::vector<uint32_t>> last(clocks.lanes.size());
@@ -183,7 +183,7 @@ TEST_CASE("story: clocks grow along every lane, and along every cause") {
   }
 }
 
-TEST_CASE("story: whoever listens changes nothing") {
+TEST_CASE("timeline: a trace listener does not affect the run") {
   const Told told("everything", 7);
   Replay replay(told.record, told.scenario);
   while (replay.advance()) {
