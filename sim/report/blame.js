@@ -1,44 +1,44 @@
-// How likely the failure was, from the top of the run to its end, as a curve at the left of the
-// lanes; and the events whose decisions made it so, as lines over the whole run.
+// Draws the result of `vordb-sim blame`: the failure probability as a curve to the left of the
+// lanes, and a horizontal line at each event whose decisions raised it.
 "use strict";
 
 const kBlameLeft = 146;
-const kBlameWidth = kBlameRoom - 14;  // for all forks
+const kBlameWidth = kBlameMargin - 14;  // the width at 100%
 
-// A point's event is the first that its forks drew anew.
-function blamePlace(run, event) {
-  const at = Math.min(Math.max(event - run.first, 0), run.count - 1);
-  return { at, y: Math.max(yOf(run, at), kHeadHeight) };
+// The event of a point is the first one in which its forks made new decisions.
+function blamePosition(run, event) {
+  const index = Math.min(Math.max(event - run.first, 0), run.count - 1);
+  return { index, y: Math.max(yOf(run, index), kHeaderHeight) };
 }
 
 function drawBlameCurve(run) {
   const { forks, curve } = run.blame;
   const base = kBlameLeft;
   const xOfFailed = (failed) => base + failed / forks * kBlameWidth;
-  pen.beginPath();
-  pen.moveTo(base, kHeadHeight);
-  let x = base, y = kHeadHeight;
+  ctx.beginPath();
+  ctx.moveTo(base, kHeaderHeight);
+  let x = base, y = kHeaderHeight;
   for (const [event, failed] of curve) {
-    y = blamePlace(run, event).y;
-    pen.lineTo(x, y);
+    y = blamePosition(run, event).y;
+    ctx.lineTo(x, y);
     x = xOfFailed(failed);
-    pen.lineTo(x, y);
+    ctx.lineTo(x, y);
   }
-  pen.lineTo(base, y);
-  pen.closePath();
-  pen.globalAlpha = 0.25;
-  pen.fillStyle = colours.violation;
-  pen.fill();
-  pen.globalAlpha = 1;
-  pen.strokeStyle = colours.violation;
-  pen.lineWidth = 1;
-  pen.setLineDash([]);
-  pen.stroke();
+  ctx.lineTo(base, y);
+  ctx.closePath();
+  ctx.globalAlpha = 0.25;
+  ctx.fillStyle = colors.violation;
+  ctx.fill();
+  ctx.globalAlpha = 1;
+  ctx.strokeStyle = colors.violation;
+  ctx.lineWidth = 1;
+  ctx.setLineDash([]);
+  ctx.stroke();
 }
 
 function drawBlameLines(run) {
   for (const [event, text] of run.blame.jumps) {
-    const at = event - run.first;
-    if (at >= 0 && at < run.count) drawMarkLine(run, at, colours.fault, text);
+    const index = event - run.first;
+    if (index >= 0 && index < run.count) drawMarkLine(run, index, colors.fault, text);
   }
 }

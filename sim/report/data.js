@@ -1,15 +1,15 @@
-// What the page shows: the JSON of page_data.cc made into runs with events, arrows and bands.
-// Nothing here changes once it is read.
+// Decodes the JSON from page_data.cc into runs with events, arrows and phases. The result is
+// immutable.
 "use strict";
 
-// Lane 0 is the run's own, then come its nodes, then its clients: as in page_data.cc.
+// Lane 0 is the simulator, followed by the nodes and then the clients, as in page_data.cc.
 function laneName(run, lane) {
   if (lane === 0) return "run";
   return lane <= run.nodes ? "n" + (lane - 1) : "c" + (lane - 1 - run.nodes);
 }
 
-// Of two runs on one page.
-function letterOf(run) {
+// Returns the suffix that distinguishes two runs on one page.
+function runSuffix(run) {
   return data.runs.length === 1 ? "" : run.index === 0 ? " A" : " B";
 }
 
@@ -18,55 +18,57 @@ function laneKind(run, lane) {
   return lane <= run.nodes ? "node" : "client";
 }
 
-function sums(steps) {
-  const values = new Float64Array(steps.length);
+function prefixSums(deltas) {
+  const values = new Float64Array(deltas.length);
   let sum = 0;
-  steps.forEach((step, i) => { values[i] = sum += step; });
+  deltas.forEach((delta, i) => { values[i] = sum += delta; });
   return values;
 }
 
 function groupByEvent(rows, count) {
   const groups = Array.from({ length: count }, () => []);
   for (const row of rows) {
-    if (row.at >= 0) groups[row.at].push(row);
+    if (row.index >= 0) groups[row.index].push(row);
   }
   return groups;
 }
 
-// A run with its strings looked up. `at` is always an index of its events.
-function readRun(page, raw, index) {
-  const text = (i) => page.strings[i];
+// Decodes one run. In all scripts, `index` is a position in the run's event arrays; the event's
+// number is run.first + index.
+function readRun(page, raw, runIndex) {
+  const lookup = (i) => page.strings[i];
   const events = raw.events;
-  const run = Object.assign({}, raw, { index, count: events.kind.length });
-  run.time = sums(events.time);
-  run.draws = sums(events.draws);
-  for (const column of ["cause", "lane", "life", "shard", "kind", "digest"])
+  const run = Object.assign({}, raw, { index: runIndex, count: events.kind.length });
+  run.time = prefixSums(events.time);
+  run.draws = prefixSums(events.draws);
+  for (const column of ["cause", "lane", "start_id", "shard", "kind", "digest"])
     run[column] = events[column];
-  run.phase = events.phase.map(text);
-  run.brought = events.brought.map(text);
+  run.phase = events.phase.map(lookup);
+  run.input = events.input.map(lookup);
   run.last = run.first + run.count - 1;
-  run.causeAt = run.cause.map((number) => (number >= run.first ? number - run.first : -1));
-  run.messages = raw.messages.map(([at, arrived, late, from, to, fate, name, body, bytes]) => (
-    { at, arrived: arrived === 1, late: late === 1, from: from + 1, to: to + 1,
-      fate, name: text(name), body: text(body), bytes }));
-  const notes = raw.notes.map(([at, who, what, changes]) => (
-    { at, who: text(who), what: text(what),
-      changes: (changes || []).map((change) => change.map(text)) }));
-  run.beginning = notes.filter((note) => note.at < 0);
+  run.causeIndex = run.cause.map((number) => (number >= run.first ? number - run.first : -1));
+  run.messages = raw.messages.map(
+    ([index, arrived, reordered, from, to, result, name, body, bytes]) => (
+      { index, arrived: arrived === 1, reordered: reordered === 1, from: from + 1, to: to + 1,
+        result, name: lookup(name), body: lookup(body), bytes }));
+  const notes = raw.notes.map(([index, source, note, changes]) => (
+    { index, source: lookup(source), text: lookup(note),
+      changes: (changes || []).map((change) => change.map(lookup)) }));
+  run.initialNotes = notes.filter((note) => note.index < 0);
   run.notesOf = groupByEvent(notes, run.count);
   run.messagesOf = groupByEvent(run.messages, run.count);
-  run.loses = run.messagesOf.map((messages) => messages.some((message) => !message.arrived));
-  run.missed = run.messagesOf.map((messages) => messages.some(
-    (message) => message.arrived && page.fates[message.fate] !== "arrived"));
-  run.faults = raw.faults.map(([kind, what, event, begin, end]) => (
-    { kind: text(kind), what: text(what), event, begin, end }))
+  run.hasLoss = run.messagesOf.map((messages) => messages.some((message) => !message.arrived));
+  run.undelivered = run.messagesOf.map((messages) => messages.some(
+    (message) => message.arrived && page.deliveryResults[message.result] !== "arrived"));
+  run.faults = raw.faults.map(([kind, description, event, begin, end]) => (
+    { kind: lookup(kind), text: lookup(description), event, begin, end }))
     .filter((fault) => fault.end >= run.time[0] && fault.begin <= run.time[run.count - 1]);
-  run.downs = raw.downs.map(([node, why, event, begin, end]) => (
-    { lane: node + 1, why: text(why), event, begin, end: end < 0 ? Infinity : end }));
-  run.violations = raw.violations.map(([property, event, time, what]) => (
-    { property, event, time, what }));
+  run.downtimes = raw.downtimes.map(([node, reason, event, begin, end]) => (
+    { lane: node + 1, reason: lookup(reason), event, begin, end: end < 0 ? Infinity : end }));
+  run.violations = raw.violations.map(([property, event, time, description]) => (
+    { property, event, time, text: description }));
   run.effects = Array.from({ length: run.count }, () => []);
-  run.causeAt.forEach((cause, at) => { if (cause >= 0) run.effects[cause].push(at); });
+  run.causeIndex.forEach((cause, index) => { if (cause >= 0) run.effects[cause].push(index); });
   run.phases = phasesOf(run);
   run.arrows = arrowsOf(page, run);
   run.searchText = searchTexts(page, run);
@@ -75,64 +77,66 @@ function readRun(page, raw, index) {
 
 function phasesOf(run) {
   const phases = [];
-  run.phase.forEach((name, at) => {
+  run.phase.forEach((name, index) => {
     const last = phases[phases.length - 1];
-    if (last && last.name === name) last.end = at;
-    else phases.push({ name, begin: at, end: at });
+    if (last && last.name === name) last.end = index;
+    else phases.push({ name, begin: index, end: index });
   });
   return phases;
 }
 
-// style: message, late, lost, client, cause. A lost one ends before its lane.
+// Arrow styles are message, reordered, lost, client and cause.
 function arrowsOf(page, run) {
   const arrows = [];
-  for (let at = 0; at < run.count; ++at) {
-    let carried = false;
-    for (const message of run.messagesOf[at]) {
-      const cause = run.causeAt[at];
-      const gone = !message.arrived || page.fates[message.fate] !== "arrived";
-      carried = carried || message.arrived;
+  for (let index = 0; index < run.count; ++index) {
+    let hasArrival = false;
+    for (const message of run.messagesOf[index]) {
+      const cause = run.causeIndex[index];
+      const isLost = !message.arrived || page.deliveryResults[message.result] !== "arrived";
+      hasArrival = hasArrival || message.arrived;
       arrows.push({
-        at, from: message.from, to: message.to,
-        begin: message.arrived && cause >= 0 ? cause : at,
-        open: message.arrived && cause < 0,
-        style: gone ? "lost" : message.late ? "late" : "message",
-        why: gone ? page.fates[message.fate] : message.late ? "overtaken" : "",
-        atOnce: !message.arrived, name: message.name, message });
+        index, from: message.from, to: message.to,
+        begin: message.arrived && cause >= 0 ? cause : index,
+        sentBeforePage: message.arrived && cause < 0,
+        style: isLost ? "lost" : message.reordered ? "reordered" : "message",
+        reason: isLost ? page.deliveryResults[message.result]
+                       : message.reordered ? "overtaken" : "",
+        lostAtSend: !message.arrived, name: message.name, message });
     }
-    const cause = run.causeAt[at];
-    if (carried || cause < 0 || run.lane[cause] === run.lane[at]) continue;
-    const kind = page.kinds[run.kind[at]];
-    const called = kind === "request" || kind === "reply";
-    arrows.push({ at, from: run.lane[cause], to: run.lane[at], begin: cause, open: false,
-                  style: called ? "client" : "cause", why: "", atOnce: false,
-                  name: called ? kind : "" });
+    const cause = run.causeIndex[index];
+    if (hasArrival || cause < 0 || run.lane[cause] === run.lane[index]) continue;
+    const kind = page.kinds[run.kind[index]];
+    const isClientMessage = kind === "request" || kind === "reply";
+    arrows.push({ index, from: run.lane[cause], to: run.lane[index], begin: cause,
+                  sentBeforePage: false, style: isClientMessage ? "client" : "cause", reason: "",
+                  lostAtSend: false, name: isClientMessage ? kind : "" });
   }
   return arrows;
 }
 
-// What an event is called in one line.
-function titleOf(run, at) {
-  return run.brought[at] || data.kinds[run.kind[at]];
+// Returns a one-line title for an event.
+function titleOf(run, index) {
+  return run.input[index] || data.kinds[run.kind[index]];
 }
 
 function searchTexts(page, run) {
   const texts = [];
-  for (let at = 0; at < run.count; ++at) {
-    const parts = ["#" + (run.first + at), laneName(run, run.lane[at]),
-                   page.kinds[run.kind[at]], run.brought[at]];
-    for (const message of run.messagesOf[at]) {
-      parts.push(message.name, message.body, page.fates[message.fate]);
+  for (let index = 0; index < run.count; ++index) {
+    const parts = ["#" + (run.first + index), laneName(run, run.lane[index]),
+                   page.kinds[run.kind[index]], run.input[index]];
+    for (const message of run.messagesOf[index]) {
+      parts.push(message.name, message.body, page.deliveryResults[message.result]);
     }
-    for (const note of run.notesOf[at]) parts.push(note.who, note.what);
+    for (const note of run.notesOf[index]) parts.push(note.source, note.text);
     texts.push(parts.join(" ").toLowerCase());
   }
   return texts;
 }
 
 function readPage(raw) {
-  const page = { kinds: raw.kinds, fates: raw.fates, strings: raw.strings, differs: raw.differs };
-  page.runs = raw.runs.map((run, index) => readRun(page, run, index));
+  const page = { kinds: raw.kinds, deliveryResults: raw.delivery_results, strings: raw.strings,
+                 firstDifference: raw.first_difference };
+  page.runs = raw.runs.map((run, i) => readRun(page, run, i));
   page.first = Math.min(...page.runs.map((run) => run.first));
   page.last = Math.max(...page.runs.map((run) => run.last));
   return page;

@@ -1,232 +1,234 @@
-// Draws what can be seen of the diagram, from the back to the front: what bands.js has, arrows,
-// events and their texts.
+// Draws the visible part of the diagram, back to front: the background (bands.js), arrows, events
+// and labels.
 "use strict";
 
 const canvas = document.getElementById("diagram");
-const pen = canvas.getContext("2d");
-// What the last drawing showed: for tests, and for whoever clicks.
+const ctx = canvas.getContext("2d");
+// The items of the last frame, for hit testing and the self-test.
 const drawn = { events: [], arrows: [] };
 
 const bottomY = () => view.height;
 const rightX = () => view.width - kMapWidth;
 
 function clipTo(x, y, width, height, draw) {
-  pen.save();
-  pen.beginPath();
-  pen.rect(x, y, width, height);
-  pen.clip();
+  ctx.save();
+  ctx.beginPath();
+  ctx.rect(x, y, width, height);
+  ctx.clip();
   draw();
-  pen.restore();
+  ctx.restore();
 }
 
 // ---- arrows
 
-// Where it begins and ends on the canvas; null: it cannot be seen.
-function placeOf(run, arrow) {
+// Returns the canvas coordinates of an arrow, or null if it is not visible.
+function segmentOf(run, arrow) {
   const x0 = xOf(run, arrow.from), x1 = xOf(run, arrow.to);
   if (x0 === null || x1 === null) return null;
-  const y1 = yOf(run, arrow.at);
+  const y1 = yOf(run, arrow.index);
   let y0 = yOf(run, arrow.begin);
-  // What was sent before the page begins comes from its upper edge; a loss is seen at once.
-  if (arrow.open) y0 = y1 - view.rowHeight * 1.5;
-  const place = { run, arrow, x0, y0, x1, y1 };
+  // A message sent before the first event of the page starts slightly above its arrival.
+  if (arrow.sentBeforePage) y0 = y1 - view.rowHeight * 1.5;
+  const segment = { run, arrow, x0, y0, x1, y1 };
   if (arrow.style === "lost") {
-    const short = 0.78;
-    if (arrow.atOnce) place.y1 = y0 + Math.min(view.rowHeight, 14);
-    place.x1 = x0 + (x1 - x0) * short;
-    if (!arrow.atOnce) place.y1 = y0 + (y1 - y0) * short;
+    const fraction = 0.78;
+    if (arrow.lostAtSend) segment.y1 = y0 + Math.min(view.rowHeight, 14);
+    segment.x1 = x0 + (x1 - x0) * fraction;
+    if (!arrow.lostAtSend) segment.y1 = y0 + (y1 - y0) * fraction;
   }
-  const top = Math.min(place.y0, place.y1), bottom = Math.max(place.y0, place.y1);
-  return bottom < kHeadHeight || top > bottomY() ? null : place;
+  const top = Math.min(segment.y0, segment.y1), bottom = Math.max(segment.y0, segment.y1);
+  return bottom < kHeaderHeight || top > bottomY() ? null : segment;
 }
 
-// Too small for heads and shapes: thousands of them may be in sight.
-const isSmall = () => view.rowHeight < 3;
+// At this zoom level thousands of items may be visible, so arrowheads and shapes are omitted.
+const isZoomedOut = () => view.rowHeight < 3;
 
-// One path for all of a style, which is many times faster than one each.
-function drawBareLines(places) {
-  pen.globalAlpha = 0.35;
-  pen.setLineDash([]);
+// Draws one path per style, which is many times faster than one per arrow.
+function drawPlainLines(segments) {
+  ctx.globalAlpha = 0.35;
+  ctx.setLineDash([]);
   for (const [name, style] of Object.entries(kStyles)) {
     if (name === "lost") continue;
-    pen.strokeStyle = colours[style.colour];
-    pen.lineWidth = style.width;
-    pen.beginPath();
-    for (const { arrow, x0, y0, x1, y1 } of places) {
+    ctx.strokeStyle = colors[style.color];
+    ctx.lineWidth = style.width;
+    ctx.beginPath();
+    for (const { arrow, x0, y0, x1, y1 } of segments) {
       if (arrow.style !== name) continue;
-      pen.moveTo(x0, y0);
-      pen.lineTo(x1, y1);
+      ctx.moveTo(x0, y0);
+      ctx.lineTo(x1, y1);
     }
-    pen.stroke();
+    ctx.stroke();
   }
-  pen.globalAlpha = 1;
+  ctx.globalAlpha = 1;
 }
 
-// A message that came and met nobody has not been received.
-function markOf(run, at) {
-  return run.missed[at] ? "lost" : data.kinds[run.kind[at]];
+// A message that reached the end of its link but was not delivered is marked as lost.
+function markOf(run, index) {
+  return run.undelivered[index] ? "lost" : data.kinds[run.kind[index]];
 }
 
 function drawDots(run, shown) {
-  for (const { at, x, y } of shown) {
-    const shape = kShapes[markOf(run, at)];
-    pen.fillStyle = colours[shape.colour];
-    pen.fillRect(x - 1.5, y - 1, 3, 2);
+  for (const { index, x, y } of shown) {
+    const shape = kShapes[markOf(run, index)];
+    ctx.fillStyle = colors[shape.color];
+    ctx.fillRect(x - 1.5, y - 1, 3, 2);
   }
 }
 
 function drawArrows(run) {
-  const places = [];
+  const segments = [];
   for (const arrow of run.arrows) {
-    const place = placeOf(run, arrow);
-    if (place) places.push(place);
+    const segment = segmentOf(run, arrow);
+    if (segment) segments.push(segment);
   }
-  const small = isSmall();
-  if (small) drawBareLines(places);
-  for (const place of places) {
-    const { arrow } = place;
-    const strong = isPicked(run, arrow.at) || (isPicked(run, arrow.begin) && !arrow.atOnce);
-    if (small && arrow.style !== "lost" && !strong) continue;
-    if (!small && !isVisible(run, arrow.begin)) drawOrigin(place);
-    const gap = arrow.style === "lost" || small ? 0 : 6;
-    drawArrow(pen, kStyles[arrow.style], place.x0, place.y0, place.x1, place.y1, gap, strong);
+  const zoomedOut = isZoomedOut();
+  if (zoomedOut) drawPlainLines(segments);
+  for (const segment of segments) {
+    const { arrow } = segment;
+    const highlighted =
+        isSelected(run, arrow.index) || (isSelected(run, arrow.begin) && !arrow.lostAtSend);
+    if (zoomedOut && arrow.style !== "lost" && !highlighted) continue;
+    if (!zoomedOut && !isVisible(run, arrow.begin)) drawOrigin(segment);
+    const gap = arrow.style === "lost" || zoomedOut ? 0 : 6;
+    drawArrow(ctx, kStyles[arrow.style], segment.x0, segment.y0, segment.x1, segment.y1, gap,
+              highlighted);
   }
-  drawn.arrows.push(...places);
-  return places;
+  drawn.arrows.push(...segments);
+  return segments;
 }
 
-// The event that sent it is hidden; that something left there is not.
+// Marks the origin of an arrow whose sending event is hidden.
 function drawOrigin({ arrow, x0, y0 }) {
-  pen.fillStyle = colours[kStyles[arrow.style].colour];
-  pen.beginPath();
-  pen.arc(x0, y0, 2, 0, 2 * Math.PI);
-  pen.fill();
+  ctx.fillStyle = colors[kStyles[arrow.style].color];
+  ctx.beginPath();
+  ctx.arc(x0, y0, 2, 0, 2 * Math.PI);
+  ctx.fill();
 }
 
-// In the middle of the line if there is room, else nearer to one of its ends.
-function labelArrow(place, places) {
-  const { arrow, x0, y0, x1, y1 } = place;
+// Places the label at the middle of the arrow if there is room, and otherwise nearer to one end.
+function labelArrow(segment, occupied) {
+  const { arrow, x0, y0, x1, y1 } = segment;
   if (arrow.name === "" || arrow.style === "cause") return;
-  const text = arrow.why === "" ? arrow.name : arrow.name + " (" + arrow.why + ")";
-  const colour = colours[kStyles[arrow.style].colour];
+  const text = arrow.reason === "" ? arrow.name : arrow.name + " (" + arrow.reason + ")";
+  const color = colors[kStyles[arrow.style].color];
   for (const words of text === arrow.name ? [text] : [text, arrow.name]) {
-    const width = pen.measureText(words).width;
+    const width = ctx.measureText(words).width;
     if (width > Math.abs(x1 - x0) - 14) continue;
-    for (const share of [0.5, 0.62, 0.38, 0.72, 0.28]) {
-      const x = x0 + (x1 - x0) * share - width / 2, y = y0 + (y1 - y0) * share;
+    for (const fraction of [0.5, 0.62, 0.38, 0.72, 0.28]) {
+      const x = x0 + (x1 - x0) * fraction - width / 2, y = y0 + (y1 - y0) * fraction;
       if (x < Math.min(x0, x1) + 6 || x + width > Math.max(x0, x1) - 6) continue;
-      if (y < kHeadHeight + 8) continue;
-      if (writeIfFree(pen, places, words, x, y, colour)) return;
+      if (y < kHeaderHeight + 8) continue;
+      if (drawTextIfFree(ctx, occupied, words, x, y, color)) return;
     }
   }
 }
 
 // ---- events
 
-const isLabelled = () => view.rowHeight >= 10;
+const showsLabels = () => view.rowHeight >= 10;
 
-function drawEvents(run, places) {
+function drawEvents(run, occupied) {
   const size = Math.max(1.2, Math.min(4.2, view.rowHeight * 0.3));
-  const hits = new Set(view.hits.filter((hit) => hit.run === run).map((hit) => hit.at));
+  const hits = new Set(view.hits.filter((hit) => hit.run === run).map((hit) => hit.index));
   const shown = [];
-  for (let at = 0; at < run.count; ++at) {
-    if (!isVisible(run, at)) continue;
-    const y = yOf(run, at);
-    if (y < kHeadHeight - 4 || y > bottomY() + 4) continue;
-    const x = xOf(run, run.lane[at]);
-    shown.push({ run, at, x, y });
-    if (isLabelled()) places.take(x - size - 2, y - size, 2 * size + 4, 2 * size);
-    if (hits.has(at)) drawHalo(x, y, size + 4, colours.hit);
-    if (isPicked(run, at)) drawHalo(x, y, size + 6, colours.pick);
+  for (let index = 0; index < run.count; ++index) {
+    if (!isVisible(run, index)) continue;
+    const y = yOf(run, index);
+    if (y < kHeaderHeight - 4 || y > bottomY() + 4) continue;
+    const x = xOf(run, run.lane[index]);
+    shown.push({ run, index, x, y });
+    if (showsLabels()) occupied.occupy(x - size - 2, y - size, 2 * size + 4, 2 * size);
+    if (hits.has(index)) drawHalo(x, y, size + 4, colors.hit);
+    if (isSelected(run, index)) drawHalo(x, y, size + 6, colors.selected);
   }
-  if (isSmall()) drawDots(run, shown);
-  else for (const { at, x, y } of shown) drawMark(pen, markOf(run, at), x, y, size);
+  if (isZoomedOut()) drawDots(run, shown);
+  else for (const { index, x, y } of shown) drawMark(ctx, markOf(run, index), x, y, size);
   drawn.events.push(...shown);
   return shown;
 }
 
-function drawHalo(x, y, radius, colour) {
-  pen.fillStyle = colour;
-  pen.strokeStyle = colours.ink;
-  pen.lineWidth = 1;
-  pen.setLineDash([]);
-  pen.beginPath();
-  pen.arc(x, y, radius, 0, 2 * Math.PI);
-  pen.fill();
-  pen.stroke();
+function drawHalo(x, y, radius, color) {
+  ctx.fillStyle = color;
+  ctx.strokeStyle = colors.foreground;
+  ctx.lineWidth = 1;
+  ctx.setLineDash([]);
+  ctx.beginPath();
+  ctx.arc(x, y, radius, 0, 2 * Math.PI);
+  ctx.fill();
+  ctx.stroke();
 }
 
-// Their shape says it all, or their arrow does.
-const kSilent = ["peer_message", "tick", "end_turn", "disk", "check", "think"];
+// Event kinds that need no label, because their shape or arrow identifies them.
+const kUnlabeledKinds = ["peer_message", "tick", "end_turn", "disk", "check", "think"];
 
-// What clients, faults and the run say is worth more than the kind of the event.
-function briefOf(run, at) {
-  const kind = data.kinds[run.kind[at]];
-  const lane = run.lane[at];
-  const notes = run.notesOf[at];
+// Prefers the notes of clients, faults and the simulator to the kind of the event.
+function labelOf(run, index) {
+  const kind = data.kinds[run.kind[index]];
+  const lane = run.lane[index];
+  const notes = run.notesOf[index];
   if (lane === 0 && notes.length > 0) {
-    return notes.map((note) => note.who + (note.what === "" ? "" : ": " + note.what)).join("; ");
+    return notes.map((note) => note.source + (note.text === "" ? "" : ": " + note.text)).join("; ");
   }
   if (lane > run.nodes && notes.length > 0)
-    return notes[notes.length - 1].what.replace(/^call \d+ /, "");
-  if (kSilent.includes(kind)) return "";
-  return titleOf(run, at);
+    return notes[notes.length - 1].text.replace(/^call \d+ /, "");
+  if (kUnlabeledKinds.includes(kind)) return "";
+  return titleOf(run, index);
 }
 
-function labelEvent({ run, at, x, y }, places) {
-  const lane = layout.lane.get(laneKey(run, run.lane[at]));
-  const brief = briefOf(run, at);
-  if (brief === "") return;
+function labelEvent({ run, index, x, y }, occupied) {
+  const lane = layout.lane.get(laneKey(run, run.lane[index]));
+  const label = labelOf(run, index);
+  if (label === "") return;
   if (lane.kind === "run") {
-    const text = fitted(pen, brief, lane.width * 0.78);
-    writeIfFree(pen, places, text, x - 9 - pen.measureText(text).width, y, colours.muted);
+    const text = truncateToWidth(ctx, label, lane.width * 0.78);
+    drawTextIfFree(ctx, occupied, text, x - 9 - ctx.measureText(text).width, y, colors.muted);
     return;
   }
   const room = lane.left + lane.width + kGutter - view.x - x - 14;
-  writeIfFree(pen, places, fitted(pen, brief, room), x + 9, y, colours.muted);
+  drawTextIfFree(ctx, occupied, truncateToWidth(ctx, label, room), x + 9, y, colors.muted);
 }
 
-// ---- all of it
+// ---- the whole frame
 
 function draw() {
   drawn.events = [];
   drawn.arrows = [];
-  pen.fillStyle = colours.paper;
-  pen.fillRect(0, 0, view.width, view.height);
-  const places = new Places();
-  clipTo(0, kHeadHeight, kGutter - 6, view.height, () => {
+  ctx.fillStyle = colors.background;
+  ctx.fillRect(0, 0, view.width, view.height);
+  const occupied = new Occupancy();
+  clipTo(0, kHeaderHeight, kGutter - 6, view.height, () => {
     data.runs.forEach((run, i) => drawPhases(run, 2 + i * 15, 14));
-    const numbers = new Places();
+    const numbers = new Occupancy();
     for (const run of data.runs) {
       drawNumbers(run, 4 + data.runs.length * 14, numbers);
       if (run.blame) drawBlameCurve(run);
     }
   });
-  clipTo(kGutter - 6, kHeadHeight, rightX() - kGutter + 6, view.height, () => {
-    for (const run of data.runs) drawFaults(run, places);
+  clipTo(kGutter - 6, kHeaderHeight, rightX() - kGutter + 6, view.height, () => {
+    for (const run of data.runs) drawFaults(run, occupied);
     drawLanes();
     for (const run of data.runs) {
       const arrows = drawArrows(run);
-      const events = drawEvents(run, places);
-      pen.font = kFont;
-      if (isLabelled()) {
-        for (const place of arrows) labelArrow(place, places);
-        for (const event of events) labelEvent(event, places);
+      const events = drawEvents(run, occupied);
+      ctx.font = kFont;
+      if (showsLabels()) {
+        for (const segment of arrows) labelArrow(segment, occupied);
+        for (const event of events) labelEvent(event, occupied);
       }
       if (run.blame) drawBlameLines(run);
       drawMarkLines(run);
     }
   });
-  drawHeads();
-  drawMap();
+  drawHeaders();
+  drawMinimap();
 }
 
-let planned = false;
-function drawSoon() {
-  if (planned) return;
-  planned = true;
+let drawScheduled = false;
+function scheduleDraw() {
+  if (drawScheduled) return;
+  drawScheduled = true;
   requestAnimationFrame(() => {
-    planned = false;
+    drawScheduled = false;
     draw();
   });
 }
@@ -238,8 +240,8 @@ function resize() {
   view.height = Math.max(box.height, 100);
   canvas.width = Math.round(view.width * ratio);
   canvas.height = Math.round(view.height * ratio);
-  pen.setTransform(ratio, 0, 0, ratio, 0, 0);
-  layLanes();
+  ctx.setTransform(ratio, 0, 0, ratio, 0, 0);
+  layoutLanes();
   clampView();
   draw();
 }

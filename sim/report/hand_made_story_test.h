@@ -1,4 +1,5 @@
-// A small story for the tests of reports: two nodes, a client, and each thing that a report draws.
+// A small timeline for report tests, with two nodes, one client, and one of everything that a
+// report draws.
 #pragma once
 
 #include <utility>
@@ -23,8 +24,8 @@ inline StoryMessage story_message(uint32_t from, uint32_t to, Fate fate) {
   return {from, to, fate, "digest", "body", 20};
 }
 
-// Node 0 sends three messages to node 1: the second overtakes the first, the third is lost. A fault
-// lasts for 40 us. Node 1 stops. Event 6 violates a property.
+// Node 0 sends three messages to node 1: the second overtakes the first, and the third is lost. A
+// fault lasts 40 us. Node 1 stops, and event 6 violates a property.
 inline Story hand_made_story() {
   const Lane n0{Lane::Kind::kNode, 0}, n1{Lane::Kind::kNode, 1}, c0{Lane::Kind::kClient, 0};
   Story story;

@@ -1,14 +1,14 @@
-// Where everything is: which lanes and kinds of events are shown, and how numbers of events, times
-// and lanes become places on the canvas. Time goes downwards.
+// The layout of the diagram: which lanes and event kinds are visible, and how events, times and
+// lanes map to canvas coordinates. Time runs downward.
 "use strict";
 
-const kBlameRoom = data.runs.some((run) => run.blame) ? 70 : 0;
-const kGutter = 140 + kBlameRoom;  // at the left: phases, numbers and times, the curve of blame
-const kHeadHeight = 30;  // the names of the lanes
-const kMapWidth = 14;    // the whole run at the right
+const kBlameMargin = data.runs.some((run) => run.blame) ? 70 : 0;
+const kGutter = 140 + kBlameMargin;  // left margin: phases, numbers, times, blame curve
+const kHeaderHeight = 30;  // lane names
+const kMapWidth = 14;    // minimap on the right
 const kRowHeight = 17;
 const kRowHeightMax = 80;
-const kHiddenAtFirst = ["tick", "end_turn", "disk", "check"];
+const kHiddenByDefault = ["tick", "end_turn", "disk", "check"];
 
 const view = {
   byTime: false,
@@ -18,22 +18,22 @@ const view = {
   y: 0,
   width: 800,   // of the canvas
   height: 600,
-  hiddenKinds: new Set(kHiddenAtFirst.map((name) => data.kinds.indexOf(name))),
+  hiddenKinds: new Set(kHiddenByDefault.map((name) => data.kinds.indexOf(name))),
   hiddenLanes: new Set(),  // "run:lane"
-  selected: null,          // { run, at }
-  hits: [],                // likewise
+  selected: null,          // { run, index }
+  hits: [],                // search results, each { run, index }
   hit: -1,
 };
 
 const laneKey = (run, lane) => run.index + ":" + lane;
 
-// Lanes in which nothing happens are hidden at first, and clients that only think.
+// Hides the lanes without activity, including clients that only have think events.
 function hideIdleLanes() {
   const think = data.kinds.indexOf("think");
   for (const run of data.runs) {
     const busy = new Set([0]);
-    for (let at = 0; at < run.count; ++at) {
-      if (run.kind[at] !== think || run.notesOf[at].length > 0) busy.add(run.lane[at]);
+    for (let index = 0; index < run.count; ++index) {
+      if (run.kind[index] !== think || run.notesOf[index].length > 0) busy.add(run.lane[index]);
     }
     for (const message of run.messages) busy.add(message.from).add(message.to);
     for (let lane = 1; lane <= run.nodes + run.clients; ++lane) {
@@ -42,50 +42,51 @@ function hideIdleLanes() {
   }
 }
 
-// What is chosen is shown, also where its kind or lane is not.
-function isVisible(run, at) {
-  return isPicked(run, at) || isWanted(run, at);
+// The selected event is visible even if its kind or lane is hidden.
+function isVisible(run, index) {
+  return isSelected(run, index) || passesFilters(run, index);
 }
 
-function isPicked(run, at) {
-  return view.selected !== null && view.selected.run === run && view.selected.at === at;
+function isSelected(run, index) {
+  return view.selected !== null && view.selected.run === run && view.selected.index === index;
 }
 
-// Its kind and its lane are.
-function isWanted(run, at) {
-  return layout.wanted[run.index][at] === 1;
+// Returns whether both the kind and the lane of the event are enabled.
+function passesFilters(run, index) {
+  return layout.enabled[run.index][index] === 1;
 }
 
-// Made anew when what is shown changes. One row for each number of an event that is shown in some
-// run, or that lost a message: what is lost must be seen.
+// Recomputed whenever the filters or the selection change. An event number gets a row if the event
+// is visible in any run, or if it lost a message, because losses are always shown.
 const layout = {
-  wanted: [],       // of each run and event
-  rows: null,       // before each number, and after the last
+  enabled: [],       // by run and event: 1 if its kind and lane are enabled
+  rows: null,       // rows before each event number, then the total
   total: 0,
-  lanes: [],        // from the left
+  lanes: [],        // left to right
   lane: new Map(),  // by laneKey()
-  lines: [],        // of each run and lane: its place; NaN: hidden
+  lines: [],        // x offset by run and lane; NaN if hidden
   width: 0,
-  begin: 0,         // times
+  begin: 0,         // time range, in microseconds
   end: 1,
 };
 
-function findWanted(run) {
+function applyFilters(run) {
   const lanes = [];
   for (let lane = 0; lane <= run.nodes + run.clients; ++lane)
     lanes.push(!view.hiddenLanes.has(laneKey(run, lane)));
   const kinds = data.kinds.map((_, kind) => !view.hiddenKinds.has(kind));
-  return Uint8Array.from(run.kind, (kind, at) => (kinds[kind] && lanes[run.lane[at]] ? 1 : 0));
+  return Uint8Array.from(run.kind,
+                         (kind, index) => (kinds[kind] && lanes[run.lane[index]] ? 1 : 0));
 }
 
-function layRows() {
+function layoutRows() {
   const count = data.last - data.first + 1;
-  layout.wanted = data.runs.map(findWanted);
+  layout.enabled = data.runs.map(applyFilters);
   layout.rows = new Float64Array(count + 1);
   for (let i = 0; i < count; ++i) {
     const shown = data.runs.some((run) => {
-      const at = data.first + i - run.first;
-      return at >= 0 && at < run.count && (isVisible(run, at) || run.loses[at]);
+      const index = data.first + i - run.first;
+      return index >= 0 && index < run.count && (isVisible(run, index) || run.hasLoss[index]);
     });
     layout.rows[i + 1] = layout.rows[i] + (shown ? 1 : 0);
   }
@@ -94,11 +95,11 @@ function layRows() {
   layout.end = Math.max(...data.runs.map((run) => run.time[run.count - 1]), layout.begin + 1);
 }
 
-// From the left: of each run its own lane, its clients, its nodes.
-function layLanes() {
-  // The run's own lane has the texts of faults.
-  const told = data.runs.some((run) => run.faults.length > 0);
-  const wants = { run: told ? 1.7 : 1.2, client: 1.25, node: 1.8 };
+// Orders the lanes of each run from left to right: simulator, clients, nodes.
+function layoutLanes() {
+  // The simulator lane needs extra room for fault descriptions.
+  const hasFaults = data.runs.some((run) => run.faults.length > 0);
+  const weights = { run: hasFaults ? 1.7 : 1.2, client: 1.25, node: 1.8 };
   const lanes = [];
   for (const run of data.runs) {
     const order = [0];
@@ -110,14 +111,14 @@ function layLanes() {
     }
   }
   const room = view.width - kGutter - kMapWidth - 12;
-  const wanted = lanes.reduce((sum, lane) => sum + wants[lane.kind], 0);
-  const unit = Math.max(room / Math.max(wanted, 1), 26) * view.widthFactor;
+  const totalWeight = lanes.reduce((sum, lane) => sum + weights[lane.kind], 0);
+  const unit = Math.max(room / Math.max(totalWeight, 1), 26) * view.widthFactor;
   let x = 0;
   layout.lane = new Map();
   for (const lane of lanes) {
-    lane.width = wants[lane.kind] * unit;
+    lane.width = weights[lane.kind] * unit;
     lane.left = x;
-    // An event has its text at the right: its line stands left of the middle.
+    // Labels are to the right of their events, so the line is left of center.
     lane.line = x + lane.width * (lane.kind === "run" ? 0.82 : 0.34);
     x += lane.width;
     layout.lane.set(laneKey(lane.run, lane.lane), lane);
@@ -128,86 +129,85 @@ function layLanes() {
   layout.width = x;
 }
 
-function relay() {
-  layRows();
-  layLanes();
+function updateLayout() {
+  layoutRows();
+  layoutLanes();
   clampView();
 }
 
-// The place in rows, from the top of the run. Of an event that is not shown: between its
-// neighbours.
-function rowOf(run, at) {
-  if (view.byTime) return rowOfTime(run, run.time[at]);
-  const i = run.first + at - data.first;
+// Returns the vertical position in rows. A hidden event is placed between its neighbors.
+function rowOf(run, index) {
+  if (view.byTime) return rowOfTime(run, run.time[index]);
+  const i = run.first + index - data.first;
   return layout.rows[i] + (layout.rows[i + 1] - layout.rows[i]) / 2;
 }
 
 function rowOfTime(run, time) {
   if (view.byTime) {
-    const share = (time - layout.begin) / (layout.end - layout.begin);
-    return Math.min(Math.max(share, 0), 1) * layout.total;
+    const fraction = (time - layout.begin) / (layout.end - layout.begin);
+    return Math.min(Math.max(fraction, 0), 1) * layout.total;
   }
-  const at = firstFrom(run.time, time);
-  return at < run.count ? layout.rows[run.first + at - data.first]
+  const index = lowerBound(run.time, time);
+  return index < run.count ? layout.rows[run.first + index - data.first]
                         : layout.rows[run.last - data.first + 1];
 }
 
-// The first index whose value is at least this one.
-function firstFrom(values, least) {
+// Returns the first index whose value is at least `target`.
+function lowerBound(values, target) {
   let low = 0, high = values.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (values[middle] < least) low = middle + 1;
+    if (values[middle] < target) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-const yOfRow = (row) => kHeadHeight + row * view.rowHeight - view.y;
-const rowOfY = (y) => (y + view.y - kHeadHeight) / view.rowHeight;
-const yOf = (run, at) => yOfRow(rowOf(run, at));
+const yOfRow = (row) => kHeaderHeight + row * view.rowHeight - view.y;
+const rowOfY = (y) => (y + view.y - kHeaderHeight) / view.rowHeight;
+const yOf = (run, index) => yOfRow(rowOf(run, index));
 
-// null: the lane is hidden.
+// Returns null if the lane is hidden.
 function xOf(run, lane) {
   const line = layout.lines[run.index][lane];
   return Number.isNaN(line) ? null : kGutter + line - view.x;
 }
 
-function smallestRow() {
-  return Math.min(kRowHeight, (view.height - kHeadHeight - 8) / layout.total);
+function minRowHeight() {
+  return Math.min(kRowHeight, (view.height - kHeaderHeight - 8) / layout.total);
 }
 
 function clampView() {
-  // In true time all of a burst shares one row's height.
+  // On the time scale, a burst of events can fall within one row, so allow more zoom.
   const largest = view.byTime ? kRowHeightMax * 200 : kRowHeightMax;
-  view.rowHeight = Math.min(Math.max(view.rowHeight, smallestRow()), largest);
-  const tall = layout.total * view.rowHeight + kHeadHeight + 44 - view.height;
-  const wide = layout.width + kGutter + kMapWidth - view.width;
-  view.y = Math.max(0, Math.min(view.y, tall));
-  view.x = Math.max(0, Math.min(view.x, wide));
+  view.rowHeight = Math.min(Math.max(view.rowHeight, minRowHeight()), largest);
+  const maxY = layout.total * view.rowHeight + kHeaderHeight + 44 - view.height;
+  const maxX = layout.width + kGutter + kMapWidth - view.width;
+  view.y = Math.max(0, Math.min(view.y, maxY));
+  view.x = Math.max(0, Math.min(view.x, maxX));
 }
 
-// What lies at `y` stays there.
+// Zooms vertically around `y`.
 function zoomRows(factor, y) {
   const row = rowOfY(y);
   view.rowHeight *= factor;
   clampView();
-  view.y = kHeadHeight + row * view.rowHeight - y;
+  view.y = kHeaderHeight + row * view.rowHeight - y;
   clampView();
 }
 
 function zoomLanes(factor, x) {
   const before = (x - kGutter + view.x) / Math.max(layout.width, 1);
   view.widthFactor = Math.min(Math.max(view.widthFactor * factor, 1), 8);
-  layLanes();
+  layoutLanes();
   view.x = before * layout.width - x + kGutter;
   clampView();
 }
 
-// Brings an event into the upper middle of the canvas.
-function scrollTo(run, at) {
-  view.y = rowOf(run, at) * view.rowHeight - view.height * 0.4;
-  const lane = layout.lane.get(laneKey(run, run.lane[at]));
+// Scrolls an event to just above the center of the canvas.
+function scrollTo(run, index) {
+  view.y = rowOf(run, index) * view.rowHeight - view.height * 0.4;
+  const lane = layout.lane.get(laneKey(run, run.lane[index]));
   if (lane && (lane.line < view.x || lane.line > view.x + view.width - kGutter - kMapWidth)) {
     view.x = lane.line - view.width / 2;
   }

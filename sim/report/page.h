@@ -1,6 +1,5 @@
-// The page of a run: one HTML file that needs nothing else, no network either. Its parts are the
-// files page.html, page.css and *.js beside this one, which the build puts into the program
-// (cmake/embed.cmake).
+// Generates the HTML report of a run as one self-contained file. It is assembled from page.html,
+// page.css and the *.js files in this directory, which cmake/embed.cmake embeds in the binary.
 #pragma once
 
 #include <span>
@@ -14,10 +13,10 @@ struct PageFile {
   std::string_view text;
 };
 
-// In a source that the build writes.
+// Defined in a generated source file.
 std::span<const PageFile> page_files();
 
-// `data`: see page_data(). The same data gives the same bytes.
+// Returns the page for `data`, the output of page_data(). The result is deterministic.
 std::string page_of(std::string_view data);
 
 }  // namespace vordb::sim

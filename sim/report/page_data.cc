@@ -14,7 +14,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Numbers strings in the order in which they first come.
+// Interns strings, numbering them in order of first use.
 class Strings {
  public:
   uint64_t add(std::string_view text) {
@@ -29,7 +29,7 @@ class Strings {
   Json texts_ = Json::array();
 };
 
-// The lanes of a run: 0 is its own, then its nodes, then its clients.
+// Lane 0 is the simulator, followed by the nodes and then the clients.
 uint64_t lane_number(const Story& story, const Lane& lane) {
   switch (lane.kind) {
     case Lane::Kind::kNode:
@@ -42,10 +42,10 @@ uint64_t lane_number(const Story& story, const Lane& lane) {
   return 0;
 }
 
-// JavaScript counts to 2^53: what never ends is -1.
+// JavaScript numbers are exact only up to 2^53, so "never" is encoded as -1.
 int64_t end_of(uint64_t end_us) { return end_us == UINT64_MAX ? -1 : int64_t(end_us); }
 
-// Most events carry nothing.
+// Most events have no payload, so a zero digest gets a short encoding.
 Json digest_text(uint64_t digest) {
   return digest == 0 ? Json(0) : Json(absl::StrCat(absl::Hex(digest, absl::kZeroPad16)));
 }
@@ -55,15 +55,15 @@ class RunData {
   RunData(const Story& story, Strings& strings) : story_(story), strings_(strings) {}
 
   Json build(const std::string& record, const Blame* blame) {
-    Json run = {{"record", record},
+    Json run = {{"recording", record},
                 {"scenario", story_.scenario},
-                // All 64 bits of it, which a number of JavaScript has not.
+                // A string, because a JavaScript number cannot hold 64 bits.
                 {"seed", absl::StrCat(story_.seed)},
                 {"nodes", story_.nodes},
                 {"clients", story_.clients},
-                {"whole", story_.over},
+                {"complete", story_.over},
                 {"outcome", to_string(story_.outcome)},
-                {"parting", story_.parting},
+                {"divergence", story_.parting},
                 {"first", story_.events.front().number}};
     run["events"] = events();
     run["messages"] = messages();
@@ -72,9 +72,9 @@ class RunData {
     for (const StoryFault& fault : story_.faults)
       run["faults"].push_back({strings_.add(fault.kind), strings_.add(fault.what), fault.event,
                                fault.begin_us, fault.end_us});
-    run["downs"] = Json::array();
+    run["downtimes"] = Json::array();
     for (const StoryDown& down : story_.downs)
-      run["downs"].push_back(
+      run["downtimes"].push_back(
           {down.node, strings_.add(down.why), down.event, down.begin_us, end_of(down.end_us)});
     run["violations"] = Json::array();
     for (const Violation& violation : story_.violations)
@@ -94,7 +94,7 @@ class RunData {
     return json;
   }
 
-  // A column each; numbers that only grow are told by their steps.
+  // One array per field. Monotonic values are delta-encoded.
   Json events() {
     Json columns = Json::object();
     uint64_t time_us = 0, draws = 0;
@@ -103,11 +103,11 @@ class RunData {
       columns["time"].push_back(event.time_us - std::exchange(time_us, event.time_us));
       columns["draws"].push_back(event.draws - std::exchange(draws, event.draws));
       columns["lane"].push_back(lane_number(story_, event.lane));
-      columns["life"].push_back(event.life);
+      columns["start_id"].push_back(event.life);
       columns["shard"].push_back(event.shard);
       columns["kind"].push_back(int(event.kind));
       columns["phase"].push_back(strings_.add(event.phase));
-      columns["brought"].push_back(strings_.add(event.brought));
+      columns["input"].push_back(strings_.add(event.brought));
       columns["digest"].push_back(digest_text(event.digest));
     }
     return columns;
@@ -144,7 +144,7 @@ class RunData {
     return rows;
   }
 
-  // What a field held after one event it mostly held before the next: that text is there once.
+  // Interning pays off here: the new value of one change is usually the old value of the next.
   Json changes_of(const StoryNote& note) {
     Json changes = Json::array();
     for (const StateChange& change : note.changes)
@@ -164,7 +164,7 @@ Json names_of(int count) {
   return names;
 }
 
-// Inside a script element only the sign < can begin something else than script.
+// Escapes the HTML metacharacters, so that the JSON cannot close its script element.
 std::string safe_in_script(const std::string& json) {
   std::string safe;
   safe.reserve(json.size());
@@ -180,9 +180,8 @@ std::string safe_in_script(const std::string& json) {
 
 absl::Status too_long(const PageRun& run) {
   return absl::InvalidArgumentError(
-      absl::StrCat(run.record, ": a page has at most ", kPageEventsMax,
-                   " events: choose a part by --from-event and --until, or make the run smaller by "
-                   "`vordb-sim shrink`"));
+      absl::StrCat(run.record, ": a report is limited to ", kPageEventsMax,
+                   " events; select a range with --from-event and --until, or reduce the run with `vordb-sim shrink`"));
 }
 
 }  // namespace
@@ -195,17 +194,17 @@ StoryBounds page_bounds(const StoryBounds& asked) {
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs) {
   Strings strings;
   Json page = {{"kinds", names_of<EventKind>(kEventKinds)},
-               {"fates", names_of<Fate>(int(Fate::kNobody) + 1)},
+               {"delivery_results", names_of<Fate>(int(Fate::kNobody) + 1)},
                {"runs", Json::array()},
-               {"differs", 0}};
+               {"first_difference", 0}};
   for (const PageRun& run : runs) {
     if (run.story.events.empty())
       return absl::InvalidArgumentError(
-          run.record + ": its run has no event there: give other --from-event and --until");
+          run.record + ": no events in the selected range; change --from-event or --until");
     if (run.story.events.size() > kPageEventsMax) return too_long(run);
     page["runs"].push_back(RunData(run.story, strings).build(run.record, run.blame));
   }
-  if (runs.size() == 2) page["differs"] = first_difference(runs[0].story, runs[1].story);
+  if (runs.size() == 2) page["first_difference"] = first_difference(runs[0].story, runs[1].story);
   page["strings"] = strings.texts();
   return safe_in_script(page.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
@@ -225,7 +224,7 @@ uint64_t first_difference(const Story& a, const Story& b) {
 
 std::vector<bool> arrived_in_order(const Story& story) {
   std::vector<bool> in_order(story.events.size(), true);
-  std::map<std::pair<uint32_t, uint32_t>, uint64_t> newest;  // of each link: when it was sent
+  std::map<std::pair<uint32_t, uint32_t>, uint64_t> newest;  // latest send event per link
   for (size_t at = 0; at < story.events.size(); ++at) {
     const StoryEvent& event = story.events[at];
     for (const StoryMessage& message : event.arrived) {

@@ -1,6 +1,6 @@
-// What the page of a run is drawn from: its story as one JSON text, with each string once and each
-// kind of number in an array of its own, so that 10,000 events are far below 5 MB. The text may
-// stand inside a <script> element whatever the run said. sim/report/data.js reads it.
+// Serializes timelines as the JSON that the HTML report displays (read by sim/report/data.js).
+// Strings are interned and events are stored by column, so that 10,000 events take well under 5 MB.
+// The output is escaped for use inside a <script> element.
 #pragma once
 
 #include <cstdint>
@@ -13,27 +13,29 @@
 
 namespace vordb::sim {
 
-// More of them nobody looks through, and no browser draws well.
+// Larger pages are hard to read and slow to draw.
 inline constexpr uint64_t kPageEventsMax = 20'000;
 
 struct PageRun {
   const Story& story;
-  std::string record;            // its file, as the reader types it
-  const Blame* blame = nullptr;  // null: nobody looked which decision is to blame
+  std::string record;  // file name, as shown in commands
+  const Blame* blame = nullptr;  // null: no blame analysis
 };
 
-// The events of a story that is for a page: one more than fit, which tells that it is too long.
+// Limits `requested` to kPageEventsMax + 1 events; the extra event lets page_data() detect a run
+// that is too long. Also enables field values.
 StoryBounds page_bounds(const StoryBounds& asked);
 
-// One run, or two to be compared. InvalidArgument: a story has no events, or too many.
+// Takes one run, or two to compare. Returns InvalidArgument if a timeline has no events or more
+// than kPageEventsMax.
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs);
 
-// The number of the first event in which they differ by kind, lane or digest, or that only one of
-// them has; 0: they do not differ.
+// Returns the number of the first event that differs in kind, lane or digest, or that only one
+// timeline has. Returns 0 if there is none.
 uint64_t first_difference(const Story& a, const Story& b);
 
-// For each event of the story whether it brought a message that overtook none: false where one that
-// was sent later on the same link had arrived before.
+// Returns one flag per event: false if its message was overtaken by one that was sent later on the
+// same link.
 std::vector<bool> arrived_in_order(const Story& story);
 
 }  // namespace vordb::sim

@@ -1,5 +1,4 @@
-// The data of a page: what is in it, that it may stand in a page whatever the run said, and how
-// large it is.
+// Tests of the content, escaping and size of the HTML report's data.
 #include "sim/report/page_data.h"
 
 #include <doctest/doctest.h>
@@ -35,12 +34,12 @@ Story told(const Scenario& scenario, uint64_t seed, const StoryBounds& bounds) {
 
 }  // namespace
 
-TEST_CASE("report: the data of a page has every event, in columns") {
+TEST_CASE("report: page data stores every event by column") {
   const Story story = hand_made_story();
   const Json page = parsed({{story, "run.rec"}});
   REQUIRE(page["runs"].size() == 1);
   const Json& run = page["runs"][0];
-  CHECK(run["record"] == "run.rec");
+  CHECK(run["recording"] == "run.rec");
   CHECK(run["scenario"] == "by hand");
   CHECK(run["seed"] == "18446744073709551615");
   CHECK(run["outcome"] == "VIOLATION");
@@ -52,14 +51,14 @@ TEST_CASE("report: the data of a page has every event, in columns") {
   for (const auto& column : run["events"].items())
     CHECK_MESSAGE(column.value().size() == story.events.size(), column.key());
   CHECK(page["kinds"].size() == size_t(kEventKinds));
-  CHECK(page["fates"][int(Fate::kCut)] == "lost, the link is cut");
+  CHECK(page["delivery_results"][int(Fate::kCut)] == "lost, the link is cut");
 }
 
-TEST_CASE("report: messages say whether they arrived, and whether another overtook them") {
+TEST_CASE("report: messages are flagged as arrived and as overtaken") {
   const Story story = hand_made_story();
   const Json page = parsed({{story, "run.rec"}});
   const Json& messages = page["runs"][0]["messages"];
-  // Event, arrived, overtaken, from, to, fate.
+  // Columns: event, arrived, overtaken, from, to, delivery result.
   const auto is = [&](size_t row, std::vector<int> begin) {
     for (size_t i = 0; i < begin.size(); ++i) CHECK(messages[row][i] == begin[i]);
   };
@@ -67,12 +66,12 @@ TEST_CASE("report: messages say whether they arrived, and whether another overto
   is(0, {2, 0, 0, 0, 1, int(Fate::kCut)});
   is(1, {4, 1, 0, 0, 1, int(Fate::kArrived)});
   is(2, {5, 1, 1, 0, 1, int(Fate::kArrived)});
-  // A string is there once.
+  // Strings are interned.
   CHECK(messages[0][6] == messages[2][6]);
   CHECK(page["strings"][messages[0][6].get<size_t>()] == "digest");
 }
 
-TEST_CASE("report: what an event has changed is there as it was before and as it is after") {
+TEST_CASE("report: state changes include the old and new values") {
   Story story = hand_made_story();
   story.events[3].notes = {
       {Voice::node(0), "vnode 3/5 changed: clock", {{"clock", "[1]", "[1, 2]"}}},
@@ -90,7 +89,7 @@ TEST_CASE("report: what an event has changed is there as it was before and as it
   CHECK(text(changes[1][2]) == "[1, 3]");
   CHECK(changes[0][1] == changes[1][1]);
 
-  // Of a run: whatever a node's event changes is told with both values, and they differ.
+  // In a real run, each change has two different values.
   const Story run = told(short_scenario("kill"), 3, {5000, 5200, true});
   size_t seen = 0;
   for (const StoryEvent& event : run.events) {
@@ -105,7 +104,7 @@ TEST_CASE("report: what an event has changed is there as it was before and as it
   CHECK(seen > 50);
 }
 
-TEST_CASE("report: faults are bands, and a node that stops leaves a gap") {
+TEST_CASE("report: page data includes faults, downtimes and violations") {
   const Story story = hand_made_story();
   const Json page = parsed({{story, "run.rec"}});
   const Json& run = page["runs"][0];
@@ -114,14 +113,14 @@ TEST_CASE("report: faults are bands, and a node that stops leaves a gap") {
   CHECK(run["faults"][0][2] == 4);
   CHECK(run["faults"][0][3] == 40);
   CHECK(run["faults"][0][4] == 80);
-  REQUIRE(run["downs"].size() == 3);
-  CHECK(run["downs"][1][4] == 10);
-  CHECK(run["downs"][2][2] == 6);
-  CHECK(run["downs"][2][4] == -1);
+  REQUIRE(run["downtimes"].size() == 3);
+  CHECK(run["downtimes"][1][4] == 10);
+  CHECK(run["downtimes"][2][2] == 6);
+  CHECK(run["downtimes"][2][4] == -1);
   CHECK(run["violations"] == Json({{"converged", 6, 60, "n0 and n1 differ"}}));
 }
 
-TEST_CASE("report: whatever a run says, the data stays inside its element") {
+TEST_CASE("report: text from a run cannot escape the script element") {
   Story story = hand_made_story();
   const std::string evil = "</script><script>alert(1)</script><!-- & \" \\ \n {{page.js}}";
   story.scenario = evil;
@@ -133,13 +132,13 @@ TEST_CASE("report: whatever a run says, the data stays inside its element") {
   CHECK(data->find_first_of("<>&\n") == std::string::npos);
   const Json page = Json::parse(*data);
   CHECK(page["runs"][0]["scenario"] == evil);
-  CHECK(page["runs"][0]["record"] == "a<b>&.rec");
+  CHECK(page["runs"][0]["recording"] == "a<b>&.rec");
   CHECK(page["runs"][0]["violations"][0][3] == "no UTF-8: \xef\xbf\xbd\xef\xbf\xbd.");
-  // What stands in braces in the data is no place of the page.
+  // Placeholders inside the data are not expanded.
   CHECK(page_of(*data).find("{{page.js}}") != std::string::npos);
 }
 
-TEST_CASE("report: two runs differ first where kind, lane or digest do") {
+TEST_CASE("report: the first difference is found by kind, lane or digest") {
   const Story story = hand_made_story();
   CHECK(first_difference(story, story) == 0);
   Story other = story;
@@ -154,11 +153,11 @@ TEST_CASE("report: two runs differ first where kind, lane or digest do") {
   CHECK(first_difference(story, other) == 7);
   CHECK(first_difference(other, story) == 7);
   const Json page = parsed({{story, "a"}, {other, "b"}});
-  CHECK(page["differs"] == 7);
+  CHECK(page["first_difference"] == 7);
   CHECK(page["runs"].size() == 2);
 }
 
-TEST_CASE("report: no page has more events than can be looked through, or none") {
+TEST_CASE("report: a timeline with no events or too many is rejected") {
   Story story = hand_made_story();
   const StoryEvent more = story.events.back();
   while (story.events.size() < kPageEventsMax) story.events.push_back(more);
@@ -174,11 +173,11 @@ TEST_CASE("report: no page has more events than can be looked through, or none")
   CHECK(page_bounds({5, 100}).until == 100);
   CHECK(page_bounds({}).until == kPageEventsMax + 1);
   CHECK(page_bounds({7, UINT64_MAX}).until == kPageEventsMax + 7);
-  // One less than that fits: the next one would not be asked for.
+  // The largest range that fits is unchanged.
   CHECK(page_bounds({7, kPageEventsMax + 6}).until == kPageEventsMax + 6);
 }
 
-TEST_CASE("report: 10,000 events of a cluster under load are below 5 MB") {
+TEST_CASE("report: 10,000 events of a cluster under load take less than 5 MB") {
   constexpr uint64_t kEvents = 10'000, kBytesMax = 5'000'000;
   const Scenario scenario = short_scenario("everything");
   uint64_t longest = 0;
@@ -192,7 +191,7 @@ TEST_CASE("report: 10,000 events of a cluster under load are below 5 MB") {
   CHECK(longest == kEvents);
 }
 
-TEST_CASE("report: the page is whole and asks no network") {
+TEST_CASE("report: the page is self-contained") {
   const Story story = hand_made_story();
   const std::string data = *page_data({{story, "run.rec"}});
   const std::string page = page_of(data);
@@ -206,7 +205,7 @@ TEST_CASE("report: the page is whole and asks no network") {
   for (const PageFile& file : page_files()) {
     const bool there = file.name == "page.html" || page.find(file.text) != std::string::npos;
     CHECK_MESSAGE(there, file.name);
-    // Byte for byte what lies in the source tree.
+    // The embedded file matches the source tree.
     std::ostringstream text;
     text << std::ifstream(VORDB_SOURCE_DIR "/sim/report/" + std::string(file.name)).rdbuf();
     CHECK_MESSAGE(file.text == text.str(), file.name);

@@ -1,75 +1,76 @@
-// The panel beside the diagram: all that is known of one event, and the head of the page. Whatever
-// comes from the run is put in as text, never as HTML.
+// The page header and the side panel with the details of the selected event. Data from the run is
+// always inserted as text, never as HTML.
 "use strict";
 
 // element("p.bad", "text", child ...)
-function element(what, ...children) {
-  const [tag, ...classes] = what.split(".");
-  const made = document.createElement(tag);
-  made.className = classes.join(" ");
-  made.append(...children);
-  return made;
+function element(selector, ...children) {
+  const [tag, ...classes] = selector.split(".");
+  const node = document.createElement(tag);
+  node.className = classes.join(" ");
+  node.append(...children);
+  return node;
 }
 
-function linkTo(run, at, text) {
+function linkTo(run, index, text) {
   const link = element("a", text);
-  link.addEventListener("click", () => select(run, at, true));
+  link.addEventListener("click", () => select(run, index, true));
   return link;
 }
 
-function rowOfTable(name, ...values) {
+function tableRow(name, ...values) {
   return element("tr", element("td", name), element("td", ...values));
 }
 
 const milliseconds = (us) => (us / 1000).toFixed(3) + " ms";
 
-// ---- the head
+// ---- header
 
-function showHead() {
+function showHeader() {
   const head = document.getElementById("head");
   data.runs.forEach((run) => {
     const part = head.appendChild(element("div"));
     const title = element("h1", run.scenario + " ", element("span.seed", "seed " + run.seed));
-    if (data.runs.length > 1) title.prepend(letterOf(run).trim() + ": ");
+    if (data.runs.length > 1) title.prepend(runSuffix(run).trim() + ": ");
     const bad = run.violations.length > 0;
-    const outcome = bad ? "VIOLATION" : run.whole ? run.outcome : "a part of the run";
+    const outcome = bad ? "VIOLATION" : run.complete ? run.outcome : "partial run";
     title.append(element("span.outcome" + (bad ? ".bad" : ""), outcome));
     part.append(title);
     for (const violation of run.violations.slice(0, 3)) {
-      part.append(element("p.violated", element("b", violation.property), ": " + violation.what));
+      part.append(element("p.violated", element("b", violation.property), ": " + violation.text));
     }
-    part.append(element("p.muted", run.record + ": events " + run.first + " to " + run.last +
-        (run.whole ? "" : " of a longer run") + ", " + run.nodes + " machines, " + run.clients +
+    part.append(element("p.muted", run.recording + ": events " + run.first + " to " + run.last +
+        (run.complete ? "" : " of a longer run") + ", " + run.nodes + " machines, " + run.clients +
         " clients, " + milliseconds(run.time[run.count - 1] - run.time[0])));
-    if (run.parting !== "") {
-      part.append(element("p.warn", "This is not the run that was recorded: " + run.parting));
+    if (run.divergence !== "") {
+      part.append(element("p.warn", "The replay does not match the recording: " + run.divergence));
     }
   });
-  if (data.runs.length > 1 && data.differs === 0)
-    head.append(element("div", element("p", "No event differs.")));
+  if (data.runs.length > 1 && data.firstDifference === 0)
+    head.append(element("div", element("p", "The runs do not differ.")));
   document.title = "VorDB: " + data.runs.map((run) => run.scenario + " " + run.seed).join(", ");
 }
 
-// ---- one event
+// ---- event details
 
-// A word of a command line, whatever the name of the file is.
-function shellWord(text) {
+// Quotes `text` for a shell, if necessary.
+function shellQuote(text) {
   return /^[\w.\/+=:@-]+$/.test(text) ? text : "'" + text.replaceAll("'", "'\\''") + "'";
 }
 
 function replayCommand(run, number) {
-  return "vordb-sim replay " + shellWord(run.record) + " --until " + number +
+  return "vordb-sim replay " + shellQuote(run.recording) + " --until " + number +
          " --verbose --from-event " + number;
 }
 
-function describe(run, at) {
-  return "#" + (run.first + at) + " " + laneName(run, run.lane[at]) + " " + titleOf(run, at);
+function describe(run, index) {
+  return "#" + (run.first + index) + " " + laneName(run, run.lane[index]) + " " +
+         titleOf(run, index);
 }
 
-// From the event back to what a client asked for, or to the beginning.
-function causesOf(run, at) {
+// Returns the causal chain of an event, back to a client's call or to the start of the page.
+function causesOf(run, index) {
   const chain = [];
-  for (let cause = run.causeAt[at]; cause >= 0; cause = run.causeAt[cause]) {
+  for (let cause = run.causeIndex[index]; cause >= 0; cause = run.causeIndex[cause]) {
     chain.push(cause);
     if (laneKind(run, run.lane[cause]) === "client" &&
         data.kinds[run.kind[cause]] === "think") break;
@@ -79,37 +80,38 @@ function causesOf(run, at) {
 
 function listOf(run, events) {
   const list = element("ol");
-  const most = 60;
-  for (const at of events.slice(0, most)) {
-    const item = element("li", linkTo(run, at, describe(run, at)));
-    const note = run.notesOf[at][0];
-    if (laneKind(run, run.lane[at]) === "client" && note) {
-      item.append(element("span.muted", " " + note.what));
+  const limit = 60;
+  for (const index of events.slice(0, limit)) {
+    const item = element("li", linkTo(run, index, describe(run, index)));
+    const note = run.notesOf[index][0];
+    if (laneKind(run, run.lane[index]) === "client" && note) {
+      item.append(element("span.muted", " " + note.text));
     }
     list.append(item);
   }
-  if (events.length > most) list.append(element("li", "and " + (events.length - most) + " more"));
+  if (events.length > limit) list.append(element("li", "and " + (events.length - limit) + " more"));
   return list;
 }
 
 function describeMessage(run, message) {
-  const fate = data.fates[message.fate] + (message.late ? ", overtaken by a later one" : "");
+  const result = data.deliveryResults[message.result] +
+      (message.reordered ? ", overtaken by a later message" : "");
   const part = element("div",
-      element("h2", message.arrived ? "message" : "message that it sent and that is lost"),
+      element("h2", message.arrived ? "Message" : "Sent message (lost)"),
       element("table",
-          rowOfTable("name", message.name),
-          rowOfTable("way", laneName(run, message.from) + " to " + laneName(run, message.to)),
-          rowOfTable("fate", fate),
-          rowOfTable("bytes", String(message.bytes))));
+          tableRow("name", message.name),
+          tableRow("link", laneName(run, message.from) + " to " + laneName(run, message.to)),
+          tableRow("result", result),
+          tableRow("bytes", String(message.bytes))));
   if (message.body !== "") part.append(element("pre", message.body));
   return part;
 }
 
-// What a node's actor held before the event and holds after it, or what else was told of it.
+// Shows the old and new values of an actor's changed fields, or else the text of the note.
 function describeNote(note) {
-  const item = element("li", element("b", note.who), " ");
+  const item = element("li", element("b", note.source), " ");
   if (note.changes.length === 0) {
-    item.append(note.what);
+    item.append(note.text);
     return item;
   }
   const table = element("table.state");
@@ -117,7 +119,7 @@ function describeNote(note) {
     table.append(element("tr", element("td", field), element("td", element("del", before),
                                                              element("ins", after))));
   }
-  item.append(note.what.split(" changed:")[0], table);
+  item.append(note.text.split(" changed:")[0], table);
   return item;
 }
 
@@ -128,58 +130,59 @@ function showEvent() {
     panel.append(element("h2", "Event"), element("p.muted", "Click an event or an arrow."));
     return;
   }
-  const { run, at } = view.selected;
-  const number = run.first + at;
+  const { run, index } = view.selected;
+  const number = run.first + index;
   const violated = run.violations.filter((violation) => violation.event === number);
-  panel.append(element("h2", "#" + number + " " + data.kinds[run.kind[at]]));
+  panel.append(element("h2", "#" + number + " " + data.kinds[run.kind[index]]));
   for (const violation of violated) {
-    panel.append(element("p.violated", element("b", violation.property), ": " + violation.what));
+    panel.append(element("p.violated", element("b", violation.property), ": " + violation.text));
   }
   const table = element("table",
-      rowOfTable("time", milliseconds(run.time[at])),
-      rowOfTable("phase", run.phase[at]),
-      rowOfTable("lane", laneName(run, run.lane[at]) +
-          (laneKind(run, run.lane[at]) === "node"
-              ? ", shard " + run.shard[at] + ", life " + run.life[at] : "")));
-  if (data.runs.length > 1) table.prepend(rowOfTable("run", run.record));
-  if (run.brought[at] !== "") table.append(rowOfTable("brings", run.brought[at]));
-  table.append(rowOfTable("decisions", run.draws[at] + " before it"),
-               rowOfTable("digest", run.digest[at] === 0 ? "none" : run.digest[at]));
+      tableRow("time", milliseconds(run.time[index])),
+      tableRow("phase", run.phase[index]),
+      tableRow("lane", laneName(run, run.lane[index]) +
+          (laneKind(run, run.lane[index]) === "node"
+              ? ", shard " + run.shard[index] + ", start ID " + run.start_id[index] : "")));
+  if (data.runs.length > 1) table.prepend(tableRow("run", run.recording));
+  if (run.input[index] !== "") table.append(tableRow("input", run.input[index]));
+  table.append(tableRow("decisions", run.draws[index] + " before this event"),
+               tableRow("digest", run.digest[index] === 0 ? "none" : run.digest[index]));
   panel.append(table);
-  for (const message of run.messagesOf[at]) panel.append(describeMessage(run, message));
-  if (run.notesOf[at].length > 0) {
-    panel.append(element("h2", "what came of it"),
-        element("ul", ...run.notesOf[at].map(describeNote)));
+  for (const message of run.messagesOf[index]) panel.append(describeMessage(run, message));
+  if (run.notesOf[index].length > 0) {
+    panel.append(element("h2", "Effects"),
+        element("ul", ...run.notesOf[index].map(describeNote)));
   }
-  const chain = causesOf(run, at);
-  panel.append(element("h2", "causes, the nearest first"));
+  const chain = causesOf(run, index);
+  panel.append(element("h2", "Causes (nearest first)"));
   if (chain.length > 0) panel.append(listOf(run, chain));
-  const oldest = chain.length > 0 ? chain[chain.length - 1] : at;
-  if (run.cause[oldest] === 0) panel.append(element("p.muted", "the beginning of the run"));
-  else if (run.causeAt[oldest] < 0)
+  const oldest = chain.length > 0 ? chain[chain.length - 1] : index;
+  if (run.cause[oldest] === 0) panel.append(element("p.muted", "start of the run"));
+  else if (run.causeIndex[oldest] < 0)
     panel.append(element("p.muted", "#" + run.cause[oldest] + ", before this page"));
-  panel.append(element("h2", "consequences"));
-  if (run.effects[at].length > 0) panel.append(listOf(run, run.effects[at]));
+  panel.append(element("h2", "Events caused"));
+  if (run.effects[index].length > 0) panel.append(listOf(run, run.effects[index]));
   else panel.append(element("p.muted", "none on this page"));
-  panel.append(element("h2", "run it up to here"),
+  panel.append(element("h2", "Replay up to this event"),
                element("pre.command", replayCommand(run, number)));
   document.getElementById("panel").scrollTop = 0;
 }
 
-// `jump`: brings it onto the canvas. Its lane is shown from now on, its kind only for it.
-function select(run, at, jump) {
-  const lane = laneKey(run, run.lane[at]);
+// Selects an event and, if `jump` is set, scrolls to it. Its lane is unhidden permanently; the
+// filter for its kind is unchanged.
+function select(run, index, jump) {
+  const lane = laneKey(run, run.lane[index]);
   if (view.hiddenLanes.delete(lane)) showLegend();
-  view.selected = { run, at };
-  relay();
-  if (jump) scrollTo(run, at);
+  view.selected = { run, index };
+  updateLayout();
+  if (jump) scrollTo(run, index);
   showEvent();
-  drawSoon();
+  scheduleDraw();
 }
 
-function selectNothing() {
+function clearSelection() {
   view.selected = null;
-  relay();
+  updateLayout();
   showEvent();
-  drawSoon();
+  scheduleDraw();
 }

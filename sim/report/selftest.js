@@ -1,9 +1,9 @@
-// With #selftest the page checks itself, as scripts/page_test.sh has it do in a browser: the title
-// becomes PASS and how much was seen, or FAIL and why.
+// The page's self-test, which runs if the URL ends in #selftest (see scripts/page_test.sh). It sets
+// the title to PASS with statistics, or to FAIL with the reason.
 "use strict";
 
-function expect(holds, what) {
-  if (!holds) throw new Error(what);
+function expect(condition, message) {
+  if (!condition) throw new Error(message);
 }
 
 function kindBox(name) {
@@ -19,14 +19,14 @@ function testAllDrawn() {
   for (const box of document.querySelectorAll("#legend input")) {
     if (!box.checked) box.click();
   }
-  showWhole();
+  zoomToFit();
   draw();
   const all = data.runs.reduce((sum, run) => sum + run.count, 0);
   expect(drawn.events.length === all, "drew " + drawn.events.length + " of " + all + " events");
   const arrows = data.runs.reduce((sum, run) => sum + run.arrows.length, 0);
   expect(drawn.arrows.length === arrows, "drew " + drawn.arrows.length + " of " + arrows +
          " arrows");
-  const painted = new Set(pen.getImageData(0, 0, canvas.width, canvas.height).data);
+  const painted = new Set(ctx.getImageData(0, 0, canvas.width, canvas.height).data);
   expect(painted.size > 4, "the canvas is blank");
   return all;
 }
@@ -39,8 +39,9 @@ function testFilter() {
   const before = drawn.events.length;
   setKind("tick", false);
   draw();
-  expect(drawn.events.length === before - ticks, "hiding ticks hid something else");
-  expect(drawn.events.every(({ run, at }) => run.kind[at] !== tick), "a hidden tick is drawn");
+  expect(drawn.events.length === before - ticks, "hiding ticks changed the count of other events");
+  expect(drawn.events.every(({ run, index }) => run.kind[index] !== tick),
+         "a hidden tick is drawn");
   setKind("tick", true);
 }
 
@@ -49,8 +50,8 @@ function testCulling() {
   view.y = 0;
   clampView();
   draw();
-  const most = Math.ceil(view.height / kRowHeight) + 2;
-  expect(drawn.events.length <= most * data.runs.length, "drew what cannot be seen");
+  const limit = Math.ceil(view.height / kRowHeight) + 2;
+  expect(drawn.events.length <= limit * data.runs.length, "drew events outside the viewport");
   expect(drawn.events.length > 0, "drew nothing");
 }
 
@@ -59,44 +60,47 @@ function testSearch() {
   const last = run.count - 1;
   byId("search").value = "#" + (run.first + last);
   byId("search").dispatchEvent(new Event("input"));
-  expect(view.hits.some((hit) => hit.run === run && hit.at === last), "search finds no number");
+  expect(view.hits.some((hit) => hit.run === run && hit.index === last),
+         "search by event number failed");
   draw();
-  expect(drawn.events.some((event) => event.at === view.selected.at), "the hit is not in sight");
+  expect(drawn.events.some((event) => event.index === view.selected.index),
+         "the search hit is not visible");
   byId("search").value = "no such words in any run";
   byId("search").dispatchEvent(new Event("input"));
-  expect(view.hits.length === 0, "search finds what is not there");
+  expect(view.hits.length === 0, "search returned a false hit");
   byId("search").value = "";
   byId("search").dispatchEvent(new Event("input"));
 }
 
 function testClick() {
-  selectNothing();
+  clearSelection();
   draw();
-  const event = drawn.events.find(({ run, at, y }) => run.effects[at].length > 0 &&
-                                                      y > kHeadHeight + 20);
-  expect(event !== undefined, "no event in sight has a consequence");
+  const event = drawn.events.find(({ run, index, y }) => run.effects[index].length > 0 &&
+                                                      y > kHeaderHeight + 20);
+  expect(event !== undefined, "no visible event has an effect");
   const box = canvas.getBoundingClientRect();
-  const at = { clientX: box.left + event.x, clientY: box.top + event.y, pointerId: 1 };
+  const pointer = { clientX: box.left + event.x, clientY: box.top + event.y, pointerId: 1 };
   canvas.setPointerCapture = () => {};
-  canvas.dispatchEvent(new PointerEvent("pointerdown", at));
-  canvas.dispatchEvent(new PointerEvent("pointerup", at));
+  canvas.dispatchEvent(new PointerEvent("pointerdown", pointer));
+  canvas.dispatchEvent(new PointerEvent("pointerup", pointer));
   const text = byId("event").textContent;
-  expect(text.includes("#" + (event.run.first + event.at) + " "), "a click opens no panel");
-  expect(text.includes("--until " + (event.run.first + event.at)), "the panel has no command");
+  expect(text.includes("#" + (event.run.first + event.index) + " "),
+         "a click did not open the panel");
+  expect(text.includes("--until " + (event.run.first + event.index)), "the panel has no command");
   byId("event").querySelector("a").click();
-  expect(view.selected.at !== event.at, "a link of the panel leads nowhere");
+  expect(view.selected.index !== event.index, "a panel link did not change the selection");
 }
 
-// What an actor held before an event and holds after it.
+// The panel shows the old and new values of changed fields.
 function testState() {
   for (const run of data.runs) {
-    const at = run.notesOf.findIndex((notes) => notes.some((note) => note.changes.length > 0));
-    expect(at >= 0, "no event tells what it changed");
-    select(run, at, true);
+    const index = run.notesOf.findIndex((notes) => notes.some((note) => note.changes.length > 0));
+    expect(index >= 0, "no event has state changes");
+    select(run, index, true);
     const [field, before, after] =
-        run.notesOf[at].find((note) => note.changes.length > 0).changes[0];
+        run.notesOf[index].find((note) => note.changes.length > 0).changes[0];
     const row = byId("event").querySelector("table.state tr");
-    expect(row.textContent === field + before + after, "the panel has no state");
+    expect(row.textContent === field + before + after, "the panel does not show the state change");
   }
 }
 
@@ -105,38 +109,39 @@ function testSpacing() {
   setSpacing(true);
   draw();
   const last = rowOf(run, run.count - 1);
-  expect(last <= layout.total + 0.001, "true time leaves the page");
-  for (let at = 1; at < run.count; ++at)
-    expect(rowOf(run, at) >= rowOf(run, at - 1), "time goes upwards");
+  expect(last <= layout.total + 0.001, "the time scale exceeds the page");
+  for (let index = 1; index < run.count; ++index)
+    expect(rowOf(run, index) >= rowOf(run, index - 1), "rows are not in time order");
   setSpacing(false);
 }
 
 function testDifference() {
-  if (data.differs === 0) return;
-  selectNothing();
+  if (data.firstDifference === 0) return;
+  clearSelection();
   byId("difference").click();
-  expect(view.selected.run.first + view.selected.at === data.differs, "the difference is missed");
+  expect(view.selected.run.first + view.selected.index === data.firstDifference,
+         "the first difference is not selected");
 }
 
-// The curve and its lines are drawn, each in its colour.
+// The blame data is complete and its curve is drawn.
 function testBlame() {
   for (const run of data.runs.filter((run) => run.blame)) {
     const { forks, curve, jumps } = run.blame;
-    expect(curve[curve.length - 1][1] === forks, "the curve does not end where all fail");
-    expect(jumps.length > 0, "nothing is to blame");
-    showWhole();
+    expect(curve[curve.length - 1][1] === forks, "the blame curve does not end at 100%");
+    expect(jumps.length > 0, "the blame curve has no jumps");
+    zoomToFit();
     draw();
     const ratio = window.devicePixelRatio || 1;
-    const strip = pen.getImageData(kBlameLeft * ratio, kHeadHeight * ratio, kBlameWidth * ratio,
-                                   canvas.height - kHeadHeight * ratio).data;
-    const paper = strip.filter((_, i) => i % 4 === 1 && strip[i] > 240).length;
-    expect(paper > 0 && paper < strip.length / 4, "the curve is not drawn");
+    const strip = ctx.getImageData(kBlameLeft * ratio, kHeaderHeight * ratio, kBlameWidth * ratio,
+                                   canvas.height - kHeaderHeight * ratio).data;
+    const background = strip.filter((_, i) => i % 4 === 1 && strip[i] > 240).length;
+    expect(background > 0 && background < strip.length / 4, "the curve is not drawn");
   }
 }
 
-// How long one drawing takes where everything can be seen.
-function timeOfDrawing() {
-  showWhole();
+// Returns the mean time, in milliseconds, to draw the whole run.
+function measureDrawTime() {
+  zoomToFit();
   const begin = performance.now();
   for (let i = 0; i < 5; ++i) draw();
   return (performance.now() - begin) / 5;
@@ -153,7 +158,8 @@ function selfTest() {
     testSpacing();
     testDifference();
     testBlame();
-    document.title = "PASS " + all + " events, " + Math.round(timeOfDrawing()) + " ms to draw all";
+    document.title =
+        "PASS " + all + " events, " + Math.round(measureDrawTime()) + " ms to draw all";
   } catch (error) {
     document.title = "FAIL: " + error.message;
   }

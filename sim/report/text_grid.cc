@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kColumn = 4;  // of a lane
+constexpr size_t kColumn = 4;  // width of a lane, in characters
 constexpr size_t kWhatMax = 100;
 
 char sign_of(EventKind kind) {
@@ -20,7 +20,7 @@ char sign_of(EventKind kind) {
   return kSigns[int(kind)];
 }
 
-// Lanes in which something happens, in the order of the page.
+// Returns the lanes that have events, in the same order as the HTML report.
 std::vector<Lane> lanes_of(const Story& story) {
   std::vector<Lane> all = {{}};
   for (uint32_t client = 0; client < story.clients; ++client)
@@ -40,7 +40,7 @@ class Grid {
   std::string head() const {
     std::string names;
     for (const Lane& lane : lanes_) names += padded(lane.name(), kColumn);
-    return absl::StrCat(right("event", 7), right("time us", 12), "  ", names, " what\n");
+    return absl::StrCat(right("event", 7), right("time us", 12), "  ", names, " description\n");
   }
 
   std::string line(const StoryEvent& event) const {
@@ -72,12 +72,12 @@ class Grid {
     return std::string(width - std::min(width, text.size()), ' ') + text;
   }
 
-  // A lane that is not shown lies behind the last column.
+  // A hidden lane maps to the position after the last column.
   size_t column_of(const Lane& lane) const {
     return size_t(std::find(lanes_.begin(), lanes_.end(), lane) - lanes_.begin()) * kColumn;
   }
 
-  // The lanes as they stand when the event comes.
+  // Returns the row's background: a bar for each lane, except for nodes that are down.
   std::string status(const StoryEvent& event) const {
     std::string row(lanes_.size() * kColumn, ' ');
     for (size_t i = 0; i < lanes_.size(); ++i) row[i * kColumn] = '|';
@@ -89,7 +89,7 @@ class Grid {
     return row;
   }
 
-  // Ends before the lane that it is meant for.
+  // Draws an arrow that ends one character before the target lane.
   static void draw(std::string& row, size_t from, size_t to, char end) {
     if (from >= row.size() || to >= row.size() || from == to) return;
     const bool to_right = from < to;
@@ -126,7 +126,7 @@ std::string text_grid(const Story& story) {
     absl::StrAppend(&text, kind % 7 == 0 ? "" : "  ", std::string(1, sign_of(EventKind(kind))), " ",
                     to_string(EventKind(kind)),
                     kind % 7 == 6 || kind == kEventKinds - 1 ? "\n" : "");
-  absl::StrAppend(&text, "| is up  + sender  --> arrives  --x is lost\n\n");
+  absl::StrAppend(&text, "| running  + sender  --> delivered  --x lost\n\n");
   const Grid grid(story);
   text += grid.head();
   for (const StoryEvent& event : story.events) text += grid.line(event);

@@ -1,5 +1,5 @@
-// A run on a terminal: a line an event, a column a lane, and what happened at the right. The legend
-// in front says what each sign means.
+// Renders a timeline for a terminal: one row per event, one column per lane, and a description on
+// the right. The output starts with a legend.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// The grid of a run, letter by letter.
+// Tests of the exact output of text_grid().
 #include "sim/report/text_grid.h"
 
 #include <doctest/doctest.h>
@@ -9,14 +9,14 @@
 
 namespace vordb::sim::text_grid_test {
 
-TEST_CASE("report: the text grid of a story") {
+TEST_CASE("report: renders a timeline as a text grid") {
   const std::string golden = R"(by hand seed 18446744073709551615
 ^ boot  . tick  , end_turn  l local_message  o peer_message  D disk  d completion
 q request  a reply  z disconnect  ? think  F fault  = check  ! operator
 c cpu_free  * open_loop
-| is up  + sender  --> arrives  --x is lost
+| running  + sender  --> delivered  --x lost
 
-  event     time us  run c0  n0  n1   what
+  event     time us  run c0  n0  n1   description
       1          10  |   |   ^   |    boot
       2          20  |   ?   |   |    think
       3          30  |   +-->q--x|    put of client 0; digest to n1: lost, the link is cut
@@ -29,7 +29,7 @@ violated converged at event 6: n0 and n1 differ
   CHECK(text_grid(hand_made_story()) == golden);
 }
 
-TEST_CASE("report: no text of a run moves the cursor of a terminal") {
+TEST_CASE("report: the text grid replaces control characters") {
   Story story = hand_made_story();
   story.events[3].notes[0].what = "a\x1b[2Jb\nc";
   const std::string grid = text_grid(story);
