@@ -22,7 +22,7 @@ constexpr size_t kSeenMax = 300;
 std::string promise_named(const std::string& property) {
   if (const auto named = sim::property_named(property)) return promise_of(*named);
   if (property == kRunTimeout) return "Every run finishes within its time limit.";
-  return "A node never breaks an assertion and never crashes by itself.";
+  return "A node never fails an assertion or crashes on its own.";
 }
 
 Failure failure_in(const SwarmResult::Seed& seed) {
@@ -78,14 +78,14 @@ std::string block_of(const Failure& failure, uint64_t runs, const std::string& r
   std::string text = "\nFAILURE " + failure.property;
   if (runs > 0) {
     absl::StrAppend(&text, " in ", failure.count, " of ", runs, " runs");
-    if (failure.count > 1) absl::StrAppend(&text, "; the fastest is seed ", failure.seed);
+    if (failure.count > 1) absl::StrAppend(&text, "; the shortest is seed ", failure.seed);
     if (failure.count == 1) absl::StrAppend(&text, ": seed ", failure.seed);
     if (failure.events > 0) absl::StrAppend(&text, ", ", failure.events, " events");
   }
-  absl::StrAppend(&text, "\n  promised:  ", failure.promised,
-                  "\n  seen:      ", sim::printable(failure.seen, kSeenMax), "\n");
+  absl::StrAppend(&text, "\n  expected:  ", failure.promised,
+                  "\n  observed:  ", sim::printable(failure.seen, kSeenMax), "\n");
   if (!failure.story.empty()) {
-    text += "  story:\n";
+    text += "  timeline:\n";
     for (const absl::string_view line : absl::StrSplit(failure.story, '\n', absl::SkipEmpty()))
       absl::StrAppend(&text, "    ", line, "\n");
   }

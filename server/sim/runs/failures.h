@@ -1,5 +1,5 @@
-// The failures of a swarm, one a signature, and how each is told: what was promised and seen, the
-// story, the command that replays it, the signature.
+// Groups the failed runs of a swarm by signature and formats each group: the expected and observed
+// behavior, the timeline, the replay command and the signature.
 #pragma once
 
 #include <cstdint>
@@ -14,22 +14,23 @@ struct Failure {
   std::string signature;
   std::string property;
   std::string promised;
-  std::string seen;  // in the fastest run
+  std::string seen;  // in the shortest run
   uint64_t count = 0;
-  uint64_t seed = 0;    // of the fastest run: the one with the fewest events
-  uint64_t events = 0;  // of that; 0: it aborted, nobody knows at which
+  uint64_t seed = 0;  // of the run with the fewest events
+  uint64_t events = 0;  // of that run; 0 if it aborted
   bool aborted = false;
-  // ---- Of what was kept of it; empty where nothing was.
-  std::string story;   // plain lines
-  std::string record;  // files
-  std::string small;
+  // Set by save_failure(); empty if not saved.
+  std::string story;  // timeline summary
+  std::string record;  // path of the recording
+  std::string small;  // path of the shrunk recording
 };
 
-// The most frequent first.
+// Returns the failures, most frequent first.
 std::vector<Failure> failures_of(const SwarmResult& swarm);
 Failure failure_of(const sim::RunResult& result);
 
-// `replay`: the command that makes the run again. `runs`: of so many; 0: it is the only one.
+// `replay` is the command that reproduces the run. `runs` is the size of the swarm, or 0 for a
+// single run.
 std::string block_of(const Failure& failure, uint64_t runs, const std::string& replay);
 
 }  // namespace vordb::server

@@ -59,7 +59,7 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
   return json;
 }
 
-// Those that are on.
+// Includes only the enabled fault points.
 nlohmann::json json_of(const sim::SiteFigures& sites) {
   nlohmann::json json = nlohmann::json::object();
   for (size_t site = 0; site < sim::site_count(); ++site) {

@@ -1,4 +1,4 @@
-// The figures of a run as JSON: what a run and a swarm both tell of.
+// JSON encodings of run statistics, shared by the reports of single runs and of swarms.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -13,7 +13,7 @@ nlohmann::json json_of(const sim::FaultPace& pace);
 nlohmann::json json_of(const sim::NetworkFigures& network);
 nlohmann::json json_of(const sim::OperatorFigures& operators);
 nlohmann::json json_of(const sim::SiteFigures& sites);
-// Faults of the world and of its disks.
+// Encodes the statistics of injected faults, crash points and disk faults.
 nlohmann::json json_of_faults(const sim::RunResult& result);
 
 }  // namespace vordb::server

@@ -1,5 +1,6 @@
-// Keeps the fastest run of a failure: makes it again with a record, shrinks that, and writes its
-// story beside it. All of it in a process of its own, for the run may abort.
+// Saves a failure for debugging: reruns its shortest seed with recording enabled, shrinks the
+// recording, and writes a timeline summary. This happens in a subprocess, because the run may
+// abort.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +12,9 @@
 
 namespace vordb::server {
 
-// Fills in what was kept. `folder` is made where it is not there. No seconds of effort: the record
-// is not shrunk. Empty: kept; else why not. An `occurrence` above 1 is added to the file names, to
-// separate scenarios with the same name.
+// Writes the files to `dir`, creating it if needed, and sets the corresponding fields of `failure`.
+// Skips shrinking if `budget.seconds` is 0. An `occurrence` above 1 is added to the file names, to
+// separate scenarios with the same name. Returns an error message, or an empty string on success.
 std::string keep_failure(const sim::Scenario& scenario, size_t occurrence,
                          const std::string& folder, ShrinkEffort effort, Failure& failure);
 

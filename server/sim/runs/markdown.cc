@@ -1,4 +1,4 @@
-// The summary of a swarm in Markdown, as a page of a pull request shows it (swarm_report.h).
+// Formats the summary of a swarm as GitHub Markdown (see swarm_report.h).
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kLineMax = 300;
 
-// Text of a run is no mark-up.
+// Escapes text from a run, so that it is not interpreted as markup.
 std::string escaped(const std::string& text) {
   return absl::StrReplaceAll(sim::printable(text, kLineMax), {{"&", "&amp;"},
                                                               {"<", "&lt;"},
@@ -23,7 +23,7 @@ std::string escaped(const std::string& text) {
                                                               {"_", "&#95;"}});
 }
 
-// A fence that no line of the text ends.
+// Wraps `text` in a code fence that is longer than any run of backticks in it.
 std::string fenced(const std::string& kind, const std::string& text) {
   std::string fence = "```";
   while (text.find(fence) != std::string::npos) fence += '`';
@@ -34,8 +34,8 @@ void add_failure(std::string& out, const SwarmReport& report, const Failure& fai
   absl::StrAppend(&out, "<details>\n<summary><code>", failure.signature, "</code>: ", failure.count,
                   " of ", report.swarm.runs, " runs of ", escaped(report.scenario.name),
                   "</summary>\n\n");
-  absl::StrAppend(&out, "Promised: ", escaped(failure.promised),
-                  "  \nSeen: ", escaped(failure.seen), "\n\n");
+  absl::StrAppend(&out, "Expected: ", escaped(failure.promised),
+                  "  \nObserved: ", escaped(failure.seen), "\n\n");
   if (!failure.story.empty()) out += fenced("text", failure.story);
   absl::StrAppend(&out, fenced("sh", report.replay(failure)), "</details>\n\n");
 }

@@ -37,7 +37,7 @@ void add_json(const Json& json, sim::MessageCoverage& messages) {
 
 namespace {
 
-// The states in which it may come and never did.
+// Lists the possible receiver states in which the message was never delivered.
 std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
   std::vector<std::string> unseen;
   for (size_t state = 0; state < kReceiverStates; ++state) {
@@ -56,14 +56,14 @@ std::vector<std::string> unmet_messages(const sim::MessageCoverage& messages) {
     const std::string unseen = unseen_of(messages, row);
     if (!unseen.empty())
       unmet.push_back(
-          absl::StrCat("message ", vordb::message_table()[row].name(), " never came in: ", unseen));
+          absl::StrCat("message ", vordb::message_table()[row].name(), " was never delivered in: ", unseen));
   }
   return unmet;
 }
 
 void message_table(std::string& out, const sim::MessageCoverage& messages) {
   absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
-                        "handed", "states", "seen", "never seen in");
+                        "delivered", "states", "seen", "never seen in");
   sim::MessageCoverage::Cells all;
   for (size_t row = 0; row < kMessageRows; ++row) {
     const MessageRow& of = vordb::message_table()[row];
@@ -74,8 +74,8 @@ void message_table(std::string& out, const sim::MessageCoverage& messages) {
     all.possible += cells.possible;
     all.seen += cells.seen;
   }
-  absl::StrAppend(&out, "messages met ", all.seen, " of the ", all.possible,
-                  " states of their receivers that are possible\n");
+  absl::StrAppend(&out, "message coverage: ", all.seen, " of ", all.possible,
+                  " possible receiver states\n");
 }
 
 }  // namespace vordb::server

@@ -1,5 +1,5 @@
-// The coverage of the table of messages, as vordb-sim prints it, carries it from the process of a
-// run to that of its swarm, and sums it.
+// Formats and aggregates message coverage, which counts the deliveries of each message type in each
+// receiver state. Swarm workers send it to their parent as JSON.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -10,14 +10,14 @@
 
 namespace vordb::server {
 
-// By the names of messages and states; only what was seen.
+// Keyed by message and state name; zero counts are omitted.
 nlohmann::json json_of(const sim::MessageCoverage& messages);
 void add_json(const nlohmann::json& json, sim::MessageCoverage& messages);
 
-// Every message that never came in some state of its receiver in which it may, with these states.
+// Returns one line for each message type that was never delivered in some possible receiver state.
 std::vector<std::string> unmet_messages(const sim::MessageCoverage& messages);
 
-// How many cells there are and were seen, and every possible one that was not, by name.
+// Appends a table with the possible, covered and uncovered receiver states of each message type.
 void message_table(std::string& out, const sim::MessageCoverage& messages);
 
 }  // namespace vordb::server

@@ -20,7 +20,7 @@ void cluster_table(std::string& out, const sim::NetworkFigures& network,
       absl::StrAppendFormat(&out, "%-28s %12u\n", field.name, network.*field.field);
   }
   if (operators.asked + operators.done > 0)
-    absl::StrAppendFormat(&out, "operators asked %u times: %u done, %u refused, %u unknown\n",
+    absl::StrAppendFormat(&out, "operator commands %u: %u completed, %u rejected, %u unknown\n",
                           operators.asked, operators.done, operators.refused, operators.unknown);
 }
 
@@ -39,13 +39,13 @@ std::string effective_rate(sim::FaultKind kind, const sim::FaultPace& pace) {
 }  // namespace
 
 void fault_table_head(std::string& out) {
-  absl::StrAppendFormat(&out, "\n%-16s %7s %12s %12s %10s %8s %8s\n", "fault", "runs", "one in",
-                        "effective", "expected", "came", "hits");
+  absl::StrAppendFormat(&out, "\n%-16s %7s %12s %12s %10s %8s %8s\n", "fault", "runs", "interval",
+                        "effective", "expected", "due", "hits");
 }
 
 void fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
                const FaultSum& sum) {
-  // Whole hundredths, for every compiler prints the same.
+  // Integer arithmetic gives the same output on every platform.
   const uint64_t hundredths = sum.pace.expected_millionths / 10'000;
   absl::StrAppendFormat(&out, "%-16s %7u %12s %12s %7u.%02u %8u %8u\n", to_string(kind), sum.runs,
                         configured_rate(plan, kind), effective_rate(kind, sum.pace),
@@ -75,8 +75,8 @@ void site_table(std::string& out, const std::vector<SiteSum>& sites) {
     const SiteSum& sum = sites[site];
     if (sum.struck == 0) continue;
     if (!std::exchange(headed, true))
-      absl::StrAppendFormat(&out, "\n%-28s %12s %12s %12s\n", "rare site", "runs", "passed",
-                            "struck");
+      absl::StrAppendFormat(&out, "\n%-28s %12s %12s %12s\n", "fault point", "runs", "reached",
+                            "fired");
     absl::StrAppendFormat(&out, "%-28s %12u %12u %12u\n", sim::site_name(site), sum.runs,
                           sum.passed, sum.struck);
   }

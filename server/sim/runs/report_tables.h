@@ -1,4 +1,4 @@
-// The tables that the report of a run and that of a swarm share.
+// Text tables shared by the reports of single runs and of swarms.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +11,10 @@
 
 namespace vordb::server {
 
-// So many a second.
+// Formats `count` per second, or "-" if `ms` is 0.
 std::string rate(uint64_t count, uint64_t ms);
-// Such as "1500 ms": the mean wait for it; of what is aimed at moments, how many it hits.
+// Formats the configured mean interval of a fault, such as "1500 ms". For crashes at crash points,
+// formats their probability in ppm.
 std::string configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind);
 
 void property_table(std::string& out, const std::vector<sim::PropertyCount>& counts);
@@ -21,9 +22,9 @@ void fault_table_head(std::string& out);
 void fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
                const FaultSum& sum);
 std::vector<SiteSum> sums_of(const sim::SiteFigures& sites);
-// Those that struck.
+// Lists the fault points that fired.
 void site_table(std::string& out, const std::vector<SiteSum>& sites);
-// The names of the others; none where all are off.
+// Returns the names of the fault points that never fired, or nothing if none was enabled.
 std::vector<std::string> silent_sites(const std::vector<SiteSum>& sites);
 void cluster_table(std::string& out, const sim::NetworkFigures& network,
                    const sim::OperatorFigures& operators);

@@ -23,18 +23,18 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
                     ", ", violation.time_us, " us: ", violation.text, "\n");
   for (const std::string& why : result.untested) absl::StrAppend(&out, "under-tested: ", why, "\n");
   if (result.node_lost)
-    out += "the disk was damaged beyond what one node can bear: the run ended early\n";
+    out += "the run ended early: disk corruption that a single node cannot recover from\n";
   absl::StrAppendFormat(
       &out, "%u nodes, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %u starts, %s\n",
       result.nodes, result.events, rate(result.events, real_ms), result.draws,
       result.simulated_us / 1000, real_ms, result.boots, result.buffered ? "buffered" : "fsync");
   const sim::ClientFigures& clients = result.clients;
   absl::StrAppendFormat(
-      &out, "calls %u: %u mutations acknowledged, %u reads answered, %u refused, %u unknown, ",
+      &out, "calls %u: %u mutations acknowledged, %u reads completed, %u rejected, %u unknown, ",
       clients.calls, clients.acknowledged, clients.answered, clients.refused, clients.unknown);
   absl::StrAppendFormat(&out, "%u retries, %u abandoned, %u repeated, ", clients.retries,
                         clients.abandoned, clients.repeats);
-  absl::StrAppendFormat(&out, "%u sent behind another and %u of them in order after it\n",
+  absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
                         clients.pipelined, clients.ordered);
   std::vector<sim::PropertyCount> counts;
   for (int property = 0; property < sim::kProperties; ++property)
@@ -46,7 +46,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
       fault_row(out, scenario.faults, sim::FaultKind(kind),
                 {1, result.faults.hits[size_t(kind)], result.faults.paces[size_t(kind)]});
   }
-  absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "moment", "seen", "aimed at");
+  absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
   for (int moment = 0; moment < sim::kMoments; ++moment)
     absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::Moment(moment)),
                           result.faults.moments[size_t(moment)],

@@ -1,4 +1,4 @@
-// What vordb-sim prints of one run: text for people, one JSON document for programs.
+// Formats the result of one run, as text or as a JSON document.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +10,10 @@
 namespace vordb::server {
 
 std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
-// One line, without the line's end.
+// Returns one line, without a newline.
 std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
 
-// Of a run whose process ended by itself: how, and what it wrote to standard error.
+// Describes a run whose process aborted. `end` is a description of how the process ended.
 std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
                           const std::string& said);
 

@@ -1,5 +1,4 @@
-// Which seeds a swarm runs: a range, or one shard of it for each of several machines. Shards are
-// disjoint, and together they are the range.
+// The seeds that a swarm runs: a range, optionally split into disjoint shards for several machines.
 #pragma once
 
 #include <cstdint>
@@ -10,25 +9,26 @@ namespace vordb::server {
 
 struct SeedPlan {
   uint64_t first = 0;
-  uint64_t last = 0;  // included
+  uint64_t last = 0;  // inclusive
   uint64_t shard = 1;
   uint64_t shards = 1;
 
-  uint64_t count() const;               // of the shard; UINT64_MAX where there is one more
+  uint64_t count() const;  // seeds in this shard; saturates at UINT64_MAX
   uint64_t seed(uint64_t index) const;  // index < count()
   bool contains(uint64_t seed) const;
 };
 
 inline constexpr uint64_t kShardsMax = 1'000'000;
 
-// "A..B" with A <= B, and "i/n" with 1 <= i <= n. False: it is not.
+// Parse "A..B" with A <= B, and "i/n" with 1 <= i <= n. Return false if `text` is invalid.
 bool parse_seeds(std::string_view text, SeedPlan& plan);
 bool parse_shard(std::string_view text, SeedPlan& plan);
 
-// The seeds that one of several workers has before it: every step-th but those that are done.
+// The remaining seeds of one worker: every `step`-th seed of the plan from index `first`, except
+// those in `done`.
 class SeedQueue {
  public:
-  // `done` outlives it.
+  // `done` must outlive the queue.
   SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& done, uint64_t first, uint64_t step);
 
   bool empty() const { return left_ == 0; }

@@ -1,4 +1,4 @@
-// Which seeds a swarm runs: shards are disjoint and cover the range, queues skip what is done.
+// Tests of seed ranges, shards and worker queues.
 #include "server/sim/runs/seed_plan.h"
 
 #include <doctest/doctest.h>
@@ -53,14 +53,14 @@ TEST_CASE("seed plan: shards are disjoint and cover the range") {
   }
 }
 
-TEST_CASE("seed plan: what is done is not run again, whoever was to run it") {
+TEST_CASE("seed plan: completed seeds are skipped by every worker") {
   const std::set<uint64_t> done = {1, 2, 5, 10};
   const std::vector<uint64_t> seeds = seeds_of(plan_of("1..10"), done, 2);
   CHECK(seeds == std::vector<uint64_t>{3, 7, 9, 4, 6, 8});
   CHECK(seeds_of(plan_of("1..2"), done, 2).empty());
 }
 
-TEST_CASE("seed plan: the ends of the numbers") {
+TEST_CASE("seed plan: handles the limits of the 64-bit range") {
   CHECK(plan_of("0..18446744073709551615").count() == UINT64_MAX);
   CHECK(plan_of("0..18446744073709551615", "2/2").count() == uint64_t{1} << 63);
   const SeedPlan last = plan_of("18446744073709551614..18446744073709551615");
@@ -68,7 +68,7 @@ TEST_CASE("seed plan: the ends of the numbers") {
   CHECK(seeds_of(plan_of("7..7", "2/2"), {}, 2).empty());
 }
 
-TEST_CASE("seed plan: what is no range or no shard") {
+TEST_CASE("seed plan: invalid ranges and shards are rejected") {
   SeedPlan plan;
   for (const char* text : {"", "1", "2..1", "-1..1", "..", "1..", "1...2", "1..2 "})
     CHECK_FALSE(parse_seeds(text, plan));

@@ -32,7 +32,7 @@ std::string write_shrunk(const sim::Shrunk& shrunk, const std::string& path) {
   }
   replay.result();
   if (const auto verdict = replay.verdict(); !verdict.same)
-    return "the shrunk run is not the same run again: " + verdict.text;
+    return "the shrunk run does not reproduce: " + verdict.text;
   return write_whole(path, bytes);
 }
 

@@ -1,5 +1,5 @@
-// Shrinking as commands do it: within a time, each candidate in a process of its own, and what is
-// written is run once more.
+// Runs the shrinker for vordb-sim commands: with a time limit, with each candidate in a subprocess,
+// and with a final replay to verify the result.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,15 @@ using ShrinkHeard =
 
 struct ShrinkEffort {
   uint64_t seconds = 0;
-  uint64_t jobs = 1;  // processes at a time
+  uint64_t jobs = 1;  // concurrent processes
 };
 
-// `first` fails; a run that fails by the same property first may take its place. `heard` may be
-// null.
+// `first` must have a violation. Only candidates whose first violation is of the same property are
+// accepted. `on_progress` may be null.
 sim::Shrunk shrink_within(sim::Attempt first, ShrinkEffort effort, const ShrinkHeard& heard);
 
-// Writes the record to a file, if its replay is the same run. Empty: it is there; else why not.
+// Verifies that the recording replays exactly, and writes it to `path`. Returns an error message,
+// or an empty string on success.
 std::string write_shrunk(const sim::Shrunk& shrunk, const std::string& path);
 
 }  // namespace vordb::server

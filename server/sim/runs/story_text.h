@@ -1,4 +1,4 @@
-// The story of a recorded failure as commands print it: a few plain lines.
+// The short timeline summary that commands print for a recorded failure.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,14 @@ namespace vordb::server {
 
 struct StoryText {
   sim::PlainStory plain;
-  uint64_t load_events = 0;  // since the load began: what came before is the same in every run
+  uint64_t load_events = 0;  // events from the start of the load phase, excluding setup
 
   uint64_t lines() const { return plain.lines.size() + plain.left_out; }
-  // `record` is the file that has the whole of it.
+  // `recording` is the file name to show in the command that prints the full timeline.
   std::string text(const std::string& record) const;
 };
 
-// Replays it.
+// Replays the recording to build the summary.
 StoryText story_text(const sim::Record& record, const sim::Scenario& scenario);
 
 }  // namespace vordb::server

@@ -35,7 +35,7 @@ volatile std::sig_atomic_t interrupted_by = 0;
 
 void interrupt(int signal) { interrupted_by = signal; }
 
-// While it is there, SIGINT and SIGTERM end a swarm with what it has.
+// Catches SIGINT and SIGTERM during its lifetime, so that the swarm can stop with partial results.
 class Interrupts {
  public:
   Interrupts() {
@@ -57,9 +57,9 @@ class Interrupts {
   struct sigaction term_before_ = {};
 };
 
-// The seeds of one process at a time.
+// A queue of seeds and the process that runs them, which is replaced if it dies.
 struct Worker {
-  SeedQueue seeds;  // that it has not answered for
+  SeedQueue seeds;  // seeds without a result yet
   pid_t process = -1;
   int pipe = -1;
   CapturedErrors errors;
@@ -131,12 +131,12 @@ class Swarm {
   }
 
  private:
-  // Starts whoever has seeds left. One that cannot be started now waits until another has ended;
-  // false: all are done, or none runs and none can be started.
+  // Starts each idle worker that has seeds left. If a start fails, it is retried while other
+  // workers run. Returns false if no worker is running afterwards.
   bool start_all() {
     for (Worker& worker : workers_) {
       if (!worker.idle() || worker.seeds.empty() || start(worker)) continue;
-      const std::string why = absl::StrCat("no process could be started: ", std::strerror(errno));
+      const std::string why = absl::StrCat("cannot start a process: ", std::strerror(errno));
       if (any_runs()) return true;
       result_.not_run.push_back(why);
       return false;
@@ -149,7 +149,7 @@ class Swarm {
       if (worker.idle() || active_ms_ - worker.started_ms < timeout_seconds_ * 1000) continue;
       kill_worker(worker);
       if (worker.seeds.empty()) continue;
-      // Not passed to made_: a resumed swarm retries the seed, possibly with a higher limit.
+      // Not passed to on_run_: a resumed swarm retries the seed, possibly with a higher limit.
       add_run(json_of_timeout(worker.seeds.next(), timeout_seconds_), result_).IgnoreError();
       ++failed_;
       worker.seeds.advance();
@@ -179,7 +179,7 @@ class Swarm {
   bool start(Worker& worker) {
     int ends[2];
     if (pipe(ends) != 0) return false;
-    // Where no file is left, what it says is not known afterwards.
+    // If no file descriptor is available, the worker's standard error is not captured.
     CapturedErrors errors = CapturedErrors::make();
     worker.process = fork_bound();
     if (worker.process == 0) {
@@ -204,7 +204,7 @@ class Swarm {
     return false;
   }
 
-  // Waits for results, and takes what is there. False: the system lets nobody wait any more.
+  // Waits for results and reads those that are available. Returns false if poll() fails.
   bool take_some() {
     std::vector<pollfd> waiting;
     std::vector<Worker*> heard;
@@ -215,7 +215,7 @@ class Swarm {
     }
     if (poll(waiting.data(), nfds_t(waiting.size()), kWorkerPollMs) < 0) {
       if (errno == EINTR) return true;
-      result_.not_run.push_back(absl::StrCat("no result could be awaited: ", std::strerror(errno)));
+      result_.not_run.push_back(absl::StrCat("cannot wait for results: ", std::strerror(errno)));
       return false;
     }
     const uint64_t now_ms = stopwatch_.ms();
@@ -235,7 +235,7 @@ class Swarm {
       return take_lines(worker);
     }
     const std::string unread =
-        got < 0 ? absl::StrCat("its result could not be read: ", std::strerror(errno)) : "";
+        got < 0 ? absl::StrCat("cannot read the result: ", std::strerror(errno)) : "";
     if (got < 0) kill(worker.process, SIGKILL);
     ended(worker, unread);
   }
@@ -258,7 +258,8 @@ class Swarm {
     if (made_) made_(line);
   }
 
-  // Its pipe is closed: it is done, or it ended at its next seed, which costs this seed alone.
+  // Handles the end of a worker's pipe. If seeds remain, the process died while running the next
+  // one, which is recorded as aborted or not run, and skipped.
   void ended(Worker& worker, const std::string& unread) {
     close(worker.pipe);
     worker.pipe = -1;

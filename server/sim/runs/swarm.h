@@ -1,6 +1,6 @@
-// Runs many seeds of one scenario in worker processes. A worker that aborts, on a broken assertion
-// say, costs the seed that it was running and no more. Fewer processes than asked for do the same
-// runs; a run that could not be made is told, and counts as none.
+// Runs many seeds of one scenario in worker processes. If a worker aborts, for example on a failed
+// assertion, only its current seed is affected. If fewer processes can be started than requested,
+// the same seeds still run. A seed that could not be run is reported and not counted.
 #pragma once
 
 #include <cstdint>
@@ -18,13 +18,13 @@ struct SwarmOptions {
   uint32_t jobs = 1;
   // A run that takes longer in real time is killed and counts as a failure.
   uint64_t timeout_seconds = 300;
-  bool progress = false;  // on standard error
-  SwarmResult before;     // runs that were made earlier: they count, and are not made again
-  // Hears of every run that is made, as a line of JSON: see add_run().
+  bool progress = false;  // print progress to standard error
+  SwarmResult before;  // results of earlier runs, which are counted and not repeated
+  // Optional. Receives each completed run as a line of JSON; see add_run().
   std::function<void(std::string_view line)> made;
 };
 
-// SIGINT and SIGTERM end it with what it has.
+// On SIGINT or SIGTERM, returns the results so far.
 SwarmResult run_swarm(const sim::Scenario& scenario, SwarmOptions options);
 
 }  // namespace vordb::server

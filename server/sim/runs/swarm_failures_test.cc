@@ -1,5 +1,5 @@
-// How a swarm tells its failures, stops and goes on, and is cut into shards: the program as a user
-// runs it, on tiny runs of which one in a hundred must fail.
+// End-to-end tests of `vordb-sim swarm`: failure reports, resuming and sharding. They use tiny runs
+// with the canary enabled, which fails one run in a hundred.
 #include <doctest/doctest.h>
 #include <signal.h>
 #include <unistd.h>
@@ -32,7 +32,7 @@ bool has(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-// What differs from one swarm to the next that does the same.
+// Removes the timings, which differ between otherwise identical swarms.
 std::string without_times(const std::string& text) {
   return std::regex_replace(text, std::regex("[0-9-]+/s\\)|in [0-9]+ ms"), "");
 }
@@ -43,7 +43,7 @@ std::set<uint64_t> seeds_of(const nlohmann::json& swarm) {
   return seeds;
 }
 
-TEST_CASE("swarm failures: one block a signature, and what it says is so") {
+TEST_CASE("swarm failures: each signature has one report, whose commands reproduce it") {
   TempDir folder;
   const std::string keep = folder.path() + "/kept it";
   const ProgramResult result = swarm("--seeds 1..300 --shrink-seconds 1 --keep '" + keep +
@@ -51,8 +51,8 @@ TEST_CASE("swarm failures: one block a signature, and what it says is so") {
   REQUIRE(result.exit_status == 1);
   std::smatch block;
   const std::regex shape(
-      "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  promised:  Tests failure reporting: .*\n"
-      "  seen:      this run is one of those.*\n  story:\n(    .*\n)+"
+      "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  expected:  Tests failure reporting: .*\n"
+      "  observed:  this run is one of those.*\n  timeline:\n(    .*\n)+"
       "  replay:    (vordb-sim run .*)\n             vordb-sim replay '.*small.rec' --verbose\n  "
       "signature: (canary-[0-9a-f]{8})\n");
   REQUIRE_MESSAGE(std::regex_search(result.out, block, shape), result.out, result.err);
@@ -72,7 +72,7 @@ TEST_CASE("swarm failures: one block a signature, and what it says is so") {
   CHECK(has(markdown, "```sh\n" + replay + "\n```\n"));
 }
 
-TEST_CASE("swarm failures: nothing is kept where nothing failed, or where none is wanted") {
+TEST_CASE("swarm failures: nothing is saved without a failure or with an empty --keep") {
   TempDir folder;
   const std::string keep = folder.path() + "/kept";
   CHECK(swarm("--set canary=false --seeds 1..4 --keep " + keep).exit_status != 1);
@@ -83,7 +83,7 @@ TEST_CASE("swarm failures: nothing is kept where nothing failed, or where none i
   CHECK(access((folder.path() + "/vordb-sim-failures").c_str(), F_OK) != 0);
 }
 
-TEST_CASE("swarm failures: several scenarios, and the worst of them is the exit code") {
+TEST_CASE("swarm failures: the exit code is the most severe of all scenarios") {
   const ProgramResult both =
       run_command(kSim + " swarm " + kScenarios + "one-node-crashes.json " + kScenarios +
                   "kill.json" + kTiny + "--seeds 1..2 --keep '' --json");
@@ -94,7 +94,7 @@ TEST_CASE("swarm failures: several scenarios, and the worst of them is the exit 
   CHECK(json["swarms"][1]["runs"] == 2);
 }
 
-TEST_CASE("swarm failures: scenarios with the same name keep separate records") {
+TEST_CASE("swarm failures: scenarios with the same name keep separate recordings") {
   TempDir folder;
   const ProgramResult result =
       run_command(kSim + " swarm " + kScenarios + "one-node-crashes.json " + kScenarios +
@@ -129,11 +129,11 @@ TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED")
   check_under_tested(command + "--set faults.aimed_per_million=1", "aimed_crash never took effect");
 }
 
-TEST_CASE("swarm state: an interrupted swarm goes on, and reports as one that was not") {
+TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one") {
   TempDir folder;
   const std::string state = folder.path() + "/s.db", seeds = "--seeds 1..400 --keep '' ";
   const std::string whole = without_times(swarm(seeds).out);
-  // Interrupted as soon as it has kept some runs, of many more than the other is asked for.
+  // Start a much larger swarm and interrupt it once it has stored some runs.
   const std::string err = folder.path() + "/err";
   FILE* cut =
       popen(("exec " + kSim + " swarm " + kScenarios + "one-node-crashes.json" + kTiny +
@@ -154,29 +154,29 @@ TEST_CASE("swarm state: an interrupted swarm goes on, and reports as one that wa
   CHECK(poll_until(20'000, [&] { return kill(process, 0) != 0; }));
   std::smatch made;
   const std::string told = read_file(err);
-  REQUIRE(std::regex_search(told, made, std::regex("([0-9]+) of 100000 runs were made")));
+  REQUIRE(std::regex_search(told, made, std::regex("([0-9]+) of 100000 runs completed")));
   CHECK(std::stoi(made[1]) > 5);
   const ProgramResult rest = swarm(seeds + "--state " + state);
   CHECK_MESSAGE(without_times(rest.out) == whole, rest.out, rest.err);
-  // All is there now: none is run.
+  // All seeds are stored now, so none is run.
   const ProgramResult none = swarm(seeds + "--state " + state + " --json");
   CHECK(nlohmann::json::parse(none.out)["runs"] == 400);
 }
 
-TEST_CASE("swarm state: runs of other settings are told and do not count") {
+TEST_CASE("swarm state: runs with other settings are reported and not counted") {
   TempDir folder;
   const std::string state = folder.path() + "/s.db";
   swarm("--seeds 1..3 --keep '' --state " + state);
   const ProgramResult other =
       swarm("--set duration_ms=21 --seeds 1..4 --keep '' --json --state " + state);
-  CHECK_MESSAGE(has(other.err, "holds 3 runs of other settings or another text"), other.err);
+  CHECK_MESSAGE(has(other.err, "holds 3 runs with a different scenario or settings"), other.err);
   CHECK(nlohmann::json::parse(other.out)["runs"] == 4);
   const ProgramResult wrong = swarm("--seeds 1..4 --state " + kScenarios + "one-node-crashes.json");
   CHECK(wrong.exit_status == 2);
   CHECK(has(wrong.err, "one-node-crashes.json: "));
 }
 
-TEST_CASE("swarm shards: are disjoint and cover the seeds") {
+TEST_CASE("swarm shards: shards are disjoint and cover all seeds") {
   std::set<uint64_t> all;
   size_t sum = 0;
   for (const char* shard : {"1/3", "2/3", "3/3"}) {

@@ -23,7 +23,7 @@ using Json = nlohmann::json;
 constexpr uint64_t kSeedsNamed = 10;
 constexpr size_t kWhyMax = 300;
 
-// The first seeds that ended so, a line each.
+// Appends one line for each of the first seeds with this outcome.
 void name_seeds(std::string& out, const SwarmResult& swarm, sim::RunOutcome outcome) {
   uint64_t found = 0;
   for (const SwarmResult::Seed& seed : swarm.seeds) {
@@ -35,7 +35,7 @@ void name_seeds(std::string& out, const SwarmResult& swarm, sim::RunOutcome outc
     absl::StrAppend(&out, "and ", found - kSeedsNamed, " more seeds: ", to_string(outcome), "\n");
 }
 
-// printf() counts bytes.
+// Pads by display columns; printf() would count bytes.
 std::string padded(const std::string& text, size_t columns) {
   return text + std::string(columns - std::min(columns, columns_of(text)), ' ');
 }
@@ -65,7 +65,7 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
     if (swarm.faults[size_t(kind)].runs > 0)
       fault_row(out, scenario.faults, sim::FaultKind(kind), swarm.faults[size_t(kind)]);
   }
-  absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "moment", "seen", "aimed at");
+  absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
   for (int moment = 0; moment < sim::kMoments; ++moment)
     absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::Moment(moment)),
                           swarm.moments[size_t(moment)], swarm.moment_hits[size_t(moment)]);
@@ -77,7 +77,7 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
   }
   site_table(out, swarm.sites);
   if (const std::vector<std::string> silent = silent_sites(swarm.sites); !silent.empty())
-    absl::StrAppend(&out, "silent: ", absl::StrJoin(silent, ", "), "\n");
+    absl::StrAppend(&out, "never fired: ", absl::StrJoin(silent, ", "), "\n");
   if (swarm.network.sent > 0) {
     cluster_table(out, swarm.network, swarm.operators);
     message_table(out, swarm.messages);

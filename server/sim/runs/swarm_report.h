@@ -1,4 +1,4 @@
-// What vordb-sim prints of swarms: text for people, JSON and Markdown for programs.
+// Formats the results of swarms as text, JSON or Markdown.
 #pragma once
 
 #include <string>
@@ -13,29 +13,29 @@
 
 namespace vordb::server {
 
-// One scenario's swarm.
+// The swarm of one scenario.
 struct SwarmReport {
   ScenarioArguments arguments;
   sim::Scenario scenario;
   SwarmResult swarm;
-  std::vector<Failure> failures;  // of the swarm
+  std::vector<Failure> failures;
 
   std::string replay(const Failure& failure) const {
     return run_command_line(arguments, failure.seed);
   }
 };
 
-// A swarm passes when all of its runs were made, and do.
+// Returns the name of the outcome, or "NOT RUN" if the swarm is incomplete and found no violation.
 const char* verdict(const SwarmResult& swarm);
-// The worst: a violation, then runs that were not made, then too little tested.
+// Returns the most severe exit code: violation, then not run, then under-tested.
 int exit_code(const std::vector<SwarmReport>& reports);
 
-// Without its failures.
+// Does not include the failure details; see format_failure().
 std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm);
-// Several swarms in a line each.
+// Returns a summary table with one line per swarm.
 std::string sum_of(const std::vector<SwarmReport>& reports);
 nlohmann::json json_of(const SwarmReport& report);
-// For GitHub: a table of the scenarios, and each failure to be opened.
+// Returns a GitHub summary: a table of the scenarios and a collapsible section per failure.
 std::string markdown_of(const std::vector<SwarmReport>& reports);
 
 }  // namespace vordb::server

@@ -18,7 +18,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// From so many on, none at all is five standard deviations away: below, chance may explain it.
+// The smallest expected count for which a rate is checked. At 25, a count of zero is five standard
+// deviations from the mean.
 constexpr double kExpectedToJudge = 25;
 constexpr double kSigmas = 5;
 
@@ -33,7 +34,7 @@ uint64_t count_workload_writes(const Json& by_operation) {
   return writes;
 }
 
-// Whether a fault was injected and, if it only arms a disk error, whether a node met that error.
+// Whether a fault was injected and, if it only arms a disk error, whether a node hit that error.
 bool took_effect(const SwarmResult& swarm, sim::FaultKind kind) {
   if (kind == sim::FaultKind::kReadError)
     return swarm.disk_seen[size_t(sim::DiskFault::kReadError)] > 0;
@@ -50,9 +51,7 @@ void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
     if (!configured || took_effect(swarm, kind)) continue;
     const FaultSum& sum = swarm.faults[size_t(number)];
     swarm.untested.push_back(absl::StrFormat(
-        "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
-        "or "
-        "longer runs, or change faults.%s",
+        "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds or longer runs, or change faults.%s",
         to_string(kind), sum.runs, swarm.runs, sum.pace.came, sim::setting_of(kind)));
   }
 }
@@ -71,7 +70,7 @@ sim::RunOutcome SwarmResult::outcome() const {
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   const Json json = Json::parse(json_line, nullptr, false);
   if (json.is_discarded() || !json.is_object() || !json.contains("seed"))
-    return absl::InvalidArgumentError("no result of a run");
+    return absl::InvalidArgumentError("invalid run result");
   SwarmResult::Seed seed;
   seed.seed = json["seed"];
   const std::string outcome = json["outcome"];
@@ -151,11 +150,11 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
 
 std::string why_not_complete(const SwarmResult& swarm) {
   constexpr size_t kReasonsMax = 5;
-  std::string text = absl::StrCat(swarm.runs, " of ", swarm.asked, " runs were made");
+  std::string text = absl::StrCat(swarm.runs, " of ", swarm.asked, " runs completed");
   for (size_t i = 0; i < std::min(swarm.not_run.size(), kReasonsMax); ++i)
     absl::StrAppend(&text, "\n  ", swarm.not_run[i]);
   if (swarm.not_run.size() > kReasonsMax)
-    absl::StrAppend(&text, "\n  and ", swarm.not_run.size() - kReasonsMax, " more such reasons");
+    absl::StrAppend(&text, "\n  and ", swarm.not_run.size() - kReasonsMax, " more reasons");
   return text;
 }
 
@@ -178,7 +177,7 @@ void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
   for (const sim::Property property : scenario.minimum.relevant) {
     if (swarm.properties[size_t(property)].relevant == 0)
       swarm.untested.push_back(
-          absl::StrCat("the subject of ", to_string(property), " was never there"));
+          absl::StrCat("the property ", to_string(property), " was never exercised"));
   }
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     const FaultSum& sum = swarm.faults[size_t(kind)];
@@ -187,7 +186,7 @@ void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
     const std::string fault = absl::StrCat("the fault ", to_string(sim::FaultKind(kind)));
     if (std::abs(double(sum.pace.came) - mean) > kSigmas * std::sqrt(mean))
       swarm.untested.push_back(absl::StrFormat(
-          "%s came %u times, and %.1f were to be expected of one in %s", fault, sum.pace.came, mean,
+          "%s was due %u times, but %.1f were expected at a configured rate of %s", fault, sum.pace.came, mean,
           configured_rate(scenario.faults, sim::FaultKind(kind))));
   }
   double crashes_expected = 0;
@@ -196,7 +195,7 @@ void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
   if (crashes_expected >= kExpectedToJudge &&
       swarm.crashes < scenario.minimum.crashes * swarm.crash_runs)
     swarm.untested.push_back(absl::StrCat("only ", swarm.crashes, " crashes in the ",
-                                          swarm.crash_runs, " runs that had any"));
+                                          swarm.crash_runs, " runs with crashes enabled"));
 }
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// What the runs of a swarm add up to, and what that is worth.
+// Aggregates the results of a swarm's runs and checks whether they tested enough.
 #pragma once
 
 #include <cstdint>
@@ -20,35 +20,35 @@ constexpr bool is_workload_write(Operation operation) {
   return mutates(operation) && operation != Operation::kCreateBucket;
 }
 
-// Why a run or a swarm without such a write is UNDER-TESTED.
+// The UNDER-TESTED reason for a run or swarm without workload writes.
 inline constexpr char kNoWorkloadWrites[] =
     "the clients sent no writes: add one for the buckets' types to `operations`, or set "
     "minimum.acknowledged to 0";
 
-// One kind of fault over a swarm.
+// Totals of one fault kind over a swarm.
 struct FaultSum {
-  uint64_t runs = 0;  // in which it was on
+  uint64_t runs = 0;  // runs in which it was enabled
   uint64_t hits = 0;
   sim::FaultPace pace;
 };
 
-// One of the places of core/env/buggify.h over a swarm.
+// Totals of one fault point (core/env/buggify.h) over a swarm.
 struct SiteSum {
-  uint64_t runs = 0;  // in which it was on
+  uint64_t runs = 0;  // runs in which it was enabled
   uint64_t passed = 0;
   uint64_t struck = 0;
 };
 
-// What a swarm adds up to.
+// The totals and per-seed results of a swarm.
 struct SwarmResult {
   struct Seed {
     uint64_t seed = 0;
     sim::RunOutcome outcome = sim::RunOutcome::kPass;
     std::string hash;
-    std::string why;  // the first violation, or why it is UNDER-TESTED
+    std::string why;  // the first violation, or why the run is UNDER-TESTED
     uint64_t events = 0;
-    // ---- Of a violation: the first of the run.
-    std::string property;  // "abort": the process ended by itself
+    // The first violation of the run, if any:
+    std::string property;  // "abort" if the process aborted
     std::string seen;
     std::string signature;
   };
@@ -65,8 +65,8 @@ struct SwarmResult {
   std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kProperties);
   std::vector<FaultSum> faults = std::vector<FaultSum>(sim::kFaultKinds);
   std::vector<SiteSum> sites = std::vector<SiteSum>(sim::site_count());
-  uint64_t crash_runs = 0;  // in which crashes were on
-  uint64_t crashes = 0;     // of those
+  uint64_t crash_runs = 0;  // runs in which crashes were enabled
+  uint64_t crashes = 0;  // total crashes in those runs
   std::vector<uint64_t> moments = std::vector<uint64_t>(sim::kMoments);
   std::vector<uint64_t> moment_hits = std::vector<uint64_t>(sim::kMoments);
   std::vector<uint64_t> disk_injected = std::vector<uint64_t>(sim::kDiskFaults);
@@ -75,22 +75,24 @@ struct SwarmResult {
   sim::OperatorFigures operators;
   sim::MessageCoverage messages;
   std::vector<Seed> seeds;
-  std::vector<std::string> untested;  // of the swarm as a whole
-  std::vector<std::string> not_run;   // why some of the runs asked for were not made
+  std::vector<std::string> untested;  // why the swarm as a whole is UNDER-TESTED
+  std::vector<std::string> not_run;  // why some requested runs did not complete
   bool interrupted = false;
 
-  sim::RunOutcome outcome() const;  // of the runs that were made
+  sim::RunOutcome outcome() const;  // of the completed runs
   bool complete() const { return not_run.empty() && runs == asked; }
 };
 
-// Of a swarm that is not complete: how many of how many ran, and why.
+// Describes an incomplete swarm: the number of completed runs, and the reasons.
 std::string why_not_complete(const SwarmResult& swarm);
 int exit_code(const SwarmResult& swarm);
 
-// Adds the run that json_of() or json_of_abort() described. An error: it is no such line.
+// Adds a run, given the output of json_of(), json_of_abort() or json_of_timeout(). Returns
+// InvalidArgument if the line is not a JSON object with a seed.
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
-// Judges the swarm as a whole, once all runs are added: each property that the scenario names must
-// have been relevant, and each configured fault must have taken effect and come at its rate.
+// Sorts the seeds and fills in `swarm.untested`; call it after adding all runs. Each property that
+// the scenario requires must have been exercised, and each configured fault must have taken effect
+// and occurred at its configured rate.
 void judge(const sim::Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::server

@@ -18,7 +18,7 @@ namespace {
 constexpr int kFormat = 1;
 constexpr int kBusyMs = 30'000;
 
-// Numbers of 64 bits that may not fit a signed one are text.
+// Unsigned 64-bit numbers are stored as text, because SQLite integers are signed.
 constexpr const char* kSchema = R"sql(
 CREATE TABLE swarms(
   id INTEGER PRIMARY KEY, scenario_digest TEXT NOT NULL, program_digest TEXT NOT NULL,
@@ -33,7 +33,7 @@ PRAGMA user_version=1;
 
 std::string hex(uint64_t digest) { return absl::StrFormat("%016x", digest); }
 
-// Of the file that runs here: another build is another program.
+// Hashes the running executable, so that results of different builds are kept apart.
 std::string program_digest() {
   std::ifstream file("/proc/self/exe", std::ios::binary);
   std::string chunk(1 << 20, '\0'), digest;
@@ -74,7 +74,7 @@ absl::StatusOr<SwarmState> SwarmState::open(const std::string& file) {
   }
   if (format != kFormat && tables > 0)
     return absl::InvalidArgumentError(
-        absl::StrCat(file, ": is no state of a swarm of this vordb-sim: give another file"));
+        absl::StrCat(file, ": not a swarm state file of this vordb-sim version; use another file"));
   if (format != kFormat && !sim::execute(opened, kSchema)) return state.wrong();
   if (!sim::execute(opened, "COMMIT")) return state.wrong();
   return state;
@@ -99,11 +99,11 @@ absl::Status SwarmState::begin(const sim::Scenario& scenario, std::string& forei
   foreign.clear();
   while (others.next())
     absl::StrAppend(&foreign, foreign.empty() ? "" : " and ", others.number_at(1), " runs ",
-                    others.number_at(0) != 0 ? "of other settings or another text"
-                                             : "of another build of vordb-sim");
+                    others.number_at(0) != 0 ? "with a different scenario or settings"
+                                             : "from a different vordb-sim build");
   if (!foreign.empty())
-    foreign = absl::StrCat(file_, " holds ", foreign, " of ", scenario.name,
-                           ": they stay there and do not count");
+    foreign = absl::StrCat(file_, " holds ", foreign, " for ", scenario.name,
+                           "; they are kept but not counted");
   return others.ok() ? absl::OkStatus() : wrong();
 }
 

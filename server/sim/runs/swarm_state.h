@@ -1,6 +1,6 @@
-// The runs of swarms in a file of SQLite, so that a swarm that was stopped goes on. A run counts
-// for the same scenario, with the same settings, and the same program; others stay in the file. It
-// is good at every moment, however the swarm ends.
+// Stores the results of swarms in a SQLite file, so that an interrupted swarm can resume. A stored
+// run is reused only with the same scenario, settings and binary; other runs remain in the file.
+// The file stays consistent however the swarm ends.
 #pragma once
 
 #include <memory>
@@ -18,20 +18,21 @@ namespace vordb::server {
 
 class SwarmState {
  public:
-  // Made where it is not there. An error names the file.
+  // Opens `file`, creating it if needed. Returns InvalidArgument if the database has another
+  // format, and Unavailable, like all methods, for SQLite errors. Messages include the file name.
   static absl::StatusOr<SwarmState> open(const std::string& file);
   SwarmState(SwarmState&&) noexcept;
   SwarmState& operator=(SwarmState&&) noexcept;
   ~SwarmState();
 
-  // The swarm of this scenario from here on. `foreign`: what is there of a scenario of this name
-  // and does not count, in words; empty: nothing.
+  // Selects the swarm of `scenario` for the following calls. Sets `warning` if the file has runs of
+  // a scenario with this name that cannot be reused, and clears it otherwise.
   absl::Status begin(const sim::Scenario& scenario, std::string& foreign);
-  // Adds the runs that are there of these seeds.
+  // Adds the stored runs of `seeds` to `swarm`.
   absl::Status load(const SeedPlan& seeds, SwarmResult& swarm);
-  // A line as add_run() takes it.
+  // Stores one run, in the format that add_run() accepts.
   absl::Status keep(std::string_view line);
-  // So long the swarm has run in all.
+  // Stores the total real time of the swarm.
   absl::Status end(uint64_t real_ms);
 
  private:
@@ -42,7 +43,7 @@ class SwarmState {
   absl::Status wrong() const;
 
   std::string file_;
-  std::string program_;  // digest of the program that runs here
+  std::string program_;  // digest of the running binary
   std::unique_ptr<sqlite3, Close> database_;
   uint64_t swarm_ = 0;
 };

@@ -1,6 +1,6 @@
-// The simulator as a user runs it: the seeds that ever failed, and swarms of fresh ones, whose
-// first number is made from the commit. A violation, and a swarm in which some property's subject
-// never appeared, each end with another status than 0.
+// End-to-end simulation tests: regression seeds, and swarms of fresh seeds derived from the commit
+// hash. vordb-sim exits with a nonzero status on a violation, and if a property was never
+// exercised.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -21,7 +21,7 @@ constexpr int kViolation = 1;
 constexpr int kUsage = 2;
 constexpr int kUnderTested = 3;
 
-// Few seeds may see too little of some property; that is no failure of what they once found.
+// Accepts UNDER-TESTED, because a few seeds may not exercise every property.
 void check_holds(const std::string& arguments, const std::string& scenario = "one-node-crashes") {
   const ProgramResult result = swarm(arguments, scenario);
   CHECK_MESSAGE((result.exit_status == 0 || result.exit_status == kUnderTested), scenario, " ",
@@ -39,28 +39,28 @@ size_t count_of(const std::string& text, const std::string& part) {
   return count;
 }
 
-// As before there were odd knobs and rare sites: a seed that once failed is to be the same run.
+// Disables knob randomization and fault points, which did not exist when these seeds failed.
 void check_as_it_was(const std::string& arguments,
                      const std::string& scenario = "one-node-crashes") {
   check_holds(arguments + " --set faults.odd_knobs_max=0 --set faults.sites_per_million=0",
               scenario);
 }
 
-TEST_CASE("swarm: the seeds in which expired data came back") {
+TEST_CASE("swarm: regression seeds in which expired data reappeared") {
   for (const char* seed : {"2", "6", "9", "11", "25", "68"})
     check_as_it_was(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
   check_as_it_was("--set duration_ms=3000 --set node.shards=1 --seeds 15..15");
 }
 
-TEST_CASE("swarm: the seeds in which the time of an answer was not durable") {
+TEST_CASE("swarm: regression seeds in which the timestamp of a response was not durable") {
   for (const char* seed : {"2059", "2100", "2143"})
     check_as_it_was(std::string("--set duration_ms=3000 --set buckets.4.ttl_seconds=0 --set "
                                 "buckets.5.ttl_seconds=0 --set buckets.6.ttl_seconds=0 --seeds ") +
                     seed + ".." + seed);
 }
 
-// Each ended in a violation once, of the node or by an oracle's own fault.
-TEST_CASE("swarm: seeds of one node that were told to fail") {
+// Each of these once reported a violation, caused by a bug in the node or in an oracle.
+TEST_CASE("swarm: single-node regression seeds") {
   for (const char* seed :
        {"900182",   "900089",   "900163",   "900450",   "900606",   "900114",  "900280",
         "900582",   "900595",   "900662",   "900268",   "900484",   "900534",  "500054",
@@ -74,33 +74,32 @@ TEST_CASE("swarm: seeds of one node that were told to fail") {
     check_as_it_was(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
 }
 
-// With odd knobs and rare sites.
-TEST_CASE("swarm: seeds of odd runs that were told to fail") {
+TEST_CASE("swarm: regression seeds with randomized knobs and fault points") {
   for (const char* seed : {"6200036", "6200084"})
     check_holds(std::string("--set duration_ms=4000 --seeds ") + seed + ".." + seed);
-  // A counter was read while half of it was deleted.
+  // A counter was read while it was partially deleted.
   check_holds("--seeds 40333532..40333532");
   check_holds("--set duration_ms=4000 --seeds 6200072..6200072", "ttl-and-deletes");
   check_holds("--set duration_ms=4000 --seeds 6200154..6200154", "everything");
-  // A node suspected another for no reason, and refused what only that one may answer.
+  // A node wrongly suspected a peer and rejected requests that only that peer may serve.
   check_holds("--set duration_ms=4000 --seeds 2026122277..2026122277", "ttl-and-deletes");
-  // A node read from another owner than the one that it had written to.
+  // A node read from a different owner than the one it had written to.
   check_holds("--seeds 3649073425..3649073425", "founding");
-  // A page of a set showed an element that the whole set, read after it, lacked.
+  // A page of a set included an element that a later read of the whole set lacked.
   check_holds("--set duration_ms=3000 --seeds 3797909355..3797909355");
 }
 
-TEST_CASE("swarm: seeds of clusters that were told to fail") {
+TEST_CASE("swarm: cluster regression seeds") {
   check_as_it_was("--set duration_ms=4000 --seeds 3320437489..3320437489", "membership-churn");
   check_as_it_was("--set duration_ms=4000 --seeds 4086047703..4086047703", "everything");
   check_as_it_was("--set duration_ms=4000 --seeds 6100009..6100009", "everything");
-  // An owner that was cut off purged what others had renewed.
+  // A partitioned owner purged data that the others had renewed.
   check_as_it_was("--set duration_ms=4000 --seeds 6200010..6200010", "ttl-and-deletes");
-  // A partition whose owners waited for nothing held up what another one's could forget.
+  // A partition with idle owners blocked garbage collection in another partition.
   check_holds("--seeds 714000027..714000027", "membership-churn");
-  // A node that returned went back to a configuration before the one that it used.
+  // A rejoining node reverted to an older configuration than the one it was using.
   check_holds("--seeds 4123541899..4123541899", "membership-churn");
-  // A member that left was given the first part of what it lacked, and never the next.
+  // A departing member received the first batch of its missing data but never the next.
   check_holds("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
   // A member that had joined sent a malformed bootstrap entry.
   check_holds("--set clients.think_us_max=20000 --seeds 7400059..7400059", "founding-by-seeds");
@@ -108,7 +107,7 @@ TEST_CASE("swarm: seeds of clusters that were told to fail") {
   check_holds("--set clients.think_us_max=20000 --seeds 7400015..7400015", "membership-churn");
 }
 
-// A tenth of them when each takes ten times as long; that is too few to see everything.
+// Sanitized builds are ten times slower and run only ten seeds, too few for full coverage.
 void check_hundred(uint64_t from) {
   if (kSanitized) return check_holds("--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 10));
   const std::string arguments = "--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 100);
@@ -117,15 +116,15 @@ void check_hundred(uint64_t from) {
                 result.out, result.err);
 }
 
-TEST_CASE("swarm: a hundred fresh seeds of one node under crashes and faults of the disk") {
+TEST_CASE("swarm: 100 fresh seeds of one node under crashes and disk faults") {
   check_hundred(0);
 }
 
-TEST_CASE("swarm: the next hundred of them") { check_hundred(100); }
+TEST_CASE("swarm: 100 more fresh seeds of one node") { check_hundred(100); }
 
-// A handful of seeds each, and not the same, which would draw the same faults and rare sites
-// everywhere. What a swarm needs to see of every property takes the nightly run.
-TEST_CASE("swarm: fresh seeds of each cluster scenario hold") {
+// Each scenario gets a few seeds of its own, because equal seeds would select the same faults and
+// fault points. Full property coverage is left to the nightly run.
+TEST_CASE("swarm: fresh seeds of each cluster scenario pass") {
   constexpr uint64_t kSeeds = 6;
   uint64_t from = 0;
   for (const char* scenario :
@@ -142,7 +141,7 @@ TEST_CASE("swarm: fresh seeds recover from a hot key and from overload") {
     check_holds("--jobs 2" + fresh_seeds(0, 6), scenario);
 }
 
-TEST_CASE("run: the three chaos scenarios hold at their own seeds, with nothing left unseen") {
+TEST_CASE("run: the three chaos scenarios pass with full coverage at their default seeds") {
   for (const std::string scenario : {"kill", "partition-delay", "combined"}) {
     const ProgramResult result = run_command(std::string(VORDB_BIN_DIR) + "/vordb-sim run " +
                                              VORDB_SOURCE_DIR + "/scenarios/" + scenario + ".json");
@@ -150,7 +149,7 @@ TEST_CASE("run: the three chaos scenarios hold at their own seeds, with nothing 
   }
 }
 
-TEST_CASE("swarm: one run in a hundred fails that must, and is told") {
+TEST_CASE("swarm: the canary fails about one run in 100 and is reported") {
   const std::string arguments =
       "--set duration_ms=20 --set settle_ms=0 --set clients.count=1 --jobs 2 --seeds 1..300";
   const ProgramResult with = swarm(arguments + " --set canary=true", "one-node-crashes");
@@ -162,7 +161,7 @@ TEST_CASE("swarm: one run in a hundred fails that must, and is told") {
   CHECK(count_of(without.out, "canary") == 0);
 }
 
-TEST_CASE("swarm: numbers that are none, or too large, are wrong usage") {
+TEST_CASE("swarm: invalid or out-of-range numbers are usage errors") {
   for (const char* arguments :
        {"--seeds x", "--seeds 1", "--seeds 2..1", "--seeds -1..1",
         "--seeds 0..18446744073709551616", "--jobs 0", "--jobs -1", "--jobs 257",
