@@ -75,7 +75,7 @@ TEST_CASE("explore: the way to a violation is a record that other commands open"
   CHECK(run_sim("export --as shiviz -o '" + page + "' " + record).exit_status == 0);
   const ProgramResult blamed = run_sim("blame " + record);
   CHECK(blamed.exit_status == 2);
-  CHECK(says(blamed, "which replay, report and export open, and blame does not"));
+  CHECK(says(blamed, "support counterexamples, but blame does not"));
 }
 
 TEST_CASE("explore: a search that is cut says so, and one that shows little is no pass") {
@@ -108,8 +108,8 @@ TEST_CASE("explore: wrong arguments are told what would be right") {
   CHECK(says(explore("write --set reads"),
              "--set wants one of the bounds of write, which are writes, crashes"));
   CHECK(says(explore("move --set crashes=1"), "bounds of move, which are departures"));
-  CHECK(says(explore("write-read --set reads=999"), "reads wants a number from 0 to 20, not 999"));
-  CHECK(says(explore("write --memory 1"), "--memory wants a number from 100"));
+  CHECK(says(explore("write-read --set reads=999"), "reads expects a number from 0 to 20, not 999"));
+  CHECK(says(explore("write --memory 1"), "--memory expects a number from 100"));
 }
 
 }  // namespace vordb::server::explore_process_test

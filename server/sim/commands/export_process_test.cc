@@ -196,7 +196,7 @@ TEST_CASE("export: a run that parts from its record is exported as it is now, an
       kSim + "export " + recorded.file + " --as shiviz -o " + recorded.path("run.log");
   const ProgramResult whole = run_command(command);
   CHECK(whole.exit_status == 0);
-  CHECK(whole.err.find("run.rec: no decision differs, but the run ends differently") !=
+  CHECK(whole.err.find("run.rec: all decisions match, but the run ends differently") !=
         std::string::npos);
   CHECK(whole.err.find("; exported is what happens now\n") != std::string::npos);
   // So far it is the same.
@@ -218,15 +218,15 @@ TEST_CASE("export: what cannot be exported is refused with the reason") {
           "--as must be perfetto, shiviz, mermaid or sqlite, not svg");
   refused(recorded.file + " -o " + out, "--as is required");
   refused(recorded.file + " --as perfetto", "--out is required");
-  refused(good + " --from-event 0", "--from-event wants the number of an event");
-  refused(good + " --until soon", "--until wants the number of an event");
+  refused(good + " --from-event 0", "--from-event expects an event number");
+  refused(good + " --until soon", "--until expects an event number");
   refused(good + " --from-event 9 --until 8",
-          "--until wants the number of an event from 9 on, not 8");
+          "--until expects an event number of at least 9, not 8");
   refused(good + " --from-event 99999999", "its run ends before event 99999999");
   refused("/nowhere/run.rec --as perfetto -o " + out, "/nowhere/run.rec: cannot be read");
-  refused(kScenario + " --as perfetto -o " + out, "is no record of a run");
+  refused(kScenario + " --as perfetto -o " + out, "not a recording");
   refused(recorded.file + " --as perfetto -o /nowhere/out", "/nowhere/out: cannot be written");
-  refused(recorded.file + " --as shiviz -o /dev/full", "could not be written to its end");
+  refused(recorded.file + " --as shiviz -o /dev/full", "could not be written completely");
   CHECK(read_file(out).empty());
 }
 

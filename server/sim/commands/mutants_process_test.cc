@@ -25,9 +25,9 @@ TEST_CASE("mutants: names, numbers and folders that are none are refused with th
   refused(kSource + "no_such_bug", "no bug is called no_such_bug: " VORDB_SOURCE_DIR
                                    "/scenarios/mutants holds those that are known");
   refused(kSource + "../mutants/answered_undurable", "no bug is called ../mutants");
-  refused(kSource + "--jobs 0", "--jobs wants a number from 1 to 256, not 0");
-  refused(kSource + "--seconds soon", "--seconds wants a number from 1 to 1000000, not soon");
-  refused(kSource + "--first-seed -1", "--first-seed wants a number from 0");
+  refused(kSource + "--jobs 0", "--jobs expects a number from 1 to 256, not 0");
+  refused(kSource + "--seconds soon", "--seconds expects a number from 1 to 1000000, not soon");
+  refused(kSource + "--first-seed -1", "--first-seed expects a number from 0");
   refused(kSource + "--keep /dev/null/golden answered_undurable", "--keep /dev/null/golden: ");
   refused(kSource + "--go-on", "--go-on wants -o FILE");
   TempDir folder;

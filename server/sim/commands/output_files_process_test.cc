@@ -41,7 +41,7 @@ TEST_CASE("output files: one whose folder is not there is refused before the wor
     CAPTURE(arguments);
     const ProgramResult result = folder.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("there is no folder none") != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find("no such directory: none") != std::string::npos, result.err);
   }
   const ProgramResult elsewhere = folder.run("posture --source none");
   CHECK(elsewhere.exit_status == kUsage);
@@ -65,14 +65,14 @@ TEST_CASE("output files: one that is an input too is refused, and the input stay
     CAPTURE(arguments);
     const ProgramResult result = folder.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("is read and would be written over") != std::string::npos,
+    CHECK_MESSAGE(result.err.find("would overwrite an input") != std::string::npos,
                   result.err);
     CHECK((read_file(folder.path("r.rec")) == record));
     CHECK((read_file(folder.path("s.json")) == scenario));
   }
   const ProgramResult saved =
       run_command("cd " + folder.dir.path() + " && echo 'save link' | " + kSim + "debug r.rec");
-  CHECK(saved.out.find("is read and would be written over") != std::string::npos);
+  CHECK(saved.out.find("would overwrite an input") != std::string::npos);
   CHECK((read_file(folder.path("r.rec")) == record));
 }
 
@@ -85,7 +85,7 @@ TEST_CASE("output files: two that are the same are refused before either is made
     CAPTURE(arguments);
     const ProgramResult result = folder.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("would both be written") != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find("are the same file") != std::string::npos, result.err);
     CHECK_FALSE(std::filesystem::exists(folder.path("x")));
   }
   // What keeps nothing can take both.

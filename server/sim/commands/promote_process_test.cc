@@ -56,10 +56,10 @@ TEST_CASE("sim: promote says what is wrong with what it was given") {
   fails("", "promote wants RECORD -o FILE, or --rewrite FILE...");
   fails("run.rec", "promote wants RECORD -o FILE");
   fails("run.rec -o x.txt --rewrite x.txt", "give one of them");
-  fails("--rewrite " + file, file + ": line 1: must be \"VorDB golden script 1\"");
+  fails("--rewrite " + file, file + ": line 1: expected \"VorDB golden script 1\"");
   fails("--rewrite " + file + ".none", "cannot be read");
   fails(file + " -o x.txt", file);
-  fails("run.rec -o x.txt --seconds 0", "--seconds wants a number from 1");
+  fails("run.rec -o x.txt --seconds 0", "--seconds expects a number from 1");
 }
 
 }  // namespace

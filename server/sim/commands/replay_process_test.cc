@@ -52,10 +52,10 @@ TEST_CASE("replay: a recorded run is run again from the record alone") {
     CHECK(again["seed"] == 7);
     CHECK(again["recorded_hash"] == recorded.run["hash"]);
     CHECK(again["replay_is_same"] == true);
-    CHECK(again["replay"] == "the same run, byte for byte");
+    CHECK(again["replay"] == "identical to the recording");
   }
   const ProgramResult text = run_command(kSim + "replay " + recorded.file);
-  CHECK(text.out.find("replay: the same run, byte for byte\n") != std::string::npos);
+  CHECK(text.out.find("replay: identical to the recording\n") != std::string::npos);
 }
 
 TEST_CASE("replay: it stops where it is told, and shows the lines that a trace has") {
@@ -70,7 +70,7 @@ TEST_CASE("replay: it stops where it is told, and shows the lines that a trace h
   const std::string lines = part.out.substr(0, end);
   CHECK(std::count(lines.begin(), lines.end(), '\n') >= 51);
   CHECK(read_file(trace).find(lines) != std::string::npos);
-  CHECK(part.out.find("replay: as recorded, so far\n") != std::string::npos);
+  CHECK(part.out.find("replay: matches the recording so far\n") != std::string::npos);
 
   const Json stand =
       json_of(run_command(kSim + "replay " + recorded.file + " --until 2050 --json"), 0);
@@ -127,15 +127,15 @@ TEST_CASE("replay: what cannot be replayed is wrong usage, and the reason is tol
     return file;
   };
   refused("/nowhere/run.rec", "/nowhere/run.rec: cannot be read");
-  refused(recorded.folder.path(), "is a folder");
-  refused(kScenario, "is no record of a run");
-  refused(written(bytes.substr(0, bytes.size() - 1)), "is cut off at byte");
+  refused(recorded.folder.path(), "is a directory");
+  refused(kScenario, "not a recording");
+  refused(written(bytes.substr(0, bytes.size() - 1)), "is truncated at byte");
   std::string damaged = bytes;
   damaged[bytes.size() / 2] = char(damaged[bytes.size() / 2] ^ 4);
-  refused(written(damaged), "its checksum is wrong");
-  refused(written(bytes + "x"), "is cut off at byte");
-  refused(recorded.file + " --until 0", "--until wants the number of an event");
-  refused(recorded.file + " --until soon", "--until wants the number of an event");
+  refused(written(damaged), "checksum mismatch");
+  refused(written(bytes + "x"), "is truncated at byte");
+  refused(recorded.file + " --until 0", "--until expects an event number");
+  refused(recorded.file + " --until soon", "--until expects an event number");
   refused(recorded.file + " --from-event 5", "give both");
   refused(recorded.file + " --verbose --json", "give one of them");
   refused("", "record is required");

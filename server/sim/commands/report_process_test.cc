@@ -88,15 +88,15 @@ TEST_CASE("report: what cannot be reported is refused with the reason") {
     CHECK_MESSAGE(has(result.err, why), result.err);
   };
   refused("/nowhere/run.rec -o " + html, "/nowhere/run.rec: cannot be read");
-  refused(kScenarios + "kill.json -o " + html, "is no record of a run");
+  refused(kScenarios + "kill.json -o " + html, "not a recording");
   refused(file, "give one of them");
   refused(file + " --text -o " + html, "give one of them");
   refused(file + " --text --json", "give one of them");
   refused(file + " --text --with " + file, "goes with -o FILE.html");
-  refused(file + " -o " + html + " --from-event 0", "--from-event wants the number of an event");
+  refused(file + " -o " + html + " --from-event 0", "--from-event expects an event number");
   refused(file + " -o " + html + " --from-event 9 --until 8",
-          "--until wants the number of an event from 9 on, not 8");
-  refused(file + " -o " + html + " --from-event 100000000", "has no event there");
+          "--until expects an event number of at least 9, not 8");
+  refused(file + " -o " + html + " --from-event 100000000", "no events in the selected range");
   refused(file + " -o /nowhere/run.html --until 5", "/nowhere/run.html: cannot be written");
   CHECK(read_file(html).empty());
 }

@@ -92,8 +92,8 @@ TEST_CASE("shrink: what does not fail, or cannot be run again, is refused with t
   };
   refused(file + " -o " + small, "its run ends with PASS: there is no violation to keep");
   refused("/nowhere/run.rec -o " + small, "/nowhere/run.rec: cannot be read");
-  refused(kScenarios + "kill.json -o " + small, "is no record of a run");
-  refused(file + " -o " + small + " --seconds 0", "--seconds wants a number from 1");
+  refused(kScenarios + "kill.json -o " + small, "not a recording");
+  refused(file + " -o " + small + " --seconds 0", "--seconds expects a number from 1");
   refused(file, "--out is required");
   CHECK(read_file(small).empty());
 }

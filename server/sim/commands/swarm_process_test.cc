@@ -70,10 +70,10 @@ TEST_CASE("swarm processes: where none can be started, no run is counted") {
             " exec setpriv --reuid 65533 --clear-groups --inh-caps +dac_override" +
             " --ambient-caps +dac_override " + kSim + " " + mode + " " + kScenario + kShort);
     CHECK_MESSAGE(result.exit_status == kNotRun, result.out, result.err);
-    CHECK_MESSAGE(result.err.find("no process could be started: ") != std::string::npos,
+    CHECK_MESSAGE(result.err.find("cannot start a process: ") != std::string::npos,
                   result.err);
     CHECK(result.out.find("VIOLATION") == std::string::npos);
-    if (mode == "swarm") CHECK(result.err.find("0 of 100 runs were made") != std::string::npos);
+    if (mode == "swarm") CHECK(result.err.find("0 of 100 runs completed") != std::string::npos);
   }
 }
 
@@ -105,7 +105,7 @@ TEST_CASE("swarm processes: ended by a signal, it tells what it has, and its run
     if (signal == SIGKILL) continue;
     CHECK(WIFEXITED(status));
     CHECK(WEXITSTATUS(status) == kNotRun);
-    CHECK_MESSAGE(read_file(err).find("of 100000 runs were made") != std::string::npos,
+    CHECK_MESSAGE(read_file(err).find("of 100000 runs completed") != std::string::npos,
                   read_file(err));
     CHECK(read_file(err).find("interrupted by signal") != std::string::npos);
     CHECK(read_file(out).find("NOT RUN") != std::string::npos);
@@ -173,7 +173,7 @@ TEST_CASE("swarm processes: who ends a run from outside has found nothing, an ab
     const bool told =
         read_file(out).find("seed 7: VIOLATION: the process ended by signal") != std::string::npos;
     CHECK(told == own_fault);
-    const bool not_run = read_file(err).find("0 of 1 runs were made") != std::string::npos;
+    const bool not_run = read_file(err).find("0 of 1 runs completed") != std::string::npos;
     CHECK(not_run == !own_fault);
   }
 }

@@ -19,7 +19,7 @@ constexpr size_t kScenarioBytesMax = 1 << 20;
 
 using Override = std::pair<std::string, std::string>;
 
-// "a.b=value" or "/a/b=value" to a JSON pointer and its value.
+// Converts "a.b=value" or "/a/b=value" to a JSON pointer and a value.
 bool parse_set(const std::string& text, Override& out) {
   const size_t equals = text.find('=');
   if (equals == 0 || equals == std::string::npos) return false;
@@ -38,16 +38,16 @@ absl::StatusOr<sim::Scenario> load_unnamed(const ScenarioArguments& arguments) {
   std::string text;
   const int failure = read_bytes(arguments.file, kScenarioBytesMax, &text);
   if (failure == EISDIR)
-    return absl::InvalidArgumentError("is a folder, not the file of a scenario");
+    return absl::InvalidArgumentError("is a directory, not a scenario file");
   if (failure == EFBIG)
     return absl::InvalidArgumentError(
-        absl::StrCat("is longer than the ", kScenarioBytesMax, " bytes that a scenario may have"));
+        absl::StrCat("exceeds the scenario size limit of ", kScenarioBytesMax, " bytes"));
   if (failure != 0) return absl::NotFoundError("cannot be read");
   std::vector<Override> overrides;
   for (const std::string& set : arguments.sets) {
     overrides.emplace_back();
     if (!parse_set(set, overrides.back()))
-      return absl::InvalidArgumentError("--set wants key=value, not " + set);
+      return absl::InvalidArgumentError("--set expects key=value, not " + set);
   }
   return sim::parse_scenario(text, overrides);
 }
@@ -55,13 +55,13 @@ absl::StatusOr<sim::Scenario> load_unnamed(const ScenarioArguments& arguments) {
 }  // namespace
 
 void add_scenario(Subcommand& command, ScenarioArguments& arguments) {
-  command.required("scenario", arguments.file, "A file of scenarios/");
+  command.required("scenario", arguments.file, "Scenario file (see scenarios/)");
   add_sets(command, arguments.sets);
 }
 
 void add_sets(Subcommand& command, std::vector<std::string>& sets) {
   command.repeated("--set", sets,
-                   "Replaces a value of the scenario: key=value, key as in faults.swarm");
+                   "Override a scenario setting with key=value, for example faults.swarm=false");
 }
 
 absl::StatusOr<sim::Scenario> load(const ScenarioArguments& arguments) {
@@ -74,12 +74,12 @@ absl::StatusOr<sim::Scenario> load(const ScenarioArguments& arguments) {
 bool parse(const EventArguments& arguments, sim::StoryBounds& bounds) {
   if (!arguments.from_event.empty() &&
       !parse_number(arguments.from_event, 1, UINT64_MAX, bounds.from)) {
-    usage("--from-event wants the number of an event, not " + arguments.from_event);
+    usage("--from-event expects an event number, not " + arguments.from_event);
     return false;
   }
   const uint64_t first = std::max<uint64_t>(bounds.from, 1);
   if (!arguments.until.empty() && !parse_number(arguments.until, first, UINT64_MAX, bounds.until)) {
-    usage(absl::StrCat("--until wants the number of an event from ", first, " on, not ",
+    usage(absl::StrCat("--until expects an event number of at least ", first, ", not ",
                        arguments.until));
     return false;
   }
@@ -105,7 +105,7 @@ std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed) {
 bool parse_option(const char* option, const std::string& text, uint64_t low, uint64_t high,
                   uint64_t& out) {
   if (parse_number(text, low, high, out)) return true;
-  usage(absl::StrCat(option, " wants a number from ", low, " to ", high, ", not ", text));
+  usage(absl::StrCat(option, " expects a number from ", low, " to ", high, ", not ", text));
   return false;
 }
 

@@ -1,5 +1,5 @@
-// Arguments that several commands of vordb-sim take: a scenario with what replaces parts of it, and
-// which events of a run are meant.
+// Command-line arguments shared by vordb-sim commands: a scenario with overrides, and a range of
+// events.
 #pragma once
 
 #include <cstdint>
@@ -20,29 +20,31 @@ struct ScenarioArguments {
 };
 void add_scenario(Subcommand& command, ScenarioArguments& arguments);
 void add_sets(Subcommand& command, std::vector<std::string>& sets);
-// The message of an error begins with the file.
+// Reads the scenario and applies the overrides. Returns NotFound if the file cannot be read, and
+// InvalidArgument if it or an override is invalid. Messages start with the file name.
 absl::StatusOr<sim::Scenario> load(const ScenarioArguments& arguments);
 
 struct EventArguments {
   std::string from_event;
   std::string until;
 };
-// What was not given stays. False: it was told why not.
+// Sets the bounds that were given. Prints a usage error and returns false if one is invalid.
 bool parse(const EventArguments& arguments, sim::StoryBounds& bounds);
 
-// As a word of a shell's command line, in quotes where it must be.
+// Quotes `text` for a shell, if necessary.
 std::string shell_word(const std::string& text);
-// The command line that makes this run again.
+// Returns the command line that reproduces this run.
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed);
 
 inline constexpr uint64_t kJobsMax = 256;
 inline constexpr uint64_t kSecondsMax = 1'000'000;
 
-// The number that an option was given, from `low` to `high`. False: it was told that it is none.
+// Parses the value of `option` as a number in [low, high]. Prints a usage error and returns false
+// if it is invalid.
 bool parse_option(const char* option, const std::string& text, uint64_t low, uint64_t high,
                   uint64_t& out);
 
-// All of `text` is a number from `low` to `high`, in decimal digits.
+// Parses all of `text` as a decimal number in [low, high].
 bool parse_number(std::string_view text, uint64_t low, uint64_t high, uint64_t& out);
 
 }  // namespace vordb::server

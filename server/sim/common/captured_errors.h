@@ -1,5 +1,5 @@
-// What a process writes to its standard error, kept in memory for the process that started it: why
-// it aborted is found there.
+// Captures the standard error of a child process in memory, so that the parent can find out why the
+// child aborted.
 #pragma once
 
 #include <string>
@@ -9,17 +9,17 @@ namespace vordb::server {
 class CapturedErrors {
  public:
   CapturedErrors() = default;  // captures nothing
-  // Not ok where the system has no file left: then nothing is captured.
+  // If no file descriptor is available, ok() is false and nothing is captured.
   static CapturedErrors make();
   ~CapturedErrors();
   CapturedErrors(CapturedErrors&& other) noexcept;
   CapturedErrors& operator=(CapturedErrors&& other) noexcept;
   bool ok() const { return file_ >= 0; }
 
-  // In the process that was started: from here on its standard error goes there.
+  // Redirects standard error to this buffer. Call it in the child. Returns false on failure.
   bool take_over() const;
 
-  // In the other: what was written, its last part where it is long.
+  // Returns the last 64 KiB of the captured output. Call it in the parent.
   std::string text() const;
 
  private:

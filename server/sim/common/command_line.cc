@@ -55,7 +55,7 @@ int CommandLine::run(int argc, const char* const* argv) {
   try {
     app_->parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    // Somebody may ask for help, which is no error.
+    // CLI11 reports --help as an exception with exit code 0.
     if (error.get_exit_code() == 0) {
       app_->exit(error);
       return kExitPass;

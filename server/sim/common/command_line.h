@@ -1,5 +1,5 @@
-// The command line of vordb-sim: commands, each with options of text and flags. Numbers come as
-// text too, and each command says itself what it wants of them.
+// A thin wrapper around CLI11 for the subcommands of vordb-sim. All option values are strings; each
+// command parses and validates its own numbers.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-// CLI11 is in command_line.cc alone: a source that includes it takes seconds longer to compile.
+// Only command_line.cc includes CLI11, which adds seconds to the compile time of a source file.
 namespace CLI {
 class App;
 }
@@ -18,13 +18,13 @@ class Subcommand {
  public:
   explicit Subcommand(CLI::App& app) : app_(app) {}
 
-  // `names` are as in "-o,--out"; a name without dashes is an argument that needs none. What is not
-  // given stays as it is.
+  // `names` has the form "-o,--out"; a name without dashes is a positional argument. `target` is
+  // unchanged if the option is absent.
   void option(const char* names, std::string& to, const std::string& meaning);
   void option(const char* names, std::vector<std::string>& to, const std::string& meaning);
   void required(const char* names, std::string& to, const std::string& meaning);
   void required(const char* names, std::vector<std::string>& to, const std::string& meaning);
-  // An option that may be given several times, each time with one value.
+  // An option that may be repeated, with one value each time.
   void repeated(const char* names, std::vector<std::string>& to, const std::string& meaning);
   void flag(const char* names, bool& to, const std::string& meaning);
 
@@ -37,10 +37,10 @@ class CommandLine {
   explicit CommandLine(const std::string& meaning);
   ~CommandLine();
 
-  // `run` does what the command is for and returns the exit code.
+  // `run` executes the command and returns its exit code.
   Subcommand add(const char* name, const std::string& meaning, std::function<int()> run);
 
-  // Does what the arguments ask for. Returns the exit code; wrong ones are told to standard error.
+  // Runs the selected command and returns its exit code. Prints usage errors to standard error.
   int run(int argc, const char* const* argv);
 
  private:

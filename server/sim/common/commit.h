@@ -1,4 +1,4 @@
-// The commit that a checkout stands at, and the seeds that nobody has tried before it.
+// Derives fresh simulation seeds from the commit of a checkout.
 #pragma once
 
 #include <cstdint>
@@ -6,11 +6,11 @@
 
 namespace vordb::server {
 
-// Its whole hash; empty where git tells of none. What git says goes to files in `folder`, which is
-// made.
+// Returns the full hash of HEAD in `source`, or an empty string if git fails. The output of git is
+// written to files in `dir`, which is created if needed.
 std::string commit_of(const std::string& source, const std::string& folder);
 
-// The number that the first eight digits of the hash make; 1 of none.
+// Returns the value of the first eight hex digits of `hash`, or 1 if it is not a hash.
 uint64_t seed_of_commit(const std::string& hash);
 
 }  // namespace vordb::server

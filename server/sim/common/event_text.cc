@@ -10,7 +10,7 @@ std::string line_of(const sim::StoryEvent& event) {
   absl::StrAppend(&text, " ", to_string(event.kind));
   if (!event.brought.empty()) absl::StrAppend(&text, ": ", event.brought);
   for (const sim::StoryMessage& message : event.arrived) {
-    absl::StrAppend(&text, " of n", message.from);
+    absl::StrAppend(&text, " from n", message.from);
     if (message.fate != sim::Fate::kArrived)
       absl::StrAppend(&text, " (", to_string(message.fate), ")");
   }
@@ -19,7 +19,7 @@ std::string line_of(const sim::StoryEvent& event) {
 
 std::string text_of(const sim::StoryEvent& event) {
   std::string text = line_of(event) + "\n";
-  absl::StrAppend(&text, "  phase ", event.phase, ", planned by event ", event.cause, "\n");
+  absl::StrAppend(&text, "  phase ", event.phase, ", scheduled by event ", event.cause, "\n");
   for (const sim::StoryMessage& message : event.arrived)
     absl::StrAppend(&text, "  ", message.body, "\n");
   for (const sim::StoryMessage& message : event.lost)

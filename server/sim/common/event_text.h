@@ -1,4 +1,4 @@
-// An event of a run, as lines for people.
+// Formats timeline events as text.
 #pragma once
 
 #include <string>
@@ -7,9 +7,9 @@
 
 namespace vordb::server {
 
-// Such as "12  31250 us  n1/0 peer_message: digest of n2".
+// Returns one line, such as "12  31250 us  n1/0 peer_message: digest from n2".
 std::string line_of(const sim::StoryEvent& event);
-// That, and all that belongs to it, in lines of their own.
+// Returns that line, followed by the event's phase, cause, messages and notes.
 std::string text_of(const sim::StoryEvent& event);
 
 }  // namespace vordb::server

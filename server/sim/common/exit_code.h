@@ -9,7 +9,7 @@ inline constexpr int kExitPass = 0;
 inline constexpr int kExitViolation = 1;
 inline constexpr int kExitUsage = 2;
 inline constexpr int kExitUnderTested = 3;
-// Not all of what was asked for could be run, or told. Of use to nobody, as wrong usage is.
+// Some requested work could not be run or reported. Like a usage error, this gives no verdict.
 inline constexpr int kExitNotRun = kExitUsage;
 
 int exit_code(sim::RunOutcome outcome);

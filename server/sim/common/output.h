@@ -1,4 +1,4 @@
-// What vordb-sim says when it has said all, and the exit code that goes with it.
+// Helpers that print the final output or error of a vordb-sim command and return its exit code.
 #pragma once
 
 #include <iostream>
@@ -18,10 +18,10 @@ inline int not_run(const std::string& why) {
   return kExitNotRun;
 }
 
-// What nobody could read is no result.
+// Returns `code`, or kExitNotRun if writing to standard output fails.
 inline int print(const std::string& text, int code) {
   std::cout << text << std::flush;
-  return std::cout ? code : not_run("what was found could not be written to standard output");
+  return std::cout ? code : not_run("the result could not be written to standard output");
 }
 
 }  // namespace vordb::server

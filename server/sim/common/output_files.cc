@@ -16,7 +16,7 @@ bool are_same_file(const std::string& a, const std::string& b) {
   std::error_code error;
   if (fs::exists(a, error) && fs::exists(b, error))
     return fs::is_regular_file(a, error) && fs::equivalent(a, b, error);
-  // One that is not there yet is where its folder is.
+  // At least one file does not exist yet, so compare the resolved paths.
   return fs::weakly_canonical(fs::absolute(a, error), error) ==
          fs::weakly_canonical(fs::absolute(b, error), error);
 }
@@ -29,15 +29,15 @@ std::string objection_to_outputs(const std::vector<std::string>& inputs,
     const fs::path folder = fs::path(outputs[i]).parent_path();
     std::error_code error;
     if (!folder.empty() && !fs::is_directory(folder, error))
-      return absl::StrCat(outputs[i], ": cannot be written: there is no folder ", folder.string());
+      return absl::StrCat(outputs[i], ": cannot be written: no such directory: ", folder.string());
     for (const std::string& input : inputs) {
       if (are_same_file(input, outputs[i]))
-        return absl::StrCat(outputs[i], ": is read and would be written over: name another file");
+        return absl::StrCat(outputs[i], ": the output would overwrite an input; choose another file");
     }
     for (size_t j = 0; j < i; ++j) {
       if (are_same_file(outputs[j], outputs[i]))
         return absl::StrCat(outputs[j], " and ", outputs[i],
-                            " would both be written, and are the same file");
+                            " are the same file; choose different output files");
     }
   }
   return "";

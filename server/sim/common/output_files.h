@@ -1,4 +1,4 @@
-// Whether a command may write what it was told to.
+// Validates the output paths of a command before it runs.
 #pragma once
 
 #include <string>
@@ -6,9 +6,9 @@
 
 namespace vordb::server {
 
-// Why `outputs` cannot or may not be written: the folder of one is not there, one of them is an
-// input, or two are the same file, under whatever names. Empty: they may. Names of "" are of no
-// file, and devices and pipes take anything.
+// Returns an error message if the directory of an output does not exist, an output is also an
+// input, or two outputs are the same file under any name. Otherwise returns an empty string. Empty
+// paths are ignored, and devices and pipes may be used more than once.
 std::string objection_to_outputs(const std::vector<std::string>& inputs,
                                  const std::vector<std::string>& outputs);
 

@@ -19,7 +19,7 @@ namespace vordb::server {
 
 namespace {
 
-// Signals that a process gets for what it does itself.
+// Returns whether `signal` results from an error in the process itself.
 bool is_own_fault(int signal) {
   return signal == SIGABRT || signal == SIGSEGV || signal == SIGILL || signal == SIGFPE ||
          signal == SIGBUS || signal == SIGTRAP || signal == SIGSYS;
@@ -48,7 +48,7 @@ constexpr useconds_t kPollUs = 5000;
   _exit(kNoProgram);
 }
 
-// False: it still runs.
+// Returns false if the process is still running after `seconds`.
 bool ended_within(pid_t process, double seconds, int& status) {
   using Clock = std::chrono::steady_clock;
   const auto until = Clock::now() + std::chrono::duration<double>(seconds);
@@ -64,15 +64,15 @@ bool ended_within(pid_t process, double seconds, int& status) {
 pid_t fork_bound() {
   std::fflush(nullptr);
   const pid_t parent = getpid();
-  // A signal that comes before the child has given up the parent's handlers would be taken by them
-  // and lost: it waits until then.
+  // Block these signals until the child has reset their handlers. Otherwise the inherited handlers
+  // would consume them.
   sigset_t ends, before;
   sigemptyset(&ends);
   for (const int signal : {SIGINT, SIGTERM}) sigaddset(&ends, signal);
   sigprocmask(SIG_BLOCK, &ends, &before);
   const pid_t process = fork();
   if (process == 0) {
-    // The parent may have ended before the request was made: then nobody sends the signal.
+    // If the parent exited before prctl(), the signal will never be sent.
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) _exit(kExitNotRun);
     for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, SIG_DFL);
   }
@@ -86,7 +86,7 @@ ProcessEnd end_of(int wait_status) {
     return {is_own_fault(signal),
             absl::StrCat("the process ended by signal ", signal, " (", strsignal(signal), ")")};
   }
-  // kExitNotRun is what a worker says that could not go on; any other end was not planned.
+  // A worker exits with kExitNotRun if it cannot continue. Any other exit is unexpected.
   const int status = WEXITSTATUS(wait_status);
   return {status != kExitNotRun, absl::StrCat("the process ended with status ", status)};
 }
@@ -110,23 +110,22 @@ int run_in_subprocess(const std::string& whose, const std::function<int()>& body
     std::fputs(absl::StrCat(whose, ": ", what, "\n").c_str(), stderr);
   };
   if (process < 0) {
-    say(absl::StrCat("could not run: no process could be started: ", std::strerror(errno)));
+    say(absl::StrCat("cannot start a process: ", std::strerror(errno)));
     return kExitNotRun;
   }
   const int status = wait_for(process);
   if (WIFEXITED(status)) return WEXITSTATUS(status);
-  // Whoever read what it printed has enough: that ends a command as it would without a process of
-  // its own, in silence.
+  // The reader has closed the pipe. Exit silently, as the command would without a subprocess.
   if (WTERMSIG(status) == SIGPIPE) raise(SIGPIPE);
   const ProcessEnd end = end_of(status);
-  say((end.own_fault ? "VIOLATION: " : "could not run to its end: ") + end.text);
+  say((end.own_fault ? "VIOLATION: " : "did not complete: ") + end.text);
   return end.own_fault ? kExitViolation : kExitNotRun;
 }
 
 CommandEnd execute(const Command& command) {
   const pid_t process = fork_bound();
   if (process == 0) become(command);
-  if (process < 0) return {-1, absl::StrCat("no process could be started: ", std::strerror(errno))};
+  if (process < 0) return {-1, absl::StrCat("cannot start a process: ", std::strerror(errno))};
   int status = 0;
   if (command.seconds <= 0) {
     status = wait_for(process);

@@ -1,6 +1,6 @@
-// The processes that runs are made in: how one is started, and what its end means. Only what the
-// program did to itself is a violation; a process that somebody else ended, or that could not be
-// started, has shown nothing.
+// Starts the subprocesses that execute runs, and classifies their exit status. Only a crash caused
+// by the process itself is a violation; a process that was killed externally or could not be
+// started gives no verdict.
 #pragma once
 
 #include <sys/types.h>
@@ -12,37 +12,38 @@
 
 namespace vordb::server {
 
-// As fork(); the child ends when its parent does, however that ends, and is interrupted as any
-// process is. -1: errno says why.
+// Like fork(), but the child is killed when its parent exits, and has the default handlers for
+// SIGINT and SIGTERM. Returns -1 and sets errno on failure.
 pid_t fork_bound();
 
-// What waitpid() said of a process that did not end as it should.
+// The interpretation of the waitpid() status of a process that ended unexpectedly.
 struct ProcessEnd {
-  bool own_fault = false;  // it aborted, or the code under test ended it
+  bool own_fault = false;  // it crashed, or the code under test exited
   std::string text;        // such as "the process ended by signal 6 (Aborted)"
 };
 ProcessEnd end_of(int wait_status);
 
-// Waits for it to end. -1: there is no such child.
+// Waits for `process` to exit and returns its waitpid() status, or -1 on error.
 int wait_for(pid_t process);
 
-// Runs `body` in a process of its own; its return value is the exit code. One that aborts says so
-// on standard error, after `whose`, such as "seed 5", and counts as kExitViolation; one that could
-// not be started, or was ended from outside, as kExitNotRun. What a run needs much of, such as its
-// record, `body` should read itself: each page of memory that is free in the parent costs a copy
-// when the child first writes there, which is a quarter of the time of a replay.
+// Runs `body` in a subprocess and returns its result as the exit code. If the subprocess crashes,
+// prints a message prefixed with `label` (such as "seed 5") and returns kExitViolation. Returns
+// kExitNotRun if it cannot be started or is killed externally.
+//
+// `body` should load large inputs, such as a recording, itself. Each page that the parent has freed
+// causes a copy-on-write fault when the child reuses it, which costs a quarter of a replay's time.
 int run_in_subprocess(const std::string& whose, const std::function<int()>& body);
 
-// Another program, started without a shell.
+// An external program, started without a shell.
 struct Command {
-  std::vector<std::string> words;  // its name, looked for in PATH, and its arguments
-  std::string out;                 // the files that get what it prints
-  std::string err;                 // may be the same
-  double seconds = 0;              // after these it is asked to end, and soon made to; 0: no limit
+  std::vector<std::string> words;  // the program, looked up in PATH, and its arguments
+  std::string out;  // file for standard output
+  std::string err;  // file for standard error; may equal `out`
+  double seconds = 0;  // time limit before SIGTERM, then SIGKILL; 0: none
 };
 struct CommandEnd {
-  int code = -1;    // -1: it did not end by itself
-  std::string why;  // of -1
+  int code = -1;  // -1: not started, or ended by a signal
+  std::string why;  // set if `code` is -1
 };
 CommandEnd execute(const Command& command);
 

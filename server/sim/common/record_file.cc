@@ -19,9 +19,9 @@ absl::StatusOr<RecordFile> load_record(const std::string& file) {
   };
   std::string bytes;
   const int failure = read_bytes(file, kRecordBytesMax, &bytes);
-  if (failure == EISDIR) return wrong("is a folder, not the record of a run");
+  if (failure == EISDIR) return wrong("is a directory, not a recording");
   if (failure == EFBIG)
-    return wrong("is longer than the ", kRecordBytesMax, " bytes that a record may have");
+    return wrong("exceeds the recording size limit of ", kRecordBytesMax, " bytes");
   if (failure != 0) return wrong("cannot be read");
   absl::StatusOr<sim::Record> record = sim::read_record(bytes);
   if (!record.ok()) return wrong(record.status().message());
@@ -31,7 +31,7 @@ absl::StatusOr<RecordFile> load_record(const std::string& file) {
   if (*exploration) return RecordFile{*std::move(record), {}, *std::move(exploration)};
   absl::StatusOr<sim::Scenario> scenario = sim::parse_scenario(record->run.scenario);
   if (!scenario.ok())
-    return wrong("its scenario cannot be run any more: ", scenario.status().message());
+    return wrong("the recorded scenario is no longer valid: ", scenario.status().message());
   return RecordFile{*std::move(record), *std::move(scenario), std::nullopt};
 }
 
@@ -39,9 +39,9 @@ absl::StatusOr<RecordFile> load_run(const std::string& file, const std::string& 
   absl::StatusOr<RecordFile> loaded = load_record(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;
   return absl::InvalidArgumentError(
-      absl::StrCat(file, ": is the shortest way to a violation of `vordb-sim explore ",
+      absl::StrCat(file, ": is a counterexample from `vordb-sim explore ",
                    std::string(loaded->exploration->name),
-                   "`, which replay, report and export open, and ", command, " does not"));
+                   "`; replay, report and export support counterexamples, but ", command, " does not"));
 }
 
 sim::Story RecordFile::story(const sim::StoryBounds& bounds) const {

@@ -1,4 +1,4 @@
-// The file of a record, as a command of vordb-sim is given it.
+// Loads the recording file given to a vordb-sim command.
 #pragma once
 
 #include <optional>
@@ -14,16 +14,16 @@ namespace vordb::server {
 
 struct RecordFile {
   sim::Record record;
-  sim::Scenario scenario;  // the record's
-  // Instead of a scenario, the set-up whose violation it leads to.
+  sim::Scenario scenario;  // parsed from the recording
+  // Set instead of `scenario` if the recording is a counterexample of the model checker.
   std::optional<sim::explore::Exploration> exploration;
 
   sim::Story story(const sim::StoryBounds& bounds) const;
 };
 
-// An error names the file.
+// Returns InvalidArgument, with the file name in the message, for any failure.
 absl::StatusOr<RecordFile> load_record(const std::string& file);
-// The same for a command that works on runs of scenarios only.
+// Like load_recording(), but rejects counterexamples, which `command` does not support.
 absl::StatusOr<RecordFile> load_run(const std::string& file, const std::string& command);
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// Real time that has passed since it was made.
+// Measures the real time elapsed since construction.
 #pragma once
 
 #include <chrono>

@@ -27,7 +27,7 @@ bool answer_of(pid_t process) {
 pid_t ask_in_subprocess(const std::function<bool()>& body) {
   const pid_t process = fork_bound();
   if (process != 0) return process;
-  // An assertion that breaks there would tell of it.
+  // Suppress the messages of failed assertions.
   if (std::freopen("/dev/null", "w", stderr) == nullptr) _exit(kExitNotRun);
   _exit(body() ? 0 : 1);
 }

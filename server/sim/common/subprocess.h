@@ -1,5 +1,5 @@
-// Questions that are asked in processes of their own, whose standard error goes nowhere: what
-// aborts there must not end this one, and says no.
+// Evaluates predicates in subprocesses, so that an abort counts as false and does not end the
+// caller. The standard error of the subprocesses is discarded.
 #pragma once
 
 #include <sys/types.h>
@@ -9,13 +9,16 @@
 
 namespace vordb::server {
 
-// Asks without waiting for the answer. -1: no process could be started; errno says why.
+// Starts `body` without waiting; the process exits with 0 if it returns true. Returns -1 and sets
+// errno if no process can be started.
 pid_t ask_in_subprocess(const std::function<bool()>& body);
 
-// The same; what is returned waits for the answer. Dropped, it ends the process.
+// Starts `body` and returns a function that waits for its result. Destroying the function kills the
+// process.
 std::function<bool()> answer_in_subprocess(const std::function<bool()>& body);
 
-// To how many of `count` the answer is yes; `jobs` >= 1 of them are asked at a time.
+// Runs `body` for each index below `count`, `jobs` (at least 1) at a time, and returns the number
+// of true results.
 uint32_t count_in_subprocess(uint32_t count, uint32_t jobs,
                              const std::function<bool(uint32_t)>& body);
 

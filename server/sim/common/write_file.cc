@@ -18,7 +18,7 @@ std::string write_whole(const std::string& path, const std::string& bytes) {
     if (!is_file || std::rename(target.c_str(), path.c_str()) == 0) return "";
   }
   if (is_file) std::remove(target.c_str());
-  return path + ": could not be written to its end";
+  return path + ": could not be written completely";
 }
 
 }  // namespace vordb::server

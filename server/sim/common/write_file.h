@@ -1,12 +1,13 @@
-// The files that commands leave behind.
+// Writes the output files of commands.
 #pragma once
 
 #include <string>
 
 namespace vordb::server {
 
-// A file that is there keeps its content until the new one is whole: it may be open in a viewer.
-// What is no file, such as a pipe, is written as it is. Empty: written; else why not.
+// Replaces a regular file atomically by renaming a temporary file, because a viewer may have it
+// open. Other targets, such as pipes, are written directly. Returns an error message, or an empty
+// string on success.
 std::string write_whole(const std::string& path, const std::string& bytes);
 
 }  // namespace vordb::server
