@@ -1,5 +1,5 @@
-// Big-endian integers in byte strings. They sort as bytes in the order of their numbers, which
-// record keys rely on.
+// Big-endian encoding of integers. The byte order of encoded unsigned values matches their numeric
+// order, which record keys rely on.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +18,10 @@ void append_big_endian(std::string& out, Integer value) {
   out.append(bytes, sizeof(Integer));
 }
 
-// The integer in the first bytes of `in`, which has at least that many.
+// Decodes the first sizeof(Integer) bytes of `in`, which must be at least that long.
 template <typename Integer>
 Integer read_big_endian(std::string_view in) {
-  VORDB_ASSERT(in.size() >= sizeof(Integer), "enough bytes for the integer");
+  VORDB_ASSERT(in.size() >= sizeof(Integer), "input is shorter than the integer");
   Integer value = 0;
   for (size_t i = 0; i < sizeof(Integer); ++i) value = Integer(value << 8 | uint8_t(in[i]));
   return value;

@@ -1,4 +1,5 @@
-// An optional value on the heap with value semantics: one pointer in size, copied with its owner.
+// A heap-allocated optional with value semantics: it has the size of a pointer, and copies are
+// deep.
 #pragma once
 
 #include <memory>
@@ -11,7 +12,7 @@ class Box {
  public:
   Box() = default;
   explicit Box(T value) : value_(std::make_unique<T>(std::move(value))) {}
-  // A value that is made in its place, and never moved.
+  // Constructs a default value in place, without moving it.
   static Box make() {
     Box made;
     made.value_ = std::make_unique<T>();

@@ -29,7 +29,7 @@ std::string_view closest_name(std::string_view name, const std::vector<std::stri
   std::string_view best;
   size_t best_distance = std::max<size_t>(2, name.size() / 4) + 1;
   for (const std::string_view other : names) {
-    // A difference in length is a lower bound of the distance. Names from outside may be long.
+    // The length difference is a lower bound of the distance. This also skips very long input.
     if (std::max(name.size(), other.size()) - std::min(name.size(), other.size()) >= best_distance)
       continue;
     const size_t distance = edit_distance(name, other);

@@ -1,4 +1,4 @@
-// Spelling suggestions: the known name that a mistyped name probably stands for.
+// Spelling suggestions for mistyped names.
 #pragma once
 
 #include <string_view>
@@ -6,8 +6,8 @@
 
 namespace vordb {
 
-// The name among `names` with the smallest edit distance to `name`, the first of several; empty if
-// every distance is too large for a misspelling.
+// Returns the element of `names` with the smallest edit distance to `name`, the first one on a tie.
+// Returns an empty string if all distances exceed max(2, name.size() / 4).
 std::string_view closest_name(std::string_view name, const std::vector<std::string_view>& names);
 
 }  // namespace vordb

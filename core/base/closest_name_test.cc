@@ -7,7 +7,7 @@
 namespace vordb::closest_name_test {
 namespace {
 
-TEST_CASE("closest_name: the name that takes the fewest changes, if few enough") {
+TEST_CASE("closest_name: returns the name with the smallest edit distance, within a limit") {
   const std::vector<std::string_view> names = {"put", "get", "crash_every_ms", "delay_every_ms"};
   CHECK(closest_name("crash_evry_ms", names) == "crash_every_ms");
   CHECK(closest_name("dlay_every_ms", names) == "delay_every_ms");

@@ -1,8 +1,8 @@
-// A copy-on-write value: a copy costs a reference count, and edit() clones a value that is shared.
-// For state that is copied as a whole and changed in few places, like a shard with its many actors.
+// A copy-on-write value. Copying increments a reference count, and edit() clones the value if it is
+// shared. It suits state that is copied as a whole but modified in few places, such as a shard and
+// its actors.
 //
-// The count is not atomic: all copies of one value live on one thread at a time. They may move to
-// another thread together, not one by one.
+// The count is not atomic: all copies of a value must be used by one thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@ class Cow {
   Cow() : shared_(new Shared{1, false, T{}}) {}
   explicit Cow(T value) : shared_(new Shared{1, false, std::move(value)}) {}
   Cow(const Cow& other) : shared_(other.shared_) { hold(); }
-  // A Cow that was moved from may only be assigned to or destroyed.
+  // A moved-from Cow may only be assigned to or destroyed.
   Cow(Cow&& other) noexcept : shared_(std::exchange(other.shared_, nullptr)) {}
   Cow& operator=(const Cow& other) {
     Cow copy(other);
@@ -33,8 +33,8 @@ class Cow {
   const T& operator*() const { return shared_->value; }
   const T* operator->() const { return &shared_->value; }
 
-  // The value, after it has become this Cow's alone. The reference is valid until the Cow is
-  // copied.
+  // Returns a mutable reference, cloning the value first if it is shared. The reference must not be
+  // used after the Cow is copied.
   T& edit() {
     if (shared_->holders != 1) [[unlikely]]
       clone();
@@ -42,8 +42,7 @@ class Cow {
     return shared_->value;
   }
 
-  // The result of `hash` for the value, cached until the value is edited. Callers always pass the
-  // same `hash`.
+  // Returns hash(value), cached until the next edit(). All callers must pass the same `hash`.
   template <typename Hash>
   std::pair<uint64_t, uint64_t> digest(Hash&& hash) const {
     if (!shared_->digest_known) {
@@ -53,14 +52,14 @@ class Cow {
     return shared_->digest;
   }
 
-  // Whether both Cows share one stored value. Equal values may be stored apart.
+  // Whether both Cows point to the same stored value, which is stronger than equality.
   bool shares(const Cow& other) const { return shared_ == other.shared_; }
   bool operator==(const Cow& other) const {
     return shares(other) || shared_->value == other.shared_->value;
   }
 
  private:
-  // Every edit touches `holders` and `digest_known`: they lie together, however large `value` is.
+  // edit() accesses `refs` and `digest_cached`, so they are adjacent and precede the large `value`.
   struct Shared {
     size_t holders;
     bool digest_known;
@@ -74,7 +73,7 @@ class Cow {
   void release() {
     if (shared_ && --shared_->holders == 0) delete shared_;
   }
-  // Not inlined, which keeps edit() short for a value that is not shared.
+  // Not inlined, to keep the fast path of edit() short.
   [[gnu::noinline]] void clone() {
     Shared* own = new Shared{1, false, shared_->value};
     --shared_->holders;

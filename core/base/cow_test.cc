@@ -1,4 +1,4 @@
-// A Cow behaves like its value, and copies it no more often than necessary.
+// Tests that Cow has value semantics and copies only when necessary.
 #include "core/base/cow.h"
 
 #include <doctest/doctest.h>
@@ -39,7 +39,7 @@ struct NotEqual {
 
 }  // namespace
 
-TEST_CASE("a Cow without a value holds that of its type's default") {
+TEST_CASE("a default-constructed Cow holds a default value") {
   const Cow<std::vector<int>> none;
   CHECK(none->empty());
   CHECK(none == Cow<std::vector<int>>());
@@ -66,7 +66,7 @@ TEST_CASE("a copy of a Cow shares its value until one of them is edited") {
   CHECK(Counted::copies == 1);
 }
 
-TEST_CASE("who is left alone with a value edits it in place") {
+TEST_CASE("the last owner of a Cow edits it in place") {
   Counted::copies = 0;
   Cow<Counted> a(Counted(1));
   {
@@ -77,7 +77,7 @@ TEST_CASE("who is left alone with a value edits it in place") {
   CHECK(Counted::copies == 0);
 }
 
-TEST_CASE("a value ends with its last holder") {
+TEST_CASE("a Cow's value is destroyed with its last reference") {
   const int before = Counted::alive;
   {
     Cow<Counted> a(Counted(1));
@@ -102,7 +102,7 @@ TEST_CASE("a value ends with its last holder") {
   CHECK(Counted::alive == before);
 }
 
-TEST_CASE("equal values are equal wherever they lie") {
+TEST_CASE("Cows with equal values are equal even if they share no storage") {
   const Cow<std::string> a(std::string("x"));
   const Cow<std::string> b(std::string("x"));
   CHECK(a == b);
@@ -110,7 +110,7 @@ TEST_CASE("equal values are equal wherever they lie") {
   CHECK(a != Cow<std::string>(std::string("y")));
 }
 
-TEST_CASE("a value that cannot be compared can be held") {
+TEST_CASE("a Cow can hold a type without operator==") {
   Cow<NotEqual> a;
   const Cow<NotEqual> b = a;
   a.edit().value = 1;

@@ -1,5 +1,5 @@
-// Debug output of any value with a table of fields (core/base/fields.h): {field: value, ...},
-// [element, ...], "text". The text is for people, and no program parses it.
+// Debug formatting for any type with a field table (core/base/fields.h): {field: value, ...},
+// [element, ...], "text". The format is not meant to be parsed.
 #pragma once
 
 #include <algorithm>
@@ -18,11 +18,11 @@
 
 namespace vordb {
 
-// Appends to `out` until `out` has about `max` bytes; the rest is left out.
+// Appends `value` to `out`, and stops once `out` has about `max` bytes.
 template <typename T>
 void describe(const T& value, size_t max, std::string& out) {
   if (out.size() >= max) return;
-  // `each(next)` calls next() once before each part.
+  // `each(next)` must call next() before each item, to print the separator.
   const auto list = [&](const char* brackets, const auto& each) {
     out += brackets[0];
     bool first = true;
@@ -95,7 +95,7 @@ void describe(const T& value, size_t max, std::string& out) {
       std::apply([&](const auto&... element) { (one(element), ...); }, value);
     });
   } else {
-    static_assert(fields::Pointer<T>, "a type without a table of fields");
+    static_assert(fields::Pointer<T>, "type has no VORDB_FIELDS table");
     if (!value) {
       out += "none";
     } else {
@@ -104,7 +104,7 @@ void describe(const T& value, size_t max, std::string& out) {
   }
 }
 
-// At most `max` bytes, and "..." where something was left out.
+// Formats `value`. Output longer than `max` bytes is truncated and followed by "...".
 template <typename T>
 std::string described(const T& value, size_t max) {
   std::string out;

@@ -40,7 +40,7 @@ struct Whole {
 
 }  // namespace
 
-TEST_CASE("describe: every kind of field shows what it holds") {
+TEST_CASE("describe: formats every kind of field") {
   Whole whole;
   CHECK(vordb::described(whole, 1000) ==
         "{flag: true, parts: [], either: nothing, by_number: [], unordered: [], shared: none, "
@@ -58,14 +58,14 @@ TEST_CASE("describe: every kind of field shows what it holds") {
         "message: {hlc: 5}, pair: (-1, 2), secret: 7}");
 }
 
-TEST_CASE("describe: a map without order shows the same whatever led to it") {
+TEST_CASE("describe: the output for a hash map does not depend on insertion order") {
   Whole one, other;
   for (uint64_t i = 0; i < 100; ++i) one.unordered[i] = i;
   for (uint64_t i = 100; i-- > 0;) other.unordered[i] = i;
   CHECK(vordb::described(one, 100'000) == vordb::described(other, 100'000));
 }
 
-TEST_CASE("describe: what is long is cut, and says so") {
+TEST_CASE("describe: long output is truncated with an ellipsis") {
   const std::vector<std::string> many(1000, "element");
   const std::string text = vordb::described(many, 50);
   CHECK(text.size() == 53);

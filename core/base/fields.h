@@ -1,14 +1,14 @@
-// Reflection over the fields of a struct: equality, fingerprints and the differences between two
-// states follow from one table. A struct names its fields once, in the order of their declaration:
+// Compile-time reflection over the fields of a struct. Equality, fingerprints and state diffs are
+// all derived from one field table, which lists the fields in declaration order:
 //
-//   struct Walk {
-//     std::string seen;
+//   struct Cursor {
+//     std::string last_key;
 //     bool waiting = false;
-//     VORDB_FIELDS(Walk, seen, waiting)
+//     VORDB_FIELDS(Cursor, last_key, waiting)
 //   };
 //
-// A field that is missing from the table is a compile error where the table is used: the sizes of
-// the fields must add up to the size of the struct.
+// An incomplete table causes a compile error where it is used, because the field sizes must add up
+// to the size of the struct.
 #pragma once
 
 #include <cstddef>
@@ -43,7 +43,7 @@
 #define VORDB_FIELDS_AGAIN() VORDB_FIELDS_REST
 // clang-format on
 
-// A template, so that a source file that only holds such a struct does not compile its table.
+// The table is a template, so that it is compiled only in source files that use it.
 #define VORDB_FIELDS(Type, ...)                               \
   friend struct ::vordb::FieldAccess;                         \
   template <typename Visitor>                                 \
@@ -51,7 +51,7 @@
     VORDB_FIELDS_EXPAND(VORDB_FIELDS_REST(Type, __VA_ARGS__)) \
   }
 
-// The same for a struct with a base class that has a table too: the fields of both.
+// Like VORDB_FIELDS, but also includes the field table of a base class.
 #define VORDB_FIELDS_AND_BASE(Type, Base, ...)                \
   friend struct ::vordb::FieldAccess;                         \
   template <typename Visitor>                                 \
@@ -72,13 +72,13 @@ struct FieldAccess {
     T::vordb_fields(Ignore{});
   };
 
-  // Calls visit(const char* name, Member T::*member) for each field, in the order of the table.
+  // Calls visit(const char* name, Member T::*member) for each field, in table order.
   template <typename T, typename Visitor>
   static constexpr void each(Visitor&& visit) {
     T::vordb_fields(visit);
   }
 
-  // Whether a field has this name.
+  // Whether T has a field with this name.
   template <typename T>
   static constexpr bool named(std::string_view name) {
     bool found = false;
@@ -86,8 +86,8 @@ struct FieldAccess {
     return found;
   }
 
-  // Whether the table names every field: the sizes of its fields, with the padding that alignment
-  // asks for, add up to the size of the struct.
+  // Whether the table lists every field, that is, whether the field sizes and alignment padding add
+  // up to sizeof(T).
   template <typename T>
   static constexpr bool complete() {
     size_t end = 0;
@@ -105,11 +105,11 @@ struct FieldAccess {
 template <typename T>
 concept HasFields = FieldAccess::has<T>;
 
-// Calls visit(const char* name, const Value& value...) for each field of the values, which are of
-// one type.
+// Calls visit(const char* name, const Value& field...) for each field, passing that field of every
+// argument. All arguments must have the same type.
 template <typename Visitor, HasFields T, typename... More>
 constexpr void for_each_field(Visitor&& visit, const T& value, const More&... more) {
-  static_assert(FieldAccess::complete<T>(), "the table of fields leaves one out");
+  static_assert(FieldAccess::complete<T>(), "VORDB_FIELDS table omits a field");
   FieldAccess::each<T>(
       [&](const char* name, auto member) { visit(name, value.*member, more.*member...); });
 }
@@ -122,7 +122,7 @@ concept Range = requires(const T& t) {
   t.end();
   t.size();
 };
-// A hash map: the order of its elements means nothing.
+// A hash container, whose iteration order is not significant.
 template <typename T>
 concept Unordered = Range<T> && requires {
   typename T::hasher;
@@ -165,7 +165,7 @@ concept Tuple = requires {
 template <typename T>
 std::pair<uint64_t, uint64_t> digest_of_fields(const T& value);
 
-// Adds the whole value; of a pointer, what it points to and not the address.
+// Adds `value` to the fingerprint recursively. Pointers contribute their target, not their address.
 template <typename T>
 void add_fields(const T& value, Fingerprint& fingerprint) {
   if constexpr (fields::Hashes<T>) {
@@ -212,7 +212,7 @@ void add_fields(const T& value, Fingerprint& fingerprint) {
   } else if constexpr (fields::Tuple<T>) {
     std::apply([&](const auto&... element) { (add_fields(element, fingerprint), ...); }, value);
   } else {
-    static_assert(fields::Pointer<T>, "a type without a table of fields");
+    static_assert(fields::Pointer<T>, "type has no VORDB_FIELDS table");
     fingerprint.add(bool(value));
     if (value) add_fields(*value, fingerprint);
   }
@@ -225,7 +225,7 @@ std::pair<uint64_t, uint64_t> digest_of_fields(const T& value) {
   return fingerprint.digest();
 }
 
-// Whether both values are equal; pointers are equal if they point to equal values.
+// Deep equality: pointers are equal if they point to equal values.
 template <typename T>
 bool same_fields(const T& a, const T& b) {
   if constexpr (HasFields<T>) {
@@ -273,7 +273,7 @@ bool same_fields(const T& a, const T& b) {
   }
 }
 
-// Calls visit(const char* name, size_t index) for each field in which the two differ.
+// Calls visit(const char* name, size_t index) for each field that differs between the two values.
 template <HasFields T, typename Visitor>
 void for_each_difference(const T& before, const T& after, Visitor&& visit) {
   size_t index = 0;

@@ -57,7 +57,7 @@ struct Forgetful {
   VORDB_FIELDS(Forgetful, number)
 };
 
-// Before a field was added, and after.
+// The same struct before and after a field is added.
 struct Narrow {
   uint64_t number = 0;
   VORDB_FIELDS(Narrow, number)
@@ -78,7 +78,7 @@ std::vector<std::string> differences(const Whole& a, const Whole& b) {
 
 }  // namespace
 
-TEST_CASE("fields: each field counts, wherever its value lies") {
+TEST_CASE("fields: every kind of field affects equality, fingerprint and differences") {
   const std::vector<std::pair<std::string, void (*)(Whole&)>> changes = {
       {"number", [](Whole& w) { w.number = 1; }},
       {"part", [](Whole& w) { w.part = part("p"); }},
@@ -108,7 +108,7 @@ TEST_CASE("fields: each field counts, wherever its value lies") {
   }
 }
 
-TEST_CASE("fields: what a pointer points to, and not where that lies") {
+TEST_CASE("fields: pointers are compared by target, not by address") {
   const Part one = part("a");
   const Part other = part("a");
   CHECK(one.shared != other.shared);
@@ -118,7 +118,7 @@ TEST_CASE("fields: what a pointer points to, and not where that lies") {
   CHECK_FALSE(same_fields(one, Part{"a", std::make_shared<const std::string>("b")}));
 }
 
-TEST_CASE("fields: a hash map's order is none") {
+TEST_CASE("fields: the order of a hash map is ignored") {
   absl::flat_hash_map<uint64_t, Part> one;
   absl::flat_hash_map<uint64_t, Part> other;
   other.reserve(1000);
@@ -133,7 +133,7 @@ TEST_CASE("fields: a hash map's order is none") {
   CHECK(digest_of_fields(one) != digest_of_fields(other));
 }
 
-TEST_CASE("fields: a digest that a Cow keeps ends with the next edit") {
+TEST_CASE("fields: an edit invalidates the cached digest of a Cow") {
   Cow<Part> cow(part("a"));
   const auto before = digest_of_fields(cow);
   CHECK(digest_of_fields(cow) == before);
@@ -143,13 +143,13 @@ TEST_CASE("fields: a digest that a Cow keeps ends with the next edit") {
   CHECK(digest_of_fields(cow) == before);
 }
 
-TEST_CASE("fields: a table that leaves one out is told from a whole one") {
+TEST_CASE("fields: an incomplete field table is detected") {
   static_assert(FieldAccess::complete<Part>());
   static_assert(FieldAccess::complete<Whole>());
   static_assert(!FieldAccess::complete<Forgetful>());
 }
 
-TEST_CASE("fields: a field that is added shows in equality, fingerprint and differences") {
+TEST_CASE("fields: an added field affects equality, fingerprint and differences") {
   static_assert(FieldAccess::complete<Wide>());
   CHECK(same_fields(Narrow{1}, Narrow{1}));
   CHECK_FALSE(same_fields(Wide{1, {2}}, Wide{1, {3}}));
@@ -158,11 +158,11 @@ TEST_CASE("fields: a field that is added shows in equality, fingerprint and diff
   for_each_difference(Wide{1, {2}}, Wide{1, {3}},
                       [&](const char* name, size_t index) { told.emplace_back(name, index); });
   REQUIRE(told.size() == 1);
-  // The name is what a trace shows, the index what is counted.
+  // Traces show the name; counters use the index.
   CHECK(told[0] == std::pair<std::string, size_t>{"added", 1});
 }
 
-TEST_CASE("fields: actors differ in what they hold, not in how they number their operations") {
+TEST_CASE("fields: an actor's fingerprint covers its state but not its operation IDs") {
   using vordb::vnode::State;
   const vordb::Configuration configuration;
   State one({3, 7}, {1, 16, 1, 1, {}}, configuration);
@@ -177,7 +177,7 @@ TEST_CASE("fields: actors differ in what they hold, not in how they number their
   other.tasks.take(read);
   other.tasks.park(vordb::vnode::FetchScanTask{"b"});
   CHECK(digest_of_fields(one) != digest_of_fields(other));
-  // The digest once left out peers' clocks, fences and waiting tasks.
+  // Regression: the digest once omitted peer clocks, fences and pending tasks.
   State third = one;
   vordb::vnode::PeerView view;
   view.replica = {2, 16, 1};

@@ -1,5 +1,5 @@
-// A 128-bit rolling hash over values, the same on every compiler and platform. States and runs are
-// compared by it.
+// An incremental 128-bit hash that is identical on every compiler and platform. It is used to
+// compare states and simulation runs.
 #pragma once
 
 #include <cstdint>

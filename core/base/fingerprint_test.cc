@@ -1,4 +1,4 @@
-// Fingerprints: pinned, so that equality of states means the same on every platform and compiler.
+// Fingerprint values are pinned, so that states compare the same on every platform and compiler.
 #include "core/base/fingerprint.h"
 
 #include <set>
@@ -28,7 +28,7 @@ Digest of_strings(std::initializer_list<std::string_view> strings) {
 
 }  // namespace
 
-TEST_CASE("fingerprint: the same value everywhere and in every version") {
+TEST_CASE("fingerprint: values are stable across platforms and versions") {
   CHECK(Fingerprint{}.digest() == Digest{0, 0});
   CHECK(of_words({1, 2, 3}) == Digest{0x7feaf224c832f353, 0x6ae515c1c0ac7e37});
   CHECK(of_strings({"", "abc"}) == Digest{0x677e491cca4a8295, 0x1114e21cfd0b8c95});
@@ -40,7 +40,7 @@ TEST_CASE("fingerprint: the same value everywhere and in every version") {
   CHECK(mixed.digest() == Digest{0x650024dce8a4dc0b, 0xc1569b76c689baae});
 }
 
-TEST_CASE("fingerprint: order, boundaries and zeros count") {
+TEST_CASE("fingerprint: depends on order, string boundaries and zeros") {
   std::set<Digest> digests;
   for (const Digest& digest :
        {of_words({}), of_words({0}), of_words({0, 0}), of_words({1, 2}), of_words({2, 1}),
@@ -50,7 +50,7 @@ TEST_CASE("fingerprint: order, boundaries and zeros count") {
   }
 }
 
-TEST_CASE("fingerprint: among 40,000 neighbouring states no two are equal") {
+TEST_CASE("fingerprint: 40,000 similar inputs have no collision") {
   std::set<uint64_t> high;
   std::set<uint64_t> low;
   for (uint64_t a = 0; a < 200; ++a) {

@@ -15,7 +15,7 @@ bool is_name(std::string_view text) {
   return !text.empty() && std::all_of(text.begin(), text.end(), is_name_char);
 }
 
-// A rough check, without the resolver; %eth0 names the interface of a link-local address.
+// An approximate check that avoids the resolver. '%' introduces a zone ID, as in fe80::1%eth0.
 bool is_ipv6(std::string_view text) {
   const auto allowed = [](char c) { return is_name_char(c) || c == ':' || c == '%'; };
   return std::count(text.begin(), text.end(), ':') >= 2 &&
@@ -96,7 +96,7 @@ bool is_node_id(std::string_view text) { return is_name(text) && text.size() <= 
 bool is_host(std::string_view host) { return is_name(host) || is_ipv6(without_brackets(host)); }
 
 bool is_every_address(std::string_view host) {
-  // 0 and 0.0 are short for 0.0.0.0; :: has longer forms, and ::0.0.0.0.
+  // Also matches alternative spellings such as 0, 0.0, 0:0:0:0:0:0:0:0 and ::0.0.0.0.
   const auto nothing = [](char c) { return c == '0' || c == '.' || c == ':'; };
   host = without_brackets(host);
   return !host.empty() && std::all_of(host.begin(), host.end(), nothing);

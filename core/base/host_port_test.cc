@@ -1,4 +1,4 @@
-// Addresses as text: what is written is read back, IPv6 addresses in brackets included.
+// Tests for parsing and formatting addresses.
 #include "core/base/host_port.h"
 
 #include <doctest/doctest.h>
@@ -6,7 +6,7 @@
 namespace vordb::host_port_test {
 namespace {
 
-TEST_CASE("address: written and read back") {
+TEST_CASE("address: formatting and parsing round-trip") {
   CHECK(format_address("10.0.0.1", 7001) == "10.0.0.1:7001");
   CHECK(format_address("node-1.example", 1) == "node-1.example:1");
   CHECK(format_address("::1", 65535) == "[::1]:65535");
@@ -18,7 +18,7 @@ TEST_CASE("address: written and read back") {
   }
 }
 
-TEST_CASE("address: what is none is not taken") {
+TEST_CASE("address: malformed addresses are rejected") {
   for (const char* text :
        {"",           "host",        "host:",        ":7001",       "host:0",     "host:65536",
         "host:7001x", "host:-1",     "host:+1",      "a b:7001",    "host:70:01", "::1",
@@ -29,7 +29,7 @@ TEST_CASE("address: what is none is not taken") {
   }
 }
 
-TEST_CASE("seed: host and port, or name, host and perhaps a port") {
+TEST_CASE("seed: accepts host:port, and name@host with an optional port") {
   CHECK(parse_seed("10.77.0.1:7002")->address == "10.77.0.1:7002");
   CHECK(parse_seed("my-host.a_b:1")->name.empty());
   CHECK(parse_seed("node1@localhost")->address == "localhost:7001");
@@ -47,7 +47,7 @@ TEST_CASE("seed: host and port, or name, host and perhaps a port") {
   }
 }
 
-TEST_CASE("address: those that stand for every address of a machine") {
+TEST_CASE("address: wildcard addresses are recognized") {
   for (const char* host : {"0.0.0.0", "0", "::", "::0", "0:0:0:0:0:0:0:0", "[::]"})
     CHECK(is_every_address(host));
   for (const char* host : {"127.0.0.1", "::1", "host", "10.0.0.0", "node0", ""})

@@ -1,5 +1,4 @@
-// Identifiers inside a cluster: nodes, placements, actors, operations. Plain ordered values without
-// meaning beyond identity.
+// Identifier types for nodes, buckets, placements, actors and operations.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +10,7 @@
 
 namespace vordb {
 
-// A member's number, given by the configuration entry that admitted it and never reused.
+// A member's number, assigned by the configuration entry that admitted it and never reused.
 using NodeNumber = uint32_t;
 
 inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
@@ -21,7 +20,8 @@ inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
 // The epoch of the configuration entry that created a bucket.
 using BucketId = uint64_t;
 
-// The first n owners of a partition, for the buckets with that replication_n.
+// The unit of replication: a partition, restricted to the buckets with replication factor n. It is
+// stored on the first n owners of the partition.
 struct PlacementId {
   uint8_t n = 0;
   uint16_t partition = 0;
@@ -32,8 +32,8 @@ struct PlacementId {
 enum class ActorKind : uint8_t { kMembership, kCoordinator, kVnode };
 inline constexpr int kActorKinds = 3;
 
-// One actor of one node. `shard` names a coordinator; `placement` a vnode, which lives on the shard
-// that its partition maps to.
+// Identifies an actor within a node. A coordinator is identified by `shard`, and a vnode by
+// `placement`, whose partition determines its shard.
 struct ActorId {
   ActorKind kind = ActorKind::kMembership;
   uint16_t shard = 0;
@@ -42,11 +42,10 @@ struct ActorId {
   VORDB_FIELDS(ActorId, kind, shard, placement)
 };
 
-// An operation of one actor that waits for something. Never reused while the process lives; 0 is no
-// operation.
+// Identifies a pending operation of an actor. Never reused within a process; 0 means none.
 using OpId = uint64_t;
 
-// Identifies a client's request for the connection that received it.
+// Identifies a client request, so that its reply can be routed to the right connection.
 using ClientId = uint64_t;
 
 }  // namespace vordb

@@ -1,4 +1,4 @@
-// A histogram of durations in coarse steps of milliseconds, for dashboards.
+// A coarse histogram of durations in milliseconds, for dashboards.
 #pragma once
 
 #include <array>
@@ -10,7 +10,7 @@
 namespace vordb {
 
 struct LagHistogram {
-  // Upper bounds, inclusive. One more bucket holds everything above the last.
+  // Inclusive upper bounds. An additional bucket counts values above the last bound.
   static constexpr std::array<uint64_t, 15> kBoundsMs = {
       1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10'000, 60'000, 600'000};
 

@@ -7,7 +7,7 @@ namespace lag_histogram_test {
 using vordb::LagHistogram;
 
 TEST_CASE(
-    "lag histogram: bounds belong to the step below them, and what is above all to the last") {
+    "lag histogram: bounds are inclusive, and larger values go to the overflow bucket") {
   LagHistogram lags;
   lags.record(0);
   lags.record(1);

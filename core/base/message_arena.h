@@ -1,5 +1,6 @@
-// Memory for protobuf messages that come one after the other. Their parts lie in one block, which
-// is used again once it is full: emptying an arena costs more than a small message does.
+// An arena for protobuf messages that are used one at a time. Messages are allocated from one
+// block, which is reset only when it is full, because a reset costs more than allocating a small
+// message.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +14,8 @@ class MessageArena {
  public:
   explicit MessageArena(size_t bytes) : block_(bytes), arena_(in_block(block_)) {}
 
-  // A blank message, valid until the next one is made. Its text will be about as long as that.
+  // Returns an empty message that is valid until the next call. `text_bytes` estimates the total
+  // size of its strings.
   template <typename M>
   M* make(size_t text_bytes = 0) {
     if (used_ + kMessageBytes > block_.size()) {
@@ -25,7 +27,7 @@ class MessageArena {
   }
 
  private:
-  // What a small message takes, besides its strings.
+  // The estimated size of a small message, excluding its strings.
   static constexpr size_t kMessageBytes = 1024;
 
   static google::protobuf::ArenaOptions in_block(std::vector<char>& block) {
@@ -37,7 +39,7 @@ class MessageArena {
 
   std::vector<char> block_;
   google::protobuf::Arena arena_;
-  size_t used_ = 0;  // about
+  size_t used_ = 0;  // an estimate, in bytes
 };
 
 }  // namespace vordb

@@ -1,7 +1,9 @@
-// The table of operations that wait for something, by id. Ids are never reused while the table
-// lives; iteration is in slot order, which is the same on every platform. If other processes may
-// remember ids of the table, it begins at a random generation: late answers to an earlier process
-// then name none of its operations.
+// A table of pending operations, indexed by ID. An ID combines a slot index with the slot's
+// generation, so IDs are not reused. Iteration is in slot order, which is the same on every
+// platform.
+//
+// If IDs are sent to other processes, start at a random generation, so that late responses
+// addressed to an earlier process do not match a new operation.
 #pragma once
 
 #include <cstddef>
@@ -23,7 +25,7 @@ class OpTable {
 
   OpId insert(T value) {
     if (free_.empty()) {
-      VORDB_ASSERT(slots_.size() < kSlotsMax, "fewer than 2^24 operations wait at once");
+      VORDB_ASSERT(slots_.size() < kSlotsMax, "too many pending operations (limit 2^24)");
       free_.push_back(uint32_t(slots_.size()));
       slots_.emplace_back();
       slots_.back().generation = first_generation_;
@@ -37,7 +39,7 @@ class OpTable {
     return slot.generation << kIndexBits | index;
   }
 
-  // Null when the operation has ended.
+  // Returns null if the operation is not in the table.
   const T* find(OpId op) const {
     const size_t index = op & (kSlotsMax - 1);
     if (index >= slots_.size()) return nullptr;
@@ -46,10 +48,10 @@ class OpTable {
   }
   T* find(OpId op) { return const_cast<T*>(std::as_const(*this).find(op)); }
 
-  // Takes the operation out; it must be there.
+  // Removes and returns the operation, which must be in the table.
   T take(OpId op) {
     T* found = find(op);
-    VORDB_ASSERT(found, "an operation that waits");
+    VORDB_ASSERT(found, "operation is not in the table");
     T value = std::move(*found);
     Slot& slot = slots_[op & (kSlotsMax - 1)];
     slot.used = false;
@@ -61,7 +63,7 @@ class OpTable {
   size_t size() const { return slots_.size() - free_.size(); }
   bool empty() const { return size() == 0; }
 
-  // Calls visit(OpId, const T&) for each operation that waits.
+  // Calls visit(OpId, const T&) for each pending operation.
   template <typename Visitor>
   void for_each(Visitor&& visit) const {
     for (size_t index = 0; index < slots_.size(); ++index) {

@@ -1,4 +1,4 @@
-// The table of waiting operations: ids name one operation for ever.
+// Tests for OpTable, in particular that IDs are never reused.
 #include "core/base/op_table.h"
 
 #include <set>
@@ -11,7 +11,7 @@ namespace op_table_test {
 using vordb::OpId;
 using vordb::OpTable;
 
-TEST_CASE("op table: holds what was inserted until it is taken") {
+TEST_CASE("op table: holds an operation until it is taken") {
   OpTable<std::string> table;
   CHECK(table.empty());
   const OpId a = table.insert("a");
@@ -27,7 +27,7 @@ TEST_CASE("op table: holds what was inserted until it is taken") {
   CHECK(table.size() == 1);
 }
 
-TEST_CASE("op table: an id is never used again, though its slot is") {
+TEST_CASE("op table: slots are reused but IDs are not") {
   OpTable<int> table;
   std::set<OpId> seen;
   for (int i = 0; i < 1000; ++i) {
@@ -40,7 +40,7 @@ TEST_CASE("op table: an id is never used again, though its slot is") {
   }
 }
 
-TEST_CASE("op table: ids that it never gave are not found") {
+TEST_CASE("op table: IDs that were never issued are not found") {
   OpTable<int> table;
   CHECK_FALSE(table.find(0));
   const OpId op = table.insert(1);
@@ -49,7 +49,7 @@ TEST_CASE("op table: ids that it never gave are not found") {
   CHECK_FALSE(table.find(UINT64_MAX));
 }
 
-TEST_CASE("op table: visits every waiting operation once") {
+TEST_CASE("op table: visits every pending operation once") {
   OpTable<int> table;
   OpId ops[5];
   for (int i = 0; i < 5; ++i) ops[i] = table.insert(i);

@@ -1,5 +1,5 @@
-// Memory prefetch. A read of a hot key is a chain of a few cache misses with other work between
-// them; requested early, the misses overlap with that work. No effect that a program can see.
+// A memory prefetch hint. Reading a hot key incurs several dependent cache misses with other work
+// between them; prefetching overlaps the misses with that work.
 #pragma once
 
 namespace vordb {

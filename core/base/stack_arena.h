@@ -1,5 +1,5 @@
-// Memory for protobuf messages that live as long as one call. Its first block is on the stack, so
-// that small messages need no allocation and leave nothing to free.
+// An arena for protobuf messages that are local to one function call. Its first block is on the
+// stack, so small messages need no heap allocation.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ class StackArena {
  public:
   StackArena() : arena_(block_, sizeof block_) {}
 
-  // A blank message, valid as long as the arena.
+  // Returns an empty message that is valid for the lifetime of the arena.
   template <typename M>
   M* make() {
     return google::protobuf::Arena::CreateMessage<M>(&arena_);

@@ -1,4 +1,4 @@
-// The period at which drivers call Shard::tick(); the periodic work of actors is timed in it.
+// The interval at which drivers call Shard::tick(), which drives the periodic work of all actors.
 #pragma once
 
 #include <cstdint>
