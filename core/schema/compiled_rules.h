@@ -1,6 +1,6 @@
-// The rules that the schema states for fields of messages (proto/options.proto), compiled: whether
-// a message keeps all of them, in a tenth of the time that core/schema/constraints.h takes, which
-// says which rule is broken. The build makes the code with core/schema/rule_compiler_main.cc.
+// Generated validators for the field constraints declared in the schema (proto/options.proto). They
+// are about ten times faster than the reflection-based core/schema/constraints.h, but do not report
+// which rule is violated. The build generates them with core/schema/rule_compiler_main.cc.
 #pragma once
 
 namespace vordb {
@@ -12,7 +12,7 @@ class Request;
 }  // namespace pb
 
 bool keeps_rules(const pb::CausalToken& message);
-// A field that the schema does not have breaks the rules too.
+// Also returns false if the message has unknown fields.
 bool keeps_rules(const pb::PeerMessage& message);
 bool keeps_rules(const pb::Request& message);
 

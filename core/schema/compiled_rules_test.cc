@@ -1,5 +1,5 @@
-// The compiled rules and core/schema/constraints.h must agree about every message: here about each
-// sample of proto/samples/, with any one field changed to a value at one of its bounds.
+// Checks that the compiled rules agree with core/schema/constraints.h. The inputs are the samples
+// in proto/samples/, each with one field at a time set to a boundary value.
 #include "core/schema/compiled_rules.h"
 
 #include <doctest/doctest.h>
@@ -33,7 +33,7 @@ std::vector<M> samples(const std::string& folder, const std::string& prefix) {
   const std::string path = std::string(VORDB_SOURCE_DIR) + "/proto/samples/" + folder;
   for (const auto& file : std::filesystem::directory_iterator(path)) {
     const std::string name = file.path().filename().string();
-    // Greetings are no PeerMessage, and short forms are checked once they are in full.
+    // Hello and Welcome are not PeerMessages, and short forms are validated only after expansion.
     const bool is_other =
         name == "hello.txt" || name == "welcome.txt" || name.ends_with(".short.txt");
     if (!name.starts_with(prefix) || is_other) continue;
@@ -47,7 +47,7 @@ std::vector<M> samples(const std::string& folder, const std::string& prefix) {
   return found;
 }
 
-// The message and all messages in it, in a fixed order.
+// Collects the message and all its submessages, in a deterministic order.
 void collect(AnyMessage* message, std::vector<AnyMessage*>* parts) {
   parts->push_back(message);
   const Reflection& reflection = *message->GetReflection();
@@ -82,7 +82,7 @@ void set_number(AnyMessage* part, const FieldDescriptor* field, uint64_t number)
   }
 }
 
-// The numbers next to each bound that any field has.
+// Boundary values: the field's min and max and all named bounds, each with its neighbors.
 std::vector<uint64_t> numbers_of(const FieldDescriptor* field) {
   const auto& options = field->options();
   std::vector<uint64_t> numbers = {0, 1, 1ull << 31, 1ull << 62, 1ull << 63, UINT64_MAX};
@@ -189,15 +189,15 @@ void check_all(const std::string& folder, const std::string& prefix, Constraints
   CHECK(broken > 0);
 }
 
-TEST_CASE("compiled rules: agree with the constraints about requests of clients") {
+TEST_CASE("compiled rules: agree with the constraints on client requests") {
   check_all<pb::Request>("client", "Request", Constraints::Unknown::kLetPass);
 }
 
-TEST_CASE("compiled rules: agree with the constraints about causal tokens") {
+TEST_CASE("compiled rules: agree with the constraints on causal tokens") {
   check_all<pb::CausalToken>("client", "CausalToken", Constraints::Unknown::kLetPass);
 }
 
-TEST_CASE("compiled rules: agree with the constraints about messages of peers") {
+TEST_CASE("compiled rules: agree with the constraints on peer messages") {
   check_all<pb::PeerMessage>("peer", "", Constraints::Unknown::kRefuse);
 }
 

@@ -15,10 +15,10 @@ using google::protobuf::OneofDescriptor;
 
 struct Limits {
   std::optional<int64_t> min;
-  std::optional<uint64_t> max;  // of a signed field: the bits of the number
+  std::optional<uint64_t> max;  // for a signed field, the two's complement bits
 };
 
-// The highest number that a field with this bound may hold.
+// The maximum value of a field with this named bound.
 std::optional<uint64_t> highest(pb::Bound bound) {
   switch (bound) {
     case pb::HLC:
@@ -77,10 +77,10 @@ FieldRule read_options(const FieldDescriptor* field) {
 
   const bool is_bytes = rule.type == FieldDescriptor::CPPTYPE_STRING;
   const bool is_message = rule.type == FieldDescriptor::CPPTYPE_MESSAGE;
-  VORDB_ASSERT(is_integer(rule.type) || rule.range.is_all(), "min and max are for integers");
-  VORDB_ASSERT(is_bytes || !rule.of_bytes(), "byte rules are for strings and bytes");
-  VORDB_ASSERT(!rule.required || (is_message && !rule.is_repeated), "a message can lack");
-  VORDB_ASSERT(!rule.ascending || rule.is_repeated, "a list has an order");
+  VORDB_ASSERT(is_integer(rule.type) || rule.range.is_all(), "min and max apply only to integer fields");
+  VORDB_ASSERT(is_bytes || !rule.of_bytes(), "byte rules apply only to string and bytes fields");
+  VORDB_ASSERT(!rule.required || (is_message && !rule.is_repeated), "required applies only to singular message fields");
+  VORDB_ASSERT(!rule.ascending || rule.is_repeated, "ascending applies only to repeated fields");
   return rule;
 }
 
@@ -108,7 +108,7 @@ std::string range_text(const FieldDescriptor* field) {
   return limits.min ? absl::StrCat("at least ", *limits.min) : absl::StrCat("at most ", max);
 }
 
-// All types are found first, so that the rules of recursive types can refer to each other.
+// Collects all types first, so that the rules of recursive types can refer to each other.
 RuleTables::RuleTables(const std::vector<const Descriptor*>& roots, bool refuses_unknown)
     : refuses_unknown_(refuses_unknown) {
   for (const Descriptor* root : roots) add(root);
@@ -129,7 +129,7 @@ void RuleTables::add(const Descriptor* type) {
   }
 }
 
-// Whether the type, or a type below it, has a rule. Other types are not descended into.
+// Whether the type or any nested type has a rule. Validation skips all other types.
 bool RuleTables::matters(const Descriptor* type, std::vector<const Descriptor*>* above) const {
   if (refuses_unknown_) return true;
   for (const Descriptor* seen : *above) {

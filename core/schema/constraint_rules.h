@@ -1,5 +1,5 @@
-// The rules that proto/options.proto states for fields of messages, read from descriptors into
-// tables for fast checks: all that a check needs of one field lies in 64 bytes.
+// Lookup tables for the field constraints declared in the schema (proto/options.proto), built from
+// protobuf descriptors. The rules of one field fit in 64 bytes, which keeps checks fast.
 #pragma once
 
 #include <google/protobuf/descriptor.h>
@@ -15,7 +15,7 @@
 
 namespace vordb {
 
-// A range of numbers of any integer type, as 64 bits: `first` and the `more` numbers after it.
+// The inclusive range [first, first + span] of any integer type, in wrapping 64-bit arithmetic.
 struct NumberRange {
   uint64_t first = 0;
   uint64_t more = std::numeric_limits<uint64_t>::max();
@@ -29,7 +29,8 @@ struct MessageRules;
 // The rules of one field, or of each element of a repeated one.
 struct FieldRule {
   const google::protobuf::FieldDescriptor* field = nullptr;
-  const MessageRules* message = nullptr;  // of a submessage with rules somewhere in it
+  // Rules of the submessage; null if it has none at any depth.
+  const MessageRules* message = nullptr;
   NumberRange range;
   uint32_t min_bytes = 0;
   uint32_t max_bytes = std::numeric_limits<uint32_t>::max();
@@ -58,22 +59,22 @@ struct OneofRules {
 };
 
 struct MessageRules {
-  bool refuses_unknown = false;  // fields that the schema does not have
+  bool refuses_unknown = false;  // whether unknown fields are a violation
   std::vector<FieldRule> fields;
   std::vector<OneofRules> oneofs;
 };
 
-// "2..9", "at least 2", "at most 9": the numbers that the field may hold.
+// Formats the allowed range of a field: "2..9", "at least 2" or "at most 9".
 std::string range_text(const google::protobuf::FieldDescriptor* field);
 
 class RuleTables {
  public:
-  // Tables for these types and all types that they contain.
+  // Builds tables for `roots` and all message types that they contain.
   RuleTables(const std::vector<const google::protobuf::Descriptor*>& roots, bool refuses_unknown);
 
   // Null if there is no table for the type.
   const MessageRules* find(const google::protobuf::Descriptor* type) const;
-  // In the order in which they were found.
+  // In order of discovery.
   const std::vector<const google::protobuf::Descriptor*>& types() const { return types_; }
 
  private:

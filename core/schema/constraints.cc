@@ -21,7 +21,7 @@ using google::protobuf::FieldDescriptor;
 using AnyMessage = google::protobuf::Message;
 using google::protobuf::Reflection;
 
-// Every check returns whether the rules hold; `wrong` gets a text only if one is broken.
+// Each check returns true if the rules hold. Otherwise it sets `error` and returns false.
 bool broken(const FieldRule& rule, const std::string& what, std::string* wrong) {
   *wrong = absl::StrCat(rule.field->containing_type()->name(), ".", rule.field->name(), ": ", what);
   return false;
@@ -40,7 +40,7 @@ bool check_bytes(const FieldRule& rule, std::string_view bytes, std::string* wro
     return broken(rule, "must be valid UTF-8", wrong);
   crdt::EntryKind kind;
   if (rule.subkey && !crdt::parse_kind(bytes, &kind)) [[unlikely]]
-    return broken(rule, "must be a subkey", wrong);
+    return broken(rule, "must be a valid subkey", wrong);
   return true;
 }
 
@@ -50,7 +50,7 @@ bool check_number(const FieldRule& rule, uint64_t bits, std::string* wrong) {
   return broken(rule, absl::StrCat("must be ", range_text(rule.field)), wrong);
 }
 
-// The 64 bits of a number of any type, a signed one widened with its sign.
+// Returns an integer field of any type as 64 bits, sign-extended if it is signed.
 uint64_t bits_of(const AnyMessage& message, const Reflection& reflection,
                  const FieldDescriptor* field, FieldDescriptor::CppType type) {
   switch (type) {
@@ -83,14 +83,14 @@ uint64_t bits_at(const AnyMessage& message, const Reflection& reflection, const 
   }
 }
 
-// Orders two numbers; signed ones by their values, not by their bits.
+// Compares two integers, as signed values if their type is signed.
 std::strong_ordering order(uint64_t a, uint64_t b, FieldDescriptor::CppType type) {
   const bool without_sign =
       type == FieldDescriptor::CPPTYPE_UINT32 || type == FieldDescriptor::CPPTYPE_UINT64;
   return without_sign ? a <=> b : int64_t(a) <=> int64_t(b);
 }
 
-// Orders two values of a field; messages by all of their fields in turn.
+// Compares a field of two messages. Submessages are compared field by field.
 std::strong_ordering order(const AnyMessage& a, const AnyMessage& b, const FieldDescriptor* field) {
   const Reflection& reflection = *a.GetReflection();
   std::string scratch_a, scratch_b;
@@ -140,7 +140,7 @@ bool check_repeated(const FieldRule& rule, const AnyMessage& message, const Refl
   std::string scratch;
   for (int i = 0; i < items; ++i) {
     if (rule.ascending && i > 0 && !rises(rule, message, reflection, i)) [[unlikely]]
-      return broken(rule, "must be in ascending order, none twice", wrong);
+      return broken(rule, "must be in strictly ascending order", wrong);
     bool holds = true;
     if (rule.message != nullptr) {
       holds = check_message(*rule.message, reflection.GetRepeatedMessage(message, rule.field, i),
@@ -162,7 +162,7 @@ bool check_field(const FieldRule& rule, const AnyMessage& message, const Reflect
   if (rule.is_repeated) return check_repeated(rule, message, reflection, wrong);
   if (rule.type == FieldDescriptor::CPPTYPE_MESSAGE) {
     if (!reflection.HasField(message, rule.field))
-      return !rule.required || broken(rule, "must be there", wrong);
+      return !rule.required || broken(rule, "is required", wrong);
     return rule.message == nullptr ||
            check_message(*rule.message, reflection.GetMessage(message, rule.field), wrong);
   }
@@ -174,7 +174,7 @@ bool check_field(const FieldRule& rule, const AnyMessage& message, const Reflect
 bool check_message(const MessageRules& rules, const AnyMessage& message, std::string* wrong) {
   const Reflection& reflection = *message.GetReflection();
   if (rules.refuses_unknown && !reflection.GetUnknownFields(message).empty()) [[unlikely]] {
-    *wrong = absl::StrCat(message.GetDescriptor()->name(), ": has a field that is not known here");
+    *wrong = absl::StrCat(message.GetDescriptor()->name(), ": has an unknown field");
     return false;
   }
   std::string scratch;
@@ -185,7 +185,7 @@ bool check_message(const MessageRules& rules, const AnyMessage& message, std::st
     const FieldDescriptor* set = reflection.GetOneofFieldDescriptor(message, choice.oneof);
     if (set == nullptr && choice.required) [[unlikely]] {
       *wrong = absl::StrCat(message.GetDescriptor()->name(), ".", choice.oneof->name(),
-                            ": must be there");
+                            ": is required");
       return false;
     }
     if (set == nullptr) continue;
@@ -195,7 +195,7 @@ bool check_message(const MessageRules& rules, const AnyMessage& message, std::st
   return true;
 }
 
-// Prints a sensitive string as its length, and a sensitive value of another type only as present.
+// Prints a sensitive string as its length, and a sensitive integer as "<hidden>".
 class LengthPrinter : public google::protobuf::TextFormat::FastFieldValuePrinter {
  public:
   using Generator = google::protobuf::TextFormat::BaseTextGenerator;
@@ -227,7 +227,7 @@ Constraints::Constraints(const std::vector<const google::protobuf::Descriptor*>&
   for (const google::protobuf::Descriptor* type : tables_->rules.types()) {
     for (int i = 0; i < type->field_count(); ++i) {
       if (type->field(i)->options().GetExtension(pb::sensitive))
-        printer.RegisterFieldValuePrinter(type->field(i), new LengthPrinter);  // owned by it
+        printer.RegisterFieldValuePrinter(type->field(i), new LengthPrinter);  // takes ownership
     }
   }
   printer.SetSingleLineMode(true);
@@ -255,7 +255,7 @@ Constraints::~Constraints() = default;
 
 absl::Status Constraints::check(const AnyMessage& message) const {
   const MessageRules* rules = tables_->rules.find(message.GetDescriptor());
-  VORDB_ASSERT(rules != nullptr, "the type has a table");
+  VORDB_ASSERT(rules != nullptr, "no rule table for this message type");
   std::string wrong;
   if (check_message(*rules, message, &wrong)) return absl::OkStatus();
   return absl::InvalidArgumentError(wrong);

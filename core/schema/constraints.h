@@ -1,6 +1,6 @@
-// Validation of messages from outside by the rules that proto/options.proto states for their
-// fields, and redaction of sensitive fields for logs. The tables are made from the descriptors: a
-// new message type, or a new option on a field, needs no code here.
+// Validates untrusted protobuf messages against the field constraints declared in the schema
+// (proto/options.proto), and redacts sensitive fields for logs. Both are driven by descriptors, so
+// a new message type or a new constraint on a field needs no code change here.
 #pragma once
 
 #include <cstdint>
@@ -19,20 +19,22 @@ namespace vordb {
 
 class Constraints {
  public:
-  // Tables for these message types and for all that they contain.
-  enum class Unknown : uint8_t { kLetPass, kRefuse };  // fields that the schema does not have
+  // How to treat fields that are not in the schema.
+  enum class Unknown : uint8_t { kLetPass, kRefuse };
+  // Builds tables for `roots` and all message types that they contain.
   explicit Constraints(const std::vector<const google::protobuf::Descriptor*>& roots,
                        Unknown unknown = Unknown::kLetPass);
   ~Constraints();
   Constraints(const Constraints&) = delete;
   Constraints& operator=(const Constraints&) = delete;
 
-  // InvalidArgument for the first field that breaks a rule, such as "PutRequest.key: 0 bytes, must
-  // be 1..65535"; the text never holds a field's value. Costs tens of nanoseconds. There must be a
-  // table for the message's type.
+  // Returns InvalidArgument for the first field that violates a rule, such as "PutRequest.key: 0
+  // bytes, must be 1..65535". The error never contains a field's value. Takes tens of nanoseconds.
+  // The message's type must be one of the roots or be contained in one.
   absl::Status check(const google::protobuf::Message& message) const;
 
-  // One line of text with the sensitive fields replaced by their lengths, for logs and traces.
+  // Formats the message on one line for logs and traces. Sensitive strings are replaced by their
+  // length, and sensitive integers are hidden.
   std::string redact(const google::protobuf::Message& message) const;
 
  private:
@@ -40,8 +42,8 @@ class Constraints {
   std::unique_ptr<Tables> tables_;
 };
 
-// Whether the message, at any depth, has a field that the schema does not have: a newer program has
-// written it.
+// Whether the message has an unknown field at any depth, which indicates that a newer version wrote
+// it.
 bool has_unknown_fields(const google::protobuf::Message& message);
 
 }  // namespace vordb

@@ -44,8 +44,8 @@ FieldDescriptorProto* add_field(DescriptorProto* type, const char* name, int num
   return field;
 }
 
-// A message type that exists only at run time: { uint64 size; repeated bytes tags; Probe child;
-// string note }.
+// A message type built at run time: { uint64 size; repeated bytes tags; Probe child; string secret
+// }.
 struct RuntimeType {
   RuntimeType() : pool(google::protobuf::DescriptorPool::generated_pool()), factory(&pool) {
     google::protobuf::FileDescriptorProto file;
@@ -83,14 +83,14 @@ struct RuntimeType {
 
 }  // namespace
 
-TEST_CASE("constraints: what the schema allows passes, up to both ends") {
+TEST_CASE("constraints: valid messages pass, including at both bounds") {
   CHECK(broken_rule(put("k", "")) == "");
   CHECK(broken_rule(put(std::string(65535, 'k'), "v")) == "");
   CHECK(broken_rule(pb::Request()) == "");
 }
 
 TEST_CASE(
-    "constraints: a broken rule is named with its field and its range, never with the value") {
+    "constraints: an error names the field and its range but never the value") {
   CHECK(broken_rule(put("", "v")) == "PutRequest.key: 0 bytes, must be 1..65535");
   CHECK(broken_rule(put(std::string(65536, 'k'), "v")) ==
         "PutRequest.key: 65536 bytes, must be 1..65535");
@@ -106,7 +106,7 @@ TEST_CASE(
   CHECK(broken_rule(wide) == "PutRequest.w: must be at most 255");
 }
 
-TEST_CASE("constraints: every element of a repeated field, and their number") {
+TEST_CASE("constraints: a repeated field's elements and length are checked") {
   pb::Request add;
   add.mutable_set_add()->set_key("k");
   for (int i = 0; i < 1000; ++i) add.mutable_set_add()->add_elements("e");
@@ -118,7 +118,7 @@ TEST_CASE("constraints: every element of a repeated field, and their number") {
   CHECK(broken_rule(add) == "SetAddRequest.elements: 1001 items, must be at most 1000");
 }
 
-TEST_CASE("constraints: messages inside messages are checked") {
+TEST_CASE("constraints: nested messages are checked") {
   pb::Request create;
   pb::BucketConfig* config = create.mutable_create_bucket()->mutable_config();
   config->set_name("b");
@@ -127,7 +127,7 @@ TEST_CASE("constraints: messages inside messages are checked") {
   CHECK(broken_rule(create) == "BucketConfig.replication_n: must be 0..9");
 }
 
-TEST_CASE("constraints: a type made at run time is checked and redacted without code for it") {
+TEST_CASE("constraints: a type built at run time is checked and redacted") {
   RuntimeType type;
   CHECK(type.constraints->check(*type.make(9)).ok());
   CHECK(type.constraints->check(*type.make(10)).message() == "Probe.size: must be 2..9");
@@ -152,11 +152,11 @@ TEST_CASE("constraints: a type made at run time is checked and redacted without 
   CHECK(text.find("size: 5") != std::string::npos);
 }
 
-TEST_CASE("constraints: redacted text holds lengths for what users sent") {
+TEST_CASE("constraints: redaction replaces user data with its length") {
   pb::Request request = put("my-key", "my-value");
   request.set_request_id(42);
   request.mutable_put()->set_bucket("b");
-  // A field that this version does not know may hold anything.
+  // An unknown field may contain sensitive data.
   request.GetReflection()->MutableUnknownFields(&request)->AddLengthDelimited(999, "my-unknown");
   const std::string text = client_constraints().redact(request);
   CHECK(text == "request_id: 42 put { bucket: \"b\" key: <6 bytes> value: <8 bytes> }");

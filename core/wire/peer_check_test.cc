@@ -140,26 +140,26 @@ TEST_CASE("peer check: a hybrid time at 2^47 milliseconds or above is refused by
 }
 
 TEST_CASE("peer check: what is missing, doubled or out of order is refused by its field") {
-  CHECK(refusal(pb::PeerMessage{}) == "PeerMessage.body: must be there");
+  CHECK(refusal(pb::PeerMessage{}) == "PeerMessage.body: is required");
   pb::PeerMessage message;
   message.mutable_cluster_message();
-  CHECK(refusal(message) == "ClusterMessage.body: must be there");
+  CHECK(refusal(message) == "ClusterMessage.body: is required");
   message.mutable_cluster_message()->mutable_prepare();
-  CHECK(refusal(message) == "Prepare.ballot: must be there");
+  CHECK(refusal(message) == "Prepare.ballot: is required");
 
   message = some_delta();
   pb::Entry* entry = message.mutable_delta()->mutable_keys(0)->mutable_entries(0)->mutable_entry();
   entry->mutable_live()->SwapElements(0, 1);
-  CHECK(refusal(message) == "Entry.live: must be in ascending order, none twice");
+  CHECK(refusal(message) == "Entry.live: must be in strictly ascending order");
   *entry->mutable_live(1) = entry->live(0);
-  CHECK(refusal(message) == "Entry.live: must be in ascending order, none twice");
+  CHECK(refusal(message) == "Entry.live: must be in strictly ascending order");
 
   message = some_delta();
   *message.mutable_delta()->add_base() = message.delta().base(0);
-  CHECK(refusal(message) == "Updates.base: must be in ascending order, none twice");
+  CHECK(refusal(message) == "Updates.base: must be in strictly ascending order");
   message = some_delta();
   message.mutable_delta()->mutable_keys(0)->mutable_entries(0)->set_subkey("?");
-  CHECK(refusal(message) == "KeyEntry.subkey: must be a subkey");
+  CHECK(refusal(message) == "KeyEntry.subkey: must be a valid subkey");
   message = some_delta();
   message.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot()->set_counter(
       crdt::kDotCounterMax + 1);

@@ -140,10 +140,10 @@ TEST_CASE("peer wire: a field that is not known is refused, wherever it is") {
   REQUIRE(check_peer_message(message).ok());
   pb::PeerMessage outer = message;
   with_field(&outer);
-  CHECK(check_peer_message(outer).message() == "PeerMessage: has a field that is not known here");
+  CHECK(check_peer_message(outer).message() == "PeerMessage: has an unknown field");
   pb::PeerMessage inner = message;
   with_field(inner.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot());
-  CHECK(check_peer_message(inner).message() == "Dot: has a field that is not known here");
+  CHECK(check_peer_message(inner).message() == "Dot: has an unknown field");
   CHECK_FALSE(has_unknown_fields(message));
   CHECK(has_unknown_fields(inner));
 }
