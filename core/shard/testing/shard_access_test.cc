@@ -1,4 +1,4 @@
-// What a node allows its users (C31).
+// Tests for authorization of client requests (C31).
 #include <doctest/doctest.h>
 
 #include <map>
@@ -46,7 +46,7 @@ Names allowed(ShardLab& lab, UserId user, const std::string& bucket) {
   return names;
 }
 
-TEST_CASE("access: each operation needs its right, whether the bucket exists or not") {
+TEST_CASE("access: each operation requires its right, whether or not the bucket exists") {
   const std::map<std::string, Names> by_grant = {
       {"read:ca*",
        {"get", "set_members", "set_contains", "counter_value", "list_keys", "get_bucket"}},
@@ -71,7 +71,7 @@ TEST_CASE("access: each operation needs its right, whether the bucket exists or 
   CHECK(all.size() == size_t(kOperations));
 }
 
-TEST_CASE("access: a deleted user is refused everything but ping, also what is cached") {
+TEST_CASE("access: a deleted user is denied everything but ping, including cached reads") {
   ShardLab lab(with_features());
   const UserId user = create(lab, {"admin"});
   lab.restart();
@@ -86,7 +86,7 @@ TEST_CASE("access: a deleted user is refused everything but ping, also what is c
   CHECK(lab.get("k", "cart").value == "v");
 }
 
-TEST_CASE("access: default buckets go by their names, and a refusal names the grant") {
+TEST_CASE("access: default buckets are authorized by name, and the error names the missing grant") {
   ShardLab lab(with_features());
   const UserId user = create(lab, {"write:__default_lww__"});
   CHECK(lab.ask(request_as(user, Operation::kPut, "")).kind == ClientReply::Kind::kOk);
@@ -95,7 +95,7 @@ TEST_CASE("access: default buckets go by their names, and a refusal names the gr
   CHECK(error.hint.ends_with("vordb-cli user grant NAME write:__default_counter__"));
 }
 
-TEST_CASE("access: a user sees the buckets on which it has a right, and with monitor all") {
+TEST_CASE("access: a user lists only buckets that it has a right on, or all with monitor") {
   ShardLab lab(with_features());
   const ClientRequest list = request_as(create(lab, {"write:cart"}), Operation::kListBuckets, "");
   for (const char* name : {"cart", "carts"}) lab.create(name, BucketType::kLww);
@@ -106,15 +106,15 @@ TEST_CASE("access: a user sees the buckets on which it has a right, and with mon
   CHECK(lab.ask(list).buckets.size() == 5);
 }
 
-TEST_CASE("access: a request that has waited is judged when it runs") {
+TEST_CASE("access: a queued request is authorized when it runs") {
   ShardLab lab(with_features());
   const UserId user = create(lab, {"read,write:*"});
   const auto serve = [&](Service service) {
     lab.shard().on_message({{ActorKind::kCoordinator, 0, {}}, ServiceChanged{service}}, lab.env());
   };
   lab.change_user(user_change(Kind::kRevoke, "shop", {"read:*"}));
-  SUBCASE("for a lock") { lab.submit(request_as(user, Operation::kPut, "")); }
-  SUBCASE("for a held start") { serve(Service::kHeld); }
+  SUBCASE("waiting for a lock") { lab.submit(request_as(user, Operation::kPut, "")); }
+  SUBCASE("waiting for the node to serve") { serve(Service::kHeld); }
   const ClientId read = lab.submit(request_as(user, Operation::kGet, ""));
   REQUIRE_FALSE(lab.answered(read));
   lab.settle();

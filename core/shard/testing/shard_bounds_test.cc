@@ -1,4 +1,4 @@
-// The work of a turn and the size of a batch are bounded, however large a key is.
+// Tests that the work per turn and the size of a batch are bounded regardless of the size of a key.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -19,7 +19,7 @@ using vordb::sim::ShardLab;
 
 namespace {
 
-constexpr int kPage = 1000;  // entries that one dot touches at most
+constexpr int kPage = 1000;  // maximum number of entries that one dot touches
 
 void fill(ShardLab& lab, const std::string& key, int elements, const std::string& bucket = "") {
   for (int i = 0; i < elements;) {
@@ -39,7 +39,7 @@ ClientRequest deletion(const std::string& key, const std::string& bucket = "") {
 
 }  // namespace
 
-TEST_CASE("shard: a large set is deleted a page a turn and a batch, and others come in between") {
+TEST_CASE("shard: a large set is deleted one page per turn and batch, interleaved with other requests") {
   ShardLab lab;
   fill(lab, "large", 3 * kPage + 500);
   const ClientId large = lab.submit(deletion("large"));
@@ -53,7 +53,7 @@ TEST_CASE("shard: a large set is deleted a page a turn and a batch, and others c
   CHECK(lab.members("large").items.empty());
 }
 
-TEST_CASE("shard: what is asked of a key while it is being deleted waits for the deletion") {
+TEST_CASE("shard: a request for a key waits for the key's deletion to finish") {
   ShardLab lab;
   fill(lab, "large", 2 * kPage + 500);
   const ClientId large = lab.submit(deletion("large"));
@@ -71,7 +71,7 @@ TEST_CASE("shard: what is asked of a key while it is being deleted waits for the
   CHECK(lab.members("large").items == std::vector<std::string>{"new"});
 }
 
-TEST_CASE("shard: an expired set is cleared a page a turn before it is written again") {
+TEST_CASE("shard: an expired set is purged one page per turn before it is written again") {
   ShardLab lab;
   REQUIRE(lab.create("brief", BucketType::kOrswot, 10).kind == ClientReply::Kind::kOk);
   fill(lab, "large", 2 * kPage + 500, "brief");
@@ -90,7 +90,7 @@ TEST_CASE("shard: an expired set is cleared a page a turn before it is written a
   CHECK(lab.members("large", "brief").items == std::vector<std::string>{"new"});
 }
 
-TEST_CASE("shard: the sweep clears an expired set a page a turn") {
+TEST_CASE("shard: the sweep purges an expired set one page per turn") {
   ShardLab lab;
   REQUIRE(lab.create("brief", BucketType::kOrswot, 10).kind == ClientReply::Kind::kOk);
   fill(lab, "large", 3 * kPage, "brief");
@@ -101,7 +101,7 @@ TEST_CASE("shard: the sweep clears an expired set a page a turn") {
   CHECK(lab.members("large", "brief").items.empty());
 }
 
-TEST_CASE("shard: a deletion that has begun and cannot go on is of unknown outcome") {
+TEST_CASE("shard: a deletion that fails midway has an unknown outcome") {
   ShardLab lab;
   fill(lab, "large", 2 * kPage);
   const ClientId large = lab.submit(deletion("large"));

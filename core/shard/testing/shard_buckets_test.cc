@@ -1,5 +1,4 @@
-// Buckets of one node: creation, listing, deletion and creation anew; expiry; two shards with
-// messages between them.
+// Single-node tests for bucket management, expiry, and requests that cross shards.
 #include <doctest/doctest.h>
 
 #include "core/shard/testing/shard_lab.h"
@@ -31,7 +30,7 @@ Names listed_keys(ShardLab& lab, const std::string& bucket) {
 
 }  // namespace
 
-TEST_CASE("buckets: made, shown with their defaults filled in, dropped") {
+TEST_CASE("buckets: can be created, read with defaults filled in, and dropped") {
   ShardLab lab;
   CHECK(bucket_names(lab) == Names{"__default_counter__", "__default_lww__", "__default_set__"});
   CHECK(lab.create("b", BucketType::kOrswot, 9).kind == Kind::kOk);
@@ -56,7 +55,7 @@ TEST_CASE("buckets: made, shown with their defaults filled in, dropped") {
 }
 
 TEST_CASE(
-    "buckets: one made anew under an old name shows nothing old, before and after the clearing") {
+    "buckets: a recreated bucket shows no old data, before or after cleanup") {
   ShardLab lab;
   lab.create("b", BucketType::kLww);
   for (int i = 0; i < 20; ++i) lab.put("k" + std::to_string(i), "old", "b");
@@ -75,10 +74,10 @@ TEST_CASE(
   lab.restart();
   lab.run_for(2000);
   CHECK(lab.members("k1", "b").items == Names{"e"});
-  CHECK(lab.disk().records().size() < with_data);  // the old data is gone from the disk too
+  CHECK(lab.disk().records().size() < with_data);  // the old data was also deleted from disk
 }
 
-TEST_CASE("buckets: names and keys never run into one another") {
+TEST_CASE("buckets: bucket names and keys cannot collide") {
   ShardLab lab;
   lab.create("a", BucketType::kLww);
   lab.create("a:b", BucketType::kLww);
@@ -88,7 +87,7 @@ TEST_CASE("buckets: names and keys never run into one another") {
   CHECK(lab.get("b:c", "a").value == "one");
 }
 
-TEST_CASE("expiry: an expired key is hidden at once and starts anew") {
+TEST_CASE("expiry: an expired key is hidden immediately and is empty when written again") {
   ShardLab lab;
   lab.create("r", BucketType::kLww, 60);
   lab.create("s", BucketType::kOrswot, 60);
@@ -97,7 +96,7 @@ TEST_CASE("expiry: an expired key is hidden at once and starts anew") {
   lab.add("k", {"a"}, "s");
   lab.count("k", 5, "c");
   lab.advance(30'000);
-  lab.add("k", {"b"}, "s");  // a mutation renews
+  lab.add("k", {"b"}, "s");  // a mutation renews the TTL
   lab.advance(29'999);
   CHECK(lab.get("k", "r").value == "v");
   lab.advance(1);
@@ -119,7 +118,7 @@ TEST_CASE("expiry: an expired key is hidden at once and starts anew") {
   CHECK(lab.get("k", "r").value == "w");
 }
 
-TEST_CASE("expiry: a key that was seen expired is not seen again when the wall clock steps back") {
+TEST_CASE("expiry: a key that was read as expired stays expired when the wall clock steps back") {
   ShardLab lab;
   lab.create("r", BucketType::kLww, 60);
   lab.put("k", "v", "r");
@@ -127,18 +126,18 @@ TEST_CASE("expiry: a key that was seen expired is not seen again when the wall c
   CHECK(lab.get("k", "r").kind == Kind::kNotFound);
   lab.step_wall_back(5'000);
   CHECK(lab.get("k", "r").kind == Kind::kNotFound);
-  lab.run_for(50);  // the time stamped on reads becomes durable
+  lab.run_for(50);  // makes the timestamp of the reads durable
   lab.restart();
   CHECK(lab.get("k", "r").kind == Kind::kNotFound);
 }
 
-TEST_CASE("expiry: the sweep takes expired keys from the disk") {
+TEST_CASE("expiry: the sweep deletes expired keys from disk") {
   ShardLab lab;
   lab.create("r", BucketType::kLww, 60);
   lab.create("s", BucketType::kOrswot, 60);
   lab.create("c", BucketType::kPnCounter, 60);
   lab.run_for(500);
-  // Vnodes, once there, keep their state records; all else must go.
+  // Vnode state records remain in the meta family; all other records must be deleted.
   const auto data_records = [&] {
     size_t records = 0;
     for (const auto& [key, value] : lab.disk().records()) records += key.first != kMetaFamily;
@@ -160,7 +159,7 @@ TEST_CASE("expiry: the sweep takes expired keys from the disk") {
   CHECK(lab.shard().figures(0).keys_purged >= 20);
 }
 
-TEST_CASE("shards: every key is served through every shard of the node") {
+TEST_CASE("shards: every key can be accessed through every shard") {
   ShardLab lab(ShardLab::small_node(2));
   lab.create("b", BucketType::kLww);
   uint64_t crossings = 0;
@@ -190,7 +189,7 @@ TEST_CASE("shards: every key is served through every shard of the node") {
   CHECK(listed_keys(lab, "b").size() == 20);
 }
 
-TEST_CASE("shards: a new bucket is answered for only once every shard uses it") {
+TEST_CASE("shards: bucket creation is acknowledged only once every shard uses the bucket") {
   ShardLab lab(ShardLab::small_node(2));
   ClientRequest create;
   create.operation = Operation::kCreateBucket;
@@ -209,7 +208,7 @@ TEST_CASE("shards: a new bucket is answered for only once every shard uses it") 
   }
 }
 
-TEST_CASE("shards: a change that is refused shows its reason on every shard") {
+TEST_CASE("shards: the state that caused a change to be rejected is visible on every shard") {
   ShardLab lab(ShardLab::small_node(2));
   ClientRequest change;
   change.config.name = "b";

@@ -4,27 +4,27 @@
 
 namespace vordb::sim {
 
-// The interfaces of the shards other than clock and disk.
+// Implements the parts of the Env other than the clock and the disk.
 class ShardLab::Interfaces : public Network, public Random, public Telemetry {
  public:
   explicit Interfaces(ShardLab& lab) : lab_(lab) {}
 
   void send(NodeNumber, const pb::PeerMessage&) override {
-    VORDB_ASSERT(false, "a node alone has nobody to send to");
+    VORDB_ASSERT(false, "a single node must not send peer messages");
   }
   void send_to(std::string_view, const pb::PeerMessage&) override {
-    VORDB_ASSERT(false, "a node alone has nobody to send to");
+    VORDB_ASSERT(false, "a single node must not send peer messages");
   }
   void set_peers(const Peers&) override {}
   void reply_to_operator(ClusterChangeReply&& reply) override {
-    VORDB_ASSERT(!reply.error, "an operator's change succeeds");
+    VORDB_ASSERT(!reply.error, "cluster change failed");
   }
   void send_local(Envelope&& envelope) override {
     lab_.messages_.emplace_back(envelope.to, std::move(envelope.message));
   }
   void reply(ClientId client, ClientReply&& reply) override {
     const bool first = lab_.replies_.emplace(client, std::move(reply)).second;
-    VORDB_ASSERT(first && client < lab_.next_client_, "each request is answered once");
+    VORDB_ASSERT(first && client < lab_.next_client_, "duplicate reply, or reply to an unknown request");
   }
 
   uint64_t next() override { return last_ += 0x9e3779b97f4a7c15; }
@@ -55,7 +55,7 @@ ShardLab::ShardLab(NodeOptions options)
       interfaces_(std::make_unique<Interfaces>(*this)),
       env_{clock_, *interfaces_, disk_, *interfaces_, *interfaces_} {
   const absl::Status started = start();
-  VORDB_ASSERT(started.ok(), "a node starts on an empty disk");
+  VORDB_ASSERT(started.ok(), "node failed to start on an empty disk");
 }
 
 ShardLab::~ShardLab() = default;
@@ -77,10 +77,10 @@ absl::Status ShardLab::try_restart() {
 
 void ShardLab::restart() {
   const absl::Status started = try_restart();
-  VORDB_ASSERT(started.ok(), "a node starts on its own disk");
+  VORDB_ASSERT(started.ok(), "node failed to restart");
 }
 
-// The shards share one disk; a completion belongs to the shard where its actor lives.
+// The shards share one disk, so each completion is routed to the shard of its actor.
 uint16_t ShardLab::shard_of(const ActorId& actor) const {
   switch (actor.kind) {
     case ActorKind::kMembership:
@@ -103,7 +103,7 @@ ClientId ShardLab::submit(ClientRequest request, uint16_t shard) {
 ClientReply ShardLab::ask(ClientRequest request, uint16_t shard) {
   const ClientId client = submit(std::move(request), shard);
   settle();
-  VORDB_ASSERT(answered(client), "a settled request is answered");
+  VORDB_ASSERT(answered(client), "request has no reply after settle()");
   return replies_.at(client);
 }
 

@@ -1,7 +1,7 @@
-// A test harness for one node: all of its shards over one memory disk. The test decides every step:
-// when a batch becomes durable, when messages between shards arrive, and when the process dies. The
-// harness records every reply and checks that each request is answered once. The operations of
-// clients are tested here, from the coordinator down to the records.
+// A test harness for a single node: all of its shards on one MemoryDisk. The test controls when
+// batches become durable, when messages between shards are delivered, and when the process crashes.
+// The harness records all replies and checks that no request gets more than one. It tests client
+// operations end to end, from the coordinator down to the stored records.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,9 @@ class ShardLab {
   ShardLab& operator=(const ShardLab&) = delete;
 
   // ---- requests
-  // Hands the request to a shard and does no more.
+  // Submits the request to a shard without running anything else.
   ClientId submit(ClientRequest request, uint16_t shard = 0);
-  // The same, then settles and returns the answer, which must have come.
+  // Submits the request, calls settle(), and returns the reply, which must exist by then.
   ClientReply ask(ClientRequest request, uint16_t shard = 0);
   bool answered(ClientId client) const { return replies_.contains(client); }
   const ClientReply& reply(ClientId client) const { return replies_.at(client); }
@@ -49,28 +49,28 @@ class ShardLab {
   ClientReply create(const std::string& bucket, BucketType type, uint64_t ttl_seconds = 0,
                      uint8_t write_quorum = 1);
   ClientReply drop(const std::string& bucket);
-  // Hands the change to shard 0 and does no more. It must succeed.
+  // Submits the change to shard 0 without running anything else. The change must succeed.
   void change_user(UserChange change);
 
-  // ---- the disk and the messages between shards
-  // Ends the turn of every shard; what it wrote stays pending.
+  // ---- disk and inter-shard messages
+  // Ends the turn of every shard. The resulting batches stay pending.
   void flush();
-  // Flushes, then delivers one message, or makes one batch durable, or answers the reads that wait;
-  // false: there was none of these.
+  // Flushes, then does the first of these that is possible: deliver one message, make one batch
+  // durable, complete all pending reads. Returns false if there was nothing to do.
   bool step();
-  // Steps until nothing moves any more.
+  // Calls step() until there is nothing left to do.
   void settle();
   MemoryDisk& disk() { return disk_; }
   size_t local_messages() const { return messages_.size(); }
 
-  // The process dies and starts again with the durable state.
+  // Crashes the process and restarts it from the durable state.
   void restart();
   absl::Status try_restart();
 
   // ---- time
   void advance(uint64_t ms) { clock_.now_ms += ms; }
   void step_wall_back(uint64_t ms) { clock_.back_ms += ms; }
-  // Ticks every shard for so long, settling after each tick.
+  // Advances time by `ms`, ticking every shard and settling after each tick.
   void run_for(uint64_t ms);
 
   Shard& shard(uint16_t index = 0) { return shards_[index]; }
@@ -99,7 +99,7 @@ class ShardLab {
   ClientId next_client_ = 1;
 };
 
-// Whether a request was refused for this reason, with nothing applied.
+// Whether the request was rejected with `code`, which implies that nothing was applied.
 inline bool refused(const ClientReply& reply, ErrorCode code) {
   return reply.kind == ClientReply::Kind::kError && reply.error.code == code &&
          reply.error.outcome == Outcome::kRejected;

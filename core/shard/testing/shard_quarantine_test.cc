@@ -1,4 +1,4 @@
-// C35, with complete nodes: the wrong time of one member does not reach the others.
+// Multi-node tests for C35: one member's wrong HLC must not spread to the others.
 #include <doctest/doctest.h>
 
 #include <array>
@@ -27,7 +27,7 @@ struct Packet {
   pb::PeerMessage message;
 };
 
-// The time and the network that all nodes share.
+// The time, randomness and network shared by all nodes.
 struct Shared {
   uint64_t now_ms = 1000;
   uint64_t random = 0;
@@ -147,7 +147,7 @@ struct Cluster {
   bool put(Node& node, const std::string& key, uint8_t w) {
     return access(node, Operation::kPut, key, w).kind != ClientReply::Kind::kError;
   }
-  // The keys are readable, and new timestamps are at most `lead_ms` ahead.
+  // Checks that all keys are readable and that new timestamps are at most `lead_ms` ahead.
   void check_intact(Node& node, uint64_t lead_ms = 1000) {
     size_t found = 0;
     for (size_t key = 0; key < kKeys; ++key) {
@@ -159,7 +159,7 @@ struct Cluster {
     CHECK(written.kind != ClientReply::Kind::kError);
     CHECK(written.timestamp_ms <= shared.true_ms() + lead_ms);
   }
-  // Starts c alone, and lets it read and write with this clock error.
+  // Restarts only c, with this clock error, and reads and writes through it.
   void serve_alone(int64_t clock_error_ms) {
     stop_all();
     c.start(clock_error_ms);
@@ -184,7 +184,7 @@ TEST_CASE("quarantine: a member that served alone with a wrong clock expires no 
     cluster.c.receives = true;
     if (corrected) cluster.c.error_ms = 0;
     cluster.run(3);
-    CHECK(cluster.c.is_quarantined());  // by one peer
+    CHECK(cluster.c.is_quarantined());  // one contradicting peer suffices
     cluster.b.start();
     cluster.run(5);
     cluster.check_intact(cluster.a);
@@ -220,7 +220,7 @@ TEST_CASE("quarantine: a member sends no data while it cannot receive a confirma
   cluster.check_intact(cluster.a);
 }
 
-TEST_CASE("quarantine: it ends when the cluster time catches up") {
+TEST_CASE("quarantine: ends when the cluster time catches up") {
   Cluster cluster;
   cluster.serve_alone(18'000);
   cluster.c.error_ms = 0;
@@ -233,7 +233,7 @@ TEST_CASE("quarantine: it ends when the cluster time catches up") {
   cluster.check_intact(cluster.a, 11'000);
 }
 
-TEST_CASE("quarantine: a member with a correct or a late clock serves alone and reconnects") {
+TEST_CASE("quarantine: a member whose clock is correct or behind serves alone and reconnects") {
   for (const int64_t error_ms : {int64_t{0}, -kDayMs}) {
     Cluster cluster;
     cluster.serve_alone(error_ms);
@@ -253,7 +253,7 @@ TEST_CASE("quarantine: a cluster whose clocks were all ahead keeps working") {
   cluster.c.start();
   cluster.run(3);
   CHECK(cluster.put(cluster.c, "restarted", 3));
-  // The hybrid times diverge while only some members run.
+  // The HLCs diverge while only some members are running.
   cluster.stop_all();
   for (Node* node : {&cluster.a, &cluster.b, &cluster.c}) {
     node->start();
@@ -262,7 +262,7 @@ TEST_CASE("quarantine: a cluster whose clocks were all ahead keeps working") {
   for (Node* node : {&cluster.a, &cluster.b, &cluster.c}) CHECK(cluster.put(*node, "new", 3));
 }
 
-TEST_CASE("quarantine: a single node does not bring its stored time into a cluster") {
+TEST_CASE("quarantine: a joining single node does not bring its stored HLC into the cluster") {
   Cluster cluster;
   Node& joiner = cluster.spare;
   joiner.start();

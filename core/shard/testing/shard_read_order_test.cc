@@ -1,6 +1,5 @@
-// Reads of a key, and listings of a bucket, never show an older state than a read before. The disk
-// shows a durable batch shortly before the vnode is told of it; until then the vnode's cache is
-// older than the disk.
+// Tests that reads and listings are monotonic. A durable batch is visible on disk shortly before
+// the vnode receives the completion event, and in that window the cache is older than the disk.
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,7 +27,7 @@ ClientRequest request(Operation operation, const std::string& bucket, const std:
   return made;
 }
 
-// All pending batches become durable, and no vnode is told of it yet.
+// Makes all pending batches durable and returns their completion events without delivering them.
 std::vector<DiskEvent> make_durable(ShardLab& lab) {
   lab.flush();
   std::vector<DiskEvent> events;
@@ -38,7 +37,7 @@ std::vector<DiskEvent> make_durable(ShardLab& lab) {
 
 void tell(ShardLab& lab, DiskEvent event) { lab.shard().on_disk(std::move(event), lab.env()); }
 
-// A read that is answered at once.
+// Executes a read that must complete immediately.
 ClientReply read(ShardLab& lab, ClientRequest asked) {
   const ClientId client = lab.submit(std::move(asked));
   REQUIRE(lab.answered(client));
@@ -47,7 +46,7 @@ ClientReply read(ShardLab& lab, ClientRequest asked) {
 
 }  // namespace
 
-TEST_CASE("shard: an element that a page of a set has shown is in the whole set after it") {
+TEST_CASE("shard: a full read of a set includes an element that an earlier paged read returned") {
   ShardLab lab;
   const std::string bucket = "__default_set__";
   CHECK(lab.members("s").items.empty());  // cached from now on
@@ -65,7 +64,7 @@ TEST_CASE("shard: an element that a page of a set has shown is in the whole set 
   CHECK(lab.members("s").items == std::vector<std::string>{"e"});
 }
 
-TEST_CASE("shard: a value that a read has shown is not followed by the one before it") {
+TEST_CASE("shard: a read never returns an older value than an earlier read") {
   ShardLab lab;
   const std::string bucket = "__default_lww__";
   std::vector<DiskEvent> events;
@@ -87,7 +86,7 @@ TEST_CASE("shard: a value that a read has shown is not followed by the one befor
 }
 
 TEST_CASE(
-    "shard: a cached key is read at once, but not before an earlier write of the connection") {
+    "shard: a cached read completes immediately unless its connection has an earlier write pending") {
   ShardLab lab;
   lab.put("k", "old");
   ClientRequest put = request(Operation::kPut, "", "k");
@@ -104,7 +103,7 @@ TEST_CASE(
   CHECK(lab.reply(own).value == "new");
 }
 
-TEST_CASE("shard: a key that a listing has shown, or no longer shows, is read as it was listed") {
+TEST_CASE("shard: a read is consistent with an earlier listing of the key") {
   ShardLab lab;
   const std::string bucket = "__default_lww__";
   const ClientRequest get = request(Operation::kGet, bucket, "r");

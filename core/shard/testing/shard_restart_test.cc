@@ -1,6 +1,6 @@
-// What one node guarantees about its disk: nothing is acknowledged or shown before it is durable, a
-// restart finds everything that was, damage is reported and never served, and a full disk refuses
-// writes.
+// Tests for the storage guarantees of one node: writes are acknowledged and visible only once
+// durable, a restart recovers all durable data, corruption is reported and never served, and a full
+// disk rejects writes.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -37,7 +37,7 @@ ClientRequest count_of(const std::string& token, uint64_t amount = 1) {
   return request;
 }
 
-// The highest dot that this life of the node has taken in any partition, as a restart reads it.
+// The highest dot counter of the latest generation in any partition, as a restart would read it.
 uint64_t highest_stored_dot(ShardLab& lab) {
   uint64_t highest = 0;
   const auto configuration = lab.shard().configuration();
@@ -51,7 +51,7 @@ uint64_t highest_stored_dot(ShardLab& lab) {
   return highest;
 }
 
-// A second node is to hold all data too.
+// Adds a second node as an owner of every partition.
 void add_owner(ShardLab& lab) {
   Configuration next = successor(*lab.shard().configuration());
   Member other = next.members[0];
@@ -69,7 +69,7 @@ void add_owner(ShardLab& lab) {
 
 }  // namespace
 
-TEST_CASE("durability: a write is answered and shown only once it is durable") {
+TEST_CASE("durability: a write is acknowledged and visible only once it is durable") {
   ShardLab lab;
   lab.put("k", "old");
   const ClientId put = lab.submit(put_of("k", "new"));
@@ -89,7 +89,7 @@ TEST_CASE("durability: a write is answered and shown only once it is durable") {
   CHECK(lab.shard().idle());
 }
 
-TEST_CASE("durability: a crash loses what was pending and nothing else") {
+TEST_CASE("durability: a crash loses only pending writes") {
   ShardLab lab;
   lab.put("k", "durable");
   lab.add("s", {"a"});
@@ -103,7 +103,7 @@ TEST_CASE("durability: a crash loses what was pending and nothing else") {
   CHECK(lab.get("k").value == "after");
 }
 
-TEST_CASE("durability: a batch that became durable before its answer is there after a crash") {
+TEST_CASE("durability: a durable but unacknowledged write survives a crash") {
   ShardLab lab;
   lab.put("k", "old");
   const ClientId put = lab.submit(put_of("k", "new"));
@@ -114,7 +114,7 @@ TEST_CASE("durability: a batch that became durable before its answer is there af
   CHECK(lab.get("k").value == "new");
 }
 
-TEST_CASE("durability: writes in one turn take effect in their order") {
+TEST_CASE("durability: writes in one turn take effect in order") {
   ShardLab lab;
   for (const char* value : {"one", "two", "three"}) lab.submit(put_of("k", value));
   ClientRequest gone;
@@ -127,11 +127,11 @@ TEST_CASE("durability: writes in one turn take effect in their order") {
   CHECK(lab.get("d").kind == Kind::kNotFound);
 }
 
-TEST_CASE("durability: reads that wait for the disk are answered with what is durable") {
+TEST_CASE("durability: asynchronous disk reads return the durable data") {
   ShardLab lab;
   lab.put("k", "v");
   lab.add("s", {"a", "b"});
-  lab.restart();  // an empty cache
+  lab.restart();  // empties the cache
   lab.disk().reads_wait = true;
   CHECK(lab.get("k").value == "v");
   CHECK(lab.members("s").items == Names{"a", "b"});
@@ -142,7 +142,7 @@ TEST_CASE("durability: reads that wait for the disk are answered with what is du
   CHECK(lab.members("s").items == Names{"b"});
 }
 
-TEST_CASE("durability: a sole owner seldom writes its clock, and exactly before it has company") {
+TEST_CASE("durability: a sole owner rarely writes its clock, but writes it exactly when an owner is added") {
   ShardLab lab;
   lab.put("k", "1");
   CHECK(highest_stored_dot(lab) > 3);
@@ -161,7 +161,7 @@ TEST_CASE("durability: a sole owner seldom writes its clock, and exactly before 
   CHECK(highest_stored_dot(lab) == 2);
 }
 
-TEST_CASE("low disk: additions are refused, and reads and what frees space go on") {
+TEST_CASE("low disk: additions are rejected, while reads and deletions continue") {
   ShardLab lab;
   lab.create("b", BucketType::kLww);
   lab.create("dies", BucketType::kOrswot, 2);
@@ -180,13 +180,13 @@ TEST_CASE("low disk: additions are refused, and reads and what frees space go on
   CHECK(lab.remove("s", {"a"}).kind == Kind::kOk);
   CHECK(lab.members("s").items == Names{"b"});
   CHECK(lab.drop("b").kind == Kind::kOk);
-  // The sets that have expired are purged, too.
+  // Expired sets are still purged.
   const uint64_t purged = lab.shard().figures(0).keys_purged;
   lab.run_for(2 * ShardLab::small_node().ttl_sweep_interval_ms + 5'000);
   CHECK(lab.shard().figures(0).keys_purged > purged);
 }
 
-TEST_CASE("full disk: writes are refused, reads go on, and with space all is as before") {
+TEST_CASE("full disk: writes are rejected until space is available, while reads continue") {
   ShardLab lab;
   lab.create("b", BucketType::kLww);
   lab.put("k", "v");
@@ -206,7 +206,7 @@ TEST_CASE("full disk: writes are refused, reads go on, and with space all is as 
   CHECK(lab.total("c").kind == Kind::kNotFound);
 }
 
-TEST_CASE("request tokens: a retry changes nothing and gets the same answer") {
+TEST_CASE("idempotency keys: a retry has no effect and returns the same result") {
   ShardLab lab;
   const ClientReply first = lab.ask(count_of("token"));
   const ClientReply again = lab.ask(count_of("token"));
@@ -218,7 +218,7 @@ TEST_CASE("request tokens: a retry changes nothing and gets the same answer") {
   CHECK(lab.total("c").counter == 2);
 }
 
-TEST_CASE("request tokens: retries are known while the first is pending and after a restart") {
+TEST_CASE("idempotency keys: a retry is detected while the original is pending and after a restart") {
   ShardLab lab;
   const ClientId first = lab.submit(count_of("token"));
   const ClientId retry = lab.submit(count_of("token"));
@@ -234,7 +234,7 @@ TEST_CASE("request tokens: retries are known while the first is pending and afte
   CHECK(refused(lab.ask(count_of("token", 2)), ErrorCode::kTokenReused));
 }
 
-TEST_CASE("request tokens: a request that a crash took back may be made again") {
+TEST_CASE("idempotency keys: a request lost in a crash is executed on retry") {
   ShardLab lab;
   lab.count("c", 1);
   lab.submit(count_of("token"));
@@ -244,7 +244,7 @@ TEST_CASE("request tokens: a request that a crash took back may be made again") 
   CHECK(lab.total("c").counter == 2);
 }
 
-TEST_CASE("request tokens: a removal that changed nothing stays without effect when retried") {
+TEST_CASE("idempotency keys: a removal that had no effect also has none on retry") {
   ShardLab lab;
   ClientRequest remove;
   remove.operation = Operation::kSetRemove;
@@ -257,7 +257,7 @@ TEST_CASE("request tokens: a removal that changed nothing stays without effect w
   CHECK(lab.members("s").items == Names{"a"});
 }
 
-TEST_CASE("request tokens: kept for ten minutes and then forgotten on the disk too") {
+TEST_CASE("idempotency keys: are kept for ten minutes and then deleted from disk") {
   ShardLab lab;
   lab.ask(count_of("token"));
   const auto kept_answers = [&] {
@@ -279,7 +279,7 @@ TEST_CASE("request tokens: kept for ten minutes and then forgotten on the disk t
   CHECK(lab.total("c").counter == 2);
 }
 
-TEST_CASE("damage: a flipped byte in any record is reported and never served") {
+TEST_CASE("corruption: a flipped bit in any data record is reported and never served") {
   uint64_t reported = 0;
   for (const uint64_t flip : {0, 1, 2, 3, 4, 5}) {
     CAPTURE(flip);
@@ -307,7 +307,7 @@ TEST_CASE("damage: a flipped byte in any record is reported and never served") {
   CHECK(reported == 4);
 }
 
-TEST_CASE("damage: a partition with a damaged record takes no writes either") {
+TEST_CASE("corruption: a partition with a corrupt record also rejects writes") {
   ShardLab lab;
   lab.put("k", "value");
   for (auto& [key, value] : lab.disk().records()) {
@@ -319,7 +319,7 @@ TEST_CASE("damage: a partition with a damaged record takes no writes either") {
   CHECK(refused(lab.erase("k"), ErrorCode::kCorrupt));
 }
 
-TEST_CASE("damage: a node does not start over a damaged record of its own, or as another node") {
+TEST_CASE("corruption: a node does not start if one of its metadata records is corrupt") {
   for (const char prefix : {'n', 'c', 's'}) {
     CAPTURE(prefix);
     ShardLab lab;
@@ -331,7 +331,7 @@ TEST_CASE("damage: a node does not start over a damaged record of its own, or as
   }
 }
 
-TEST_CASE("equal histories have equal fingerprints, different ones do not") {
+TEST_CASE("shard fingerprints are equal for equal histories and differ otherwise") {
   ShardLab one;
   ShardLab two;
   CHECK(one.shard().fingerprint() == two.shard().fingerprint());

@@ -1,4 +1,4 @@
-// The operations of clients on one node, one by one.
+// Single-node tests for each client operation.
 #include <algorithm>
 
 #include <doctest/doctest.h>
@@ -42,7 +42,7 @@ TEST_CASE("shard: a register is put, read, replaced and deleted") {
   CHECK(lab.get("k").value == std::string("\0\xff two", 6));
 }
 
-TEST_CASE("shard: a put wins over what was put before, also when the wall clock steps back") {
+TEST_CASE("shard: a put wins over earlier puts even when the wall clock steps back") {
   ShardLab lab;
   const uint64_t first = lab.put("k", "one").timestamp_ms;
   lab.step_wall_back(60'000);
@@ -53,7 +53,7 @@ TEST_CASE("shard: a put wins over what was put before, also when the wall clock 
   CHECK(lab.get("k").value == "three");
 }
 
-TEST_CASE("shard: a set shows its members in byte order and once each") {
+TEST_CASE("shard: a set returns its members in byte order without duplicates") {
   ShardLab lab;
   CHECK(lab.members("s").kind == Kind::kNotFound);
   lab.add("s", {"b", "a", "b", "\xff", ""});
@@ -69,7 +69,7 @@ TEST_CASE("shard: a set shows its members in byte order and once each") {
   CHECK(lab.members("s").kind == Kind::kNotFound);
 }
 
-TEST_CASE("shard: a set is read in pages that together are the set") {
+TEST_CASE("shard: the pages of a set add up to the whole set") {
   ShardLab lab;
   Names all;
   for (int i = 10; i < 60; ++i) all.push_back("e" + std::to_string(i));
@@ -93,7 +93,7 @@ TEST_CASE("shard: a set is read in pages that together are the set") {
   }
 }
 
-TEST_CASE("shard: a set can be asked for one element") {
+TEST_CASE("shard: a set supports a membership test for one element") {
   ShardLab lab;
   lab.add("s", {"a"});
   ClientRequest request = on_key(Operation::kSetContains, "s");
@@ -109,7 +109,7 @@ TEST_CASE("shard: a set can be asked for one element") {
   CHECK(refused(lab.ask(request), ErrorCode::kBadRequest));
 }
 
-TEST_CASE("shard: a counter counts up, down and through zero, and starts anew after a delete") {
+TEST_CASE("shard: a counter counts up, down and through zero, and is reset by a delete") {
   ShardLab lab;
   CHECK(lab.total("c").kind == Kind::kNotFound);
   lab.count("c", 5);
@@ -127,7 +127,7 @@ TEST_CASE("shard: a counter counts up, down and through zero, and starts anew af
   CHECK(lab.total("c").counter == 4);
 }
 
-TEST_CASE("shard: a counter may move through its whole range again and again") {
+TEST_CASE("shard: a counter can traverse its whole range repeatedly") {
   ShardLab lab;
   for (int i = 0; i < 5; ++i) {
     CHECK(lab.count("c", INT64_MAX).kind == Kind::kOk);
@@ -143,7 +143,7 @@ TEST_CASE("shard: a counter may move through its whole range again and again") {
   CHECK(lab.total("c").counter == 1);
 }
 
-TEST_CASE("shard: the empty element begins a page like any other, and ends one") {
+TEST_CASE("shard: the empty element can begin and end a page") {
   ShardLab lab;
   lab.add("s", {"", "a"});
   ClientRequest request = on_key(Operation::kSetMembers, "s");
@@ -156,7 +156,7 @@ TEST_CASE("shard: the empty element begins a page like any other, and ends one")
   CHECK(second.items == Names{"a"});
 }
 
-TEST_CASE("shard: what would pass the range of a counter is refused without effect") {
+TEST_CASE("shard: a counter overflow is rejected without effect") {
   ShardLab lab;
   CHECK(lab.count("c", INT64_MAX).kind == Kind::kOk);
   CHECK(refused(lab.count("c", 1), ErrorCode::kOverflow));
@@ -164,7 +164,7 @@ TEST_CASE("shard: what would pass the range of a counter is refused without effe
   CHECK_FALSE(lab.total("c").saturated);
   lab.count("c", -1);
   CHECK(lab.total("c").counter == INT64_MAX - 1);
-  lab.restart();  // another life has totals of its own; the sum is what counts
+  lab.restart();  // a new generation has its own totals; the limit applies to the sum
   CHECK(refused(lab.count("c", 2), ErrorCode::kOverflow));
   CHECK(lab.count("c", 1).kind == Kind::kOk);
   CHECK(lab.count("d", -INT64_MAX).kind == Kind::kOk);
@@ -173,7 +173,7 @@ TEST_CASE("shard: what would pass the range of a counter is refused without effe
   CHECK(refused(lab.count("d", -1), ErrorCode::kOverflow));
 }
 
-TEST_CASE("shard: operations of another type are refused, a get answers by the bucket's type") {
+TEST_CASE("shard: operations of the wrong type are rejected, and a get follows the bucket's type") {
   ShardLab lab;
   lab.create("set", BucketType::kOrswot);
   lab.create("counter", BucketType::kPnCounter);
@@ -190,7 +190,7 @@ TEST_CASE("shard: operations of another type are refused, a get answers by the b
   CHECK(lab.get("k", "counter").counter == 7);
 }
 
-TEST_CASE("shard: ill-formed requests and missing buckets are refused") {
+TEST_CASE("shard: malformed requests and missing buckets are rejected") {
   ShardLab lab;
   CHECK(refused(lab.put("", "v"), ErrorCode::kBadRequest));
   CHECK(refused(lab.add("s", {}), ErrorCode::kBadRequest));
@@ -221,12 +221,12 @@ TEST_CASE("shard: a quorum that one node cannot reach is never lowered") {
   CHECK(lab.get("k").kind == Kind::kNotFound);
 }
 
-TEST_CASE("shard: a delete with a context removes what it covers and nothing newer") {
+TEST_CASE("shard: a delete with a context removes only the writes that the context covers") {
   ShardLab lab;
   lab.add("s", {"a", "b"});
   const std::string seen = lab.members("s").context;
   REQUIRE_FALSE(seen.empty());
-  lab.add("s", {"b", "c"});  // b anew: not what was read
+  lab.add("s", {"b", "c"});  // adds b again, with a dot that the context does not cover
   lab.remove("s", {"a", "b", "c"}, "", seen);
   CHECK(lab.members("s").items == Names{"b", "c"});
   lab.erase("s", "__default_set__", seen);
@@ -249,7 +249,7 @@ TEST_CASE("shard: a delete with a context removes what it covers and nothing new
   CHECK(lab.total("c").counter == 3);
 }
 
-TEST_CASE("shard: keys are listed in pages, without the deleted and the empty") {
+TEST_CASE("shard: keys are listed in pages, without deleted keys") {
   ShardLab lab;
   std::vector<std::string> expected;
   for (int i = 0; i < 40; ++i) {

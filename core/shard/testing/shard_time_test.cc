@@ -1,6 +1,6 @@
-// Expiry and causal contexts of one node over time. A key that was shown as expired stays expired,
-// and a time to live ends even if the wall clock is set back. A causal context covers what its
-// client was shown, however often the node has restarted.
+// Single-node tests for expiry and causal contexts across restarts and clock changes. A key that
+// was read as expired stays expired, and a TTL elapses even if the wall clock is set back. A causal
+// context covers the data that its client read, regardless of restarts.
 #include <doctest/doctest.h>
 
 #include "core/cluster/configuration.h"
@@ -31,8 +31,8 @@ Names keys_of(ShardLab& lab, const std::string& bucket) {
   return lab.ask(read_of(Operation::kListKeys, "", bucket)).items;
 }
 
-// A node with a key of each type that lives for 3 seconds, longer than the lead of the upper
-// bound, 3.1 seconds after the write.
+// A node with one key of each type, 3.1 s after they were written with a TTL of 3 s. The TTL is
+// longer than the lead of the HLC upper bound.
 struct Expired {
   Expired() {
     lab.create("lww", BucketType::kLww, 3);
@@ -48,19 +48,19 @@ struct Expired {
 
 }  // namespace
 
-TEST_CASE("expiry: an answer that shows it waits until its time is durable") {
+TEST_CASE("expiry: a response that exposes an expiry waits until its timestamp is durable") {
   Expired expired;
   ShardLab& lab = expired.lab;
   const ClientId read = lab.submit(read_of(Operation::kGet, "k", "lww"));
   CHECK_FALSE(lab.answered(read));
-  // The process dies, and the wall clock is set back by an hour. No client was told that the key
-  // had expired.
+  // The process crashes and the wall clock is set back by an hour. No client has observed the
+  // expiry.
   lab.restart();
   lab.step_wall_back(kHourMs);
   CHECK(lab.get("k", "lww").kind == Kind::kValue);
 }
 
-TEST_CASE("expiry: what was seen to have expired stays so, over a crash and a clock set back") {
+TEST_CASE("expiry: an observed expiry survives a crash and a backward clock step") {
   Expired expired;
   ShardLab& lab = expired.lab;
   CHECK(lab.get("k", "lww").kind == Kind::kNotFound);
@@ -74,7 +74,7 @@ TEST_CASE("expiry: what was seen to have expired stays so, over a crash and a cl
   CHECK(lab.total("k", "counter").counter == 0);
 }
 
-TEST_CASE("expiry: an answer that shows none writes nothing") {
+TEST_CASE("expiry: a response that exposes no expiry causes no write") {
   Expired expired;
   ShardLab& lab = expired.lab;
   lab.put("fresh", "v", "lww");
@@ -82,18 +82,18 @@ TEST_CASE("expiry: an answer that shows none writes nothing") {
   lab.submit(read_of(Operation::kGet, "never", "lww"));
   lab.flush();
   CHECK(lab.disk().pending() == 0);
-  // One commit covers what expires in the next two seconds.
+  // One commit covers all expiries of the next two seconds.
   lab.get("k", "lww");
   const ClientId again = lab.submit(read_of(Operation::kGet, "k", "lww"));
   CHECK(lab.answered(again));
-  // Keys that will expire in that time are still shown.
+  // Keys that will expire within that time are still visible.
   lab.put("k", "v", "lww");
   const ClientId listed = lab.submit(read_of(Operation::kListKeys, "", "lww"));
   REQUIRE(lab.answered(listed));
   CHECK(lab.reply(listed).items.size() == 2);
 }
 
-TEST_CASE("expiry: a time to live ends though the wall clock was set back an hour") {
+TEST_CASE("expiry: a TTL elapses although the wall clock was set back by an hour") {
   ShardLab lab;
   lab.create("lww", BucketType::kLww, 2);
   lab.create("set", BucketType::kOrswot, 2);
@@ -109,10 +109,10 @@ TEST_CASE("expiry: a time to live ends though the wall clock was set back an hou
   CHECK(lab.members("k", "set").items.empty());
 }
 
-TEST_CASE("causal context: covers what the read saw, not what came while it waited") {
+TEST_CASE("causal context: covers the data read but not writes made while the read was pending") {
   ShardLab lab;
   lab.add("s", {"seen"});
-  lab.restart();  // an empty cache
+  lab.restart();  // empties the cache
   lab.disk().reads_wait = true;
   const ClientId read = lab.submit(read_of(Operation::kSetMembers, "s", ""));
   std::vector<DiskEvent> results = lab.disk().take_reads();
@@ -126,7 +126,7 @@ TEST_CASE("causal context: covers what the read saw, not what came while it wait
   CHECK(lab.members("s").items == Names{"unseen"});
 }
 
-TEST_CASE("causal context: that of a mutation covers the mutation and what its client gave") {
+TEST_CASE("causal context: a mutation's context covers the mutation and the context of its request") {
   ShardLab lab;
   lab.add("s", {"others"});
   const std::string own = lab.add("s", {"own"}).context;
@@ -140,7 +140,7 @@ TEST_CASE("causal context: that of a mutation covers the mutation and what its c
   CHECK(lab.members("s").items.empty());
 }
 
-TEST_CASE("causal context: stays small and is understood after a thousand restarts") {
+TEST_CASE("causal context: stays small and valid after a thousand restarts") {
   ShardLab lab;
   std::string early;
   for (int life = 0; life < 1'000; ++life) {
@@ -155,7 +155,7 @@ TEST_CASE("causal context: stays small and is understood after a thousand restar
   CHECK(read.context.size() < 200);
   CHECK(lab.shard().figures(0).contexts_withheld == 0);
   Names all = {"0", "500", "501", "999", "last"};
-  // The context of long ago covers what its client had seen, and nothing that came later.
+  // An old context covers the elements that its client had read, and no later ones.
   CHECK(lab.remove("s", all, "", early).kind == Kind::kOk);
   CHECK(lab.members("s").items.size() == 999);
   CHECK(lab.remove("s", all, "", read.context).kind == Kind::kOk);
