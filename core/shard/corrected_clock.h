@@ -1,5 +1,5 @@
-// The interfaces of a shard with another wall time, for calls during which the machine's wall clock
-// cannot be trusted (C33).
+// An Env whose clock returns a fixed, corrected time. A shard uses it for calls during which the
+// machine's wall clock cannot be trusted (C33).
 #pragma once
 
 #include <cstdint>

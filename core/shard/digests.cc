@@ -16,7 +16,8 @@ namespace {
 
 struct Draft {
   pb::PeerMessage message;
-  std::vector<std::pair<int, Hlc>> stable;  // by index of the digest's contents, in order
+  // Stable times by index into `contents`, ascending by index.
+  std::vector<std::pair<int, Hlc>> stable;
   bool settled = true;
 };
 

@@ -1,10 +1,11 @@
-// Digests: the heartbeat between owners. A shard sends each peer one message for all its vnodes
-// that have not changed since their last announcement, so that the traffic of an idle cluster does
-// not depend on its keys. A vnode that has changed announces itself (core/vnode/announcements.h). A
-// receiver that remembers another announcement than the digest refers to asks for a new one.
+// Digests are the anti-entropy heartbeat between owners. For all its vnodes that are unchanged
+// since their last announcement, a shard sends one digest per peer and replication factor, so the
+// traffic of an idle cluster does not depend on its data. A changed vnode sends a full announcement
+// instead (core/vnode/announcements.h). If a digest does not match the last announcement received,
+// the receiver requests a new one.
 //
-// If the owners agree on everything and wait for nothing, a digest that repeats the last one is
-// sent less often: its loss delays nothing.
+// While the owners are in sync and no work waits for the stable time, an unchanged digest is resent
+// less often, because its loss delays nothing.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ namespace vordb {
 
 class Digests {
  public:
-  // Every sync interval: to every node that shares a placement with a vnode of this shard.
+  // Sends digests to the nodes that share a placement with this shard. Call once per sync interval.
   void send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::Turn& turn);
 
   bool operator==(const Digests&) const = default;
@@ -29,7 +30,7 @@ class Digests {
   using Peer = std::pair<NodeNumber, uint8_t>;  // node and replication factor
   struct Told {
     std::pair<uint64_t, uint64_t> said{0, 0};  // fingerprint of the digest
-    uint32_t unsent = 0;                       // intervals since then
+    uint32_t unsent = 0;  // intervals since it was sent
     bool operator==(const Told&) const = default;
     VORDB_FIELDS(Told, said, unsent)
   };
@@ -41,7 +42,7 @@ class Digests {
   VORDB_FIELDS(Digests, told_)
 };
 
-// Passes a digest to those of its vnodes that live on this shard. Ill-formed digests are ignored.
+// Passes each item of a digest to its vnode, if that is on this shard. Ignores malformed digests.
 void hear_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
                  vnode::Turn& turn);
 

@@ -1,6 +1,6 @@
-// The network interface of vnodes while the node may not serve yet: it drops all messages to other
-// nodes. If the disk is a copy of a member's disk, such messages would retire the vnodes of that
-// member. If the node's hybrid time is wrong, they would expire keys on other nodes (C35).
+// A Network that drops all messages to other nodes. Vnodes use it until the node is allowed to
+// serve. If the disk is a clone, their messages would fence off the vnodes of the original member
+// (C24). If the node's HLC is wrong, they would expire keys on other nodes (C35).
 #pragma once
 
 #include <string_view>

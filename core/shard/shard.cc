@@ -1,5 +1,5 @@
-// The dispatch layer of a shard: counts each event and passes it to its actor. Messages between
-// actors go through one queue, in order.
+// The dispatch layer of a shard: it counts each event and passes it to the responsible actor.
+// Messages between actors go through one FIFO queue.
 #include "core/shard/shard.h"
 
 #include <cstdlib>
@@ -26,7 +26,7 @@ namespace vordb {
 
 namespace {
 
-// The tags under which a driver's own events are counted; messages between actors follow them.
+// Telemetry tags for driver events. The tags for messages between actors start at kTagMessages.
 enum Tag : uint8_t { kTagRequest, kTagCommitted, kTagRead, kTagPeer, kTagTick, kTagMessages };
 
 // Peers send data at their own pace, so a disk that falls behind must drop it to bound the node's
@@ -41,7 +41,7 @@ bool pauses_replication(const DiskBacklog& backlog) {
 
 }  // namespace
 
-// One call of a driver: the shard, and the interfaces that it was lent.
+// The context of one call from the driver: the shard's state and the Env for that call.
 struct Shard::Call final : LocalVnodes {
   Call(Impl& shard, Env& lent) : s(shard), env(lent) {}
 
@@ -50,8 +50,8 @@ struct Shard::Call final : LocalVnodes {
   std::optional<MutedEnv> muted;
   std::optional<CorrectedEnv> corrected;
 
-  // The interfaces for actors that have hybrid clocks. The wall clock is checked at every use,
-  // since a single wrong reading would spread to all replicas (C33).
+  // The Env for actors that have an HLC. The wall clock is checked at every use, since a single
+  // wrong reading would spread to all replicas (C33).
   Env& checked_env() {
     if (!s.clock.cluster_offset_ms) return env;
     const Instant now = env.clock.now();
@@ -60,7 +60,7 @@ struct Shard::Call final : LocalVnodes {
     return corrected.emplace(env, now.wall_ms - uint64_t(error_ms)).env;
   }
   // Until the wall clock has been compared with a peer's, vnodes get a wall time of 0, so that
-  // their hybrid clocks continue from the stored upper bound.
+  // their HLCs continue from the stored upper bound.
   Env& vnode_env() {
     const bool held = is_held(s.service);
     Env& timed = held || s.clock.uncompared ? corrected.emplace(env, 0).env : checked_env();
@@ -103,7 +103,7 @@ struct Shard::Call final : LocalVnodes {
     for (const auto& [node, found] : s.found) peers.addresses[node] = found.address;
     for (const Member& member : configuration.members)
       peers.addresses.try_emplace(member.node, member.address);
-    // A member that had this node's address before has another one now.
+    // If another member is listed at this node's address, that address is stale.
     std::erase_if(peers.addresses, [&](const auto& peer) {
       return peer.second == s.options->address && peer.first != s.started.node;
     });
@@ -146,7 +146,7 @@ struct Shard::Call final : LocalVnodes {
 
   void submit(ClientRequest&& request) {
     if (s.draining) {
-      // The client has sent a request while it was being answered: the request waits for its turn.
+      // A reentrant call, made while a reply is being delivered: queue the request.
       s.requests.push_back(std::move(request));
       return;
     }
@@ -179,7 +179,7 @@ struct Shard::Call final : LocalVnodes {
                            : to.kind == ActorKind::kMembership ? 0
                                                                : to.shard;
     if (node != 0 && node != s.started.node) return send_remote(to, message, node);
-    if (shard >= s.options->shards) return;  // named by a peer for the answer: there is none
+    if (shard >= s.options->shards) return;  // a peer's request named an invalid reply shard
     if (shard != s.index) {
       env.telemetry.sent(to.kind, uint8_t(kTagMessages + message.index()));
       to.shard = shard;
@@ -220,11 +220,12 @@ struct Shard::Call final : LocalVnodes {
     use(std::move(m.configuration));
     tell_membership(ConfigurationInUse{s.index, s.configuration->epoch});
   }
-  // The store is new: the node's earlier identity has ended, with all of its state.
+  // The node has rejoined as a new member with an empty store: discard all state of the old
+  // identity.
   void handle(ActorId, NodeReborn&& m) {
     s.cache.clear();
     s.found.clear();
-    s.coordinator.edit().reset_clock();  // its time may never have been confirmed (C35)
+    s.coordinator.edit().reset_clock();  // its HLC may never have been confirmed (C35)
     s.started.node = m.node;
     s.started.incarnation = m.configuration->member(m.node)->admitted;
     s.vnodes.become(s.started);
@@ -260,7 +261,7 @@ struct Shard::Call final : LocalVnodes {
   }
   template <typename M>
   void step_membership(M&& message) {
-    VORDB_ASSERT(s.membership.has_value(), "membership lives on shard 0");
+    VORDB_ASSERT(s.membership.has_value(), "the membership actor exists only on shard 0");
     cluster::Turn turn = membership_turn();
     s.membership->edit().step(std::forward<M>(message), turn);
     (*s.membership)->check();
@@ -309,18 +310,18 @@ struct Shard::Call final : LocalVnodes {
   void turn_away(NodeNumber from, ReceiverState why) {
     const uint64_t times = ++s.turned_away[why];
     if (why == ReceiverState::kNoCluster || (times & (times - 1)) != 0) return;
-    env.telemetry.log(LogLevel::kWarning, "messages of node " + std::to_string(from) +
-                                              " are not taken: " + to_string(why) + "; so far " +
+    env.telemetry.log(LogLevel::kWarning, "rejected a message from node " + std::to_string(from) +
+                                              ": " + to_string(why) + "; total for this reason: " +
                                               std::to_string(times));
   }
 
   void refuse_peer(const absl::Status& why) {
     const std::string rule(why.message());
     env.telemetry.violated(rule);
-    env.telemetry.log(LogLevel::kWarning, "a message from a peer was refused: " + rule);
+    env.telemetry.log(LogLevel::kWarning, "rejected an invalid peer message: " + rule);
   }
 
-  // Reports to membership what it must know of this shard's vnodes.
+  // Reports the state of this shard's vnodes to the membership actor, periodically and on changes.
   void report() {
     ShardReport out;
     out.shard = s.index;
@@ -347,9 +348,9 @@ struct Shard::Call final : LocalVnodes {
 Shard::Shard(uint16_t index, NodeOptions options)
     : impl_(std::make_unique<Impl>(index, std::move(options))) {
   const NodeOptions& given = *impl_->options;
-  VORDB_ASSERT(index < given.shards, "shards are numbered from 0");
+  VORDB_ASSERT(index < given.shards, "shard index out of range");
   VORDB_ASSERT(given.sync_interval_ms > 0 && given.ttl_sweep_interval_ms > 0,
-               "intervals are positive");
+               "sync and TTL sweep intervals must be positive");
 }
 
 Shard::~Shard() = default;
@@ -357,7 +358,7 @@ Shard::Shard(Shard&&) noexcept = default;
 Shard& Shard::operator=(Shard&&) noexcept = default;
 
 Shard::Shard(const Shard& other) : impl_(std::make_unique<Impl>(*other.impl_)) {
-  VORDB_ASSERT(!impl_->draining, "a shard is copied between calls");
+  VORDB_ASSERT(!impl_->draining, "shard copied during a call");
 }
 
 Shard& Shard::operator=(const Shard& other) { return *this = Shard(other); }
@@ -425,7 +426,7 @@ void Shard::on_disk(DiskEvent event, Env& env) {
   if (committed) ++s.commits;
   switch (event.actor.kind) {
     case ActorKind::kVnode:
-      // An event for a vnode that is gone belongs to an earlier identity of the node.
+      // If the vnode no longer exists, the event belongs to an earlier identity of the node.
       if (vnode::Vnode* vnode = s.vnodes.find(event.actor.placement)) {
         vnode::Turn turn = call.vnode_turn();
         vnode->step(std::move(event), turn);
@@ -435,7 +436,7 @@ void Shard::on_disk(DiskEvent event, Env& env) {
       call.step_membership(event);
       break;
     case ActorKind::kCoordinator:
-      VORDB_ASSERT(false, "a coordinator keeps nothing on the disk");
+      VORDB_ASSERT(false, "disk event for a coordinator, which never uses the disk");
   }
   call.drain();
 }
@@ -454,8 +455,8 @@ void Shard::tick(Env& env) {
     s.committed_in_turn = true;
   }
   if (++s.ticks % env.knobs.shard.report_look_ticks == 0) call.report();
-  // While the node is held its disk may be a copy, from which nothing must be deleted.
-  // Paused vnodes announce nothing, so their peers send no repairs that would be dropped.
+  // While the node is held, its disk may be a clone, from which nothing may be deleted. Paused
+  // vnodes send no announcements, so their peers send no repairs that would be dropped.
   if (!is_held(s.service) && !pauses_replication(s.backlog)) {
     vnode::Turn vnodes = call.vnode_turn();
     s.vnodes.tick(vnodes);

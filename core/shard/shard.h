@@ -1,15 +1,15 @@
-// One shard of a node: a coordinator, the vnodes of its partitions and, on shard 0, the membership;
-// the dispatch layer that brings them their events; and the cache of hot keys. The drivers (io/ and
-// sim/) own shards and call them from one thread each; two shards of a node share nothing but their
-// disk and the messages of Network::send_local.
+// A shard is the single-threaded unit of a node. It contains a coordinator, the vnodes of its
+// partitions, the membership actor (shard 0 only) and a cache of hot keys, and dispatches events to
+// these actors. A driver (io/ or sim/) owns each shard and calls it from one thread. The shards of
+// a node share only the disk, and communicate through Network::send_local.
 //
 // A driver calls start() once, then submit(), on_message(), on_peer_message() and on_disk() as
-// things happen, tick() every kTickMs, and end_turn() after each group of calls. It lends its
-// interfaces to each call. Nothing here throws, and only start() blocks.
+// events occur, tick() every kTickMs, and end_turn() after each group of calls. All I/O goes
+// through the Env passed to each call. No method throws, and only start() blocks.
 //
-// A shard is a value: a copy goes on as the original would, given the same events and interfaces
-// that answer alike. Copies share each actor until one of them changes it, so copying is cheap. All
-// copies of a shard must live on one thread.
+// A shard is a deterministic value: given the same events and the same results from the Env, a copy
+// behaves like the original. Copying is cheap because actors are copy-on-write. All copies of a
+// shard must be used on the same thread.
 #pragma once
 
 #include <cstdint>
@@ -41,69 +41,71 @@ class Shard {
  public:
   Shard(uint16_t index, NodeOptions options);
   ~Shard();
-  // Must not be called from within a call of `other`, such as by one of the interfaces.
+  // Must not be called during a call into `other`, for example from an Env callback.
   Shard(const Shard& other);
   Shard& operator=(const Shard& other);
-  // A shard that was moved from can only be assigned to.
+  // A moved-from shard may only be assigned to or destroyed.
   Shard(Shard&&) noexcept;
   Shard& operator=(Shard&&) noexcept;
 
-  // Reads the durable state and starts every vnode. Shard 0 must be started first: it raises the
-  // boot number, and on an empty disk it writes the founding configuration. An error says what is
-  // wrong with the disk; the node must not serve then.
+  // Reads the durable state and starts all vnodes. Shard 0 must be started first: it increments the
+  // boot number and initializes an empty disk. After an error the node must not serve.
+  // FailedPrecondition: the data belongs to another node or ring size, or needs a newer version.
+  // DataLoss: a record is corrupt or missing. Unavailable: an I/O error.
   absl::Status start(Env& env);
 
   void submit(ClientRequest&& request, Env& env);
   void on_message(Envelope&& envelope, Env& env);
   void on_peer_message(const Delivery& by, const pb::PeerMessage& message, Env& env);
-  // Shard 0 only; answered through Network::reply_to_operator.
+  // Shard 0 only. The result is delivered through Network::reply_to_operator.
   void change_cluster(const ClusterChange& change, Env& env);
   void on_disk(DiskEvent event, Env& env);
   void tick(Env& env);
   void end_turn(Env& env);
-  // Every vnode announces itself to its peers at once, which brings each side what it lacks, and
-  // begins a scrub.
+  // Makes every vnode send an announcement immediately, which triggers anti-entropy in both
+  // directions, and start a scrub.
   void full_sync(Env& env);
 
-  // Whether end_turn() has anything to do: a driver may skip empty turns.
+  // Whether end_turn() has work to do. A driver may skip empty turns.
   bool turn_has_work() const;
 
-  // Many requests are waiting. A driver should apply backpressure by not reading from connections
-  // that have a request in flight; otherwise the excess is rejected.
+  // Whether many requests are waiting. A driver should then apply backpressure by not reading from
+  // connections that have a request in flight; otherwise the excess is rejected.
   bool saturated() const;
 
-  // No request or commit is in flight: the node may stop without leaving a client unanswered.
+  // Whether no request or commit is in flight, so that the node can stop without dropping a
+  // response.
   bool idle() const;
 
-  // The shard's metrics at this wall time.
+  // Returns the shard's stats. `now_ms` is the wall time against which lag is measured.
   ShardFigures figures(uint64_t now_ms) const;
-  // Two of these metrics, which the simulator reads often.
+  // Cheap accessors for two stats that the simulator reads often.
   uint64_t keys_purged() const;
   const vnode::ScrubFigures& scrubbed() const;
-  // The configuration in use on this shard; epoch 0 while the node has joined no cluster.
+  // The configuration in use on this shard. Its epoch is 0 until the node has joined a cluster.
   std::shared_ptr<const Configuration> configuration() const;
 
   Service service() const;
-  // This node's number in that configuration; 0 while it has joined no cluster.
+  // This node's member number; 0 until it has joined a cluster.
   NodeNumber node() const;
 
-  // A 128-bit hash of all state that decides future behavior, the same on every platform. It leaves
-  // out metrics, the cache, and the operation ids of vnodes.
+  // A platform-independent 128-bit hash of all state that affects future behavior. It excludes
+  // metrics, the cache, and the operation IDs of vnodes.
   std::pair<uint64_t, uint64_t> fingerprint() const;
   bool operator==(const Shard& other) const;
-  // Calls visit for each field of each actor that differs from `before`, with the field's name and
-  // its index in the actor's table of fields.
+  // Calls `visit` for each actor field that differs from `before`, with the field's name and its
+  // index in the actor's field table.
   using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
   void differences(const Shard& before, const VisitDifference& visit) const;
-  // The same, with the old and the new value as text of at most `max` bytes each.
+  // Like diff_fields(), but passes the old and new values as text, each truncated to `max` bytes.
   using VisitChange = std::function<void(ActorId, std::string_view field, const std::string& was,
                                          const std::string& is)>;
   void changes(const Shard& before, size_t max, const VisitChange& visit) const;
-  // Calls visit for each field of each actor, with its value as text of at most `max` bytes.
+  // Calls `visit` for every field of every actor, with its value as text truncated to `max` bytes.
   using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
   void describe(size_t max, const VisitField& visit) const;
-  // The state of the actor that receives this message, with regard to it
-  // (core/wire/message_table.h). The message must be one that check_peer_message() accepts.
+  // Returns the state of the receiving actor that determines how it handles this message
+  // (core/wire/message_table.h). The message must have passed check_peer_message().
   ReceiverState receiver_state(const Delivery& by, const pb::PeerMessage& message) const;
 
  private:

@@ -1,5 +1,4 @@
-// The state of a shard, for the two files that implement Shard: shard.cc changes it, shard_view.cc
-// only reads it.
+// The private state of Shard. Only the implementation of Shard includes this header.
 #pragma once
 
 #include <map>
@@ -31,7 +30,8 @@ struct Shard::Impl {
   bool holds(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
-  // Why a message with this envelope is kept from all actors but membership; nullopt: it is not.
+  // Returns why the sender or addressing of a message is invalid for vnodes and the coordinator, or
+  // nullopt if it is valid. Membership messages are not subject to this check.
   std::optional<ReceiverState> stopped_at_door(const Delivery& by,
                                                const pb::PeerMessage& message) const;
 
@@ -43,25 +43,25 @@ struct Shard::Impl {
   Cow<coordinator::Coordinator> coordinator;
   VnodeSet vnodes;
   PeersSuspected peers;
-  DiskBacklog backlog;  // at the last tick
+  DiskBacklog backlog;  // as of the last tick
   std::map<NodeNumber, FoundMember> found;
   Service service = Service::kFull;
   ClockJudged clock;
   KeyCache cache;
   uint64_t ticks = 0;
   uint64_t configured_at = 0;  // the tick of the last configuration change
-  ShardReport reported;        // the last one that was sent
+  ShardReport reported;  // the last report sent to the membership actor
   uint64_t reported_at = 0;
 
   std::vector<Envelope> outbox;
   std::vector<ClientRequest> requests;
-  std::vector<ClientRequest> held;  // requests that wait until this node serves
+  std::vector<ClientRequest> held;  // requests queued until the node starts serving
   size_t next_out = 0;
   size_t next_request = 0;
   bool draining = false;
   bool committed_in_turn = false;  // by an actor other than a vnode
   uint64_t commits = 0;
-  std::map<ReceiverState, uint64_t> turned_away;  // rejected messages, by stopped_at_door()
+  std::map<ReceiverState, uint64_t> turned_away;  // by the result of rejection_reason()
 
   // Adds the state that Shard::fingerprint() covers.
   void add_to(Fingerprint& fingerprint) const;

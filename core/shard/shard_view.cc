@@ -1,5 +1,4 @@
-// The read-only functions of a shard: metrics, the differences between two states, and the state of
-// the actor that receives a message.
+// The const methods of Shard: stats, state diffs and receiver states.
 #include <algorithm>
 #include <utility>
 
@@ -111,7 +110,7 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
         const bool decides = name != "cache" && name != "ticks" && name != "reported_at" &&
                              name != "configured_at" && name != "commits" &&
                              name != "turned_away" &&
-                             (name != "configuration" || !membership);  // membership has it too
+                             (name != "configuration" || !membership);  // already covered by the membership actor
         if (decides) add_fields(field, fingerprint);
       },
       *this);
@@ -121,7 +120,7 @@ std::pair<uint64_t, uint64_t> Shard::fingerprint() const { return digest_of_fiel
 
 namespace {
 
-// Calls visit(actor, before, after) for each actor that both shards have and that may differ.
+// Calls visit(actor, before, after) for each actor that exists in both shards and is not shared.
 template <typename Impl, typename Visit>
 void for_each_actor_pair(const Impl& was, const Impl& is, const Visit& visit) {
   if (!was.coordinator.shares(is.coordinator))
@@ -135,7 +134,7 @@ void for_each_actor_pair(const Impl& was, const Impl& is, const Visit& visit) {
       });
 }
 
-// The name of a field without the underscore at the end of private ones.
+// Strips the trailing underscore of a private field's name.
 std::string_view shown(std::string_view field) {
   if (field.ends_with('_')) field.remove_suffix(1);
   return field;

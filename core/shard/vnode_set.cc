@@ -40,7 +40,7 @@ absl::Status VnodeSet::recover(Hlc highest, vnode::Turn& turn) {
     PlacementId id;
     if (!vnode::parse_stored_key(found.records[i].key, &id) ||
         id.partition >= turn.options.ring_size) {
-      return absl::DataLossError("a vnode's record lies under a key that none has");
+      return absl::DataLossError("corrupt vnode state record: invalid key");
     }
     vnode::StoredVnode stored;
     PlacementId of = id;
@@ -89,31 +89,31 @@ vnode::Vnode* VnodeSet::serving(PlacementId id, vnode::Turn& turn) {
   return serves(id, turn.configuration) ? &add(id, turn) : nullptr;
 }
 
-// A new life is higher than every earlier life of the placement on this disk, including those of
-// dropped vnodes.
+// The new generation is higher than all earlier generations of the placement on this disk,
+// including those of dropped vnodes (D7).
 vnode::Vnode& VnodeSet::add(PlacementId id, vnode::Turn& turn) {
   vnode::Birth birth = identity_;
   const auto last = last_lives_.find(id);
   const bool born_before = last != last_lives_.end() && crdt::boot_of(last->second) == boot_;
   const uint64_t creation = born_before ? crdt::creation_of(last->second) + 1 : 0;
   birth.life = crdt::make_life(boot_, creation, turn.env.random.next());
-  VORDB_ASSERT(last == last_lives_.end() || last->second < birth.life, "later lives are higher");
-  VORDB_ASSERT(id.partition % turn.options.shards == shard_, "a partition of this shard");
+  VORDB_ASSERT(last == last_lives_.end() || last->second < birth.life, "vnode generation did not increase");
+  VORDB_ASSERT(id.partition % turn.options.shards == shard_, "partition belongs to another shard");
   birth.first_op = ++births_ << 40;
   return vnodes_.add(id, vnode::Vnode(id, birth, turn.configuration));
 }
 
-// Replaces a dropped vnode by a new, empty one, because this node serves the placement again.
+// Replaces a dropped vnode with an empty one when this node serves the placement again.
 void VnodeSet::replace_dropped(PlacementId id, vnode::Turn& turn) {
   const vnode::Vnode& dropped = **vnodes_.find(id);
-  VORDB_ASSERT(!dropped.fetching(), "the snapshots that this shard receives are counted");
+  VORDB_ASSERT(!dropped.fetching(), "a dropped vnode is still receiving a snapshot");
   last_lives_[id] = dropped.self().life;
   vnodes_.erase(id);
   add(id, turn);
 }
 
-// Creates the vnodes that other owners wait for, whether a request comes or not. The vnodes of a
-// sole owner are created by requests.
+// Creates the missing vnodes of replicated placements eagerly, because other owners wait for their
+// announcements. The vnodes of a sole owner are created on the first request.
 void VnodeSet::add_owned(vnode::Turn& turn) {
   const Configuration& configuration = turn.configuration;
   for (uint8_t n = 1; n <= kReplicationMax; ++n) {
@@ -133,9 +133,9 @@ void VnodeSet::add_owned(vnode::Turn& turn) {
 }
 
 void VnodeSet::configuration_changed(vnode::Turn& turn) {
-  // Removes vnodes that were never written to and are not served here any more. Such a vnode would
-  // still count as complete if this node came to own the placement again, though other owners may
-  // have written to it meanwhile.
+  // Remove vnodes that were never written to and are no longer served here. If this node owned the
+  // placement again later, such a vnode would still be considered complete, although other owners
+  // may have accepted writes in the meantime.
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {
     if (!vnode->stranger()) return;
     const PlacementId id = vnode->id();
@@ -201,7 +201,7 @@ bool VnodeSet::idle() const {
 }
 
 void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) const {
-  std::vector<uint16_t> holding;  // ascending: partitions that some vnode here still drains
+  std::vector<uint16_t> holding;  // partitions with a vnode that is still draining
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     if (vnode.counts()) report.counted.push_back({vnode.id(), vnode.roles().move});
     report.has_data = report.has_data || vnode.has_data();

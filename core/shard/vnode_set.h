@@ -1,6 +1,6 @@
-// The vnodes of one shard. VnodeSet creates them when a configuration or a request needs them,
-// finds them by placement, calls them at their intervals, and sums them up for membership and
-// metrics. Copies share each vnode until one of them changes it.
+// The vnodes of one shard. VnodeSet creates them on demand, looks them up by placement, runs their
+// periodic work, and aggregates their state for membership reports and stats. Copies share vnodes
+// copy-on-write.
 #pragma once
 
 #include <cstdint>
@@ -23,25 +23,26 @@ class VnodeSet {
  public:
   VnodeSet(uint16_t shard, uint32_t ring_size) : shard_(shard), vnodes_(ring_size) {}
 
-  // Sets this node's identity. Vnodes of an earlier identity end.
+  // Sets this node's identity and discards the vnodes of any earlier one.
   void become(const StartState& started);
-  // Recovers the vnodes of this shard from the disk. At start only.
+  // Recovers this shard's vnodes from disk, during startup only. `hlc_bound` is the stored HLC
+  // upper bound. Returns DataLoss for a corrupt record, or the error of a failed read.
   absl::Status recover(Hlc highest, vnode::Turn& turn);
 
-  // The vnode, for a caller that will change it: it is no longer shared with copies of this set.
-  // Null: there is none, which means that this node holds no data of the placement.
+  // Returns the vnode for modification, unsharing it from copies of this set. Null means that this
+  // node has no vnode, and hence no data, for the placement.
   vnode::Vnode* find(PlacementId id);
-  // The same, for a caller that only reads.
+  // Like find(), but read-only.
   const vnode::Vnode* look_up(PlacementId id) const;
-  // This node is an owner of the placement, or will be one when its move ends.
+  // Whether this node is an owner or a pending owner of the placement.
   bool serves(PlacementId id, const Configuration& configuration) const;
-  // As find(), but creates the vnode if there is none and this node serves the placement. The
-  // placement must belong to this shard.
+  // Like find(), but creates a missing vnode if this node serves the placement. The placement must
+  // belong to this shard.
   vnode::Vnode* serving(PlacementId id, vnode::Turn& turn);
   void configuration_changed(vnode::Turn& turn);
 
-  // Every kTickMs. Each vnode's tick comes once a sync interval and its sweep once a sweep
-  // interval, spread evenly over these.
+  // Call every kTickMs. Each vnode is ticked once per sync interval and swept once per sweep
+  // interval; the calls are spread evenly over the interval.
   void tick(vnode::Turn& turn);
   // Commits the open commit groups.
   void flush(vnode::Turn& turn);
@@ -49,12 +50,12 @@ class VnodeSet {
   void scrub_all(vnode::Turn& turn);
   void hear_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 
-  // VnodeTable::for_each_pair.
+  // See VnodeTable::for_each_pair.
   template <typename Visitor>
   void for_each_pair(const VnodeSet& other, Visitor&& visit) const {
     vnodes_.for_each_pair(other.vnodes_, std::forward<Visitor>(visit));
   }
-  // Calls visit(const vnode::Vnode&) for each.
+  // Calls visit(const vnode::Vnode&) for each vnode.
   template <typename Visitor>
   void for_each(Visitor&& visit) const {
     vnodes_.for_each(std::forward<Visitor>(visit));
@@ -66,7 +67,7 @@ class VnodeSet {
   void add_to(ShardFigures& figures, const Configuration& configuration, uint64_t now_ms,
               uint64_t initial_lag_ms) const;
 
-  // Lent to the vnodes (vnode::Turn).
+  // Shard-wide state that vnodes access through vnode::Turn.
   std::vector<PlacementId> unflushed;
   vnode::HlcUpperBound hlc_upper_bound;
   uint32_t fetches = 0;
@@ -83,7 +84,7 @@ class VnodeSet {
   vnode::Birth identity_;
   uint64_t boot_ = 0;
   VnodeTable vnodes_;
-  std::map<PlacementId, uint64_t> last_lives_;  // of vnodes that ended here
+  std::map<PlacementId, uint64_t> last_lives_;  // of vnodes that were dropped or removed
   uint64_t births_ = 0;
   uint64_t tick_credit_ = 0;
   uint64_t sweep_credit_ = 0;

@@ -1,5 +1,5 @@
-// A table of a shard's vnodes by placement, with copy-on-write: copies of the table share a vnode
-// until one of them edits it.
+// A table of a shard's vnodes, indexed by placement. Copies of the table share each vnode until one
+// of them edits it.
 #pragma once
 
 #include <algorithm>
@@ -26,7 +26,7 @@ class VnodeTable {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
-  // Null if there is none. The pointer is valid until a vnode is added.
+  // Returns null if the placement has no vnode. The pointer is valid until a vnode is added.
   const Slot* find(PlacementId id) const {
     const size_t at = index_of(id);
     return id.partition < ring_size_ && at < slots_.size() && slots_[at] ? &*slots_[at] : nullptr;
@@ -35,7 +35,7 @@ class VnodeTable {
 
   // The placement must not have a vnode yet.
   vnode::Vnode& add(PlacementId id, vnode::Vnode vnode) {
-    VORDB_ASSERT(id.partition < ring_size_ && !find(id), "a placement has one vnode");
+    VORDB_ASSERT(id.partition < ring_size_ && !find(id), "placement is invalid or already has a vnode");
     const size_t at = index_of(id);
     if (at >= slots_.size()) slots_.resize(at + 1);
     ++size_;
@@ -44,7 +44,7 @@ class VnodeTable {
 
   // The placement must have a vnode.
   void erase(PlacementId id) {
-    VORDB_ASSERT(find(id), "only what is there is erased");
+    VORDB_ASSERT(find(id), "placement has no vnode");
     slots_[index_of(id)].reset();
     --size_;
   }
@@ -54,10 +54,10 @@ class VnodeTable {
     size_ = 0;
   }
 
-  // The vnode after `cursor`, which advances to it; after the last comes the first. The table must
-  // not be empty.
+  // Advances `cursor` to the next vnode, wrapping around at the end, and returns that vnode. The
+  // table must not be empty.
   Slot& next(PlacementId& cursor) {
-    VORDB_ASSERT(size_ > 0, "there is a next one");
+    VORDB_ASSERT(size_ > 0, "vnode table is empty");
     for (size_t at = index_of(cursor) + 1;; ++at) {
       if (at >= slots_.size()) at = 0;
       if (!slots_[at]) continue;
@@ -66,7 +66,7 @@ class VnodeTable {
     }
   }
 
-  // Calls visit(Slot&) for each, in the order of placements.
+  // Calls visit(Slot&) for each vnode, in placement order.
   template <typename Visitor>
   void for_each(Visitor&& visit) {
     for (auto& slot : slots_) {
@@ -81,7 +81,7 @@ class VnodeTable {
       if (slots_[at] && other.slots_[at]) visit(*other.slots_[at], *slots_[at]);
     }
   }
-  // Calls visit(const vnode::Vnode&) for each, in the order of placements.
+  // Calls visit(const vnode::Vnode&) for each vnode, in placement order.
   template <typename Visitor>
   void for_each(Visitor&& visit) const {
     for (const auto& slot : slots_) {
@@ -93,7 +93,8 @@ class VnodeTable {
   size_t index_of(PlacementId id) const { return size_t(id.n) * ring_size_ + id.partition; }
 
   uint32_t ring_size_;
-  std::vector<std::optional<Slot>> slots_;  // by n and partition; only partitions of this shard
+  // Indexed by index_of(); other shards' partitions stay empty.
+  std::vector<std::optional<Slot>> slots_;
   size_t size_ = 0;
   VORDB_FIELDS(VnodeTable, ring_size_, slots_, size_)
 };
