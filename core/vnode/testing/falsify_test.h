@@ -1,4 +1,4 @@
-// Simulates damage that no checksum shows: a well-formed record with a wrong value.
+// Simulates corruption that checksums cannot detect: a well-formed record with a wrong value.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -10,7 +10,7 @@
 
 namespace vordb::sim {
 
-// Replaces the value of the first register found with value `from`, under the same dot.
+// Changes the first register with value `from` to `to`, keeping its dot.
 inline void falsify(MemoryDisk& disk, const std::string& from, const std::string& to) {
   for (auto& [key, value] : disk.records()) {
     crdt::Entry entry;
@@ -20,7 +20,7 @@ inline void falsify(MemoryDisk& disk, const std::string& from, const std::string
     value = encode_entry(key.second, entry);
     return;
   }
-  FAIL("there is such an entry");
+  FAIL("no register has this value");
 }
 
 }  // namespace vordb::sim

@@ -73,7 +73,7 @@ SnapshotId MemoryDisk::open_snapshot() {
 }
 
 DiskEvent MemoryDisk::make_durable() {
-  VORDB_ASSERT(!pending_.empty(), "something is pending");
+  VORDB_ASSERT(!pending_.empty(), "no batch is pending");
   Pending first = std::move(pending_.front());
   pending_.pop_front();
   apply(first.batch);

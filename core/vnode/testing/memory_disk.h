@@ -1,6 +1,6 @@
-// An in-memory disk for tests that decide every step: a batch becomes durable when the test says
-// so, in order, and a crash loses the rest. It has no faults of its own; random runs use
-// sim/machine/sim_disk.h.
+// An in-memory Disk for tests that control every step. Batches become durable in order, on each
+// call of make_durable(), and a crash loses the pending ones. It injects no faults by itself;
+// randomized runs use sim/machine/sim_disk.h.
 #pragma once
 
 #include <cstdint>
@@ -21,9 +21,9 @@ class MemoryDisk : public Disk {
  public:
   using Records = std::map<std::pair<Family, std::string>, std::string>;
 
-  // Reads are answered later, by take_reads(), instead of at once.
+  // If true, reads complete in take_reads() instead of immediately.
   bool reads_wait = false;
-  // The number of next reads that end with an I/O error, not counting those at the start.
+  // The number of upcoming reads that fail with an I/O error. Does not affect read_at_start().
   uint32_t fail_reads = 0;
   FreeSpace space = FreeSpace::kEnough;
   // Counts the calls of read().
@@ -43,18 +43,18 @@ class MemoryDisk : public Disk {
   uint64_t position() override { return position_; }
 
   size_t pending() const { return pending_.size(); }
-  // The number of writes in the newest batch that is not durable yet.
+  // The number of writes in the newest pending batch; 0 if there is none.
   uint32_t newest_writes() const { return pending_.empty() ? 0 : pending_.back().batch.writes(); }
   // Makes the oldest pending batch durable.
   DiskEvent make_durable();
-  // Answers the waiting reads, from the present state.
+  // Executes the pending reads against the current state and returns their completion events.
   std::vector<DiskEvent> take_reads();
-  // The process dies: everything that was not durable is lost.
+  // Simulates a process crash: discards pending batches, pending reads and snapshots.
   void crash();
-  // The device is replaced by an empty one.
+  // Simulates replacing the device with an empty one.
   void wipe();
 
-  // Adds everything that the disk holds, and the pending batches.
+  // Hashes the stored records and the pending batches.
   void add_to(Fingerprint& fingerprint) const;
 
   const Records& records() const { return *records_; }

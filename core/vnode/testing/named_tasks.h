@@ -1,4 +1,4 @@
-// Key tasks that tests tell apart by a name.
+// Helpers that label key tasks with a name, so that tests can distinguish them.
 #pragma once
 
 #include <string>
@@ -17,7 +17,7 @@ inline KeyTask named_task(const std::string& key, const std::string& name) {
 
 inline std::string name_of(const KeyTask& task) { return std::get<StripTask>(task.what).subkey; }
 
-// Of a task that may be missing.
+// Returns "none" if there is no task.
 template <typename Optional>
 std::string name_of(const Optional& task) {
   return task ? name_of(*task) : "none";

@@ -1,4 +1,5 @@
-// The cost of repair and garbage collection per item does not grow with the backlog (I8, D18).
+// Tests that the per-item cost of repair and garbage collection is independent of the backlog (I8,
+// D18).
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -18,7 +19,7 @@ struct GossipCount {
   size_t snapshot_pulls = 0;
 };
 
-// Runs one announcement of every node, and all that follows from it.
+// Runs one round of announcements and counts the gossip that it causes.
 GossipCount run_round(VnodeLab& lab, NodeNumber down = 0) {
   GossipCount count;
   lab.rounds(1, [&](const VnodeLab::Packet& packet, const pb::PeerMessage& message) {
@@ -35,7 +36,7 @@ GossipCount run_round(VnodeLab& lab, NodeNumber down = 0) {
 
 }  // namespace
 
-TEST_CASE("D18: a backlog comes once, in bounded batches, also of one hot key") {
+TEST_CASE("D18: a backlog is sent once, in bounded batches, even for one hot key") {
   VnodeLab lab(3);
   lab.quiesce();
   const auto write_all = [&](const auto& write) {
@@ -68,7 +69,7 @@ TEST_CASE("D18: a backlog comes once, in bounded batches, also of one hot key") 
   CHECK_FALSE(lab.vnode(3).catching_up());
 }
 
-TEST_CASE("D6: a register that arrives behind a gap needs no context, and still wins") {
+TEST_CASE("D6: a register that arrives after a gap needs no context and still wins") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.lose_all();
@@ -84,7 +85,7 @@ TEST_CASE("D6: a register that arrives behind a gap needs no context, and still 
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("D18: the backlog of a node that is down comes from another, while writes continue") {
+TEST_CASE("D18: the writes of a node that is down are fetched from another while writes continue") {
   VnodeLab lab(3);
   lab.quiesce();
   for (int i = 0; i < 100; ++i) lab.count(1, "missed", 1);
@@ -98,7 +99,7 @@ TEST_CASE("D18: the backlog of a node that is down comes from another, while wri
   CHECK(lab.total(3, "missed") == 100);
 }
 
-TEST_CASE("D15: the last owner to get a dot writes no log record") {
+TEST_CASE("D15: the last owner to receive a dot writes no log record") {
   VnodeLab lab(2);
   lab.quiesce();
   for (int i = 0; i < 100; ++i) lab.count(1, "k", 1);
@@ -109,7 +110,7 @@ TEST_CASE("D15: the last owner to get a dot writes no log record") {
   CHECK(lab.logged_dots(2) == 0);
 }
 
-TEST_CASE("D18: catch-up keeps to handoff_bytes_per_s") {
+TEST_CASE("D18: catch-up respects handoff_bytes_per_s") {
   VnodeLab lab(2);
   lab.options().handoff_bytes_per_s = 1'000'000;
   lab.quiesce();
@@ -122,7 +123,7 @@ TEST_CASE("D18: catch-up keeps to handoff_bytes_per_s") {
   CHECK(lab.entries(2) == 100);
 }
 
-TEST_CASE("D18: a catch-up whose source stops responding ends") {
+TEST_CASE("D18: a catch-up ends when its source stops responding") {
   VnodeLab lab(2);
   lab.quiesce();
   for (int i = 0; i < 100; ++i) lab.count(1, "k", 1);
@@ -157,7 +158,7 @@ TEST_CASE("I8: one tick trims the dot log, and one sweep deletes all expired key
   CHECK(lab.entries(1) == 0);
 }
 
-TEST_CASE("I8: the writes that queue behind the read of a hot key share that read") {
+TEST_CASE("I8: writes that queue behind the read of a hot key share that read") {
   VnodeLab lab(1, 0);
   lab.disk(1).reads_wait = true;
   OpId last = 0;
@@ -170,7 +171,7 @@ TEST_CASE("I8: the writes that queue behind the read of a hot key share that rea
   CHECK(lab.total(1, "k") == 100);
 }
 
-TEST_CASE("I8: frequent sweeps do not read the idempotency keys again") {
+TEST_CASE("I8: frequent sweeps do not rescan the idempotency keys") {
   VnodeLab lab(1);
   for (int i = 0; i < 1000; ++i) lab.count_once(1, "k", std::to_string(i));
   lab.settle(1);

@@ -1,4 +1,5 @@
-// The messages between owners have a bounded size, and never split what must arrive together.
+// Tests that replication messages have a bounded size and never split data that must arrive
+// together.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -26,7 +27,7 @@ std::vector<vordb::pb::PeerMessage> messages_to(const VnodeLab& lab, uint32_t no
 
 }  // namespace
 
-TEST_CASE("the mutations that one batch makes of a key travel as one update with one entry") {
+TEST_CASE("mutations of one key in one batch are sent as one update with one entry") {
   VnodeLab lab(3);
   lab.quiesce();
   for (int i = 0; i < 100; ++i) lab.count(1, "c", 1);
@@ -41,7 +42,7 @@ TEST_CASE("the mutations that one batch makes of a key travel as one update with
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("a batch of more than a megabyte goes out in several deltas") {
+TEST_CASE("a batch of more than a megabyte is sent as several deltas") {
   VnodeLab lab(3);
   lab.quiesce();
   for (int i = 0; i < 40; ++i) lab.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
@@ -54,7 +55,7 @@ TEST_CASE("a batch of more than a megabyte goes out in several deltas") {
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("gossip brings what a peer lacks in bodies of about a megabyte, until it has it all") {
+TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") {
   VnodeLab lab(3);
   lab.options().handoff_bytes_per_s = 0;
   lab.quiesce();

@@ -1,5 +1,5 @@
-// A copied disk that runs twice: the owners tell the older of the two lives that it is retired, and
-// it takes no part any more.
+// Tests a cloned disk that runs twice: the older generation is retired by the other owners' fence
+// and stops participating.
 #include <doctest/doctest.h>
 
 #include "core/storage/codec.h"
@@ -10,13 +10,13 @@ namespace vnode_clone_test {
 using namespace vordb;
 using namespace vordb::sim;
 
-TEST_CASE("a life whose node has a later one takes no writes any more") {
+TEST_CASE("a vnode rejects writes once a later generation of its node is known") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.put(3, "k", "before");
   lab.settle(3);
   lab.deliver_all();
-  // Node 1 has met the copy, which was started after node 3.
+  // Simulate that node 1 has seen a clone that was started after node 3.
   lab.tick(1);
   lab.settle(1);
   lab.packets = take(lab, [](const auto& packet, const pb::PeerMessage& message) {

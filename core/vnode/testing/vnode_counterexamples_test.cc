@@ -1,6 +1,5 @@
-// Counterexamples to simpler rules, found by model checking: histories in which a missing rule
-// loses data, revives it, or lets owners differ for ever. With the rules as they are, each ends
-// well.
+// Counterexamples to simpler protocols, found by model checking. Without its rule, each history
+// loses data, resurrects deleted data, or leaves the owners permanently diverged.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -23,7 +22,7 @@ constexpr uint32_t kNodes[] = {1, 2, 3};
 
 bool announces(const VnodeLab::Packet& packet) { return parsed(packet).has_announcement(); }
 
-// A wiped node learns the fence before it takes anything.
+// A wiped node accepts no data until it has received the fence.
 void wipe(VnodeLab& lab, uint32_t node) {
   lab.wipe(node);
   lab.settle(node);
@@ -31,7 +30,8 @@ void wipe(VnodeLab& lab, uint32_t node) {
 
 void converged(VnodeLab& lab) {
   lab.quiesce(10);
-  // Expired data is removed first, its deadline once every owner has the removal.
+  // Two sweeps: the first purges expired data, the second the deadline once all owners have the
+  // purge.
   for (int i = 0; i < 2; ++i) {
     lab.sweep_all();
     lab.quiesce(4);
@@ -41,7 +41,7 @@ void converged(VnodeLab& lab) {
 
 }  // namespace
 
-TEST_CASE("D3: a repair learnt before a wipe does not diverge for ever") {
+TEST_CASE("D3: a read repair received before a wipe does not cause permanent divergence") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(1, "s", {"e"});
@@ -56,7 +56,7 @@ TEST_CASE("D3: a repair learnt before a wipe does not diverge for ever") {
   CHECK(lab.members(2, "s") == lab.members(3, "s"));
 }
 
-TEST_CASE("D9: contexts that name a dot nobody has are stripped once its replica is sealed") {
+TEST_CASE("D9: contexts that reference a lost dot are stripped once its replica is sealed") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(2, "s", {"gone"});
@@ -95,9 +95,9 @@ TEST_CASE("D12: a purge of an expired key at one owner leaves no element without
   }
 }
 
-// Node 1 announces its clock to the others and receives nothing: what they have merged is stable
-// for them, but not for node 1.
-TEST_CASE("D13: a reset counter is not dropped before every owner knows of the reset") {
+// Node 1 announces its clock but receives nothing, so the reset is stable for the others but not
+// for node 1.
+TEST_CASE("D13: a reset counter is not dropped before every owner has the reset") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.count(1, "c", -1);
@@ -127,12 +127,12 @@ TEST_CASE("D13: a reset counter is not dropped before every owner knows of the r
   for (const uint32_t node : kNodes) CHECK(lab.total(node, "c") == 2);
 }
 
-// The tombstone lies between the mutation that is not durable yet and the time that its owner
-// would announce without the rule.
-TEST_CASE("D2: an announced time stays below every mutation that is not durable yet") {
+// The tombstone's timestamp is between that of the pending mutation and the timestamp that its
+// owner would announce without the rule.
+TEST_CASE("D2: an announced timestamp stays below every mutation that is not durable yet") {
   VnodeLab lab(3);
   lab.quiesce();
-  lab.put(3, "other", "durable");  // so that its durable upper bound holds nothing back
+  lab.put(3, "other", "durable");  // keeps the durable HLC upper bound from being the limit
   lab.settle(3);
   lab.deliver_all();
   lab.put(3, "k", "pending");
@@ -160,8 +160,9 @@ TEST_CASE("D2: an announced time stays below every mutation that is not durable 
   for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == std::nullopt);
 }
 
-// All owners announce a time after the tombstone, and no dot of the present lives is on its way.
-TEST_CASE("D10: dots of an earlier life hold the stable time back") {
+// All owners announce a timestamp after the tombstone, and no dot of a current generation is in
+// flight.
+TEST_CASE("D10: dots of an earlier generation hold back the stable time") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.put(2, "k", "old life");
@@ -188,7 +189,7 @@ TEST_CASE("D10: dots of an earlier life hold the stable time back") {
   for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == std::nullopt);
 }
 
-TEST_CASE("D10: stable time follows what becomes durable, with no further announcement") {
+TEST_CASE("D10: the stable time advances when a merge becomes durable, without a new announcement") {
   VnodeLab lab(2);
   lab.quiesce();
   const auto before = lab.vnode(2).stable_time();
@@ -207,7 +208,7 @@ TEST_CASE("D10: stable time follows what becomes durable, with no further announ
   CHECK(lab.vnode(2).stable_time() > before);
 }
 
-TEST_CASE("D8: a delta of a wiped owner's earlier life is refused however late it comes") {
+TEST_CASE("D8: a delta from a wiped owner's earlier generation is rejected however late it arrives") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.put(3, "k", "late");
@@ -228,7 +229,7 @@ TEST_CASE("D8: a delta of a wiped owner's earlier life is refused however late i
   for (const uint32_t node : kNodes) CHECK(lab.entries(node) == 0);
 }
 
-TEST_CASE("D13: a baseline of one birth does not diminish the next") {
+TEST_CASE("D13: a baseline of one counter epoch does not reduce the next") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.count(2, "c", 2);
@@ -249,7 +250,7 @@ TEST_CASE("D13: a baseline of one birth does not diminish the next") {
   converged(lab);
 }
 
-TEST_CASE("D3: an element never travels without its deadline") {
+TEST_CASE("D3: an element is never sent without its deadline") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(1, "s", {"e"}, VnodeLab::kTtlSet);
@@ -264,7 +265,7 @@ TEST_CASE("D3: an element never travels without its deadline") {
 }
 
 TEST_CASE("D3: gossip of an older dot settles the newer dots of the entries that it carries") {
-  // What was written to `e` later is not asked for in the same round.
+  // Limits gossip to one dot per round, so that the later write of `e` is not requested too.
   vordb::Knobs knobs;
   knobs.gossip_wanted_max = 1;
   VnodeLab lab(3, VnodeLab::kCacheBytes, knobs);
@@ -280,7 +281,7 @@ TEST_CASE("D3: gossip of an older dot settles the newer dots of the entries that
   lab.tick(1);
   lab.settle(1);
   std::erase_if(lab.packets, [](const VnodeLab::Packet& p) { return p.to != 3; });
-  // The announcement, and one answer to it.
+  // Deliver only the announcement and one response to it.
   lab.deliver(0);
   lab.settle(3);
   std::erase_if(lab.packets, [](const VnodeLab::Packet& p) { return p.to != 1 || announces(p); });
@@ -295,7 +296,7 @@ TEST_CASE("D3: gossip of an older dot settles the newer dots of the entries that
   CHECK(lab.members(3, "s") == lab.members(1, "s"));
 }
 
-TEST_CASE("D8: a wiped vnode takes nothing before it has learnt who is retired") {
+TEST_CASE("D8: a wiped vnode accepts no data before it has received the fence") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(3, "s", {"ghost"});
@@ -311,7 +312,7 @@ TEST_CASE("D8: a wiped vnode takes nothing before it has learnt who is retired")
   lab.quiesce(4);
   wipe(lab, 2);
   lab.lose_all();
-  // The dead life's announcement comes first, and would let the vnode take part.
+  // The retired generation's announcement arrives first, and must not activate the vnode.
   const auto announcements = std::stable_partition(ghost.begin(), ghost.end(), announces);
   REQUIRE(announcements != ghost.begin());
   REQUIRE(announcements != ghost.end());
@@ -327,10 +328,11 @@ TEST_CASE("D8: a wiped vnode takes nothing before it has learnt who is retired")
   }
 }
 
-// Found by the random histories: a purge at an owner that lacks an older element took away the
-// deadline, which a newer mutation had renewed and thereby covered; the element arrived later and
-// never expired. A deadline is therefore purged only once it is stable, and never by a deletion.
-TEST_CASE("D12: a purge that has not seen an element leaves the deadline to it") {
+// Found by randomized histories. A purge on an owner that lacked an older element removed the
+// deadline, which a newer mutation had renewed and thereby superseded. The element arrived later
+// and never expired. A deadline is therefore purged only once it is stable, and never by a
+// deletion.
+TEST_CASE("D12: a purge that has not seen an element leaves the deadline in place") {
   for (const bool deletes : {false, true}) {
     CAPTURE(deletes);
     VnodeLab lab(3);

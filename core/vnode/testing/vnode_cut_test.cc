@@ -1,5 +1,5 @@
-// What a crash undoes: announcements that are not one durable cut, and strips that are lost between
-// two batches.
+// Tests crashes between batches: an announcement must reflect a single durable state (D2), and a
+// lost strip must be redone (D6).
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_packets_test.h"
@@ -11,7 +11,7 @@ using namespace vordb::sim;
 
 namespace {
 
-// All owners announce, receive and answer; the disk of node 1 makes nothing durable.
+// Runs rounds of announcements during which the disk of node 1 makes nothing durable.
 void rounds_without_disk_of_1(VnodeLab& lab, int rounds) {
   for (int round = 0; round < rounds; ++round) {
     lab.advance(1000);
@@ -30,8 +30,8 @@ void rounds_without_disk_of_1(VnodeLab& lab, int rounds) {
   }
 }
 
-// Node 3 adds two elements: node 2 receives only the second. The returned packets bring the first
-// to node 1. Then node 3 loses its disk.
+// Node 3 adds two elements, of which node 2 receives only the second, and then loses its disk.
+// Returns the undelivered packets that carry the first element to node 1.
 std::vector<VnodeLab::Packet> lose_node_3(VnodeLab& lab) {
   lab.quiesce();
   lab.add(3, "s", {"first"});
@@ -55,9 +55,9 @@ void converged(VnodeLab& lab, const Members& members) {
 
 }  // namespace
 
-TEST_CASE("D2: a fence is announced with the clock of its own batch, not before") {
+TEST_CASE("D2: a fence is announced only with the clock of its own batch") {
   VnodeLab lab(3);
-  // Node 1 has merged the first element, and is about to make it durable.
+  // Node 1 has merged the first element, but it is not durable yet.
   for (const VnodeLab::Packet& packet : lose_node_3(lab)) lab.packets.push_back(packet);
   lab.deliver(0);
   lab.flush(1);
@@ -66,7 +66,7 @@ TEST_CASE("D2: a fence is announced with the clock of its own batch, not before"
   converged(lab, {"first", "second"});
 }
 
-TEST_CASE("D2: a fence that a crash takes back was not counted on") {
+TEST_CASE("D2: no owner relies on a fence that is lost in a crash") {
   VnodeLab lab(3);
   const std::vector<VnodeLab::Packet> late = lose_node_3(lab);
   rounds_without_disk_of_1(lab, 4);
@@ -78,11 +78,11 @@ TEST_CASE("D2: a fence that a crash takes back was not counted on") {
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("D6: a strip that a crash took away comes again") {
+TEST_CASE("D6: a strip that is lost in a crash is redone") {
   VnodeLab lab(2);
   lab.quiesce();
   const std::vector<VnodeLab::Packet> first = leave_context(lab);
-  // The first dot fills the gap: it is merged, and the strip of the other key waits for the disk.
+  // Merging the first dot fills the gap. The strip of the other key then waits for the disk.
   lab.disk(2).reads_wait = true;
   lab.packets = first;
   lab.deliver(0);

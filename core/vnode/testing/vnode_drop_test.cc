@@ -1,4 +1,4 @@
-// How a damaged vnode ends that is no owner any more (C23).
+// Tests how a corrupt vnode drops its data once it is no longer an owner (C23).
 #include <doctest/doctest.h>
 
 #include "core/env/knobs.h"
@@ -6,9 +6,9 @@
 
 namespace vordb::sim::vnode_drop_test {
 
-// Whoever replaces the vnode knows nothing of what it was receiving: the shard would count that
-// snapshot for ever, and receive no more after eight of them.
-TEST_CASE("C23: a damaged vnode receives no snapshot when it drops its data, and none after that") {
+// If a vnode were replaced while receiving a snapshot, its slot would leak. After eight such leaks
+// the shard could receive no more snapshots.
+TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping its data") {
   for (const bool waits : {false, true}) {
     CAPTURE(waits);
     Knobs knobs;

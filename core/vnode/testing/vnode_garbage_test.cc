@@ -1,5 +1,5 @@
-// Expiry and snapshots (D12 and D16): each history ends badly without its rule. The patches in
-// scenarios/mutants remove the rules one by one.
+// Tests for expiry (D12) and snapshots (D16). Each history fails without its rule; the mutants
+// remove the rules one at a time.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -18,7 +18,7 @@ namespace {
 
 constexpr BucketId kSet = VnodeLab::kTtlSet;
 constexpr uint64_t kPastMs = VnodeLab::kTtlMs + 1000;
-constexpr uint64_t kEveryTurnMs = 200'000;  // until any owner would purge
+constexpr uint64_t kEveryTurnMs = 200'000;  // long enough for any owner to purge
 
 void sweep(VnodeLab& lab, uint32_t node) {
   lab.sweep(node);
@@ -41,9 +41,9 @@ void ends_empty(VnodeLab& lab) {
 
 }  // namespace
 
-// An owner that lacks an element has removed what it knew of. Every owner has that removal, and
-// only the element's own dot holds the stable time back.
-TEST_CASE("D12: a deadline waits for an older element though every removal is known") {
+// An owner that lacks one element has purged the others. Every owner has that purge, so only the
+// missing element's dot holds back the stable time.
+TEST_CASE("D12: a deadline is kept for an older element even if every owner has every removal") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(2, "s", {"unseen"}, kSet);
@@ -67,9 +67,9 @@ TEST_CASE("D12: a deadline waits for an older element though every removal is kn
   ends_empty(lab);
 }
 
-// The removal of the expired data reaches no other owner, and later all owners announce that the
-// deadline has passed. Then the disk of the purging owner is lost.
-TEST_CASE("D12: a deadline outlives no removal that another owner lacks") {
+// The purge of the expired data reaches no other owner, and later all owners announce a timestamp
+// after the deadline. Then the purging owner loses its disk.
+TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(1, "s", {"x"}, kSet);
@@ -91,10 +91,9 @@ TEST_CASE("D12: a deadline outlives no removal that another owner lacks") {
   ends_empty(lab);
 }
 
-// Node 1 is cut off while a second owner renews the deadline and a third one hears of it. In a
-// bucket with W+R <= N, the data that node 1 has observed is removed with the deadline that it
-// knows.
-TEST_CASE("D12: where W+R > N a purge waits for those who may know of a renewal") {
+// Node 1 is isolated while node 2 renews the deadline and node 3 receives the renewal. If W+R <= N,
+// node 1 purges the data that it has observed, based on its stale deadline.
+TEST_CASE("D12: if W+R > N, a purge waits for the owners that may have a renewal") {
   for (const uint8_t quorum : {1, 2}) {
     CAPTURE(int(quorum));
     VnodeLab lab(3);
@@ -129,9 +128,7 @@ TEST_CASE("D12: where W+R > N a purge waits for those who may know of a renewal"
   }
 }
 
-// Node 2 has purged the set, and no other owner knows of it. Then node 2, or another owner that it
-// has told, renews the deadline, and only the renewal arrives.
-TEST_CASE("D12: a removal from an expired set holds if a renewal was in flight") {
+TEST_CASE("D12: a removal from an expired set is preserved if a renewal was in flight") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.add(1, "s", {"removed", "kept"}, VnodeLab::kTtlSet);
@@ -149,7 +146,9 @@ TEST_CASE("D12: a removal from an expired set holds if a renewal was in flight")
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("D12: a renewed deadline takes the purge before it along") {
+// Node 2 has purged the set without the other owners' knowledge. Then node 2, or node 3 after
+// receiving the purge, renews the deadline, and only the renewal reaches node 1.
+TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
   for (const uint32_t renews : {2, 3}) {
     CAPTURE(renews);
     VnodeLab lab(3);
@@ -172,8 +171,8 @@ TEST_CASE("D12: a renewed deadline takes the purge before it along") {
 
 namespace {
 
-// All owners hold `old`, and no log names it. The last owner has a new disk and knows which lives
-// are retired.
+// Sets up owners that hold `old` with its dot trimmed from all logs. Then wipes the nodes in
+// `wiped` and lets them receive the fence, but no data.
 void forget_and_wipe(VnodeLab& lab, std::vector<uint32_t> wiped) {
   lab.quiesce();
   lab.add(1, "s", {"old"});
@@ -202,9 +201,9 @@ void deliver(VnodeLab& lab, const VnodeLab::Packet& packet) {
 
 }  // namespace
 
-// An entry came as a delta after the snapshot was requested, and only the clock knows of its
-// removal.
-TEST_CASE("D16: what is held and not in the snapshot goes") {
+// An entry arrives as a delta after the snapshot was requested, and the only trace of its removal
+// is in the snapshot's clock.
+TEST_CASE("D16: a local entry that the snapshot covers but lacks is removed") {
   VnodeLab lab(3);
   forget_and_wipe(lab, {3});
   const VnodeLab::Packet pull = first_pull(lab, 3, 1);
@@ -224,7 +223,7 @@ TEST_CASE("D16: what is held and not in the snapshot goes") {
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"old"});
 }
 
-TEST_CASE("D16: parts for an earlier disk end nothing") {
+TEST_CASE("D16: parts sent to an earlier incarnation do not complete a snapshot") {
   VnodeLab lab(3);
   forget_and_wipe(lab, {3});
   std::vector<VnodeLab::Packet> late;
@@ -250,7 +249,7 @@ TEST_CASE("D16: parts for an earlier disk end nothing") {
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"old", "since"});
 }
 
-TEST_CASE("D16: a snapshot with a bucket that its receiver does not know yet is given up") {
+TEST_CASE("D16: a snapshot is abandoned if it contains a bucket unknown to the receiver") {
   VnodeLab lab(3);
   forget_and_wipe(lab, {3});
   const VnodeLab::Packet pull = first_pull(lab, 3, 1);
@@ -268,7 +267,7 @@ TEST_CASE("D16: a snapshot with a bucket that its receiver does not know yet is 
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "b", bucket) == Members{"e"});
 }
 
-TEST_CASE("D16: what came in a part is settled, though the disk it came from is lost") {
+TEST_CASE("D16: the dots in a part are settled even if the sender then loses its disk") {
   VnodeLab lab(3);
   forget_and_wipe(lab, {3});
   const VnodeLab::Packet pull = first_pull(lab, 3, 1);
@@ -292,8 +291,8 @@ TEST_CASE("D16: what came in a part is settled, though the disk it came from is 
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"new", "old"});
 }
 
-// A removal that left no entry, and a dot of a bucket that was dropped.
-TEST_CASE("D16: what a snapshot's clock brings can be given on, and not before its end") {
+// The log contains a removal that left no entry, and a dot of a dropped bucket.
+TEST_CASE("D16: dots that only a snapshot's clock adds are logged, but not before the snapshot ends") {
   VnodeLab lab(3);
   const BucketId dropped = lab.create_bucket(BucketType::kOrswot, 0);
   for (const uint32_t node : kNodes) lab.learn_configuration(node);
@@ -329,8 +328,8 @@ TEST_CASE("D16: what a snapshot's clock brings can be given on, and not before i
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"old"});
 }
 
-// Each dot touched entries of every part: they are sent with the first one.
-TEST_CASE("D16: a key that takes several parts goes once, with all that the log names of it") {
+// Each dot touched entries in every part. All of these entries are sent with the first part.
+TEST_CASE("D16: a key that spans several parts is sent once, with all its logged dots") {
   for (const BucketId bucket : {kDefaultSet, kSet}) {
     CAPTURE(bucket);
     VnodeLab lab(3);
@@ -367,7 +366,7 @@ TEST_CASE("D16: a key that takes several parts goes once, with all that the log 
   }
 }
 
-TEST_CASE("D16: an owner that is not complete gives no snapshot and gossips nothing") {
+TEST_CASE("D16: an incomplete owner sends neither snapshots nor gossip") {
   VnodeLab lab(3);
   forget_and_wipe(lab, {2, 3});
   VnodeLab::Packet pull = first_pull(lab, 3, 1);
@@ -389,8 +388,8 @@ TEST_CASE("D16: an owner that is not complete gives no snapshot and gossips noth
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"new", "old"});
 }
 
-// An empty clock covers what node 1 announced before node 3 had its new disk.
-TEST_CASE("D16: an announcement from before an owner's life does not make it complete") {
+// The empty clock of the wiped node 3 covers the old announcement of node 1.
+TEST_CASE("D16: an announcement from before an owner's current generation does not make it complete") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.tick(1);

@@ -27,12 +27,12 @@ std::string to_text(const crdt::VnodeClock& clock) {
   return text + " }";
 }
 
-// Of an entry's record.
+// Formats the record key of an entry.
 std::string to_text(const std::string& record_key) {
   vnode::EntryName name;
   if (!vnode::parse_entry_name(std::string_view(record_key).substr(vnode::kTablePrefixBytes),
                                &name))
-    return "a name that does not parse";
+    return "an invalid entry name";
   return "bucket " + std::to_string(name.bucket) + " key " + std::string(name.key) + " subkey " +
          std::string(name.subkey);
 }
@@ -41,7 +41,7 @@ vnode::StoredVnode stored(MemoryDisk& disk) {
   const ReadResult found = disk.read_at_start(vnode::read_stored(kPlacement));
   vnode::StoredVnode stored;
   VORDB_ASSERT(vnode::decode_stored(kPlacement, found.records, &stored).ok(),
-               "the lab's records are whole");
+               "corrupt vnode state record");
   return stored;
 }
 
@@ -97,7 +97,7 @@ void VnodeLab::start(Node& node) {
   Hlc highest;
   const ReadResult rows = node.disk.read_at_start(vnode::read_hlc_upper_bounds());
   VORDB_ASSERT(vnode::decode_hlc_upper_bounds(rows.records, &highest).ok(),
-               "the lab's records are whole");
+               "corrupt HLC upper bound record");
   node.hlc_upper_bound = vnode::HlcUpperBound(highest);
   birth.above = highest;
   node.vnode.emplace(kPlacement, birth, node.configuration);
@@ -105,9 +105,9 @@ void VnodeLab::start(Node& node) {
   node.metrics = {};
   vnode::Turn turn = node.turn(options_);
   if (const vnode::StoredVnode found = stored(node.disk); found.any) {
-    VORDB_ASSERT(node.vnode->recover(found, turn).ok(), "the lab's disks recover");
+    VORDB_ASSERT(node.vnode->recover(found, turn).ok(), "vnode recovery failed");
   }
-  // If a crash came first, the data of dropped buckets is erased now.
+  // Erases the data of dropped buckets if a crash interrupted that.
   node.vnode->configuration_changed(turn);
 }
 
@@ -161,8 +161,8 @@ void VnodeLab::restart(NodeNumber node) {
 
 void VnodeLab::wipe(NodeNumber node, bool told) {
   at(node).disk.wipe();
-  // This is as if another member took the place of the lost one: the placement has another version,
-  // and earlier announcements do not count.
+  // Model a new member replacing the lost one: the placement version changes, which invalidates
+  // earlier announcements.
   Partition& partition = configuration_.partitions[0];
   partition.pv = at(node).incarnation = ++configuration_.epoch;
   if (partition.owners.front() == node) partition.answering_since = partition.pv;
@@ -228,7 +228,7 @@ void VnodeLab::learn_configuration(NodeNumber node) {
 
 pb::PeerMessage parsed(const VnodeLab::Packet& packet) {
   pb::PeerMessage message;
-  VORDB_ASSERT(message.ParseFromString(packet.bytes), "what was encoded decodes");
+  VORDB_ASSERT(message.ParseFromString(packet.bytes), "packet does not parse");
   return message;
 }
 
@@ -318,7 +318,7 @@ void VnodeLab::align_clocks() {
 }
 
 void VnodeLab::tick(NodeNumber node) {
-  // There is no shard here that sends digests for its vnodes.
+  // There is no shard to send digests, so always send a full announcement.
   step(node, [](vnode::Vnode& v, vnode::Turn& c) {
     v.tick(c);
     v.announce_to_all(c);
@@ -406,7 +406,7 @@ std::string VnodeLab::difference() {
     if (mine == first_end && theirs == other_end) continue;
     const bool theirs_first =
         mine == first_end || (theirs != other_end && theirs->first < mine->first);
-    return who + ": other entries than node 1, first at " +
+    return who + ": entries differ from node 1, first at " +
            to_text(theirs_first ? theirs->first.second : mine->first.second);
   }
   return {};

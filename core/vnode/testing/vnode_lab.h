@@ -1,7 +1,7 @@
-// A test harness for several vnodes of one partition. The test decides every step: when a batch
-// becomes durable, which message arrives, is lost, doubled or late, which node restarts, and which
-// one gets a new disk. Messages pass through the real encoder. The rules of the data plane and the
-// counterexamples to simpler ones are tested here (core/vnode).
+// A test harness for the replicas of one partition, with one vnode per node. The test controls when
+// batches become durable, which messages are delivered, dropped, duplicated or delayed, and which
+// nodes restart or lose their disk. Messages pass through the real encoder. It is used to test the
+// replication rules (D1 to D18 of docs/protocol.md) and the counterexamples to simpler rules.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ namespace vordb::sim {
 
 class VnodeLab {
  public:
-  // Buckets of the lab's configuration.
+  // Predefined buckets with a TTL of kTtlMs.
   static constexpr BucketId kTtlRegister = 20;
   static constexpr BucketId kTtlSet = 21;
   static constexpr BucketId kTtlCounter = 22;
@@ -35,19 +35,19 @@ class VnodeLab {
     std::string bytes;
   };
 
-  // What a client was shown; null: the client does not say.
+  // A causal token from an earlier read; null if the client sends none.
   using Seen = std::shared_ptr<const CausalToken>;
 
   static constexpr size_t kCacheBytes = 1 << 20;
 
-  // `knobs` must outlive the lab.
+  // Nodes are numbered from 1 to `nodes`. `knobs` must outlive the harness.
   explicit VnodeLab(NodeNumber nodes, size_t cache_bytes = kCacheBytes,
                     const Knobs& knobs = kDefaultKnobs);
   ~VnodeLab();
   VnodeLab(const VnodeLab&) = delete;
   VnodeLab& operator=(const VnodeLab&) = delete;
 
-  // ---- clients. A mutation returns its operation id; it is answered once durable.
+  // ---- clients. A mutation returns its operation ID and is acknowledged once it is durable.
   OpId put(NodeNumber node, const std::string& key, const std::string& value,
            BucketId bucket = kDefaultLww);
   OpId erase(NodeNumber node, const std::string& key, BucketId bucket, Seen seen = nullptr);
@@ -57,13 +57,13 @@ class VnodeLab {
               BucketId bucket = kDefaultSet, Seen seen = nullptr);
   OpId count(NodeNumber node, const std::string& key, int64_t by,
              BucketId bucket = kDefaultCounter);
-  // Adds 1, unless that takes longer than `timeout_ms`.
+  // Adds 1, unless the mutation waits longer than `timeout_ms`.
   OpId count_within(NodeNumber node, const std::string& key, uint32_t timeout_ms);
-  // Adds 1, unless this request token was given before.
+  // Adds 1 with the idempotency key `token`.
   OpId count_once(NodeNumber node, const std::string& key, const std::string& token);
-  // The timestamp of the operation's answer; 0: there is none, or it is an error.
+  // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t acknowledged(OpId op) const;
-  // The other owner `by` has told the coordinator that it holds the mutation.
+  // Whether the replica on node `by` has acknowledged the mutation to the coordinator.
   bool confirmed(OpId op, NodeNumber by) const { return confirmed_.contains({op, by}); }
 
   std::optional<std::string> value(NodeNumber node, const std::string& key,
@@ -71,95 +71,96 @@ class VnodeLab {
   std::vector<std::string> members(NodeNumber node, const std::string& key,
                                    BucketId bucket = kDefaultSet);
   int64_t total(NodeNumber node, const std::string& key, BucketId bucket = kDefaultCounter);
-  // The keys of a bucket; nullopt: the listing was refused.
+  // The keys of a bucket; nullopt if the listing was rejected.
   std::optional<std::vector<std::string>> keys(NodeNumber node, BucketId bucket = kDefaultLww);
-  // The causal token that a reader of the key is given; null: the read was refused.
+  // The causal token that a read of the key returns; null if the read was rejected.
   Seen seen(NodeNumber node, const std::string& key, BucketId bucket);
-  // The elements that are live here, whether or not the key's deadline has passed.
+  // The live elements on this node, regardless of whether the key has expired.
   std::vector<std::string> live_elements(NodeNumber node, const std::string& key, BucketId bucket);
   bool expired(NodeNumber node, const std::string& key, BucketId bucket);
-  // A read that may have to wait for the disk; its answer is not looked at.
+  // Starts a read that may have to wait for the disk. Its result is ignored.
   OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
 
-  // ---- the disk
-  // Ends the turn and makes everything durable.
+  // ---- disk
+  // Ends the turn, then completes reads and commits until the vnode is idle.
   void settle(NodeNumber node);
-  // Ends the turn; what it wrote stays pending.
+  // Ends the turn. The resulting batch stays pending.
   void flush(NodeNumber node);
   // Makes the oldest pending batch durable, if there is one.
   void make_one_durable(NodeNumber node);
-  // Answers the waiting reads; those that follow from them may wait again.
+  // Completes the pending reads. Follow-up reads may be left pending.
   void answer_reads(NodeNumber node);
-  // Passes one event of the disk to its vnode.
+  // Passes one disk event to the node's vnode.
   void take(NodeNumber node, DiskEvent event);
   MemoryDisk& disk(NodeNumber node);
-  // The process dies and starts again with the durable state.
+  // Crashes the process and restarts it from the durable state.
   void restart(NodeNumber node);
-  // The node starts on an empty disk, as another incarnation. It learns the configuration that
-  // admits it, and so do all others if they are `told`.
+  // Restarts the node on an empty disk as a new incarnation. The node applies the configuration
+  // that admits it, and so do all others if `notify_others` is set.
   void wipe(NodeNumber node, bool told = true);
-  // The disk is replaced by an earlier copy of it. The node receives nothing, announces what it
-  // holds, learns that this is old, and gives it up (C23 and C24).
+  // Restores the disk from a backup. The node announces the stale state without receiving anything,
+  // and is then wiped, as if clone detection had found the stale disk (C23, C24).
   void restore(NodeNumber node, const MemoryDisk::Records& copy);
 
-  // ---- the configuration: each node learns its newest form by learn_configuration()
+  // ---- configuration. A change takes effect on a node only after apply_configuration().
   BucketId create_bucket(BucketType type, uint64_t ttl_seconds = 0, uint8_t quorum = 1);
   void drop_bucket(BucketId bucket);
-  void answer_tokens_at(NodeNumber node);  // from now on
-  // From now on the node only hands over what it holds.
+  void answer_tokens_at(NodeNumber node);  // see D17
+  // Removes the node from the owners, so that it only hands off its data.
   void take_from_owners(NodeNumber node);
   void learn_configuration(NodeNumber node);
   bool knows_bucket(NodeNumber node, BucketId bucket);
 
-  // ---- the network
+  // ---- network
   std::vector<Packet> packets;
-  void deliver(size_t index);       // and take away
-  void deliver_copy(size_t index);  // and keep: it will come again
-  // Delivers until no message is left, and makes everything durable on the way.
+  void deliver(size_t index);  // delivers and removes the packet
+  void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
+  // Delivers until no packet is left, settling the receiver after each one.
   void deliver_all() { deliver_all_but_to(0); }
-  void deliver_all_but_to(NodeNumber deaf);  // messages to that node are lost
+  void deliver_all_but_to(NodeNumber deaf);  // drops packets to that node
   void lose_all() { packets.clear(); }
   void lose_to(NodeNumber node);
-  void lose_data_to(NodeNumber node);  // all but announcements
-  // Decides which messages arrive.
+  void lose_data_to(NodeNumber node);  // keeps announcements
+  // Returns true for the packets to deliver.
   using Wanted = std::function<bool(const Packet&, const pb::PeerMessage&)>;
-  // The same, but messages that are not wanted are lost.
+  // Like deliver_all(), but drops the packets that `filter` rejects.
   void deliver_wanted(const Wanted& wanted);
-  // All nodes announce themselves; only wanted messages arrive.
+  // In each round, advances time by 1 s, makes all nodes announce, and calls deliver_filtered().
   void rounds(int rounds, const Wanted& wanted);
-  // Loses all messages of the node but the newest `kept`.
+  // Drops all packets from the node except the newest `kept`.
   void lose_from(NodeNumber node, size_t kept);
-  // Sends `to` what `from` has of a key, as a read repair: filled, and with its causal delta (D3).
+  // Queues a read repair of a key from `from` to `to`, with the sender's base and the causal delta
+  // (D3).
   void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
 
   // ---- time
   void advance(uint64_t ms);               // all clocks
-  void skew(NodeNumber node, int64_t ms);  // the wall clock of one node, not its monotonic clock
-  // Sets all clocks to one time, later than any clock or vnode has been.
+  void skew(NodeNumber node, int64_t ms);  // one node's wall clock; not its monotonic clock
+  // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
   void tick(NodeNumber node);
   void sweep(NodeNumber node);
   void pulse(NodeNumber node);
   void scrub(NodeNumber node);
-  void sweep_all();  // at every node, and makes the result durable
+  void sweep_all();  // sweeps and settles every node
 
-  // Announces, delivers and commits until nothing changes any more.
+  // Runs `rounds` rounds of announcements, one second apart, and delivers and commits everything.
   void quiesce(int rounds = 6);
-  // The first difference between two owners' clocks or entries; empty: none.
+  // Describes the first difference between two owners' clocks or entries; empty if there is none.
   std::string difference();
 
   vnode::Vnode& vnode(NodeNumber node);
   size_t entries(NodeNumber node);
   size_t logged_dots(NodeNumber node);
   size_t entries_of(NodeNumber node, BucketId bucket);
-  // The node durably knows that a later life has replaced this replica.
+  // Whether the node's durable fence has retired this replica.
   bool knows_retired(NodeNumber node, const crdt::ReplicaId& replica);
-  // Snapshots that this life of the vnode has received.
+  // The number of snapshots that the vnode has received since its last start.
   uint64_t snapshots_received(NodeNumber node);
   const vnode::ScrubFigures& scrubbed(NodeNumber node);
-  // Messages that the node refused because of their content.
+  // The number of peer messages that the node has rejected as invalid.
   uint64_t violations(NodeNumber node);
-  NodeOptions& options() { return options_; }  // of all nodes
+  NodeOptions& options() { return options_; }  // shared by all nodes
 
  private:
   struct Node;
@@ -168,7 +169,7 @@ class VnodeLab {
   void step(NodeNumber node, Step&& body);
   OpId mutate(NodeNumber node, KeyMutation mutation);
   struct Answer {
-    std::shared_ptr<const KeyState> state;  // null: refused
+    std::shared_ptr<const KeyState> state;  // null if the read was rejected
     std::string context;
   };
   Answer read(NodeNumber node, const std::string& key, BucketId bucket);
@@ -176,7 +177,7 @@ class VnodeLab {
   void start(Node& node);
   size_t records(NodeNumber node, vnode::Table table);
 
-  Configuration configuration_;  // the newest
+  Configuration configuration_;  // the latest; nodes may lag behind
   NodeOptions options_;
   const Knobs& knobs_;
   size_t cache_bytes_;
@@ -186,7 +187,7 @@ class VnodeLab {
   std::map<OpId, Answer> answers_;
   std::map<OpId, std::optional<std::vector<std::string>>> listings_;
   OpId next_op_ = 1;
-  uint64_t latest_ms_ = 0;  // that any clock has shown
+  uint64_t latest_ms_ = 0;  // the highest wall time of any node
 };
 
 pb::PeerMessage parsed(const VnodeLab::Packet& packet);

@@ -1,4 +1,4 @@
-// The clients of a VnodeLab: mutations and reads.
+// The client operations of VnodeHarness.
 #include <utility>
 
 #include "core/cluster/ring.h"
@@ -96,7 +96,6 @@ uint64_t VnodeLab::acknowledged(OpId op) const {
   return at == acknowledged_.end() ? 0 : at->second;
 }
 
-// Reads from the durable state, even while the vnode's own reads wait or fail.
 OpId VnodeLab::begin_read(NodeNumber node, const std::string& key, BucketId bucket) {
   KeyRead read;
   read.op = next_op_++;
@@ -110,6 +109,7 @@ OpId VnodeLab::begin_read(NodeNumber node, const std::string& key, BucketId buck
   return op;
 }
 
+// Reads the durable state synchronously, even if the disk is set to delay or fail reads.
 VnodeLab::Answer VnodeLab::read(NodeNumber node, const std::string& key, BucketId bucket) {
   MemoryDisk& disk = at(node).disk;
   const bool waits = std::exchange(disk.reads_wait, false);
@@ -186,7 +186,7 @@ VnodeLab::Seen VnodeLab::seen(NodeNumber node, const std::string& key, BucketId 
   const Answer answer = read(node, key, bucket);
   if (!answer.state || answer.context.empty()) return nullptr;
   const auto decoded = decode_token(answer.context);
-  VORDB_ASSERT(decoded.ok(), "what a read gives decodes");
+  VORDB_ASSERT(decoded.ok(), "read returned an invalid causal token");
   return std::make_shared<const CausalToken>(*decoded);
 }
 

@@ -1,4 +1,4 @@
-// One node of a VnodeLab: its vnode, and the interfaces that this vnode uses.
+// One node of a VnodeHarness: its vnode and a fake Env.
 #pragma once
 
 #include <optional>
@@ -13,13 +13,13 @@
 
 namespace vordb::sim {
 
-// The placement of all vnodes in a lab.
+// The placement of every vnode in the harness.
 inline constexpr PlacementId kPlacement{3, 0};
 
 class LabClock : public Clock {
  public:
   uint64_t now_ms = 1'700'000'000'000;
-  uint64_t steady_ms = now_ms;  // no step of the wall clock moves it
+  uint64_t steady_ms = now_ms;  // unaffected by wall clock steps
   uint64_t wall_ms() override { return now_ms; }
   uint64_t monotonic_us() override { return steady_ms * 1000; }
 };
@@ -50,12 +50,12 @@ class LabNetwork : public Network {
     packets_.push_back({from_, to, in_full_form(message).SerializeAsString()});
   }
   void send_to(std::string_view, const pb::PeerMessage&) override {
-    VORDB_ASSERT(false, "vnodes speak to members");
+    VORDB_ASSERT(false, "vnodes must not send to raw addresses");
   }
   void set_peers(const Peers&) override {}
   void reply_to_operator(ClusterChangeReply&&) override {}
-  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a lab node has one shard"); }
-  void reply(ClientId, ClientReply&&) override { VORDB_ASSERT(false, "a lab has no coordinator"); }
+  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a harness node has only one shard"); }
+  void reply(ClientId, ClientReply&&) override { VORDB_ASSERT(false, "the harness has no coordinator"); }
 
  private:
   NodeNumber from_;
@@ -76,14 +76,14 @@ struct VnodeLab::Node {
   Env env{clock, network, disk, random, telemetry, knobs};
   uint64_t boot = 0;
   uint64_t incarnation = kFirstEpoch;
-  KeyCache cache{0};  // of the lab's size from its start
+  KeyCache cache{0};  // replaced in start()
   std::vector<Envelope> outbox;
   std::vector<PlacementId> unflushed;
   vnode::HlcUpperBound hlc_upper_bound;
   uint32_t fetches = 0;
   vnode::BackgroundLimits background;
-  vnode::VnodeMetrics metrics;  // of this life
-  Configuration configuration;  // as far as this node knows
+  vnode::VnodeMetrics metrics;  // since the last start
+  Configuration configuration;  // the last one that this node applied
   std::optional<vnode::Vnode> vnode;
 
   vnode::Turn turn(const NodeOptions& options) {

@@ -1,4 +1,4 @@
-// Read repair between two owners of a VnodeLab, made from the sender's records without its vnode.
+// Read repair for VnodeHarness. The test code builds the message from the sender's records.
 #include <set>
 
 #include "core/base/assert.h"
@@ -29,9 +29,9 @@ void VnodeLab::repair(NodeNumber from, NodeNumber to, const std::string& key, Bu
     pb::DotRecord record;
     crdt::Dot dot;
     if (name.second.substr(0, dots.size()) != dots) continue;
-    VORDB_ASSERT(open_record(name.second, value, &record).ok(), "the lab's records are whole");
+    VORDB_ASSERT(open_record(name.second, value, &record).ok(), "corrupt dot log record");
     VORDB_ASSERT(vnode::parse_dot_name(name.second.substr(dots.size()), &dot),
-                 "the lab's dots parse");
+                 "invalid dot log key");
     if (record.bucket_id() != bucket || record.key() != key) continue;
     pb::LoggedDot* logged = update->add_dots();
     to_pb(dot, logged->mutable_dot());
@@ -39,7 +39,7 @@ void VnodeLab::repair(NodeNumber from, NodeNumber to, const std::string& key, Bu
     subkeys.insert(record.subkeys().begin(), record.subkeys().end());
   }
   const auto state = read(from, key, bucket).state;
-  if (!state) return;  // the bucket was dropped here, or is not known yet
+  if (!state) return;  // the sender has dropped the bucket or does not have it yet
   for (const KeyEntry& e : state->entries) subkeys.insert(e.subkey);
   for (const std::string& subkey : subkeys) {
     const crdt::Entry* entry = state->find(subkey);

@@ -1,4 +1,4 @@
-// The rules of the data plane on three owners: replication, repair, restarts, expiry and garbage
+// Basic tests of replication between vnodes: deltas, repair, restarts, expiry and garbage
 // collection.
 #include <doctest/doctest.h>
 
@@ -16,7 +16,7 @@ namespace {
 using Members = std::vector<std::string>;
 }
 
-TEST_CASE("a mutation is answered and shown only once it is durable") {
+TEST_CASE("a mutation is acknowledged and visible only once it is durable") {
   VnodeLab lab(3);
   lab.quiesce();
   const OpId put = lab.put(1, "k", "v");
@@ -31,7 +31,7 @@ TEST_CASE("a mutation is answered and shown only once it is durable") {
   CHECK(lab.packets.size() == 2);
 }
 
-TEST_CASE("deltas bring every type to every owner, and equal clocks are equal bytes") {
+TEST_CASE("deltas replicate every data type to every owner, and equal clocks imply equal bytes") {
   VnodeLab lab(3);
   lab.put(1, "r", "one");
   lab.add(2, "s", {"x", "y"});
@@ -46,7 +46,7 @@ TEST_CASE("deltas bring every type to every owner, and equal clocks are equal by
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("lost deltas are brought by gossip, doubled ones change nothing") {
+TEST_CASE("lost deltas are repaired by gossip, and duplicates have no effect") {
   VnodeLab lab(3);
   lab.quiesce();
   for (int i = 0; i < 20; ++i) lab.count(1, "c", 1);
@@ -65,7 +65,7 @@ TEST_CASE("lost deltas are brought by gossip, doubled ones change nothing") {
   CHECK(lab.members(3, "s") == Members{"b"});
 }
 
-TEST_CASE("deltas that overtake one another leave contexts over until the gap fills") {
+TEST_CASE("reordered deltas leave unstripped contexts until the gap is filled") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.add(1, "s", {"a"});
@@ -75,8 +75,8 @@ TEST_CASE("deltas that overtake one another leave contexts over until the gap fi
   REQUIRE(lab.packets.size() == 2);
   lab.deliver(1);
   lab.settle(2);
-  // Only the second mutation has arrived: its element is here, and the first one does not count as
-  // removed (docs/hazards.md, H27).
+  // Only the second mutation has arrived. Its element is visible, and the first element must not be
+  // treated as removed (docs/hazards.md, H27).
   CHECK(lab.members(2, "s") == Members{"b"});
   lab.deliver_all();
   CHECK(lab.members(2, "s") == Members{"a", "b"});
@@ -86,7 +86,7 @@ TEST_CASE("deltas that overtake one another leave contexts over until the gap fi
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("an addition wins over a concurrent removal, a removal over what it observed") {
+TEST_CASE("an addition wins over a concurrent removal, and a removal over the additions it observed") {
   VnodeLab lab(3);
   lab.add(1, "s", {"e", "f"});
   lab.settle(1);
@@ -99,7 +99,7 @@ TEST_CASE("an addition wins over a concurrent removal, a removal over what it ob
   for (const uint32_t node : {1, 2, 3}) CHECK(lab.members(node, "s") == Members{"e"});
 }
 
-TEST_CASE("an increment that a reset has not seen survives it") {
+TEST_CASE("an increment survives a concurrent reset") {
   VnodeLab lab(3);
   lab.count(1, "c", 10);
   lab.settle(1);
@@ -112,7 +112,7 @@ TEST_CASE("an increment that a reset has not seen survives it") {
   for (const uint32_t node : {1, 2, 3}) CHECK(lab.total(node, "c") == 1);
 }
 
-TEST_CASE("a crash loses what was not durable and no dot is minted twice") {
+TEST_CASE("a crash loses writes that were not durable, and no dot is issued twice") {
   VnodeLab lab(2);
   lab.add(1, "s", {"a"});
   lab.settle(1);
@@ -129,7 +129,7 @@ TEST_CASE("a crash loses what was not durable and no dot is minted twice") {
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("tombstones are forgotten once stable and nothing comes back") {
+TEST_CASE("tombstones are deleted once stable, and the value does not reappear") {
   VnodeLab lab(3);
   lab.put(1, "k", "v");
   lab.settle(1);
@@ -150,7 +150,7 @@ TEST_CASE("tombstones are forgotten once stable and nothing comes back") {
   }
 }
 
-TEST_CASE("with one owner away nothing is forgotten") {
+TEST_CASE("no tombstone is deleted while one owner is unreachable") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.put(1, "k", "v");
@@ -176,7 +176,7 @@ TEST_CASE("with one owner away nothing is forgotten") {
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("an expired key is hidden, purged, and starts anew") {
+TEST_CASE("an expired key is hidden, is empty when written again, and is purged") {
   VnodeLab lab(3);
   for (const auto bucket : {VnodeLab::kTtlSet}) {
     lab.add(1, "s", {"old", "older"}, bucket);
@@ -211,7 +211,7 @@ TEST_CASE("an expired key is hidden, purged, and starts anew") {
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("reads that come late from the disk keep a key's tasks in order") {
+TEST_CASE("asynchronous disk reads keep the tasks of a key in order") {
   VnodeLab lab(2);
   lab.count(1, "c", 1);
   lab.settle(1);
@@ -244,9 +244,9 @@ TEST_CASE("a converged partition exchanges no data") {
   CHECK(bytes < 6 * 400);
 }
 
-// The entries left for the last step were removed meanwhile: that step has a dot and writes no
-// entry.
-TEST_CASE("a deletion in steps is answered though its last one finds nothing") {
+// The entries left for the last step were removed in the meantime, so that step has a dot but
+// writes no entry.
+TEST_CASE("a multi-step deletion is acknowledged even if its last step finds nothing") {
   VnodeLab lab(1, 0);
   lab.quiesce();
   std::vector<std::string> elements;
@@ -264,12 +264,12 @@ TEST_CASE("a deletion in steps is answered though its last one finds nothing") {
   CHECK(lab.members(1, "s").empty());
 }
 
-TEST_CASE("what was read before a write is not cached after it") {
+TEST_CASE("a read result from before a write is not cached after the write") {
   VnodeLab lab(1);
   lab.quiesce();
   lab.put(1, "k", "old");
   lab.settle(1);
-  lab.restart(1);  // with an empty cache
+  lab.restart(1);  // empties the cache
   lab.quiesce();
   lab.disk(1).reads_wait = true;
   lab.begin_read(1, "k", kDefaultLww);

@@ -1,5 +1,5 @@
-// Late messages: a read repair or a delta of a live owner arrives after its content was removed
-// everywhere and every trace of the removal was deleted. It must bring nothing back.
+// Tests that a late read repair or delta from a current owner does not resurrect data, even after
+// all traces of its removal have been garbage collected.
 #include <doctest/doctest.h>
 
 #include <vector>
@@ -13,8 +13,8 @@ using namespace vordb::sim;
 
 namespace {
 
-// A register, an element and a counter that node 1 wrote, as a read repair and as deltas that are
-// held back. Then all owners remove them and delete every trace of the removal.
+// Node 1 writes a register, a set element and a counter, and copies of the deltas and read repairs
+// are saved in `late`. Then the data is removed and garbage collected on all owners.
 struct Forgotten {
   Forgotten() {
     lab.quiesce();
@@ -49,7 +49,7 @@ struct Forgotten {
 
 }  // namespace
 
-TEST_CASE("a late repair of what was removed and forgotten brings nothing back") {
+TEST_CASE("a late repair does not resurrect data that was removed and garbage collected") {
   Forgotten forgotten;
   VnodeLab& lab = forgotten.lab;
   forgotten.bring_late();
@@ -64,7 +64,7 @@ TEST_CASE("a late repair of what was removed and forgotten brings nothing back")
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("what was written anew after a removal was forgotten outlives a late repair of the old") {
+TEST_CASE("data written after a removal was garbage collected survives a late repair of the old data") {
   Forgotten forgotten;
   VnodeLab& lab = forgotten.lab;
   lab.put(1, "r", "new");

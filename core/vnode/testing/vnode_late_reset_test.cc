@@ -1,4 +1,5 @@
-// A reset of a counter that arrives once more after every owner has dropped the counter's entry.
+// Tests a duplicate of a counter reset that arrives after every owner has dropped the counter's
+// entry.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_lab.h"
@@ -14,7 +15,7 @@ constexpr uint32_t kNodes[] = {1, 2, 3};
 
 }  // namespace
 
-TEST_CASE("a late copy of a reset leaves nothing of a counter that was dropped") {
+TEST_CASE("a late duplicate of a reset leaves no entry for a dropped counter") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.count(2, "c", 2);
@@ -37,7 +38,7 @@ TEST_CASE("a late copy of a reset leaves nothing of a counter that was dropped")
   for (const uint32_t node : kNodes) CHECK(lab.entries(node) == 0);
 }
 
-TEST_CASE("a counter counts on after a late copy of its reset") {
+TEST_CASE("a counter keeps counting after a late duplicate of its reset") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.count(2, "c", 2);

@@ -1,4 +1,4 @@
-// The dot log (D15): it has every record that some owner may still request, and no others.
+// Tests that the dot log keeps exactly the records that an owner may still request (D15).
 #include <doctest/doctest.h>
 
 #include <string>
@@ -15,14 +15,14 @@ using vordb::vnode::table_begin;
 
 namespace {
 
-constexpr int kMany = 1000;  // several pages of the scan that deletes records
+constexpr int kMany = 1000;  // several pages of the trimming scan
 
 void add_many(VnodeLab& lab, uint32_t node) {
   for (int i = 0; i < kMany; ++i) lab.add(node, "s" + std::to_string(i % 7), {std::to_string(i)});
   lab.settle(node);
 }
 
-// The log of `node` loses its first records, in the order of their dots.
+// Erases the first `count` records of the node's dot log, in dot order.
 void forget_first_dots(VnodeLab& lab, uint32_t node, int count) {
   const std::string begin = table_begin(lab.vnode(node).id(), Table::kDots);
   auto& records = lab.disk(node).records();
@@ -30,8 +30,8 @@ void forget_first_dots(VnodeLab& lab, uint32_t node, int count) {
   for (int i = 0; i < count; ++i) at = records.erase(at);
 }
 
-// Node 1 counts `lost` times and adds an element; its log has only the dot of the addition. Node 2
-// has heard of nothing.
+// Node 1 increments a counter `lost` times and adds an element, but its log keeps only the dot of
+// the addition. Node 2 receives none of these writes.
 void write_and_lose_dots(VnodeLab& lab, int lost) {
   lab.quiesce();
   for (int i = 0; i < lost; ++i) lab.count(1, "lost", 1);
@@ -52,7 +52,7 @@ bool tells_of(const VnodeLab::Packet& packet, const std::string& key) {
 
 }  // namespace
 
-TEST_CASE("dot log: what every owner has is forgotten, however much it is") {
+TEST_CASE("dot log: records that every owner has are trimmed, however many there are") {
   VnodeLab lab(3);
   lab.quiesce();
   add_many(lab, 1);
@@ -62,7 +62,7 @@ TEST_CASE("dot log: what every owner has is forgotten, however much it is") {
   for (const uint32_t node : {1, 2, 3}) CHECK(lab.logged_dots(node) == 0);
 }
 
-TEST_CASE("dot log: nothing is forgotten that one owner lacks, and all of it once it has come") {
+TEST_CASE("dot log: records are kept while one owner lacks them, and trimmed once it has them") {
   VnodeLab lab(3);
   lab.quiesce();
   const auto lose_those_of_3 = [&] {
@@ -84,7 +84,7 @@ TEST_CASE("dot log: nothing is forgotten that one owner lacks, and all of it onc
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("dot log: what one owner lacks is still known after a crash of who wrote it") {
+TEST_CASE("dot log: records that an owner lacks survive a crash of their origin") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(1, "s", {"a", "b"});
@@ -102,12 +102,12 @@ TEST_CASE("dot log: what one owner lacks is still known after a crash of who wro
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("dot log: dots that it has lost hold up none behind them") {
+TEST_CASE("dot log: lost records do not block later ones") {
   for (const int lost : {300, 5000}) {
     CAPTURE(lost);
     VnodeLab lab(2);
     write_and_lose_dots(lab, lost);
-    // Node 2 repeats its request until it is sent the last dot; it gets no snapshot.
+    // Node 2 repeats its request until the last dot is sent. It receives no snapshot.
     bool told = false;
     lab.rounds(12, [&](const VnodeLab::Packet& packet, const vordb::pb::PeerMessage& message) {
       told |= tells_of(packet, "kept");
@@ -117,7 +117,7 @@ TEST_CASE("dot log: dots that it has lost hold up none behind them") {
   }
 }
 
-TEST_CASE("dot log: dots that it has lost come with a snapshot") {
+TEST_CASE("dot log: dots whose records are lost are transferred by a snapshot") {
   for (const int lost : {300, 5000}) {
     CAPTURE(lost);
     VnodeLab lab(2);
@@ -130,7 +130,7 @@ TEST_CASE("dot log: dots that it has lost come with a snapshot") {
   }
 }
 
-TEST_CASE("D15: a dot whose bucket is gone can be passed on") {
+TEST_CASE("D15: a dot of a dropped bucket can be forwarded") {
   VnodeLab lab(3);
   lab.quiesce();
   const vordb::BucketId bucket = lab.create_bucket(vordb::BucketType::kOrswot, 0);
@@ -141,8 +141,8 @@ TEST_CASE("D15: a dot whose bucket is gone can be passed on") {
   lab.drop_bucket(bucket);
   lab.learn_configuration(1);
   lab.settle(1);
-  // Only node 1 receives the dot, when the entry is gone already. Then the disk of the dot's origin
-  // is lost.
+  // Only node 1 receives the dot, after it has dropped the bucket. Then the dot's origin loses its
+  // disk.
   lab.deliver_all();
   CHECK(lab.vnode(1).durable_clock().contains({lab.vnode(3).self(), 1}));
   CHECK(lab.logged_dots(1) == 1);

@@ -1,4 +1,4 @@
-// Helpers that hold back, deliver or lose the messages of a VnodeLab.
+// Helpers that delay, deliver or drop the packets of a VnodeHarness.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ inline constexpr uint32_t kNodes[] = {1, 2, 3};
 
 using Wanted = VnodeLab::Wanted;
 
-// Takes the wanted messages; all others are lost.
+// Removes and returns the packets that match `filter`, and drops all others.
 inline std::vector<VnodeLab::Packet> take(VnodeLab& lab, const Wanted& wanted) {
   std::erase_if(lab.packets, [&](const VnodeLab::Packet& p) { return !wanted(p, parsed(p)); });
   return std::exchange(lab.packets, {});
@@ -28,7 +28,8 @@ inline std::vector<VnodeLab::Packet> take_packets(VnodeLab& lab, uint32_t to) {
   return take(lab, [to](const auto& packet, const auto&) { return packet.to == to; });
 }
 
-// The first request for a snapshot from `from` to `to`; only these two receive anything.
+// Runs rounds in which only these two nodes communicate, and returns the first snapshot request of
+// `from` without delivering it.
 inline VnodeLab::Packet first_pull(VnodeLab& lab, uint32_t from, uint32_t to) {
   std::vector<VnodeLab::Packet> found;
   const auto is_one = [&](uint32_t node) { return node == from || node == to; };
@@ -42,8 +43,8 @@ inline VnodeLab::Packet first_pull(VnodeLab& lab, uint32_t from, uint32_t to) {
   return found[0];
 }
 
-// Leaves node 2 with an entry and a context that names a dot of node 1 which node 2 lacks. Returns
-// the messages that would bring that dot.
+// Leaves node 2 with an unstripped entry, whose context references a dot of node 1 that node 2
+// lacks. Returns the packets that carry that dot.
 inline std::vector<VnodeLab::Packet> leave_context(VnodeLab& lab) {
   lab.add(1, "s", {"first"});
   lab.settle(1);

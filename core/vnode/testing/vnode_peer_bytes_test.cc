@@ -1,5 +1,5 @@
-// Messages of a faulty peer: a vnode merges no dot of its own that it has not issued yet (invariant
-// I7), and no time makes its clock wrap.
+// Tests messages from a faulty peer: a vnode never merges a dot of its own that it has not issued
+// (I7), and no timestamp makes its HLC wrap around.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -19,7 +19,7 @@ namespace {
 
 constexpr uint64_t kFar = 1000;
 
-// The first packet from 2 to 1 with this body.
+// The index of the first packet from node 2 to node 1 with this body type.
 size_t find(const VnodeLab& lab, pb::PeerMessage::BodyCase body) {
   for (size_t i = 0; i < lab.packets.size(); ++i) {
     pb::PeerMessage message = parsed(lab.packets[i]);
@@ -31,8 +31,8 @@ size_t find(const VnodeLab& lab, pb::PeerMessage::BodyCase body) {
 
 using Change = std::function<void(pb::PeerMessage&, const crdt::Dot&)>;
 
-// Node 2 has put "theirs"; its message of this body reaches node 1 after `change`, which is given a
-// dot of node 1's own future.
+// Applies `change` to node 2's message of this body type and delivers it to node 1. `change`
+// receives a dot that node 1 has not issued yet.
 void deliver_changed(VnodeLab& lab, pb::PeerMessage::BodyCase body, const Change& change) {
   const size_t at = find(lab, body);
   pb::PeerMessage message = parsed(lab.packets[at]);
@@ -56,7 +56,7 @@ void claim(pb::ReplicaClock* clock, const crdt::Dot& dot) {
   clock->set_base(dot.counter);
 }
 
-// The row of node 1 in a sorted list, if there is one.
+// Returns the row of node 1, appending an empty one if there is none.
 pb::ReplicaClock* own_row(google::protobuf::RepeatedPtrField<pb::ReplicaClock>* rows) {
   for (pb::ReplicaClock& row : *rows) {
     if (row.replica().node() == 1) return &row;
@@ -99,7 +99,7 @@ const std::vector<Change>& lies_in_a_delta() {
 
 }  // namespace
 
-TEST_CASE("peer bytes: a delta that names dots which its receiver has yet to take is refused") {
+TEST_CASE("peer bytes: a delta with dots that its receiver has not issued is rejected") {
   REQUIRE_FALSE(lies_in_a_delta().empty());
   for (size_t i = 0; i < lies_in_a_delta().size(); ++i) {
     CAPTURE(i);
@@ -111,7 +111,7 @@ TEST_CASE("peer bytes: a delta that names dots which its receiver has yet to tak
     CHECK(lab.violations(1) == refused + 1);
     CHECK(lab.vnode(1).durable_clock() == before);
     CHECK_FALSE(lab.value(1, "theirs"));
-    // The next dot of node 1 follows its last one, and gossip brings what was refused.
+    // Node 1's dot sequence has no gap, and gossip repairs the rejected write.
     lab.put(1, "mine", "c");
     lab.settle(1);
     CHECK(lab.vnode(1).durable_clock().highest_of(lab.vnode(1).self()) == 2);
@@ -122,7 +122,7 @@ TEST_CASE("peer bytes: a delta that names dots which its receiver has yet to tak
   }
 }
 
-TEST_CASE("peer bytes: an announcement of the receiver's own future is refused") {
+TEST_CASE("peer bytes: an announcement with dots that its receiver has not issued is rejected") {
   for (const bool contexts : {false, true}) {
     VnodeLab lab(2);
     put_at_both(lab);
@@ -140,7 +140,7 @@ TEST_CASE("peer bytes: an announcement of the receiver's own future is refused")
   }
 }
 
-TEST_CASE("peer bytes: what the receiver has taken itself may be named") {
+TEST_CASE("peer bytes: a delta may reference dots that its receiver has issued") {
   VnodeLab lab(2);
   put_at_both(lab);
   const uint64_t refused = lab.violations(1);
@@ -152,7 +152,7 @@ TEST_CASE("peer bytes: what the receiver has taken itself may be named") {
   CHECK(lab.value(1, "theirs") == "b");
 }
 
-TEST_CASE("peer bytes: a time from the end of times leaves a vnode its clock") {
+TEST_CASE("peer bytes: a vnode keeps working after receiving the maximum timestamp") {
   VnodeLab lab(2);
   put_at_both(lab);
   deliver_changed(lab, pb::PeerMessage::kDelta, [](pb::PeerMessage& m, const crdt::Dot&) {

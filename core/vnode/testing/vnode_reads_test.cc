@@ -1,4 +1,4 @@
-// The disk reads that a client's read causes.
+// Tests the number of disk reads that a client read causes.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_lab.h"

@@ -1,5 +1,5 @@
-// The records of one vnode in memory, as its batches wrote them. Tests read causal deltas and parts
-// of snapshots from them.
+// An in-memory copy of one vnode's records, in their on-disk format. Tests read causal deltas and
+// snapshot parts from it.
 #pragma once
 
 #include <map>
@@ -21,7 +21,7 @@ struct VnodeRecords {
   VnodeRecords(PlacementId placement, Family family)
       : id(placement), data(family), dots(placement) {}
 
-  // The vnode's own record, with this clock.
+  // Writes the vnode's state record and this clock.
   void put_clock(const crdt::VnodeClock& clock) {
     CommitGroup group;
     group.joined = clock;
@@ -35,7 +35,7 @@ struct VnodeRecords {
     dots.write(bucket, key, dot, data, group);
     apply(group.batch);
   }
-  // An entry of one live dot.
+  // Writes an entry with one live dot.
   void put_entry(const std::string& name, const crdt::Dot& dot) {
     crdt::Entry entry;
     entry.live.push_back({dot, {}});

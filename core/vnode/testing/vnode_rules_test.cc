@@ -1,6 +1,6 @@
-// Rules of docs/protocol.md, each in a history that ends badly without it: times, settling, retired
-// lives, seals, and unstripped entries. The patches in scenarios/mutants remove the rules one by
-// one.
+// Tests for the rules of docs/protocol.md on timestamps, settling, retired generations, seals and
+// unstripped entries. Each history fails without its rule; the mutants remove the rules one at a
+// time.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -31,9 +31,9 @@ void converged(VnodeLab& lab) {
 
 }  // namespace
 
-// Node 1's clock is an hour ahead, node 3's an hour behind. Node 2 hears of the first write only
-// through another key, and node 3 through node 2.
-TEST_CASE("D4: what is written after a merge comes after all that its sender had written") {
+// Node 1's clock is an hour ahead and node 3's an hour behind. The timestamp of the first write
+// reaches node 2 only through another key, and node 3 only through node 2.
+TEST_CASE("D4: a write after a merge is ordered after all earlier writes of the sender") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.skew(1, kHourMs);
@@ -58,7 +58,7 @@ TEST_CASE("D4: what is written after a merge comes after all that its sender had
   for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == "third");
 }
 
-TEST_CASE("D5: a dot of which an entry is missing is asked for again") {
+TEST_CASE("D5: a dot that arrives without one of its entries is requested again") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(1, "s", {"a", "b"});
@@ -75,9 +75,9 @@ TEST_CASE("D5: a dot of which an entry is missing is asked for again") {
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"a", "b"});
 }
 
-// Node 1 has announced the retired life before it has read what it needs to merge the late
-// addition.
-TEST_CASE("D8: a merge that waits for the disk does not outlive its sender") {
+// Node 1 announces that the sender's generation is retired while the merge of the late addition
+// still waits for a read.
+TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is retired meanwhile") {
   VnodeLab lab(3, 0);
   lab.quiesce();
   lab.add(3, "s", {"first"});
@@ -122,7 +122,7 @@ TEST_CASE("D8: a merge that waits for the disk does not outlive its sender") {
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"second"});
 }
 
-TEST_CASE("D8: nothing that a retired life says is answered") {
+TEST_CASE("D8: messages from a retired generation get no response") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.tick(3);
@@ -136,7 +136,7 @@ TEST_CASE("D8: nothing that a retired life says is answered") {
   CHECK(lab.packets.empty());
 }
 
-TEST_CASE("D8: a new disk's writes come after all that the others have announced") {
+TEST_CASE("D8: writes on a new disk are ordered after every timestamp that the others announced") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.skew(3, -kHourMs);
@@ -155,8 +155,8 @@ TEST_CASE("D8: a new disk's writes come after all that the others have announced
   for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == "new");
 }
 
-// Node 2's new disk has heard of node 3's new life from node 1 alone.
-TEST_CASE("D8: an owner knows of a retired life by what others say") {
+// The wiped node 2 receives node 3's new generation only from node 1.
+TEST_CASE("D8: an owner retires a generation based on another owner's fence") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(3, "s", {"ghost"});
@@ -180,8 +180,8 @@ TEST_CASE("D8: an owner knows of a retired life by what others say") {
 
 namespace {
 
-// Node 1 holds one of two keys that one batch of node 3 wrote, filled by a base that covers both.
-// Then node 3 loses its disk: the other key's dot is in no clock and no log.
+// Node 1 receives only one of two keys from a batch of node 3, with a base that covers both. Then
+// node 3 loses its disk, so the other key's dot is in no clock and no log.
 void leave_context_of_nothing(VnodeLab& lab, BucketId bucket) {
   lab.quiesce();
   lab.add(3, "s", {"kept"}, bucket);
@@ -202,15 +202,15 @@ void leave_context_of_nothing(VnodeLab& lab, BucketId bucket) {
 
 }  // namespace
 
-TEST_CASE("D9: a seal covers what only unstripped contexts name") {
+TEST_CASE("D9: a seal covers dots that only unstripped contexts reference") {
   VnodeLab lab(3);
   leave_context_of_nothing(lab, kDefaultSet);
   converged(lab);
   for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"kept"});
 }
 
-// The bucket of the unstripped entry is dropped: only the seals are left of it.
-TEST_CASE("D9: an owner that comes late seals as far as those who have stripped") {
+// The bucket of the unstripped entry is dropped, so the seals are the only trace of the lost dot.
+TEST_CASE("D9: a lagging owner seals up to the same counter as the owners that have stripped") {
   VnodeLab lab(3);
   const BucketId bucket = lab.create_bucket(BucketType::kOrswot, 0);
   for (const uint32_t node : kNodes) lab.learn_configuration(node);
@@ -228,8 +228,9 @@ TEST_CASE("D9: an owner that comes late seals as far as those who have stripped"
   converged(lab);
 }
 
-// Node 3 has announced a write but not sent its data: no seal is possible, and no merge comes.
-TEST_CASE("D6: a strip whose read failed comes again though nobody writes") {
+// Node 3 has announced a write but not sent its data, so neither a seal nor a merge can trigger the
+// retry.
+TEST_CASE("D6: a strip whose read failed is retried without further writes") {
   VnodeLab lab(3, 0);
   lab.quiesce();
   lab.put(3, "k", "v");
@@ -241,7 +242,7 @@ TEST_CASE("D6: a strip whose read failed comes again though nobody writes") {
       [](const auto& p, const auto& m) { return m.has_announcement() && p.from == 3; });
   const std::vector<VnodeLab::Packet> first = leave_context(lab);
   lab.lose_all();
-  // The merge's own read succeeds, the strip's fails.
+  // The read of the merge succeeds, and the read of the strip fails.
   lab.disk(2).reads_wait = true;
   lab.packets = first;
   lab.deliver(0);
@@ -259,9 +260,9 @@ TEST_CASE("D6: a strip whose read failed comes again though nobody writes") {
   CHECK(lab.vnode(2).unstripped_entries() == 0);
 }
 
-// Node 1 has announced a time after a tombstone that it has not seen. What it writes then must win
-// over that tombstone wherever that is still held.
-TEST_CASE("D2: a restart begins above every time that was told, though the clock steps back") {
+// Node 1 has announced a timestamp later than a tombstone that it has not seen. Its next write must
+// win over that tombstone on any owner that still has it.
+TEST_CASE("D2: the HLC restarts above every announced timestamp even if the wall clock steps back") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.erase(2, "k", kDefaultLww);
@@ -281,7 +282,7 @@ TEST_CASE("D2: a restart begins above every time that was told, though the clock
   for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == "after");
 }
 
-TEST_CASE("D2: what another owner announces is durable there, and no log forgets it before") {
+TEST_CASE("D2: a log record is not trimmed before its dot is durable on the other owner") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.add(1, "s", {"e"});
@@ -298,7 +299,7 @@ TEST_CASE("D2: what another owner announces is durable there, and no log forgets
   CHECK(lab.logged_dots(1) == 1);
 }
 
-TEST_CASE("D2: an owner at rest writes nothing, and once where another waits for its time") {
+TEST_CASE("D2: an idle owner writes nothing, except once when a peer waits for its timestamp") {
   VnodeLab lab(3);
   lab.quiesce(8);
   const auto writes = [&] {
@@ -323,7 +324,7 @@ TEST_CASE("D2: an owner at rest writes nothing, and once where another waits for
   CHECK(writes() == 0);
 }
 
-TEST_CASE("D1: readers and coordinators learn of a write once it is durable") {
+TEST_CASE("D1: readers and coordinators see a write only once it is durable") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.put(1, "k", "one");
@@ -344,7 +345,7 @@ TEST_CASE("D1: readers and coordinators learn of a write once it is durable") {
   CHECK(!lab.confirmed(two, 3));
 }
 
-TEST_CASE("D15: entries of a bucket that an owner does not know yet come again") {
+TEST_CASE("D15: entries of a bucket that the receiver does not have yet are sent again") {
   VnodeLab lab(3);
   lab.quiesce();
   const BucketId bucket = lab.create_bucket(BucketType::kOrswot, 0);

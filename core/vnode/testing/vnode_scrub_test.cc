@@ -1,5 +1,4 @@
-// The scrub: which differences between owners it must find, and what it must not take for a
-// difference.
+// Tests that the scrub detects mismatches between owners and reports no false positives.
 #include <doctest/doctest.h>
 
 #include "core/crdt/register.h"
@@ -38,7 +37,7 @@ bool asks(const VnodeLab::Packet& packet) { return parsed(packet).has_scrub_ask(
 
 }  // namespace
 
-TEST_CASE("scrub: owners that hold the same find so, entry by entry") {
+TEST_CASE("scrub: owners with equal data compare every entry and find no mismatch") {
   VnodeLab lab(3);
   fill(lab);
   lab.scrub(1);
@@ -50,7 +49,7 @@ TEST_CASE("scrub: owners that hold the same find so, entry by entry") {
   CHECK_FALSE(lab.vnode(1).scrubbing());
 }
 
-TEST_CASE("scrub: an entry that differs under an equal clock is found") {
+TEST_CASE("scrub: an entry that differs under equal clocks is detected") {
   VnodeLab lab(3);
   fill(lab);
   falsify(lab.disk(2), "v", "w");
@@ -58,14 +57,14 @@ TEST_CASE("scrub: an entry that differs under an equal clock is found") {
   lab.quiesce(2);
   CHECK(found(lab, 1).differences == 1);
   CHECK(found(lab, 1).ranges == 1);
-  // A scrub changes nothing at the owner that is asked.
+  // A scrub does not modify the responding owner.
   CHECK(lab.entries(2) == lab.entries(1));
   lab.scrub(3);
   lab.quiesce(2);
   CHECK(found(lab, 3).differences == 1);
 }
 
-TEST_CASE("scrub: an entry that one owner lacks is found, at the end of the table too") {
+TEST_CASE("scrub: an entry that one owner lacks is detected, even at the end of the table") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.put(1, "k", "v");
@@ -84,7 +83,7 @@ TEST_CASE("scrub: an entry that one owner lacks is found, at the end of the tabl
   CHECK(found(lab, 1).differences == 1);
 }
 
-TEST_CASE("scrub: many ranges are compared one after the other") {
+TEST_CASE("scrub: many ranges are compared in sequence") {
   VnodeLab lab(2);
   lab.quiesce();
   for (int i = 0; i < 3500; ++i) {
@@ -99,7 +98,7 @@ TEST_CASE("scrub: many ranges are compared one after the other") {
   CHECK(found(lab, 2).entries == 3500);
 }
 
-TEST_CASE("scrub: the owner that is asked reads no further than it must to find a difference") {
+TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
   vordb::Knobs knobs;
   VnodeLab lab(2, VnodeLab::kCacheBytes, knobs);
   lab.quiesce();
@@ -110,7 +109,7 @@ TEST_CASE("scrub: the owner that is asked reads no further than it must to find 
     knobs.scrub_records = 1000;
     lab.scrub(1);
     REQUIRE(lab.packets.size() == 1);
-    knobs.scrub_records = 10;  // at the other owner
+    knobs.scrub_records = 10;  // applies to the responder
     lab.deliver(0);
     REQUIRE(lab.packets.size() == 1);
     const uint64_t entries = parsed(lab.packets[0]).scrub_answer().entries();
@@ -127,7 +126,7 @@ TEST_CASE("scrub: the owner that is asked reads no further than it must to find 
   CHECK(entries_compared() == 50);
 }
 
-TEST_CASE("scrub: nothing is concluded while the clocks differ") {
+TEST_CASE("scrub: there is no verdict while the clocks differ") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.put(1, "k", "v");
@@ -143,8 +142,8 @@ TEST_CASE("scrub: nothing is concluded while the clocks differ") {
   CHECK(found(lab, 1).differences == 0);
 }
 
-// Each owner deletes expired data in its own time.
-TEST_CASE("scrub: what one owner has forgotten and another not yet is no difference") {
+// Each owner deletes expired data on its own schedule.
+TEST_CASE("scrub: garbage that only one owner has collected is not a mismatch") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.put(1, "k", "v", VnodeLab::kTtlRegister);
@@ -171,7 +170,7 @@ TEST_CASE("scrub: what one owner has forgotten and another not yet is no differe
   }
 }
 
-TEST_CASE("scrub: a range that was read while a bucket was dropped is not judged") {
+TEST_CASE("scrub: a range that was read while a bucket was dropped is not evaluated") {
   VnodeLab lab(2);
   const vordb::BucketId bucket = lab.create_bucket(vordb::BucketType::kLww, 0);
   for (const uint32_t node : {1u, 2u}) lab.learn_configuration(node);
@@ -195,8 +194,8 @@ TEST_CASE("scrub: a range that was read while a bucket was dropped is not judged
   CHECK(found(lab, 1).ranges == 1);
 }
 
-// A repair tells node 2 of a removal that neither clock holds yet.
-TEST_CASE("scrub: what one owner has learnt early is no difference") {
+// A read repair gives node 2 a removal that is in neither node's clock yet.
+TEST_CASE("scrub: a change that one owner received early is not a mismatch") {
   VnodeLab lab(3);
   fill(lab);
   lab.remove(3, "s", {"a"});
@@ -215,7 +214,7 @@ TEST_CASE("scrub: what one owner has learnt early is no difference") {
   CHECK(found(lab, 1).ranges == 2);
 }
 
-TEST_CASE("scrub: an owner that does not answer is given up, and the next one asked") {
+TEST_CASE("scrub: an unresponsive owner is abandoned and the next one is tried") {
   VnodeLab lab(3);
   fill(lab);
   lab.scrub(1);

@@ -1,5 +1,5 @@
-// Removals with a causal token: a client may remove at one owner what it has read at another. The
-// owner must first know all that the client has seen, and removes nothing else.
+// Tests removals with a causal token. A client may remove on one owner the data that it read on
+// another. That owner must first have everything that the token covers, and removes nothing else.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_packets_test.h"
@@ -9,7 +9,7 @@ namespace vnode_seen_test {
 using namespace vordb;
 using namespace vordb::sim;
 
-TEST_CASE("a removal of what was read elsewhere waits for it and spares what came after") {
+TEST_CASE("a removal with a causal token needs the covered writes and spares later ones") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(1, "s", {"a", "b"});
@@ -36,8 +36,8 @@ TEST_CASE("a removal of what was read elsewhere waits for it and spares what cam
   CHECK(lab.difference() == "");
 }
 
-// The addition was lost on its way to node 1, and a removal that spared it brought the element.
-TEST_CASE("a client takes away what it was shown, though the addition itself has not come") {
+// The addition to node 1 is lost. The element arrives with a removal that did not cover it.
+TEST_CASE("a client can delete an element that it read before the addition's own delta arrived") {
   VnodeLab lab(3);
   lab.quiesce();
   const VnodeLab::Seen before = lab.seen(2, "s", kDefaultSet);

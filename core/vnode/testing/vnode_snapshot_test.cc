@@ -1,4 +1,4 @@
-// Snapshots: what a vnode receives when the dots that it lacks are in no log any more (D16).
+// Tests for snapshots, which a vnode receives when its missing dots are no longer in any log (D16).
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -17,7 +17,7 @@ using vordb::sim::VnodeLab;
 
 namespace {
 
-// All owners hold some data of each type, and no log names its dots any more.
+// Writes data of each type to all owners and waits until its dots are trimmed from all logs.
 void forget_everything(VnodeLab& lab) {
   lab.quiesce();
   for (int i = 0; i < 20; ++i) lab.put(1, "k" + std::to_string(i), "v");
@@ -30,7 +30,7 @@ void forget_everything(VnodeLab& lab) {
 
 }  // namespace
 
-TEST_CASE("snapshot: a wiped owner receives what is in no log") {
+TEST_CASE("snapshot: a wiped owner receives data that is in no log") {
   VnodeLab lab(3);
   forget_everything(lab);
   lab.wipe(3);
@@ -58,7 +58,7 @@ namespace {
 
 bool is_part(const VnodeLab::Packet& packet) { return parsed(packet).has_snapshot_part(); }
 
-// A set that takes many parts, and a third owner that has nothing.
+// Writes a set that needs many snapshot parts, and wipes node 3.
 void fill_and_wipe(VnodeLab& lab) {
   lab.quiesce();
   std::vector<std::string> elements;
@@ -73,7 +73,7 @@ void fill_and_wipe(VnodeLab& lab) {
   lab.settle(3);
 }
 
-// Delivers until `parts` parts of the snapshot have reached node 3; true if they have.
+// Delivers packets until `parts` snapshot parts have reached node 3. Returns false on a timeout.
 bool deliver_parts(VnodeLab& lab, int parts) {
   for (int i = 0; i < 200 && parts > 0; ++i) {
     if (lab.packets.empty()) {
@@ -101,8 +101,8 @@ void ends_equal(VnodeLab& lab, size_t members) {
 
 }  // namespace
 
-// Otherwise each announcement of a new owner would make the others look up all that it lacks.
-TEST_CASE("snapshot: an owner that receives one is not told again that it needs one") {
+// Otherwise each announcement of a new owner would make the others look up all its missing dots.
+TEST_CASE("snapshot: an owner that is receiving one is not notified again that it needs one") {
   VnodeLab lab(3);
   forget_everything(lab);
   lab.wipe(3);
@@ -130,7 +130,7 @@ TEST_CASE("snapshot: an owner that receives one is not told again that it needs 
 }
 
 // An open session would keep an old owner from dropping its data for 30 s.
-TEST_CASE("snapshot: the sender ends the session of a receiver that got all from another owner") {
+TEST_CASE("snapshot: the sender ends the session if the receiver got the data from another owner") {
   VnodeLab lab(3);
   fill_and_wipe(lab);
   const auto sending = [&] { return !lab.vnode(1).state().snapshot_sessions.empty(); };
@@ -164,24 +164,24 @@ TEST_CASE("snapshot: the log of a hot key is settled as it arrives, and not kept
   CHECK(lab.total(3, "hot") == 1000);
 }
 
-TEST_CASE("snapshot: what changes while it is under way is neither lost nor undone") {
+TEST_CASE("snapshot: changes made during the transfer are neither lost nor undone") {
   VnodeLab lab(3);
   fill_and_wipe(lab);
   REQUIRE(deliver_parts(lab, 1));
-  // e1 lies in the part that has come, e999 in one that is still to come (in the order of names).
+  // In key order, e1 is in the part already received and e999 in a later one.
   lab.remove(1, "s", {"e1", "e999"});
   lab.add(2, "s", {"a-new", "z-new"});
   lab.settle(1);
   lab.settle(2);
-  // The receiver learns of these changes only from the snapshot and from gossip.
+  // These changes reach the receiver only through the snapshot and gossip.
   std::erase_if(lab.packets, [](const VnodeLab::Packet& p) { return p.to == 3 && !is_part(p); });
   ends_equal(lab, 2500);
   CHECK(lab.snapshots_received(3) >= 1);
 }
 
-// Entries of a snapshot are written without a context that says what they have seen. That must
-// count all the same.
-TEST_CASE("snapshot: what was removed before it revives nothing between its parts") {
+// Snapshot entries are stored without an explicit causal context. Merges must still use their
+// implicit context.
+TEST_CASE("snapshot: a late delta between two parts does not resurrect removed data") {
   for (const bool restarts : {false, true}) {
     CAPTURE(restarts);
     VnodeLab lab(3);
@@ -206,8 +206,8 @@ TEST_CASE("snapshot: what was removed before it revives nothing between its part
   }
 }
 
-// The snapshot's clock covers the entry's dots: no owner would send them again.
-TEST_CASE("snapshot: one of which an entry was not merged for a failed read does not count") {
+// The snapshot's clock covers the entry's dots, so no owner would send them again.
+TEST_CASE("snapshot: is not completed if a failed read prevented an entry from being merged") {
   VnodeLab lab(3, 0);
   fill_and_wipe(lab);
   REQUIRE(deliver_parts(lab, 1));
@@ -218,9 +218,9 @@ TEST_CASE("snapshot: one of which an entry was not merged for a failed read does
   CHECK(lab.snapshots_received(3) == 1);
 }
 
-// Messages of a retired sender are refused, also those that wait here for the disk. The clock must
-// not be joined as if they had been merged.
-TEST_CASE("snapshot: one whose sender is retired before all of it was merged does not count") {
+// Messages from a retired sender are rejected, including those that are waiting for the disk. The
+// clock must not be joined as if they had been merged.
+TEST_CASE("snapshot: is not completed if its sender is retired before all parts are merged") {
   VnodeLab lab(3);
   forget_everything(lab);
   for (int i = 0; i < 20; ++i) lab.put(1, "k" + std::to_string(i), "w");
@@ -230,7 +230,7 @@ TEST_CASE("snapshot: one whose sender is retired before all of it was merged doe
   lab.wipe(3);
   lab.settle(3);
 
-  // From the first part on, all reads of node 3 wait.
+  // From the first part on, all reads on node 3 stay pending.
   uint32_t sender = 0;
   bool all = false;
   const auto go_on = [&] {
@@ -272,10 +272,10 @@ TEST_CASE("snapshot: one whose sender is retired before all of it was merged doe
   CHECK(lab.snapshots_received(3) == 1);
 }
 
-// The sender counts all dots of a lost disk as seen, including those that no owner holds, and has
-// no trace left of removed entries. The receiver must count these dots as seen too, or an older
-// message revives what was removed.
-TEST_CASE("snapshot: what was removed before it stays removed, though a dot before it is lost") {
+// The sender treats all dots of a lost disk as seen, including those that no owner has, and keeps
+// no trace of removed entries. The receiver must treat these dots as seen too, or an older message
+// resurrects the removed data.
+TEST_CASE("snapshot: removed data stays removed even if an earlier dot is lost") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.add(2, "s", {"lost"});
@@ -294,7 +294,7 @@ TEST_CASE("snapshot: what was removed before it stays removed, though a dot befo
   lab.lose_all();
   lab.wipe(3);
   lab.settle(3);
-  // Only the snapshot brings the removal.
+  // Only the snapshot carries the removal.
   lab.rounds(10, [](const auto& packet, const auto& message) {
     return packet.from != 2 && packet.to != 2 && message.gossip().keys().empty();
   });
@@ -306,7 +306,7 @@ TEST_CASE("snapshot: what was removed before it stays removed, though a dot befo
   ends_equal(lab, 0);
 }
 
-TEST_CASE("snapshot: the receiver may change what it has received so far") {
+TEST_CASE("snapshot: the receiver can modify data that it has already received") {
   VnodeLab lab(3);
   fill_and_wipe(lab);
   REQUIRE(deliver_parts(lab, 1));
@@ -317,8 +317,7 @@ TEST_CASE("snapshot: the receiver may change what it has received so far") {
 }
 
 TEST_CASE(
-    "snapshot: a sender that restarts makes it begin anew, a receiver too, a lost part comes "
-    "again") {
+    "snapshot: completes after a sender restart, a receiver restart or a lost part") {
   for (int what = 0; what < 3; ++what) {
     CAPTURE(what);
     VnodeLab lab(3);
@@ -339,13 +338,13 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("snapshot: parts are asked for no faster than the operator allows") {
+TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
   for (const uint64_t bytes_per_s : {0, 2000}) {
     CAPTURE(bytes_per_s);
     VnodeLab lab(3);
     fill_and_wipe(lab);
     lab.options().handoff_bytes_per_s = bytes_per_s;
-    REQUIRE(deliver_parts(lab, 1));  // of more than 2000 bytes
+    REQUIRE(deliver_parts(lab, 1));  // larger than 2000 bytes
     const auto asked = [&] {
       return std::any_of(lab.packets.begin(), lab.packets.end(),
                          [](const VnodeLab::Packet& p) { return parsed(p).has_snapshot_pull(); });
@@ -368,12 +367,12 @@ TEST_CASE("snapshot: parts are asked for no faster than the operator allows") {
 }
 
 TEST_CASE(
-    "D16: what was removed before the snapshot's entry was read does not come to life again") {
+    "D16: a removed element is not resurrected by a late addition during a snapshot") {
   VnodeLab lab(3);
   forget_everything(lab);
   lab.wipe(3);
   lab.settle(3);
-  // Node 1's clock has the removal but not yet the addition that another owner made before it.
+  // Node 1's clock has the removal but not yet the earlier addition, both made by node 2.
   lab.add(2, "s", {"late"});
   lab.settle(2);
   std::vector<VnodeLab::Packet> additions = lab.packets;
@@ -385,10 +384,10 @@ TEST_CASE(
   ends_equal(lab, 3);
 }
 
-// Found by the random histories. The sender restarts during the snapshot, and a doubled request
-// begins a new session there, with a view that shows more. Its next part must not complete the
-// first session.
-TEST_CASE("snapshot: parts of two sessions are never taken for one") {
+// Found by randomized histories. The sender restarts during the snapshot, and a duplicated request
+// starts a new session with a newer view of the disk. A part of that session must not complete the
+// first one.
+TEST_CASE("snapshot: parts of two sessions are never combined") {
   VnodeLab lab(2);
   lab.quiesce();
   lab.add(1, "s", {"old"});
@@ -425,9 +424,9 @@ TEST_CASE("snapshot: parts of two sessions are never taken for one") {
   for (const uint32_t node : {1, 2}) CHECK(lab.members(node, "s") == Members{"new", "old"});
 }
 
-// Found by seed 180 of membership-churn. The end of a part depends not only on its beginning, but
-// also, for example, on the buckets that exist when it is read.
-TEST_CASE("D16: a part that is asked for again is the one that was sent") {
+// Found by seed 180 of membership-churn. The end of a part depends not only on its start but also,
+// for example, on the buckets that exist when it is read.
+TEST_CASE("D16: a part that is requested again is resent unchanged") {
   vordb::Knobs knobs;
   VnodeLab lab(3, VnodeLab::kCacheBytes, knobs);
   fill_and_wipe(lab);
@@ -445,8 +444,8 @@ TEST_CASE("D16: a part that is asked for again is the one that was sent") {
   ends_equal(lab, 2500);
 }
 
-// Each addition shares an element with the next one, so all of them must be sent together.
-TEST_CASE("snapshot: what one message cannot hold of a key goes in one, and holds up nothing") {
+// Each addition shares an element with the next one, so they all form one causal delta.
+TEST_CASE("snapshot: replaces a causal delta that is too large for one message, and blocks no key") {
   VnodeLab lab(3);
   lab.options().handoff_bytes_per_s = 0;
   lab.quiesce();
