@@ -13,7 +13,7 @@
 namespace vordb::io {
 namespace {
 
-// The process id in a lock file that is held, or "unknown".
+// Returns the process ID recorded in a lock file, or "unknown".
 std::string holder_of(int fd) {
   char text[32] = {};
   const ssize_t got = pread(fd, text, sizeof text - 1, 0);
@@ -44,22 +44,23 @@ std::error_code create_private_directories(const std::filesystem::path& path) {
 
 absl::StatusOr<DataDir> DataDir::open(const std::string& path) {
   if (const std::error_code error = create_private_directories(path))
-    return absl::PermissionDeniedError("data_dir " + path + " cannot be made: " + error.message());
+    return absl::PermissionDeniedError("cannot create data_dir " + path + ": " + error.message());
   const std::string lock = path + "/vordb.lock";
   const int fd = ::open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (fd < 0)
-    return absl::PermissionDeniedError(lock + " cannot be opened: " + std::strerror(errno));
+    return absl::PermissionDeniedError("cannot open " + lock + ": " + std::strerror(errno));
   DataDir dir(path, fd);
   // Any user who can read the file can lock it and keep the node from starting.
   fchmod(fd, 0600);
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK)
-      return absl::InternalError(lock + " cannot be locked: " + std::strerror(errno));
+      return absl::InternalError("cannot lock " + lock + ": " + std::strerror(errno));
     return absl::FailedPreconditionError(
         "data_dir " + path + " is in use by another vordb (process " + holder_of(fd) +
-        "); stop it first, or give this one a data_dir of its own");
+        "); stop it first, or use a different data_dir");
   }
-  // The id only serves the message above, so a full disk must not keep a node from starting.
+  // The process ID is only used in the message above, so a failure to write it (on a full disk, for
+  // example) does not prevent startup.
   const std::string pid = std::to_string(getpid()) + "\n";
   if (ftruncate(fd, 0) != 0 || pwrite(fd, pid.data(), pid.size(), 0) < 0) return dir;
   return dir;
@@ -81,7 +82,7 @@ DataDir::~DataDir() {
 absl::StatusOr<bool> DataDir::clear() {
   std::error_code error;
   const bool was_there = std::filesystem::remove_all(store_path(), error) > 0;
-  if (error) return absl::InternalError(store_path() + " cannot be deleted: " + error.message());
+  if (error) return absl::InternalError("cannot delete " + store_path() + ": " + error.message());
   return was_there;
 }
 

@@ -1,4 +1,5 @@
-// The folder of everything durable, held by one process at a time.
+// The directory that holds a node's durable state. A file lock restricts it to one process at a
+// time.
 #pragma once
 
 #include <filesystem>
@@ -16,20 +17,20 @@ std::error_code create_private_directories(const std::filesystem::path& path);
 
 class DataDir {
  public:
-  // Makes the folder when it is absent and locks it until the object or the process dies, however
-  // it dies. FailedPrecondition: another process holds it; PermissionDenied or Internal: it cannot
-  // be made or written.
+  // Creates the directory if it is missing, and locks it until this object is destroyed or the
+  // process exits. Returns FailedPrecondition if another process holds the lock, PermissionDenied
+  // if the directory or the lock file cannot be created, and Internal if locking fails otherwise.
   static absl::StatusOr<DataDir> open(const std::string& path);
 
   DataDir(DataDir&& other) noexcept;
   DataDir& operator=(DataDir&& other) noexcept;
   ~DataDir();
 
-  // Where the store lies. Nothing else of value is in the folder.
+  // The path of the RocksDB store, which is the only persistent data in the directory.
   std::string store_path() const { return store_in(path_); }
   static std::string store_in(const std::string& path) { return path + "/store"; }
 
-  // Deletes the store. False when there was none.
+  // Deletes the store. Returns false if there was none, and Internal if the deletion fails.
   absl::StatusOr<bool> clear();
 
  private:

@@ -1,4 +1,4 @@
-// The lock of the data directory, and that clearing it deletes the store and nothing else.
+// Tests for creating, locking and clearing the data directory.
 #include "io/rocks/data_dir.h"
 
 #include <sys/wait.h>
@@ -15,7 +15,7 @@
 namespace vordb::io::data_dir_test {
 namespace {
 
-TEST_CASE("a data directory is made when absent and held by one at a time") {
+TEST_CASE("a data directory is created if missing and has one holder at a time") {
   TempDir temp;
   const std::string path = temp.path() + "/a/b";
   {
@@ -30,7 +30,7 @@ TEST_CASE("a data directory is made when absent and held by one at a time") {
   CHECK(DataDir::open(path).ok());
 }
 
-TEST_CASE("the lock of a data directory dies with a killed process") {
+TEST_CASE("the lock of a data directory is released when its process is killed") {
   TempDir temp;
   int ready[2];
   REQUIRE(pipe(ready) == 0);
@@ -78,7 +78,7 @@ TEST_CASE("the lock file of a data directory is not written through a symbolic l
   CHECK(read_file(temp.path() + "/precious") == "x");
 }
 
-TEST_CASE("a data directory that cannot be made is named") {
+TEST_CASE("the error for a data directory that cannot be created includes its path") {
   TempDir temp;
   std::ofstream(temp.path() + "/file") << "x";
   const absl::StatusOr<DataDir> dir = DataDir::open(temp.path() + "/file/below");

@@ -1,4 +1,4 @@
-// Deleted data gives its space back, and compactions do not fill the device.
+// Tests that the space of deleted data is reclaimed, and that compactions do not fill the device.
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -105,7 +105,7 @@ void DiskWatchdog::run() {
   uint64_t woke_us = steady_us();
   while (!wake_.wait_for(lock, std::chrono::microseconds(kWatchdogIntervalUs),
                          [this] { return stop_; })) {
-    // A longer gap means that the process was paused, which is not the disk's fault.
+    // A longer gap means that the process was paused, which must not count as a stall.
     const uint64_t before_us = std::exchange(woke_us, steady_us());
     now_us_ += std::min(woke_us - before_us, 2 * kWatchdogIntervalUs);
     for (size_t kind = 0; kind < queues_.size(); ++kind) {

@@ -38,7 +38,7 @@ class DiskWatchdog {
   [[nodiscard]] Operation track(Kind kind, uint64_t bytes = 0);
   // The age has a resolution of 100 ms and excludes time during which the process was paused.
   DiskBacklog backlog() const;
-  // From now on a stalled disk times out, whatever `timeout_ms` was.
+  // Limits the timeout to DiskBacklog::kStalledUs from now on, even if `timeout_ms` was 0.
   void begin_shutdown();
   // A listener that counts the I/O of flushes and compactions as progress: RocksDB stalls commits
   // until these catch up. The database must be closed before the watchdog is destroyed.

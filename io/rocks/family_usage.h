@@ -1,5 +1,5 @@
-// Measures how much of a column family is garbage. Everything is derived from RocksDB's own
-// metadata, so the result does not depend on what this process has seen since it started.
+// Measures how much of a column family is garbage. The result is derived from RocksDB's own
+// metadata, so it stays valid across restarts.
 #pragma once
 
 #include <cstdint>

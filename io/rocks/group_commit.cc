@@ -24,10 +24,11 @@ namespace vordb::io {
 
 namespace {
 
-// A group of this size is rare; its buffer is given back.
+// Groups above this size are rare, so their buffer is released after the write.
 constexpr size_t kKeptBufferBytes = 4 << 20;
 
-// How far the log's mark may stay behind: it takes two syncs, which share the device with ours.
+// The minimum interval between updates of the log mark. Each update takes two syncs, which compete
+// with commits for the device.
 constexpr uint64_t kMarkIntervalUs = 1'000'000;
 
 // The families that need more work once a write has completed.
@@ -52,13 +53,13 @@ void append(const Batch& batch, const RocksFamilies& families, rocksdb::WriteBat
         status = to.Delete(family, slice(write.key));
         break;
       case Batch::Kind::kDeleteRange:
-        // RocksDB takes a range whose end comes first and is confused by it.
+        // RocksDB accepts an inverted range but does not handle it correctly.
         if (write.key >= write.value) break;
         (write.erases_family() ? erased.whole : erased.partial).push_back(write.family);
         status = to.DeleteRange(family, slice(write.key), slice(write.value));
         break;
     }
-    VORDB_ASSERT(status.ok(), "a batch fits into a RocksDB batch");
+    VORDB_ASSERT(status.ok(), "a write could not be added to the RocksDB batch");
   });
 }
 
@@ -84,7 +85,7 @@ GroupCommit::GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaime
       options_(options),
       marker_(marker),
       fatal_(std::move(fatal)),
-      position_(db.GetLatestSequenceNumber()),  // what is found at opening is synced by that
+      position_(db.GetLatestSequenceNumber()),  // opening syncs all recovered writes
       write_(std::make_unique<rocksdb::WriteBatch>()),
       thread_([this] { run(); }) {
   pthread_setname_np(thread_.native_handle(), "commit");
@@ -116,7 +117,7 @@ absl::Status GroupCommit::write_now(const Batch& batch) {
   rocksdb::WriteBatch write;
   RangeDeletions erased;
   append(batch, families_, write, erased);
-  VORDB_ASSERT(erased.whole.empty(), "a start erases no family");
+  VORDB_ASSERT(erased.whole.empty(), "a column family must not be erased during startup");
   rocksdb::WriteOptions options;
   options.sync = true;
   const std::lock_guard lock(write_now_mutex_);
@@ -127,7 +128,7 @@ absl::Status GroupCommit::write_now(const Batch& batch) {
 }
 
 void GroupCommit::run() {
-  // Counting comparisons costs a tenth of the throughput.
+  // RocksDB's perf counters for key comparisons would cost 10% of the throughput.
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
   if (options_.buffered)
     syncer_ = std::make_unique<WalSyncer>(options_.sync_interval_ms,
@@ -141,8 +142,8 @@ void GroupCommit::run() {
   syncer_.reset();
 }
 
-// Fills group_ with all that is queued. It stays empty when the time for a mark came first;
-// false: the end.
+// Waits for commits and moves them to group_, which stays empty if the log mark becomes due first.
+// Returns false once the thread should exit.
 bool GroupCommit::wait() {
   const auto ready = [this] { return stop_ || !queue_.empty(); };
   std::unique_lock lock(mutex_);
@@ -169,12 +170,12 @@ void GroupCommit::write(const std::vector<Commit>& group) {
     position_.store(db_.GetLatestSequenceNumber(), std::memory_order_relaxed);
   }
   unmarked_ = true;
-  // renew() starts with a synced write, so this group is durable before a family is dropped.
-  if (!erased.whole.empty()) check(families_.renew(erased.whole), "make a family anew");
+  // recreate() starts with a synced write, so this group is durable before a family is dropped.
+  if (!erased.whole.empty()) check(families_.renew(erased.whole), "recreate a column family");
   for (const Family family : erased.partial) reclaimer_.note_range_deletion(family);
   if (write_->GetDataSize() > kKeptBufferBytes) write_ = std::make_unique<rocksdb::WriteBatch>();
 
-  // One delivery a shard; a node has few.
+  // Deliver once per shard. A node has few shards, so a linear search is enough.
   std::vector<std::pair<DiskChannel*, std::vector<DiskEvent>>> events;
   for (const Commit& commit : group) {
     const auto is_its = [&](const auto& entry) { return entry.first == commit.channel.get(); };
@@ -208,8 +209,9 @@ void GroupCommit::mark() {
   marked_us_ = steady_us();
 }
 
-// After a failed write or sync nobody knows what the device holds, and a retry could be told a lie
-// (the kernel marks pages clean that it could not write). Recovery finds out.
+// After a failed write or sync, the contents of the device are unknown. A retry could falsely
+// succeed, because the kernel marks the pages that it failed to write as clean. Exit and leave the
+// rest to crash recovery.
 void GroupCommit::check(const rocksdb::Status& status, std::string_view what) {
   if (status.ok()) return;
   if (fatal_) fatal_("the disk failed to " + std::string(what) + ": " + status.ToString());

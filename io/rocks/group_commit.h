@@ -1,9 +1,9 @@
-// Group commit: one thread of the store, which puts all that was committed while one write was in
-// flight into the next RocksDB write. One for all shards rather than one each: RocksDB lets one
-// write at a time into its log anyway, and a group of all shards shares one fdatasync. So a node's
-// groups have one order, the log's.
+// Group commit: a dedicated thread combines all batches that were queued during one RocksDB write
+// into the next write.
 //
-// A batch is never split over groups. A write or sync that fails ends the process.
+// All shards share this thread, because RocksDB serializes writes to its write-ahead log (WAL)
+// anyway and a shared group needs only one fdatasync. A node's commits are therefore totally
+// ordered. A batch is never split across groups. A failed write or sync terminates the process.
 #pragma once
 
 #include <atomic>
@@ -33,16 +33,16 @@ class RocksFamilies;
 class SpaceReclaimer;
 class WalSyncer;
 
-// Where a shard's completions go. Kept alive by the operations that are under way; closed when the
-// shard's disk goes.
+// Delivers completion events to one shard. Operations in flight keep it alive, and the shard's
+// RocksDisk closes it on destruction.
 class DiskChannel {
  public:
-  // Called on the store's threads, never by two at once, with at least one event.
+  // Called on the store's threads with at least one event, never concurrently.
   using Deliver = std::function<void(std::vector<DiskEvent>)>;
 
   explicit DiskChannel(Deliver deliver);
   void deliver(std::vector<DiskEvent> events);
-  // After it returns nothing is delivered any more.
+  // No events are delivered after this returns.
   void close();
 
  private:
@@ -65,20 +65,22 @@ class GroupCommit {
   };
   using Fatal = std::function<void(std::string_view)>;
 
-  // `db`, the families, `reclaimer` and `marker` outlive it. See RocksStore::Fatal.
+  // `db`, `families`, `reclaimer` and `marker` must outlive this object. For `fatal`, see
+  // RocksStore::Fatal.
   GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaimer& reclaimer, Options options,
               LogMarker& marker, Fatal fatal);
-  // Writes what is queued, syncs, ends the thread.
+  // Writes and syncs the queued commits, then joins the thread.
   ~GroupCommit();
 
-  // Takes the commits of one turn, in order, and leaves `turn` empty. Any thread.
+  // Queues the commits of one turn in order, and leaves `turn` empty. Thread-safe.
   void enqueue(std::vector<Commit>& turn);
 
-  // Writes and syncs on the caller's thread, beside the groups: before they matter. Not ok: the
-  // batch is there or not.
+  // Writes and syncs `batch` on the calling thread, bypassing the queue. For use during startup
+  // only. Returns Unavailable on failure, in which case the batch may or may not be durable.
   absl::Status write_now(const Batch& batch);
 
-  // Disk::position(): RocksDB's number of the last write that is known to be synced. Any thread.
+  // Implements Disk::position(): the sequence number of the last write that is known to be synced.
+  // Thread-safe.
   uint64_t position() const { return position_.load(std::memory_order_relaxed); }
 
  private:
@@ -98,16 +100,17 @@ class GroupCommit {
 
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::vector<Commit> queue_;  // under mutex_
-  bool stop_ = false;          // under mutex_
+  std::vector<Commit> queue_;  // guarded by mutex_
+  bool stop_ = false;  // guarded by mutex_
 
   std::atomic<uint64_t> position_;
 
-  // Keeps mark() from including the bytes of a write_now() that is in progress or has failed.
+  // Keeps update_mark() from including the bytes of a write_now() that is in progress or has
+  // failed.
   std::mutex write_now_mutex_;
-  bool write_now_failed_ = false;  // under write_now_mutex_
+  bool write_now_failed_ = false;  // guarded by write_now_mutex_
 
-  // Of the thread.
+  // Used only by the commit thread.
   std::vector<Commit> group_;
   std::unique_ptr<rocksdb::WriteBatch> write_;
   std::unique_ptr<WalSyncer> syncer_;  // null unless `buffered`

@@ -1,4 +1,4 @@
-// The threads on which reads wait for the device, so that shards never do.
+// A thread pool for reads that need device I/O, so that shard threads never block.
 //
 // Client reads go first. Background reads use at most half of the threads, and get one turn in
 // eight while client reads are waiting. The callers bound the queues: each read belongs to a task
@@ -21,7 +21,7 @@ class ReadPool {
 
   // `threads` must be at least 2.
   explicit ReadPool(size_t threads);
-  // Runs the queued reads, then ends the threads.
+  // Runs the queued reads, then joins the threads.
   ~ReadPool();
 
   // Runs `read`, which must not throw, on one of the threads. Any thread may post.

@@ -6,8 +6,8 @@ namespace vordb::io {
 
 namespace {
 
-// The job that this thread ended last failed by damage in a family that is spared: the error that
-// RocksDB raises next on this thread is of that job.
+// Set if this thread's last compaction failed with corruption in a tolerated family. The next
+// background error that RocksDB raises on this thread belongs to that compaction.
 thread_local bool spared = false;
 
 }  // namespace

@@ -1,6 +1,8 @@
-// Hears of the damage that RocksDB meets by itself when it compacts a data family. Left alone it
-// would take no write any more, though what is damaged may be one block of many partitions. The
-// meta family is not spared that: without it there is no node.
+// Records corruption that RocksDB finds while compacting a data column family, and suppresses the
+// resulting background error.
+//
+// That error would stop all writes, although the corruption may be limited to a single block.
+// Corruption in the meta family is not suppressed, because the node cannot run without that family.
 #pragma once
 
 #include <atomic>
@@ -13,11 +15,12 @@ namespace vordb::io {
 
 class DamageWatch : public rocksdb::EventListener {
  public:
+  // Tolerates corruption in the column families whose names start with `tolerated_prefix`.
   explicit DamageWatch(std::string spared_prefix) : spared_prefix_(std::move(spared_prefix)) {}
 
-  // Any thread.
+  // Whether corruption was found since the last clear(). Thread-safe.
   bool met() const { return met_.load(std::memory_order_relaxed); }
-  // True from the second call on.
+  // Records that the corruption is being handled. Returns true if it was already marked.
   bool calm() { return calm_.exchange(true, std::memory_order_relaxed); }
   void forget() { met_ = calm_ = false; }
 

@@ -68,7 +68,8 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
   return at->status();
 }
 
-// Nothing: a block must be fetched, and `tier` forbids it. cmake/tsan.supp names this function.
+// Returns nullopt if the read needs device I/O and `tier` forbids it. cmake/tsan.supp refers to
+// this function by name.
 std::optional<ReadResult> read_store(RocksStore& store, const ReadRequest& request,
                                      const rocksdb::Snapshot* snapshot, rocksdb::ReadTier tier) {
   rocksdb::ReadOptions options;
@@ -90,7 +91,7 @@ ReadResult read_device(RocksStore& store, const ReadRequest& request,
   std::optional<ReadResult> result =
       read_store(store, request, snapshot, rocksdb::ReadTier::kReadAllTier);
   store.reclaimer().note_skipped_tombstones(request.family, skipped);
-  VORDB_ASSERT(result.has_value(), "a read that may wait comes to an end");
+  VORDB_ASSERT(result.has_value(), "a blocking read returned an incomplete result");
   return std::move(*result);
 }
 
@@ -126,7 +127,7 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
         read_store(store_, request, view.get(), rocksdb::ReadTier::kBlockCacheTier);
     if (result) return result;
   }
-  // The time that a background read waits for its turn says nothing about the device.
+  // The time that a background read spends in the queue does not indicate a slow device.
   std::optional<DiskWatchdog::Operation> watched;
   if (!request.background) watched = store_.watchdog().track(DiskWatchdog::Kind::kRead);
   ReadPool::Read run = [&store = store_, channel = channel_, actor, op, request,
@@ -162,7 +163,7 @@ SnapshotId RocksDisk::open_snapshot() {
 
 void RocksDisk::close_snapshot(SnapshotId snapshot) {
   const size_t closed = snapshots_.erase(snapshot);
-  VORDB_ASSERT(closed == 1, "a snapshot is closed once");
+  VORDB_ASSERT(closed == 1, "closing a snapshot that is not open");
 }
 
 FreeSpace RocksDisk::free_space() { return store_.free_space(); }
@@ -173,11 +174,11 @@ bool RocksDisk::damaged() { return store_.damaged(); }
 
 uint64_t RocksDisk::position() { return store_.group_commit().position(); }
 
-// Null for "now".
+// Returns null for ID 0, which reads the current state.
 std::shared_ptr<const rocksdb::Snapshot> RocksDisk::snapshot(SnapshotId id) const {
   if (id == 0) return nullptr;
   const auto at = snapshots_.find(id);
-  VORDB_ASSERT(at != snapshots_.end(), "a read names a snapshot that is open");
+  VORDB_ASSERT(at != snapshots_.end(), "a read refers to a snapshot that is not open");
   return at->second;
 }
 

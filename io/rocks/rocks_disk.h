@@ -1,8 +1,8 @@
-// The production side of the Disk interface: one shard's view of the node's RocksStore.
+// The production implementation of Disk: one shard's view of the node's RocksStore.
 //
-// Commits go to the store's commit thread (io/rocks/group_commit.h). A read is tried in memory on
-// the shard's thread and goes to the store's read threads when a block must be fetched; then it
-// sees what is durable when the thread gets to it, at the latest when its event is delivered.
+// Commits go to the store's commit thread (io/rocks/group_commit.h). A point read is first tried in
+// memory on the shard's thread. Cache misses and range reads go to the store's read pool; without a
+// snapshot, they see the data that is durable when a pool thread runs them.
 #pragma once
 
 #include <cstdint>
@@ -23,11 +23,11 @@ namespace vordb::io {
 
 class RocksDisk : public Disk {
  public:
-  // `store` outlives the disk. `deliver` brings events to the shard: it is called on the store's
-  // threads, once a group of commits and once a late read, and should only hand them over. It must
+  // `store` must outlive the disk. `deliver` is called on the store's threads, once per commit
+  // group and once per asynchronous read. It should only forward the events to the shard, and must
   // not destroy the disk.
   RocksDisk(RocksStore& store, DiskChannel::Deliver deliver);
-  // What was committed is still written, but no event comes any more.
+  // Pending commits are still written, but no further events are delivered.
   ~RocksDisk() override;
   RocksDisk(const RocksDisk&) = delete;
   RocksDisk& operator=(const RocksDisk&) = delete;
@@ -50,7 +50,7 @@ class RocksDisk : public Disk {
   RocksStore& store_;
   std::shared_ptr<DiskChannel> channel_;
   std::vector<GroupCommit::Commit> turn_;  // committed since the last end_turn()
-  // Shared with the late reads that use them.
+  // Shared with the asynchronous reads that use them.
   std::map<SnapshotId, std::shared_ptr<const rocksdb::Snapshot>> snapshots_;
   SnapshotId last_snapshot_ = 0;
 };

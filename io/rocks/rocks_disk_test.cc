@@ -1,6 +1,6 @@
-// What only the real disk has: its families and when they are refused, deliveries from other
-// threads, and the end of a process whose disk fails. What both sides share is in
-// properties/disk_contract_test.cc.
+// Tests for behavior specific to RocksDisk: opening a store, event delivery from other threads, and
+// process exit after a disk failure. properties/disk_contract_test.cc tests the behavior that it
+// shares with the simulated disk.
 #include "io/rocks/rocks_disk.h"
 
 #include <sys/wait.h>
@@ -39,7 +39,7 @@ Batch put(Family family, std::string_view key, std::string_view value) {
   return batch;
 }
 
-// Collects deliveries, each as it came.
+// Collects the delivered events, grouped by delivery.
 class Inbox {
  public:
   DiskChannel::Deliver deliver() {
@@ -49,7 +49,7 @@ class Inbox {
       posted_.notify_all();
     };
   }
-  // Waits for so many deliveries.
+  // Waits until there have been at least `deliveries` deliveries, and returns all of them.
   std::vector<std::vector<DiskEvent>> wait(size_t deliveries) {
     std::unique_lock lock(mutex_);
     posted_.wait(lock, [&] { return deliveries_.size() >= deliveries; });
@@ -62,7 +62,7 @@ class Inbox {
   std::vector<std::vector<DiskEvent>> deliveries_;
 };
 
-TEST_CASE("rocks: the number of families is fixed at the first open, more than asked is fine") {
+TEST_CASE("rocks: the number of families is fixed at the first open, and requesting fewer is allowed") {
   TempDir temp;
   const std::string directory = temp.path() + "/made/when/absent";
   CHECK(open_store(small_store(directory, 3))->column_families() == 3);
@@ -112,7 +112,7 @@ TEST_CASE("rocks: a first open that was interrupted is finished by the next") {
   CHECK(disk.read_at_start(point(3, "k")).records.size() == 1);
 }
 
-TEST_CASE("rocks: someone else's database is refused and left alone") {
+TEST_CASE("rocks: a database of another application is rejected and left unchanged") {
   TempDir temp;
   rocksdb::Options options;
   options.create_if_missing = true;
@@ -129,7 +129,7 @@ TEST_CASE("rocks: someone else's database is refused and left alone") {
   CHECK(names == std::vector<std::string>{"default", "theirs"});
 }
 
-TEST_CASE("rocks: a store that has lost its CURRENT is reported, not made anew") {
+TEST_CASE("rocks: a store without its CURRENT file is reported, not recreated") {
   TempDir temp;
   open_store(small_store(temp.path(), 1));
   std::filesystem::remove(temp.path() + "/CURRENT");
@@ -139,7 +139,7 @@ TEST_CASE("rocks: a store that has lost its CURRENT is reported, not made anew")
   CHECK(store.status().message().find(temp.path()) != absl::string_view::npos);
 }
 
-TEST_CASE("rocks: a directory that cannot be made gives a clear error") {
+TEST_CASE("rocks: a directory that cannot be created gives a clear error") {
   TempDir temp;
   std::ofstream(temp.path() + "/file") << "not a directory";
   const auto store = RocksStore::open(small_store(temp.path() + "/file/store", 1), nullptr);
@@ -147,18 +147,18 @@ TEST_CASE("rocks: a directory that cannot be made gives a clear error") {
   CHECK(store.status().message().find(temp.path() + "/file/store") != absl::string_view::npos);
 }
 
-TEST_CASE("rocks: the same process cannot open a directory twice either") {
+TEST_CASE("rocks: one process cannot open a directory twice") {
   TempDir temp;
   const auto first = open_store(small_store(temp.path(), 1));
   const auto second = RocksStore::open(small_store(temp.path(), 1), nullptr);
   CHECK(absl::IsFailedPrecondition(second.status()));
-  // Asking did not take the first one's lock away.
+  // Probing the lock must not have released it.
   const auto third = RocksStore::open(small_store(temp.path(), 1), nullptr);
   CHECK(absl::IsFailedPrecondition(third.status()));
 }
 
 TEST_CASE(
-    "rocks: what waits while a group is written is one group, delivered by one call a shard") {
+    "rocks: commits queued during a write form one group, with one delivery per shard") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path(), 1));
   Inbox second;
@@ -167,7 +167,7 @@ TEST_CASE(
   bool inside = false;
   bool go_on = false;
   std::vector<size_t> sizes;
-  // The first delivery holds the commit thread until ten more turns wait.
+  // The first delivery blocks the commit thread until ten more turns are queued.
   RocksDisk disk(*store, [&](std::vector<DiskEvent> events) {
     std::unique_lock lock(mutex);
     sizes.push_back(events.size());
@@ -202,7 +202,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("rocks: shards on their own threads commit and read at once") {
+TEST_CASE("rocks: shards commit and read concurrently") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path(), 2));
   constexpr OpId kCommits = 300;
@@ -236,8 +236,8 @@ TEST_CASE("rocks: shards on their own threads commit and read at once") {
   CHECK(disk.read_at_start(all).records.size() == 2 * kCommits);
 }
 
-// Ranges of records in three files, the last records of each range deleted as one and partly
-// written again. Read after a start, from a cache that has a part of each.
+// Writes key ranges to three table files, where the later files delete the tail of each range and
+// partly rewrite it. Then reopens the store, caches a part of each range, and scans each in full.
 void check_ranges_whole(uint64_t seed) {
   CAPTURE(seed);
   constexpr uint64_t kRanges = 16, kRecords = 500, kFiles = 3;
@@ -299,9 +299,9 @@ void check_ranges_whole(uint64_t seed) {
   }
 }
 
-// What is cached must not show. With a range deleted in one of several files RocksDB's iterator,
-// where it may not fetch a block, has been seen to end early and call that the end.
-TEST_CASE("rocks: a range is read whole, whatever is in the cache") {
+// Regression test: with a range deletion in one of several files, a cache-only RocksDB iterator can
+// stop early and still report success.
+TEST_CASE("rocks: a range read is complete, regardless of the cache contents") {
   for (const uint64_t seed : {13, 28, 53}) check_ranges_whole(seed);
 }
 
@@ -324,7 +324,7 @@ TEST_CASE("rocks: a waiting background read neither delays clients nor counts as
   CHECK(inbox.wait(2)[1][0].op == 1);
 }
 
-TEST_CASE("rocks: a disk that is gone hears nothing, but what it committed is written") {
+TEST_CASE("rocks: a destroyed disk receives no events, but its commits are written") {
   TempDir temp;
   {
     const auto store = open_store(small_store(temp.path(), 1));
@@ -339,8 +339,7 @@ TEST_CASE("rocks: a disk that is gone hears nothing, but what it committed is wr
     }
     disk.reset();
     gone = true;
-    // One thread delivers in order: when this event is here, all of the earlier ones would have
-    // been.
+    // One thread delivers events in order, so any earlier event would arrive before this one.
     Inbox inbox;
     RocksDisk after(*store, inbox.deliver());
     after.commit(ActorId{}, 1, put(1, "x", "y"));
@@ -353,7 +352,7 @@ TEST_CASE("rocks: a disk that is gone hears nothing, but what it committed is wr
   CHECK(disk.read_at_start(point(1, "50")).records.size() == 1);
 }
 
-TEST_CASE("rocks: a write that fails is told once and ends the process") {
+TEST_CASE("rocks: a failed write is reported once and terminates the process") {
   TempDir temp;
   int ends[2];
   REQUIRE(::pipe(ends) == 0);
@@ -364,7 +363,7 @@ TEST_CASE("rocks: a write that fails is told once and ends the process") {
       if (::write(ends[1], text.data(), text.size()) < 0) ::_exit(1);
     });
     if (!store.ok()) ::_exit(2);
-    // Another program's mistake: the family is dropped beneath us, and RocksDB refuses the write.
+    // Dropping the family without the store's knowledge makes RocksDB reject the write.
     if (!(*store)->db().DropColumnFamily((*store)->family(1)).ok()) ::_exit(3);
     Inbox inbox;
     RocksDisk disk(**store, inbox.deliver());

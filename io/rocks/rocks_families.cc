@@ -17,7 +17,7 @@ namespace vordb::io {
 
 namespace {
 
-// There while families are being made anew.
+// This key exists while families are being recreated.
 constexpr char kRenewingKey[] = "renewing";
 
 std::string family_name(Family family) {
@@ -95,7 +95,7 @@ rocksdb::Status RocksFamilies::make_missing() {
 }
 
 RocksFamilies::Handle* RocksFamilies::at(Family family) const {
-  VORDB_ASSERT(family < handles_.size(), "the family exists");
+  VORDB_ASSERT(family < handles_.size(), "column family number out of range");
   return handles_[family].load(std::memory_order_acquire);
 }
 

@@ -1,6 +1,7 @@
-// The column families of an open store, by Family. One that is erased as a whole is made anew, and
-// whatever was damaged in its files goes with them; who still reads by the old handle may, for it
-// lives until the store closes.
+// The column family handles of an open store, indexed by Family.
+//
+// A family that is erased as a whole is dropped and recreated, which also discards any corrupt
+// files. Its old handle stays valid until the store closes, so concurrent reads are safe.
 #pragma once
 
 #include <atomic>
@@ -23,41 +24,46 @@ namespace vordb::io {
 
 class DamageWatch;
 
-// What the names of data families begin with.
+// The name prefix of the data families.
 inline constexpr char kDataFamilies[] = "data";
 
 class RocksFamilies {
  public:
   using Handle = rocksdb::ColumnFamilyHandle;
 
-  // Takes over the handles that `db` was opened with. At least `data_families` are to be there.
+  // Takes ownership of the handles that `db` was opened with. The store is expected to have at
+  // least `data_families` data families.
   RocksFamilies(rocksdb::DB& db, const std::vector<Handle*>& handles, uint16_t data_families,
                 const rocksdb::ColumnFamilyOptions& options, std::shared_ptr<DamageWatch> damage);
-  // Before the database is closed.
+  // Must run before the database is closed.
   ~RocksFamilies();
   RocksFamilies(const RocksFamilies&) = delete;
   RocksFamilies& operator=(const RocksFamilies&) = delete;
 
-  // Some handle was of no VorDB store.
+  // Whether the database has a column family that no VorDB store would have.
   bool strange() const { return strange_; }
-  // Of the store's own records, which belong to no Family.
+  // RocksDB's default family, which holds the store's own metadata and has no Family number.
   Handle* own() const { return own_; }
   size_t size() const { return handles_.size(); }
+  // Raises the expected number of data families to at least `data_families`.
   void expect(uint16_t data_families);
+  // Whether all expected families exist.
   bool whole() const;
   rocksdb::Status make_missing();
 
-  // Any thread.
+  // Thread-safe.
   Handle* at(Family family) const;
 
-  // Puts an empty family in place of each, which nobody writes to meanwhile. One thread. After a
-  // failure or a crash some may be missing: the store's own records say so (was_renewing()).
+  // Replaces each family with an empty one. Must not run concurrently with itself or with writes to
+  // these families. A failure or crash can leave families missing, in which case was_recreating()
+  // returns true.
   rocksdb::Status renew(const std::vector<Family>& families);
   bool was_renewing() const;
 
-  // RocksDB has met damage in a data family that is still there. From the first call on that says
-  // so nothing is compacted any more: it would fail again and again, and at last stop all writes,
-  // which the node needs to give away what is sound. Any thread.
+  // Whether a compaction has found corruption in a data family since the last recreate(). The first
+  // call that returns true disables automatic compactions of the data families. They would fail
+  // repeatedly and eventually stop all writes, which the node needs to hand off its intact data.
+  // Thread-safe.
   bool damaged();
 
  private:

@@ -1,4 +1,5 @@
-// Damage that RocksDB meets by itself, and how a store gets rid of it.
+// Tests for the column families of a store: corruption found by compactions, recreation, and the
+// block cache.
 #include "io/rocks/rocks_families.h"
 
 #include <future>
@@ -62,7 +63,7 @@ void damage(RocksStore& store, Family family) {
 
 }  // namespace
 
-TEST_CASE("rocks: damage of data that a compaction meets is told, and stops no writes") {
+TEST_CASE("rocks: corruption that a compaction finds in a data family is reported, and writes continue") {
   TempDir temp;
   {
     const auto store = open_store(small_store(temp.path()));
@@ -89,7 +90,7 @@ TEST_CASE("rocks: damage of data that a compaction meets is told, and stops no w
   CHECK(records(*store, kSound) == 1000);
 }
 
-TEST_CASE("rocks: damage of the node's own records stops its writes") {
+TEST_CASE("rocks: corruption in the meta family stops writes") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path()));
   fill(*store, kMetaFamily);
@@ -99,7 +100,7 @@ TEST_CASE("rocks: damage of the node's own records stops its writes") {
   CHECK(store->db().Put({}, store->family(kSound), "k", "v").IsCorruption());
 }
 
-TEST_CASE("rocks: a family that a crash left missing while it was made anew is made at the start") {
+TEST_CASE("rocks: a family whose recreation was interrupted by a crash is created at startup") {
   TempDir temp;
   for (const bool noted : {true, false}) {
     CAPTURE(noted);

@@ -23,7 +23,7 @@
 namespace vordb::io {
 namespace {
 
-// Keeps the logs from being replayed only to learn which are needed.
+// Skips WAL replay when the store is opened only to find out which files it needs.
 class NoReplay : public rocksdb::WalFilter {
  public:
   WalProcessingOption LogRecord(const rocksdb::WriteBatch&, rocksdb::WriteBatch*,
@@ -52,16 +52,17 @@ struct Damage {
   std::string what;
 };
 
-// What lies in the logs, in the order in which RocksDB reads them.
+// Receives the WAL records in RocksDB's replay order, and finds the first corruption or sequence
+// gap.
 class Walk {
  public:
   void record(uint64_t log, const LogRecord& record) {
     const bool begins_log = std::exchange(log_, log) != log;
-    // The end of an earlier log was torn, an earlier start cut it and went on in this log.
+    // Not corruption: an earlier recovery discarded a torn tail and continued in this file.
     if (damage_ && begins_log && behind_ == 0 && record.sequence == next_) damage_.reset();
     if (!damage_ && next_ != 0 && record.sequence != next_) {
       damage(log, record.offset,
-             absl::StrCat("it begins with sequence ", record.sequence, ", due is ", next_));
+             absl::StrCat("it has sequence number ", record.sequence, ", expected ", next_));
     }
     if (damage_) {
       ++behind_;
@@ -75,8 +76,8 @@ class Walk {
   }
 
   const std::optional<Damage>& damage() const { return damage_; }
-  uint64_t next() const { return next_; }      // after the last record before the damage
-  uint64_t behind() const { return behind_; }  // whole records behind the damage
+  uint64_t next() const { return next_; }  // sequence after the last valid record
+  uint64_t behind() const { return behind_; }  // intact records after the corruption
   uint64_t last_behind() const { return last_behind_; }
 
  private:
@@ -102,16 +103,16 @@ absl::Status walk_log(uint64_t number, const std::filesystem::path& path,
   };
   scan_log(log, number, visitor);
   if (mark && mark->log == number && log.size() < mark->bytes)
-    walk.damage(number, log.size(), absl::StrCat("the file ends, ", mark->bytes, " were synced"));
+    walk.damage(number, log.size(), absl::StrCat("the file is truncated: ", mark->bytes, " bytes were synced"));
   return absl::OkStatus();
 }
 
 std::string sequences(uint64_t from, uint64_t to) {
-  if (from == 0) return absl::StrCat("all up to sequence ", to);
-  return absl::StrCat("sequences ", from, " to ", std::max(from, to));
+  if (from == 0) return absl::StrCat("sequence numbers up to ", to);
+  return absl::StrCat("sequence numbers ", from, " to ", std::max(from, to));
 }
 
-// Bytes from the damage to the end of the last log.
+// Returns the number of bytes from the corruption to the end of the last WAL file.
 uint64_t bytes_from(const Logs& logs, const Damage& damage) {
   uint64_t bytes = 0;
   std::error_code ignored;
@@ -129,7 +130,7 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
   rocksdb::DBOptions probe = database_options(quiet);
   probe.wal_filter = &no_replay;
   probe.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
-  // Switched off it would be a change to the manifest, which reading must not make.
+  // Disabling this option would modify the manifest, which a read-only open must not do.
   probe.track_and_verify_wals_in_manifest = true;
   const std::vector<rocksdb::ColumnFamilyDescriptor> own = {
       {rocksdb::kDefaultColumnFamilyName, family_options(options)}};
@@ -144,7 +145,7 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
     db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
   uint64_t oldest = 0;
   if (!db->GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest))
-    return absl::UnavailableError("RocksDB does not tell which logs it needs");
+    return absl::UnavailableError("cannot get the oldest required WAL number from RocksDB");
   return oldest;
 }
 
@@ -153,12 +154,12 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   const absl::StatusOr<LogMark> read = read_log_mark(directory);
   if (absl::IsDataLoss(read.status())) return read.status();
   std::optional<LogMark> mark;
-  // What was synced in older logs is in table files by now.
+  // A mark in an older WAL file is irrelevant, since that file has been flushed to tables.
   if (read.ok() && read->log >= oldest) mark = *read;
   const Logs logs = logs_in(directory, oldest);
   if (mark && !logs.contains(mark->log)) {
     return absl::DataLossError(absl::StrFormat(
-        "%s/%06u.log is missing: lost is all that was written to it, %u bytes of it synced",
+        "%s/%06u.log is missing: all writes in it are lost, including %u synced bytes",
         directory, mark->log, mark->bytes));
   }
   Walk walk;
@@ -169,24 +170,24 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   const Damage& damage = *walk.damage();
   const uint64_t bytes = bytes_from(logs, damage);
   const std::string place = absl::StrCat(logs.at(damage.log).string(), ": the record at byte ",
-                                         damage.offset, " is damaged (", damage.what, ")");
+                                         damage.offset, " is corrupt (", damage.what, ")");
   const bool was_synced =
       mark && (damage.log < mark->log || (damage.log == mark->log && damage.offset < mark->bytes));
   if (was_synced) {
     return absl::DataLossError(
-        absl::StrCat(place, ": lost are ", bytes, " bytes with ",
+        absl::StrCat(place, ": lost ", bytes, " bytes with ",
                      sequences(walk.next(), std::max(mark->sequence, walk.last_behind())),
-                     ", which were synced up to ", mark->sequence));
+                     "; the WAL was synced up to sequence number ", mark->sequence));
   }
   const bool had_holes =
       read.ok() ? read->buffered && (read->boot.empty() || read->boot != kernel_boot()) : buffered;
   if (walk.behind() > 0 && !had_holes) {
-    return absl::DataLossError(absl::StrCat(place, ": lost are ", bytes, " bytes with ",
+    return absl::DataLossError(absl::StrCat(place, ": lost ", bytes, " bytes with ",
                                             sequences(walk.next(), walk.last_behind()),
-                                            "; whole records behind the damage: ", walk.behind()));
+                                            "; intact records after the corruption: ", walk.behind()));
   }
-  return absl::StrCat(place, ": taken for a write that was under way; cut are ", bytes,
-                      " bytes; whole records behind the damage: ", walk.behind());
+  return absl::StrCat(place, ": treating it as a torn write and discarding ", bytes,
+                      " bytes; intact records after the corruption: ", walk.behind());
 }
 
 }  // namespace vordb::io

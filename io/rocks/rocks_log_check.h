@@ -1,11 +1,11 @@
-// Decides before a store is opened whether its logs hold all that they promised. RocksDB drops what
-// follows the first bad byte and says nothing: right for a last write that was torn, wrong for
-// damage at rest.
+// Verifies before a store is opened that its write-ahead log (WAL) has lost no synced writes.
+// RocksDB silently drops everything after the first invalid byte, which is correct for a torn final
+// write but hides corruption at rest.
 //
-// Refused: damage in what is known to be synced (io/rocks/rocks_log_mark.h), or a log of that
-// missing; whole records behind damage. The latter is allowed when the records were `buffered` and
-// the kernel has started anew since: then the device may have got a later page and not an earlier
-// one.
+// The check fails if:
+// - a part of the WAL that is known to be synced (io/rocks/rocks_log_mark.h) is corrupt or missing;
+// - intact records follow a corrupt one. This is tolerated in `buffered` mode if the machine has
+//   rebooted since, because the device may have persisted a later page but not an earlier one.
 #pragma once
 
 #include <cstdint>
@@ -16,13 +16,15 @@
 
 namespace vordb::io {
 
-// The number from which on logs are not yet in table files as a whole. Opens the store to read;
-// nobody else has it. DataLoss: its manifest is damaged, or a log that it lists as closed is
-// missing or too short.
+// Returns the number of the oldest WAL file that is not fully flushed to tables. Opens the store
+// read-only; it must not be open elsewhere. Returns DataLoss if the manifest is corrupt or lists a
+// closed WAL file that is missing or truncated, and Unavailable for other failures.
 absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options);
 
-// What RocksDB will cut from the logs in `directory` that are numbered `oldest` or higher; empty:
-// nothing. DataLoss names the file, the place and what is lost.
+// Checks the WAL files in `directory` that are numbered `oldest` or higher. Returns a description
+// of the torn tail that RocksDB will discard, or an empty string if there is none. A DataLoss error
+// names the file, the offset and the lost writes. Returns Unavailable if a file cannot be read.
+// `buffered` is used only if there is no log mark.
 absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t oldest,
                                        bool buffered);
 

@@ -1,5 +1,5 @@
-// Which damage of a store's logs stops a start, and that a store which opens has every write that
-// was promised. A crash is a copy of the folder of a store that is open.
+// Tests which kinds of WAL corruption prevent startup, and that a store which opens has every
+// synced write. A crash is simulated by copying the directory of an open store.
 #include "io/rocks/rocks_log_check.h"
 
 #include <doctest/doctest.h>
@@ -27,7 +27,8 @@ bool contains(const std::string& text, const std::string& part) {
 
 std::string key(int n) { return absl::StrCat("key", n); }
 
-// A store that crashed after `puts` writes, each synced, none marked; and where they end.
+// A store that crashed after `puts` synced writes, none of which the log mark covers. `ends` holds
+// the WAL offset after each write.
 class Crashed {
  public:
   explicit Crashed(int puts, bool buffered = false) {
@@ -63,13 +64,14 @@ class Crashed {
     REQUIRE(write_log_mark(directory(), {number, bytes, sequence, buffered, boot}).ok());
   }
   absl::StatusOr<std::string> check() { return check_logs(directory(), number, false); }
-  // The start is refused, and the answer says why; nothing changes on disk.
+  // Requires that opening the store fails with DataLoss, and returns the error message.
   std::string refusal() {
     const auto opened = RocksStore::open(small_store(directory()), nullptr);
     REQUIRE(absl::IsDataLoss(opened.status()));
     return text_of(opened.status());
   }
-  // Opens it; what was logged. Afterwards there are exactly the first `puts` writes.
+  // Opens the store, checks that it has exactly the first `puts` writes, and returns its log
+  // output.
   std::string open_with(int puts, bool accept = false) {
     RocksStoreOptions options = small_store(directory());
     std::string logged;
@@ -96,14 +98,14 @@ class Crashed {
   TempDir temp_;
 };
 
-TEST_CASE("log check: after a crash every write is there and nothing is said") {
+TEST_CASE("log check: after a crash, every write is present and nothing is logged") {
   Crashed store(3);
   CHECK(oldest_needed_log(small_store(store.directory())).value() <= store.number);
   CHECK(store.open_with(3).empty());
   CHECK(store.open_with(3).empty());
 }
 
-TEST_CASE("log check: any flipped bit before the last record is refused, in the last one cut") {
+TEST_CASE("log check: a bit flip before the last record is rejected, and one in it discards that record") {
   Crashed store(3);
   for (uint64_t at = 0; at < store.ends[2]; ++at) {
     for (int bit = 0; bit < 8; ++bit) {
@@ -121,7 +123,7 @@ TEST_CASE("log check: any flipped bit before the last record is refused, in the 
   }
 }
 
-TEST_CASE("log check: a refusal names file, place and loss, and repeats until it is accepted") {
+TEST_CASE("log check: the error names the file, offset and loss, and repeats until the loss is accepted") {
   Crashed store(3);
   store.flip(store.ends[0] + 20, 3);
   for (int start = 0; start < 2; ++start) {
@@ -129,46 +131,46 @@ TEST_CASE("log check: a refusal names file, place and loss, and repeats until it
     CAPTURE(text);
     CHECK(contains(text, store.log()));
     CHECK(contains(text, absl::StrCat("at byte ", store.ends[0])));
-    CHECK(contains(text, "its checksum is wrong"));
-    CHECK(contains(text, absl::StrCat("sequences ", store.sequence - 1, " to ", store.sequence)));
-    CHECK(contains(text, "whole records behind the damage: 1"));
+    CHECK(contains(text, "checksum mismatch"));
+    CHECK(contains(text, absl::StrCat("sequence numbers ", store.sequence - 1, " to ", store.sequence)));
+    CHECK(contains(text, "intact records after the corruption: 1"));
     CHECK(contains(text, "--accept-log-loss"));
   }
-  CHECK(contains(store.open_with(1, true), "accepted as lost: " + store.log()));
+  CHECK(contains(store.open_with(1, true), "because of --accept-log-loss: " + store.log()));
   CHECK(store.open_with(1).empty());
 }
 
-TEST_CASE("log check: a log that is missing is refused, the first one of a store too") {
+TEST_CASE("log check: a missing log is rejected, even if it is the store's first") {
   Crashed store(3);
   fs::remove(store.log());
   const std::string text = store.refusal();
   CHECK(contains(text, store.log() + " is missing"));
-  CHECK(contains(store.open_with(0, true), "accepted as lost"));
+  CHECK(contains(store.open_with(0, true), "acknowledged writes are lost"));
   CHECK(store.open_with(0).empty());
 }
 
-TEST_CASE("log check: a tail that was cut off, zeroed or overwritten is cut and counted") {
+TEST_CASE("log check: a truncated, zeroed or overwritten tail is discarded and its size logged") {
   Crashed store(3);
   for (uint64_t size = store.ends[1]; size < store.ends[2]; ++size) {
     INFO("cut at " << size);
     store.restore();
     fs::resize_file(store.log(), size);
     const std::string logged = store.open_with(2);
-    CHECK(contains(logged, absl::StrCat("cut are ", size - store.ends[1], " bytes")) ==
+    CHECK(contains(logged, absl::StrCat("discarding ", size - store.ends[1], " bytes")) ==
           (size > store.ends[1]));
     if (size == store.ends[1] + 9) {
       store.restore();
       fs::resize_file(store.log(), size);
       fs::resize_file(store.log(), size + 5000);
-      CHECK(contains(store.open_with(2), "cut are 5009 bytes"));
+      CHECK(contains(store.open_with(2), "discarding 5009 bytes"));
       store.restore();
       std::ofstream(store.log(), std::ios::app) << std::string(70000, 'g');
-      CHECK(contains(store.open_with(3), "cut are 70000 bytes"));
+      CHECK(contains(store.open_with(3), "discarding 70000 bytes"));
     }
   }
 }
 
-TEST_CASE("log check: what is marked as synced must be there, to the last byte") {
+TEST_CASE("log check: every byte that is marked as synced must be present") {
   Crashed store(3);
   for (uint64_t size = 0; size <= store.ends[2]; ++size) {
     INFO("cut at " << size);
@@ -182,14 +184,14 @@ TEST_CASE("log check: what is marked as synced must be there, to the last byte")
   store.flip(store.ends[1] + 15, 0);
   const std::string text = store.refusal();
   CAPTURE(text);
-  CHECK(contains(text, absl::StrCat("were synced up to ", store.sequence)));
+  CHECK(contains(text, absl::StrCat("was synced up to sequence number ", store.sequence)));
 }
 
-TEST_CASE("log check: holes are allowed where the kernel started anew over buffered records") {
+TEST_CASE("log check: holes are tolerated in unsynced buffered records after a reboot") {
   Crashed store(3);
   store.mark(store.ends[0], true, "another boot");
   store.flip(store.ends[0] + 15, 0);
-  CHECK(contains(store.open_with(1), "whole records behind the damage: 1"));
+  CHECK(contains(store.open_with(1), "intact records after the corruption: 1"));
 
   const auto refused = [&](bool buffered, const std::string& boot, uint64_t bytes) {
     store.restore();
@@ -204,7 +206,7 @@ TEST_CASE("log check: holes are allowed where the kernel started anew over buffe
   CHECK(refused(true, "another boot", store.ends[1]));
 }
 
-TEST_CASE("log check: a store without a mark opens, one with a damaged mark does not") {
+TEST_CASE("log check: a store without a mark opens, but one with a corrupt mark does not") {
   Crashed store(3);
   const std::string mark = store.directory() + "/SYNCED";
   REQUIRE(fs::remove(mark));
@@ -217,10 +219,10 @@ TEST_CASE("log check: a store without a mark opens, one with a damaged mark does
     CHECK(absl::IsDataLoss(read_log_mark(store.directory()).status()));
   }
   CHECK(contains(store.refusal(), mark));
-  CHECK(contains(store.open_with(3, true), "accepted as lost"));
+  CHECK(contains(store.open_with(3, true), "acknowledged writes are lost"));
 }
 
-TEST_CASE("log check: a store that was closed has its log marked to the end") {
+TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   TempDir temp;
   {
     const auto store = RocksStore::open(small_store(temp.path()), nullptr);
@@ -242,7 +244,7 @@ TEST_CASE("log check: a store that was closed has its log marked to the end") {
   CHECK(absl::IsDataLoss(opened.status()));
 }
 
-TEST_CASE("log check: the mark follows the writes of a running store, in both durabilities") {
+TEST_CASE("log check: the mark follows the writes of a running store in both durability modes") {
   for (const bool buffered : {false, true}) {
     TempDir temp;
     RocksStoreOptions options = small_store(temp.path());
@@ -267,7 +269,7 @@ TEST_CASE("log check: the mark follows the writes of a running store, in both du
   }
 }
 
-// Two logs that are both needed, `puts` writes in each, and the second one's writes.
+// A crashed store that needs two WAL files, each with two batches.
 struct TwoLogs {
   TwoLogs() {
     const auto opened = RocksStore::open(small_store(temp.path() + "/live"), nullptr);
@@ -279,7 +281,7 @@ struct TwoLogs {
       batch.put(0, key(n), "v");
       batch.put(1, key(n), "v");
       REQUIRE(disk.commit_at_start(batch).ok());
-      // One family's writes of the first log stay where they are.
+      // Flushing only one family starts a new WAL file while the first is still needed.
       if (n == 1) REQUIRE(store.db().Flush({}, store.family(1)).ok());
     }
     fs::copy(temp.path() + "/live", directory());
@@ -299,7 +301,7 @@ struct TwoLogs {
   std::vector<std::string> logs;
 };
 
-TEST_CASE("log check: of several logs none may be missing, short or damaged") {
+TEST_CASE("log check: none of several logs may be missing, truncated or corrupt") {
   CHECK(TwoLogs().start().ok());
   {
     const TwoLogs two;
@@ -317,10 +319,10 @@ TEST_CASE("log check: of several logs none may be missing, short or damaged") {
     const absl::Status status = check_logs(two.directory(), 0, false).status();
     CHECK(absl::IsDataLoss(status));
     CHECK(contains(text_of(status), two.logs[0]));
-    CHECK(contains(text_of(status), "whole records behind the damage: 2"));
+    CHECK(contains(text_of(status), "intact records after the corruption: 2"));
   }
   {
-    // Cut between two records: only their numbers tell.
+    // Truncated at a record boundary, which only the sequence numbers reveal.
     const TwoLogs two;
     const uint64_t size = fs::file_size(two.logs[0]);
     fs::resize_file(two.logs[0], size - fs::file_size(two.logs[1]) / 2);
@@ -328,11 +330,11 @@ TEST_CASE("log check: of several logs none may be missing, short or damaged") {
     const absl::Status status = check_logs(two.directory(), 0, false).status();
     CHECK(absl::IsDataLoss(status));
     CHECK(contains(text_of(status), two.logs[1]));
-    CHECK(contains(text_of(status), "it begins with sequence"));
+    CHECK(contains(text_of(status), "it has sequence number "));
   }
 }
 
-TEST_CASE("log check: a log that is in tables as a whole may be damaged or come back") {
+TEST_CASE("log check: a fully flushed log is ignored, even if it reappears corrupt") {
   TwoLogs two;
   const std::string saved = two.temp.path() + "/old.log";
   fs::copy(two.logs[0], saved);
@@ -343,7 +345,7 @@ TEST_CASE("log check: a log that is in tables as a whole may be damaged or come 
   CHECK(two.start().ok());
 }
 
-TEST_CASE("log check: a start that cut a tail and was interrupted is no damage to the next") {
+TEST_CASE("log check: an interrupted recovery from a torn tail is not mistaken for corruption") {
   Crashed store(3);
   fs::resize_file(store.log(), store.ends[2] - 3);
   const std::string torn = store.directory() + "/../torn";
@@ -352,7 +354,7 @@ TEST_CASE("log check: a start that cut a tail and was interrupted is no damage t
     const auto opened = RocksStore::open(small_store(store.directory()), nullptr);
     REQUIRE(opened.ok());
   }
-  // The new log goes on where the torn one was cut.
+  // The new log continues from the point where the torn one was truncated.
   fs::copy(torn, store.log());
   CHECK(check_logs(store.directory(), store.number, false).value() == "");
 }

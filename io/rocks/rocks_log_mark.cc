@@ -25,7 +25,7 @@
 namespace vordb::io {
 namespace {
 
-// No name that RocksDB gives a file of its own; it leaves others alone.
+// RocksDB does not use these names, and ignores files that it does not recognize.
 constexpr char kName[] = "/SYNCED";
 constexpr char kNewName[] = "/SYNCED.new";
 
@@ -48,7 +48,7 @@ std::optional<LogMark> from_text(const std::string& text) {
     if (field.first == "durability") mark.buffered = field.second == "buffered";
     if (field.first == "boot") mark.boot = std::string(field.second);
   }
-  // Written anew it is the same, checksum and all: so nothing in it is strange.
+  // Re-encoding must reproduce the input, which validates both the format and the checksum.
   return to_text(mark) == text ? std::optional(mark) : std::nullopt;
 }
 
@@ -79,7 +79,7 @@ absl::StatusOr<LogMark> read_log_mark(const std::string& directory) {
   const std::string text(std::istreambuf_iterator<char>(in), {});
   if (const std::optional<LogMark> mark = from_text(text)) return *mark;
   return absl::DataLossError(
-      absl::StrCat(path, ", which says how far the log is synced, is damaged"));
+      absl::StrCat(path, ", which records the synced WAL position, is corrupt"));
 }
 
 absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
@@ -133,9 +133,9 @@ void LogMarker::write(const LogMark& mark) {
   const DiskWatchdog::Operation probe = watchdog_.track(DiskWatchdog::Kind::kProbe);
   last_ = mark;
   const absl::Status status = write_log_mark(directory_, mark);
-  // Once, not each second of a full disk.
+  // Log only the first failure in a row, since every attempt fails on a full disk.
   if (!status.ok() && !failed_ && log_)
-    log_(absl::StrCat("cannot note how far the log is synced: ", status.message()));
+    log_(absl::StrCat("cannot record the synced WAL position: ", status.message()));
   failed_ = !status.ok();
 }
 

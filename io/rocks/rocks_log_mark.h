@@ -1,7 +1,8 @@
-// How far the write-ahead log is known to be synced: a small file beside the logs, so that a start
-// can tell a torn last write from the loss of what was promised.
+// The log mark records how far the write-ahead log (WAL) is known to be synced, so that recovery
+// can distinguish a torn final write from the loss of synced data.
 //
-// The file is replaced whole, by a thread of its own: no writer waits for it.
+// It is a small file next to the WAL. A background thread replaces it atomically, so commits never
+// wait for it.
 #pragma once
 
 #include <condition_variable>
@@ -24,32 +25,32 @@ class DB;
 namespace vordb::io {
 
 struct LogMark {
-  uint64_t log = 0;       // the number of the log that was written to
-  uint64_t bytes = 0;     // of it, and all of the logs before it, are synced
-  uint64_t sequence = 0;  // the last write in them
-  bool buffered = false;  // whether records are written before the ones ahead of them are synced
-  std::string boot;       // of the kernel; empty: unknown
+  uint64_t log = 0;  // number of the active WAL file
+  uint64_t bytes = 0;  // synced length of that file; older files are fully synced
+  uint64_t sequence = 0;  // sequence number of the last synced write
+  bool buffered = false;  // records may be written before earlier ones are synced
+  std::string boot;  // kernel boot ID; empty if unknown
 
   bool operator==(const LogMark&) const = default;
 };
 
-// A number that the kernel makes anew when it starts; empty when it tells none.
+// Returns an ID that changes with every reboot, or an empty string if it is unavailable.
 std::string kernel_boot();
 
-// NotFound: there is none. DataLoss: it is damaged.
+// Returns NotFound if there is no mark, and DataLoss if it is corrupt.
 absl::StatusOr<LogMark> read_log_mark(const std::string& directory);
-// Durable when it returns.
+// The mark is durable when this returns OK. Returns Unavailable after an I/O error.
 absl::Status write_log_mark(const std::string& directory, const LogMark& mark);
 
 class LogMarker {
  public:
   using Log = std::function<void(std::string_view)>;
 
-  // Writes the first mark before it returns. A mark that cannot be written is logged, no more: on a
-  // full disk the node goes on, and the older mark promises less. `db` and `watchdog` outlive it;
-  // `log` may be null.
+  // Writes the first mark before it returns. A failure to write a mark is only logged: the previous
+  // mark is still a valid lower bound, and the node must keep running on a full disk. `db` and
+  // `watchdog` must outlive the marker. `log` may be null.
   LogMarker(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered, Log log);
-  // Writes what is still to be written.
+  // Writes the pending mark, if any.
   ~LogMarker();
   LogMarker(const LogMarker&) = delete;
   LogMarker& operator=(const LogMarker&) = delete;
@@ -69,13 +70,13 @@ class LogMarker {
   const bool buffered_;
   const Log log_;
   const std::string boot_ = kernel_boot();
-  bool failed_ = false;          // of the thread
-  std::optional<LogMark> last_;  // of the thread
+  bool failed_ = false;  // marker thread only
+  std::optional<LogMark> last_;  // marker thread only
 
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::optional<LogMark> next_;  // under mutex_
-  bool stop_ = false;            // under mutex_
+  std::optional<LogMark> next_;  // guarded by mutex_
+  bool stop_ = false;  // guarded by mutex_
   std::thread thread_;
 };
 

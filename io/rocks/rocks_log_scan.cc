@@ -12,11 +12,11 @@ constexpr size_t kBlockBytes = 32768;
 constexpr size_t kHeaderBytes = 7;
 constexpr size_t kRecyclableHeaderBytes = 11;
 constexpr size_t kBatchHeaderBytes = 12;
-// RocksDB keeps the upper byte of a sequence for the kind of the write.
+// RocksDB reserves the high byte of a sequence number for the type of the write.
 constexpr uint64_t kSequenceMax = (1ull << 56) - 1;
 
 enum Type : uint8_t { kNone = 0, kFull, kFirst, kMiddle, kLast };
-// The same four with the log's number in the header, from here on.
+// Adding this to a type gives its recyclable variant, whose header includes the log number.
 constexpr uint8_t kRecyclable = 4;
 constexpr uint8_t kTypeMax = 8;
 
@@ -41,7 +41,7 @@ class Scanner {
   void run() {
     size_t at = 0;
     while (at < log_.size()) {
-      // What is too short for a header at the end of a block is padding.
+      // The end of a block is padding if it is too short for a header.
       if (block_end(at) - at < kHeaderBytes) {
         at = block_end(at);
         continue;
@@ -57,28 +57,28 @@ class Scanner {
       open_ = false;
       at = resynchronise(at);
     }
-    if (open_) visitor_.damage(begin_, "its end is missing");
+    if (open_) visitor_.damage(begin_, "missing last fragment");
   }
 
  private:
   static size_t block_end(size_t at) { return (at / kBlockBytes + 1) * kBlockBytes; }
 
-  // What is wrong with the fragment here, or null.
+  // Parses the fragment at offset `at`. Returns null on success, or the reason why it is invalid.
   const char* parse(size_t at, Fragment* fragment) const {
-    if (log_.size() - at < kHeaderBytes) return "its header is cut off";
+    if (log_.size() - at < kHeaderBytes) return "truncated header";
     const uint32_t masked = little_endian<uint32_t>(log_.substr(at));
     const size_t length = little_endian<uint16_t>(log_.substr(at + 4));
     const uint8_t type = uint8_t(log_[at + 6]);
-    if (type == kNone || type > kTypeMax) return "there is no record";
+    if (type == kNone || type > kTypeMax) return "invalid record type";
     const bool recyclable = type > kRecyclable;
     const size_t begin = at + (recyclable ? kRecyclableHeaderBytes : kHeaderBytes);
-    if (begin + length > block_end(at)) return "its length is wrong";
-    if (begin + length > log_.size()) return "it is cut off";
-    // The sum covers the type, the log's number and the bytes, and is stored rotated.
+    if (begin + length > block_end(at)) return "invalid length";
+    if (begin + length > log_.size()) return "truncated payload";
+    // The CRC covers the type, the log number and the payload, and is stored masked.
     const uint32_t sum = crc32c(log_.substr(at + 6, begin + length - at - 6));
-    if (((sum >> 15) | (sum << 17)) + 0xa282ead8u != masked) return "its checksum is wrong";
+    if (((sum >> 15) | (sum << 17)) + 0xa282ead8u != masked) return "checksum mismatch";
     if (recyclable && little_endian<uint32_t>(log_.substr(at + 7)) != uint32_t(number_)) {
-      return "it belongs to an earlier log";
+      return "stale record from a recycled file";
     }
     fragment->type = Type(recyclable ? type - kRecyclable : type);
     fragment->bytes = log_.substr(begin, length);
@@ -88,8 +88,8 @@ class Scanner {
 
   void take(size_t at, const Fragment& fragment) {
     const bool begins = fragment.type == kFull || fragment.type == kFirst;
-    if (begins && open_) visitor_.damage(begin_, "its end is missing");
-    if (!begins && !open_) return visitor_.damage(at, "its beginning is missing");
+    if (begins && open_) visitor_.damage(begin_, "missing last fragment");
+    if (!begins && !open_) return visitor_.damage(at, "missing first fragment");
     if (begins) {
       begin_ = at;
       head_.clear();
@@ -97,16 +97,16 @@ class Scanner {
     head_ += fragment.bytes.substr(0, kBatchHeaderBytes - head_.size());
     open_ = fragment.type == kFirst || fragment.type == kMiddle;
     if (open_) return;
-    if (head_.size() < kBatchHeaderBytes) return visitor_.damage(begin_, "it holds no writes");
+    if (head_.size() < kBatchHeaderBytes) return visitor_.damage(begin_, "too short for a write batch");
     const LogRecord record{begin_, little_endian<uint64_t>(head_),
                            little_endian<uint32_t>(std::string_view(head_).substr(8))};
     sequence_ = record.sequence;
     visitor_.record(record);
   }
 
-  // Where the next record may begin. A damaged length leads nowhere, so every place of the block
-  // is tried. A value may hold the bytes of a log: what begins here must be newer than what was
-  // seen.
+  // Returns the next offset at which a record may start. The length field may be corrupt, so every
+  // offset in the block is tried. A stored value could itself contain WAL bytes, so a candidate
+  // must have a higher sequence number than the last intact record.
   size_t resynchronise(size_t at) const {
     const size_t end = std::min(block_end(at), log_.size());
     for (size_t next = at + 1; next + kHeaderBytes <= end; ++next) {
@@ -124,8 +124,8 @@ class Scanner {
   const std::string_view log_;
   const uint64_t number_;
   const LogVisitor& visitor_;
-  uint64_t sequence_ = 0;  // of the last whole record
-  // The record whose end is still to come.
+  uint64_t sequence_ = 0;  // from the last intact record
+  // The record that is being assembled from fragments.
   bool open_ = false;
   size_t begin_ = 0;
   std::string head_;

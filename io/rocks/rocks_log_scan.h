@@ -1,9 +1,10 @@
-// Reads RocksDB's write-ahead log as it lies on disk, because RocksDB itself ends at the first bad
-// byte and cannot say whether anything whole lies behind it.
+// Parses a RocksDB write-ahead log (WAL) file. Unlike RocksDB's own reader, it continues after
+// corruption, to find out whether intact records follow.
 //
-// The format: blocks of 32 KiB, in each one fragments of CRC (4 bytes), length (2), type (1), in
-// recyclable types the log's number (4), then the bytes. A record is one fragment, or a first one,
-// middle ones and a last one. It holds a write batch: sequence of its first write (8), count (4).
+// A file consists of 32 KiB blocks of fragments. A fragment has a CRC (4 bytes), a length (2), a
+// type (1), the log number (4, recyclable types only) and a payload. A record is either one full
+// fragment or a series of first, middle and last fragments. It holds a write batch, which starts
+// with the sequence number of its first write (8 bytes) and the number of writes (4).
 #pragma once
 
 #include <cstdint>
@@ -14,18 +15,18 @@ namespace vordb::io {
 
 struct LogRecord {
   uint64_t offset = 0;
-  uint64_t sequence = 0;  // of its first write
+  uint64_t sequence = 0;  // sequence number of the first write
   uint32_t writes = 0;
 };
 
 struct LogVisitor {
-  std::function<void(const LogRecord&)> record;  // each whole one
-  // Where a record that is not whole begins, and what is wrong there. After it the search for whole
-  // records goes on.
+  std::function<void(const LogRecord&)> record;  // called for each intact record
+  // Called with the offset of a corrupt or incomplete record and the reason. The scan continues
+  // afterwards.
   std::function<void(uint64_t offset, std::string_view what)> damage;
 };
 
-// `log` is the whole file of log `number`. Visits in the order of the file.
+// Visits the records in file order. `log` is the entire content of WAL file `number`.
 void scan_log(std::string_view log, uint64_t number, const LogVisitor& visitor);
 
 // CRC-32C, as RocksDB computes it before masking.

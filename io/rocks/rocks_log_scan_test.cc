@@ -1,5 +1,5 @@
-// The scanner on logs that RocksDB wrote: each whole record is found, whatever is wrong with the
-// others, and none that is not whole.
+// Tests the WAL scanner on logs written by RocksDB. It must find exactly the intact records,
+// regardless of corruption in the others.
 #include "io/rocks/rocks_log_scan.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@
 namespace vordb::io::rocks_log_scan_test {
 namespace {
 
-// A log and where each of its records ends. Record n has sequence n + 1.
+// A log and the end offset of each record. Record n has sequence number n + 1.
 struct WrittenLog {
   std::string bytes;
   uint64_t number = 0;
@@ -30,7 +30,7 @@ WrittenLog write_log(const std::vector<size_t>& value_bytes, bool recyclable = f
   options.create_if_missing = true;
   options.write_buffer_size = 64 << 20;
   options.avoid_flush_during_shutdown = true;
-  // Of the recovery modes this one goes with recycled files.
+  // This recovery mode is compatible with recycled log files.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
   options.recycle_log_file_num = recyclable ? 1 : 0;
   rocksdb::DB* raw = nullptr;
@@ -75,7 +75,7 @@ std::vector<uint64_t> all_but(size_t records, size_t missing) {
 }
 
 const std::vector<size_t> kSmall = {10, 0, 33, 7, 20};
-// Records that end at each of the last bytes of a block, and some of many blocks.
+// Value sizes for records that end near a block boundary or span several blocks.
 std::vector<size_t> large() {
   std::vector<size_t> sizes = {100000, 32768, 5};
   for (size_t left = 0; left < 30; ++left) sizes.insert(sizes.end(), {32700 - left, 3});
@@ -84,7 +84,7 @@ std::vector<size_t> large() {
 
 TEST_CASE("log scan: the checksum is CRC-32C") { CHECK(crc32c("123456789") == 0xE3069283u); }
 
-TEST_CASE("log scan: an undamaged log is whole, over blocks and in both forms of header") {
+TEST_CASE("log scan: all records of an intact log are found, across blocks and in both header formats") {
   for (const bool recyclable : {false, true}) {
     for (const std::vector<size_t>& sizes : {kSmall, large()}) {
       const WrittenLog log = write_log(sizes, recyclable);
@@ -95,14 +95,14 @@ TEST_CASE("log scan: an undamaged log is whole, over blocks and in both forms of
   }
 }
 
-TEST_CASE("log scan: a recycled file's older records are none of this log") {
+TEST_CASE("log scan: stale records in a recycled file are not accepted") {
   const WrittenLog log = write_log(kSmall, true);
   const Scan found = scan(log.bytes, log.number + 1);
   CHECK(found.sequences.empty());
   CHECK_FALSE(found.damages.empty());
 }
 
-TEST_CASE("log scan: any flipped bit costs its own record only, and is seen") {
+TEST_CASE("log scan: any bit flip is detected and affects only its own record") {
   for (const bool recyclable : {false, true}) {
     WrittenLog log = write_log(kSmall, recyclable);
     size_t record = 0;
@@ -121,7 +121,7 @@ TEST_CASE("log scan: any flipped bit costs its own record only, and is seen") {
   }
 }
 
-TEST_CASE("log scan: a damaged record of many blocks is skipped as a whole") {
+TEST_CASE("log scan: a corrupt record that spans several blocks is skipped entirely") {
   const std::vector<size_t> sizes = {50, 100000, 60, 40000, 70};
   WrittenLog log = write_log(sizes);
   for (size_t at = 0; at < log.bytes.size(); at += 997) {
@@ -136,7 +136,7 @@ TEST_CASE("log scan: a damaged record of many blocks is skipped as a whole") {
   }
 }
 
-TEST_CASE("log scan: cut off anywhere it holds the whole records before, and says if one is not") {
+TEST_CASE("log scan: a truncated log yields its complete records and reports a partial one") {
   for (const std::vector<size_t>& sizes : {kSmall, std::vector<size_t>{50, 33000, 60}}) {
     const WrittenLog log = write_log(sizes);
     const size_t step = log.bytes.size() < 1000 ? 1 : 13;
@@ -155,7 +155,7 @@ TEST_CASE("log scan: cut off anywhere it holds the whole records before, and say
   }
 }
 
-TEST_CASE("log scan: zeros and garbage behind the last record hold nothing") {
+TEST_CASE("log scan: zeros and garbage after the last record yield no records") {
   const WrittenLog log = write_log(kSmall);
   std::string garbage;
   uint64_t state = 1;
@@ -171,11 +171,11 @@ TEST_CASE("log scan: zeros and garbage behind the last record hold nothing") {
   }
 }
 
-TEST_CASE("log scan: a log inside a value that is cut off is not taken for records behind it") {
+TEST_CASE("log scan: a log embedded in a truncated value is not mistaken for later records") {
   const WrittenLog inner = write_log(kSmall);
   const WrittenLog outer = write_log({1, 1, 1, 1, 1, 1, 1, 1});
   std::string head = outer.bytes.substr(0, 6);
-  head[4] = '\xff';  // longer than what is there
+  head[4] = '\xff';  // a length beyond the end of the file
   const Scan found = scan(outer.bytes + head + std::string(1, '\x01') + inner.bytes, outer.number);
   CHECK(found.sequences == all_but(8, 8));
   CHECK(found.damages == std::vector<uint64_t>{outer.bytes.size()});

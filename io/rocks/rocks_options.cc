@@ -62,24 +62,23 @@ rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   db.create_if_missing = true;
   db.paranoid_checks = true;
   if (rocksdb_older_than(8, 7)) db.statistics = new_read_failure_statistics();
-  // A torn last write is dropped whole. That nothing else is dropped with it is seen to before
-  // (io/rocks/rocks_log_check.cc); a closed log that is missing or too short RocksDB reports
-  // itself.
+  // This mode drops a torn final write. check_logs() has already verified that it drops nothing
+  // else, and RocksDB itself reports a closed WAL file that is missing or truncated.
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   db.track_and_verify_wals_in_manifest = !options.accept_log_loss;
   db.verify_sst_unique_id_in_manifest = true;
-  // A failed write is never retried: the process ends (io/rocks/group_commit.cc).
+  // A failed write is never retried: the process exits (io/rocks/group_commit.cc).
   db.max_bgerror_resume_count = 0;
-  // Bounds what a restart replays; the default is four times all write buffers.
+  // Bounds the WAL replay after a restart. The default is four times the size of all write buffers.
   db.max_total_wal_size = 64 * kMiB;
   const uint64_t budget = options.cf_write_buffer_size_mb * kMiB * (options.column_families + 1u);
   db.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(budget);
-  // There is one writing thread: concurrency between writers only costs.
+  // There is only one writer thread, so support for concurrent writers is pure overhead.
   db.allow_concurrent_memtable_write = false;
   db.enable_write_thread_adaptive_yield = false;
-  // Deleting files is no work for a shard's thread.
+  // Keeps file deletions off the shard threads.
   db.avoid_unnecessary_blocking_io = true;
-  // The log holds it already; it is synced when the store closes.
+  // The memtables' data is also in the WAL, which is synced when the store closes.
   db.avoid_flush_during_shutdown = true;
   db.skip_stats_update_on_db_open = true;
   // Concurrent flushes have several bugs before RocksDB 8.7 (docs/rocksdb.md).
@@ -93,8 +92,8 @@ rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   db.max_manifest_file_size = (rocksdb_older_than(9, 5) ? 1024 : 16) * kMiB;
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
-  // Not RocksDB's own file LOG: on a full device it aborts the process (Debian's build has
-  // assertions) before the process could say why.
+  // Avoids RocksDB's own LOG file. On a full device, writing to it hits an assertion (enabled in
+  // Debian's build), which aborts the process before it can report the cause.
   db.info_log = std::make_shared<ForwardingLogger>(options.log);
   return db;
 }
@@ -115,7 +114,7 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   family.write_buffer_size = options.cf_write_buffer_size_mb * kMiB;
   family.max_write_buffer_number = 3;
-  // In proportion to the small write buffers: level 1 is what four flushes make, times four.
+  // Scaled to the small write buffers: level 1 holds 16 flushes, four times as much as level 0.
   family.max_bytes_for_level_base = std::max<uint64_t>(16 * kMiB, 16 * family.write_buffer_size);
   family.target_file_size_base = std::max<uint64_t>(4 * kMiB, 4 * family.write_buffer_size);
   family.target_file_size_multiplier = 2;
@@ -123,7 +122,7 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   family.max_compaction_bytes =
       std::max(8 * family.target_file_size_base, options.min_free_mb * kMiB / 2);
   family.table_properties_collector_factories = {new_deleted_range_collector()};
-  // What is young is rewritten soon: not worth the CPU.
+  // The first levels are rewritten soon, so compressing them is not worth the CPU time.
   const auto lz4 = rocksdb::kLZ4Compression;
   const auto none = rocksdb::kNoCompression;
   family.compression_per_level = {none, none, lz4, lz4, lz4, lz4, lz4};

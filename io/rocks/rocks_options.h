@@ -1,5 +1,5 @@
-// How VorDB sets RocksDB up, and why: each choice that differs from RocksDB's default has its
-// reason beside it.
+// Builds the RocksDB options of a store. The implementation explains where and why they differ from
+// RocksDB's defaults.
 #pragma once
 
 #include "io/rocks/rocks_store.h"

@@ -32,7 +32,7 @@ namespace {
 
 constexpr uint64_t kSpaceCheckUs = 100'000;
 
-// The store's own family is RocksDB's default one. Its records, in decimal:
+// The store's own metadata is in RocksDB's default family. The values are decimal numbers.
 constexpr char kFormatKey[] = "format";
 constexpr char kFamiliesKey[] = "column_families";
 constexpr uint32_t kFormat = 1;
@@ -60,8 +60,8 @@ class WalFailureListener : public rocksdb::EventListener {
   const RocksStore::Fatal& fatal_;
 };
 
-// True when someone else holds RocksDB's lock: how to tell that from other I/O errors without
-// reading texts.
+// Whether RocksDB's lock on `directory` is already held. This distinguishes a lock conflict from
+// other I/O errors without parsing error messages.
 bool locked(const std::string& directory) {
   rocksdb::Env* env = rocksdb::Env::Default();
   rocksdb::FileLock* lock = nullptr;
@@ -121,7 +121,7 @@ RocksStore::~RocksStore() {
   reclaimer_.reset();
   families_.reset();
   if (!db_) return;
-  // All that was acknowledged is in the log: nothing is lost when closing fails.
+  // Every acknowledged write is in the WAL, so a failure to close loses nothing.
   db_->Close().PermitUncheckedError();
 }
 
@@ -152,8 +152,8 @@ absl::Status RocksStore::open_database() {
   }
   const rocksdb::Status current =
       rocksdb::Env::Default()->FileExists(options_.directory + "/CURRENT");
-  // RocksDB refuses to make a new database where logs of another one lie: a lost CURRENT does not
-  // wipe a store.
+  // RocksDB does not create a new database in a directory that has WAL files, so a lost CURRENT
+  // file cannot wipe a store.
   if (current.IsNotFound()) return open_families({rocksdb::kDefaultColumnFamilyName});
   if (absl::Status status = check_database(); !status.ok()) return status;
   std::vector<std::string> names;
@@ -163,7 +163,7 @@ absl::Status RocksStore::open_database() {
   return open_families(std::move(names));
 }
 
-// What will be cut from the logs, or why they cannot be opened as they are.
+// Returns the result of check_logs() for the WAL files that the store still needs.
 absl::StatusOr<std::string> RocksStore::look_at_logs() const {
   const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
   if (oldest.ok()) return check_logs(options_.directory, *oldest, options_.buffered);
@@ -172,24 +172,22 @@ absl::StatusOr<std::string> RocksStore::look_at_logs() const {
       absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message()));
 }
 
-// Before RocksDB sees the logs: what it cuts from them is gone.
+// Must run before RocksDB recovers the WAL, because recovery discards records permanently.
 absl::Status RocksStore::check_database() {
-  // Another process writes to logs that would look torn.
+  // A WAL that another process is writing to would appear torn.
   if (locked(options_.directory)) return in_use();
   const absl::StatusOr<std::string> cut = look_at_logs();
   const std::string text(cut.ok() ? *cut : cut.status().message());
   if (absl::IsDataLoss(cut.status()) && !options_.accept_log_loss) {
     return absl::DataLossError(absl::StrCat(
         text,
-        ". Restore what is damaged. In a cluster, replace this node (vordb-cli replace) and start "
-        "it with --fresh_start. To go on without what is lost, start once with "
-        "--accept-log-loss"));
+        ". Restore the missing or corrupt file. In a cluster, replace this node (vordb-cli replace) and start it with --fresh_start. To continue without the lost writes, start once with --accept-log-loss"));
   }
   if (!cut.ok() && !absl::IsDataLoss(cut.status())) return cut.status();
   if (text.empty() || !options_.log) return absl::OkStatus();
   options_.log(
       cut.ok() ? text
-               : absl::StrCat("writes that were acknowledged are gone, accepted as lost: ", text));
+               : absl::StrCat("acknowledged writes are lost; continuing because of --accept-log-loss: ", text));
   return absl::OkStatus();
 }
 
@@ -216,8 +214,8 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
       absl::StrCat(options_.directory, " holds a RocksDB database that is not a VorDB store"));
 }
 
-// Makes the families of a new store, and those that were being made anew; after a crash in the
-// middle of either the next start goes on.
+// Creates the families of a new store, and those whose recreation was interrupted. If this is
+// interrupted by a crash, the next startup completes it.
 absl::Status RocksStore::complete_families() {
   std::string format;
   rocksdb::Status status = db_->Get({}, families_->own(), kFormatKey, &format);
@@ -228,7 +226,7 @@ absl::Status RocksStore::complete_families() {
     if (families_->whole()) return absl::OkStatus();
     if (!families_->was_renewing())
       return absl::DataLossError(
-          absl::StrCat(options_.directory, " has lost some of its column families"));
+          absl::StrCat(options_.directory, " is missing some of its column families"));
   }
   if (status = families_->make_missing(); !status.ok()) return explain(status);
   if (!is_new) return absl::OkStatus();
@@ -248,11 +246,11 @@ absl::Status RocksStore::check_format(const std::string& format) {
   if (!status.ok() || !absl::SimpleAtoi(format, &found_format) ||
       !absl::SimpleAtoi(count_text, &count)) {
     return absl::DataLossError(
-        absl::StrCat(options_.directory, ": the store's own records are damaged"));
+        absl::StrCat(options_.directory, ": the store's metadata is corrupt"));
   }
   if (found_format != kFormat) {
     return absl::FailedPreconditionError(absl::StrCat(
-        options_.directory, " has format ", found_format, "; this program knows ", kFormat));
+        options_.directory, " has store format ", found_format, ", but this version of VorDB requires format ", kFormat));
   }
   if (count < options_.column_families) {
     return absl::FailedPreconditionError(
@@ -263,7 +261,7 @@ absl::Status RocksStore::check_format(const std::string& format) {
   return absl::OkStatus();
 }
 
-// Of a failed open.
+// Converts the RocksDB status of a failed open into an error for the operator.
 absl::Status RocksStore::explain(const rocksdb::Status& status) const {
   const std::string text =
       absl::StrCat("the data directory ", options_.directory, ": ", status.ToString());
@@ -293,7 +291,7 @@ FreeSpace RocksStore::free_space() {
   space_checked_us_.store(now_us, std::memory_order_relaxed);
   committed_since_look_.store(0, std::memory_order_relaxed);
   struct statvfs stats;
-  // When the file system does not even answer, it is no place to write to.
+  // If statvfs() fails, the file system is treated as full.
   const bool answers = ::statvfs(options_.directory.c_str(), &stats) == 0;
   const uint64_t free = answers ? uint64_t(stats.f_bavail) * stats.f_frsize : 0;
   const FreeSpace space = answers && free >= reserve       ? FreeSpace::kEnough

@@ -1,10 +1,10 @@
-// The RocksDB database of one node process: opened once, shared by the RocksDisk of each shard. The
-// production twin of sim/machine/sim_disk_image.h.
+// The RocksDB database of a node, opened once and shared by the RocksDisk of every shard. Its
+// counterpart in the simulator is sim/machine/sim_disk_image.h.
 //
-// A directory belongs to one process at a time (LOCK). The column families are made at the first
-// open and their number is on record in the store from then on. Durability: with fsync a write
-// returns after its group's fdatasync; `buffered` returns when the kernel has it and syncs at
-// intervals. What RocksDB finds damaged it reports and never serves.
+// Only one process at a time can open a directory. The column families are created on the first
+// open, and their number is fixed from then on. By default, a commit completes after the fdatasync
+// of its group. In `buffered` mode it completes once the kernel has the data, and syncs happen
+// periodically. Data that RocksDB finds corrupt is reported as an error and never returned.
 #pragma once
 
 #include <atomic>
@@ -40,8 +40,8 @@ class SpaceGuard;
 class SpaceReclaimer;
 
 struct RocksStoreOptions {
-  std::string directory;          // created when absent
-  uint16_t column_families = 16;  // for data; the meta family comes on top
+  std::string directory;  // created if missing
+  uint16_t column_families = 16;  // data families, excluding the meta family
   uint64_t cf_write_buffer_size_mb = 4;
   uint64_t block_cache_size_mb = 512;
   uint64_t min_free_mb = 72;
@@ -53,44 +53,47 @@ struct RocksStoreOptions {
   uint64_t reclaim_interval_ms = 2000;
   // The process exits if a disk operation makes no progress for this long; 0: never.
   uint64_t stall_timeout_ms = 0;
-  // Opens even when the logs have lost what they promised (io/rocks/rocks_log_check.h), without it.
+  // Opens the store even if the WAL has lost synced writes (io/rocks/rocks_log_check.h).
   bool accept_log_loss = false;
-  // Receives RocksDB's warnings and errors and what was cut from its logs, on any thread; they hold
-  // no user data. May be null.
+  // Receives warnings and errors, such as RocksDB's own and reports of discarded WAL records, on
+  // any thread. The messages contain no user data. May be null.
   std::function<void(std::string_view)> log;
   // Replaces RocksDB's default environment, for fault injection. Must outlive the store.
   rocksdb::Env* env = nullptr;
 };
 
-// Of a family's damaged data DataLoss, of any other failure Unavailable; the text names the family
-// and RocksDB's file, never user data.
+// Converts corruption to DataLoss and any other failure to Unavailable. The message names the
+// family and RocksDB's file, and contains no user data.
 absl::Status to_absl(const rocksdb::Status& status, Family family);
 
 class RocksStore {
  public:
-  // The exit code of a process whose disk failed (EX_IOERR).
+  // The process exit code after a disk failure (EX_IOERR).
   static constexpr int kExitCode = 74;
 
-  // Receives the last words when a write or sync fails or times out; the process exits after it
-  // returns. Called on any thread.
+  // Receives the error message when a write or sync fails or the disk times out. The process exits
+  // after it returns. Called on any thread.
   using Fatal = std::function<void(std::string_view)>;
 
-  // FailedPrecondition: another process has the directory, or its families are fewer than asked
-  // for. DataLoss: the store's files are damaged or missing, its logs included. Unavailable: any
-  // other failure of the device. Takes as long as replaying at most 64 MiB of log.
+  // Opens or creates the store, replaying at most 64 MiB of WAL. Errors:
+  // - FailedPrecondition: the directory is in use, is not a VorDB store of this format, or has
+  //   fewer column families than requested.
+  // - DataLoss: files of the store, including the WAL, are corrupt or missing.
+  // - Unavailable: any other I/O failure.
   static absl::StatusOr<std::unique_ptr<RocksStore>> open(const RocksStoreOptions& options,
                                                           Fatal fatal);
-  // Writes what was committed, syncs, closes. Every RocksDisk is gone before.
+  // Writes and syncs pending commits, then closes the database. Every RocksDisk must be destroyed
+  // first.
   ~RocksStore();
   RocksStore(const RocksStore&) = delete;
   RocksStore& operator=(const RocksStore&) = delete;
 
-  // How many data families the store has: at least what open() was asked for.
+  // The number of data families, which is at least the number requested in open().
   uint16_t column_families() const;
-  // Disk::damaged().
+  // Implements Disk::has_corruption().
   bool damaged();
-  // What the file system has for us, against min_free_mb. Looks every 100 ms, and sooner where a
-  // sixteenth of that was committed since. Any thread.
+  // Compares the file system's free space with min_free_mb. The result is cached for 100 ms, or
+  // until a sixteenth of min_free_mb has been committed. Thread-safe.
   FreeSpace free_space();
   void note_committed(uint64_t bytes) {
     has_committed_.store(true, std::memory_order_relaxed);
@@ -120,7 +123,7 @@ class RocksStore {
 
   RocksStoreOptions options_;
   Fatal fatal_;
-  std::atomic<bool> has_committed_{false};  // until then, a failed write is returned as a status
+  std::atomic<bool> has_committed_{false};  // if false, a failed write returns a status
   DiskWatchdog watchdog_;
   const std::shared_ptr<SpaceGuard> space_guard_;
   const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system

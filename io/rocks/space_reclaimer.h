@@ -1,5 +1,5 @@
-// Compacts data families that hold much garbage. RocksDB compacts only in response to writes, so
-// by itself it keeps deleted data indefinitely. docs/rocksdb.md lists the rules.
+// Compacts data families that contain a lot of garbage. RocksDB compacts only in response to
+// writes, so by itself it keeps deleted data indefinitely. docs/rocksdb.md lists the rules.
 //
 // There is no queue: one thread examines each family that has changed, and runs one compaction at a
 // time. Each rule weighs the garbage against the data to be rewritten, so steady deletions, such as
@@ -42,7 +42,7 @@ class SpaceReclaimer {
   // Reports that a scan has stepped over `count` tombstones. Any thread.
   void note_skipped_tombstones(Family family, uint64_t count);
 
-  // Examines the families that are due, and compacts those that need it. Blocks meanwhile.
+  // Examines the families that are due, and compacts those that need it. Blocks until done.
   void run_round();
 
  private:

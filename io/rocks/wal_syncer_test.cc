@@ -1,4 +1,4 @@
-// When a `buffered` store syncs its WAL, and how syncs affect writes.
+// Tests when a `buffered` store syncs its WAL, and how syncs affect writes.
 #include <doctest/doctest.h>
 
 #include <atomic>

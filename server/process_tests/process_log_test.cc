@@ -68,10 +68,10 @@ TEST_CASE("a flipped bit in the middle of the log stops the start, until its los
   io::flip_bit(log, find(log, "the value 2"), 0);
   check_refused(node, log.string() + ": the record at byte ");
   check_refused(node, log.string() + ": the record at byte ");
-  CHECK(contains(node.log(), "whole records behind the damage: "));
+  CHECK(contains(node.log(), "intact records after the corruption: "));
 
   node.start({"--accept-log-loss"});
-  CHECK(contains(node.log(), "accepted as lost: " + log.string()));
+  CHECK(contains(node.log(), "because of --accept-log-loss: " + log.string()));
   CHECK(get_status(node, "k1") == 200);
   CHECK(get_status(node, "k2") == 404);
   CHECK(get_status(node, "k3") == 404);
@@ -101,7 +101,7 @@ TEST_CASE("a write that a crash has torn is cut from the log, and the node says 
   fs::resize_file(log, find(log, "the value 3"));
   node.start();
   CHECK(contains(node.log(), log.string() + ": the record at byte "));
-  CHECK(contains(node.log(), "taken for a write that was under way; cut are "));
+  CHECK(contains(node.log(), "treating it as a torn write and discarding "));
   CHECK(get_status(node, "k2") == 200);
   CHECK(get_status(node, "k3") == 404);
 }
@@ -116,7 +116,7 @@ TEST_CASE("a node that was stopped has promised its log to the last byte") {
   const fs::path log = log_of(node);
   io::flip_bit(log, find(log, "the value"), 0);
   check_refused(node, log.string() + ": the record at byte ");
-  CHECK(contains(node.log(), "which were synced up to"));
+  CHECK(contains(node.log(), "the WAL was synced up to sequence number"));
 }
 
 }  // namespace
