@@ -1,4 +1,4 @@
-// Links to host names whose lookups are slow, fail, hang or change.
+// Tests links to host names whose DNS lookups are slow, fail, hang or change.
 #include <doctest/doctest.h>
 
 #include <condition_variable>

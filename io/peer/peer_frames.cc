@@ -41,7 +41,7 @@ bool append_message(const google::protobuf::MessageLite& message, std::string* p
 
 std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks) {
   XXH3_state_t hash;
-  // Without it a reset may take what lies on the stack for the secret that belongs to the seed.
+  // Otherwise the reset may mistake stale stack contents for a secret derived from this seed.
   XXH3_INITSTATE(&hash);
   XXH3_64bits_reset_withSeed(&hash, to);
   size_t bytes = 0;
@@ -64,16 +64,16 @@ std::string empty_batch() { return header(0, 0, XXH3_64bits_withSeed(nullptr, 0,
 PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
                      size_t* wanted, const char** problem) {
   *wanted = 0;
-  // Whoever speaks another protocol is told so by its first bytes.
+  // Check the magic number byte by byte, to reject other protocols as early as possible.
   for (size_t i = 0; i < bytes.size() && i < sizeof kMagic; ++i) {
     if (uint8_t(bytes[i]) == uint8_t(kMagic >> (24 - 8 * i))) continue;
-    *problem = "this is not the protocol between nodes";
+    *problem = "the data is not in the VorDB cluster protocol";
     return PeerParse::kGarbage;
   }
   if (bytes.size() < kPeerHeaderBytes) return PeerParse::kMore;
   const uint32_t length = read_big_endian<uint32_t>(bytes.substr(4));
   if (length > max_payload_bytes) {
-    *problem = "a batch is longer than allowed";
+    *problem = "batch exceeds the size limit";
     return PeerParse::kGarbage;
   }
   *wanted = kPeerHeaderBytes + length;
@@ -82,7 +82,7 @@ PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch
   batch->payload = bytes.substr(kPeerHeaderBytes, length);
   const uint64_t hash = XXH3_64bits_withSeed(batch->payload.data(), length, batch->to);
   if (hash == read_big_endian<uint64_t>(bytes.substr(12))) return PeerParse::kBatch;
-  *problem = "a batch was damaged on its way";
+  *problem = "batch checksum mismatch";
   return PeerParse::kGarbage;
 }
 

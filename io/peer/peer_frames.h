@@ -1,9 +1,9 @@
-// The bytes between two nodes. A connection carries batches: a header of 20 bytes (a magic number,
-// the payload's length, the number of the member that it is for or 0, XXH3-64 over the payload),
-// then the payload, which is messages one after the other, each behind its length. A batch without
-// payload asks for a sign of life, and is one.
+// Framing of the protocol between nodes. A connection carries batches, each with a 20-byte header
+// and a payload of length-prefixed messages. The header holds a magic number, the payload length,
+// the destination member's number (or 0) and an XXH3-64 checksum of the payload. An empty batch is
+// a keepalive ping or its response.
 //
-// The first batch in either direction is the handshake: PeerHello, answered by PeerWelcome.
+// The first batch in each direction is the handshake: a PeerHello, and a PeerWelcome in response.
 #pragma once
 
 #include <cstddef>
@@ -22,18 +22,19 @@ namespace vordb::io {
 
 inline constexpr size_t kPeerHeaderBytes = 20;
 
-// What this program speaks. A newer one that still knows version 1 says 1..2.
+// The range of protocol versions that this binary supports.
 inline constexpr uint32_t kPeerVersionMin = 1;
 inline constexpr uint32_t kPeerVersionMax = 1;
 
-// Appends a message behind its length. False, and nothing appended: it is longer than `bytes_max`.
+// Appends a length-prefixed message. Returns false and appends nothing if the message is longer
+// than `bytes_max`.
 bool append_message(const google::protobuf::MessageLite& message, std::string* payload,
                     size_t bytes_max = SIZE_MAX);
 
-// The header of the batch whose payload is these chunks, in order.
+// Returns the header of the batch whose payload is the concatenation of `chunks`.
 std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks);
 
-// A whole batch of one message.
+// Returns a complete batch that contains one message.
 std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& message);
 std::string empty_batch();
 
@@ -44,13 +45,14 @@ struct PeerBatch {
 
 enum class PeerParse : uint8_t { kMore, kBatch, kGarbage };
 
-// The batch at the beginning of `bytes`. kMore: it has not come whole, *wanted is how long it will
-// be (or 0). kGarbage: this is no batch, is longer than `max_payload_bytes`, or was damaged;
-// *problem says which.
+// Parses the batch at the start of `bytes`, and sets *batch_bytes to its total size (0 if not yet
+// known). Returns kIncomplete if more input is needed. Returns kInvalid and sets *problem if the
+// magic number or checksum is wrong, or if the payload is longer than `max_payload_bytes`.
 PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
                      size_t* wanted, const char** problem);
 
-// Takes the next message off a payload. False: the rest is no message.
+// Removes the next message from the front of `payload`. Returns false if the payload is empty or
+// malformed.
 bool next_message(std::string_view* payload, std::string_view* message);
 
 }  // namespace vordb::io

@@ -33,7 +33,7 @@ PeerParse parse(std::string_view bytes, PeerBatch* batch, size_t max = 1u << 20)
   return parsed;
 }
 
-TEST_CASE("peer frames: chunks become one batch, whose messages come out as they went in") {
+TEST_CASE("peer frames: messages from several chunks round-trip through one batch") {
   std::vector<std::string> chunks(3);
   for (uint32_t i = 0; i < 30; ++i) append_message(message(i, i * 20), &chunks[i / 10]);
   const std::string bytes = batch_of(7, chunks) + "next";
@@ -49,13 +49,13 @@ TEST_CASE("peer frames: chunks become one batch, whose messages come out as they
   CHECK_FALSE(next_message(&rest, &one));
 }
 
-// Leaves words on the stack that look like a hash state with this seed and no secret of its own.
+// Fills the stack with words that resemble an XXH3 state with this seed and no external secret.
 [[gnu::noinline]] void litter_stack(uint64_t seed, size_t phase) {
   volatile uint64_t words[512];
   for (size_t i = 0; i < std::size(words); ++i) words[i] = i % 4 == phase ? seed : 0;
 }
 
-TEST_CASE("peer frames: what lies on the stack does not change a batch") {
+TEST_CASE("peer frames: stale stack contents do not affect a batch's checksum") {
   std::string chunk;
   append_message(message(1, 3000), &chunk);
   for (size_t phase = 0; phase < 4; ++phase) {
@@ -65,7 +65,7 @@ TEST_CASE("peer frames: what lies on the stack does not change a batch") {
   }
 }
 
-TEST_CASE("peer frames: every part of a batch asks for more, and never too early for garbage") {
+TEST_CASE("peer frames: every prefix of a batch is incomplete, not invalid") {
   const std::string bytes = single_batch(3, message(1, 300));
   PeerBatch batch;
   for (size_t length = 0; length < bytes.size(); ++length)
@@ -75,18 +75,18 @@ TEST_CASE("peer frames: every part of a batch asks for more, and never too early
   CHECK(batch.payload.empty());
 }
 
-TEST_CASE("peer frames: any flipped bit is found") {
+TEST_CASE("peer frames: any bit flip is detected") {
   const std::string bytes = single_batch(3, message(1, 40));
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string damaged = bytes;
     damaged[bit / 8] = char(damaged[bit / 8] ^ (1 << bit % 8));
     PeerBatch batch;
-    // A length that has grown asks for more, for ever; never is it taken.
+    // A flip that increases the length makes the batch incomplete instead of invalid.
     CHECK(parse(damaged, &batch) != PeerParse::kBatch);
   }
 }
 
-TEST_CASE("peer frames: other protocols and long claims are garbage at once") {
+TEST_CASE("peer frames: other protocols and oversized lengths are rejected immediately") {
   PeerBatch batch;
   CHECK(parse("G", &batch) == PeerParse::kGarbage);
   CHECK(parse("GET / HTTP/1.1\r\n", &batch) == PeerParse::kGarbage);
@@ -95,7 +95,7 @@ TEST_CASE("peer frames: other protocols and long claims are garbage at once") {
   CHECK(parse(bytes.substr(0, kPeerHeaderBytes), &batch, 100) == PeerParse::kGarbage);
 }
 
-TEST_CASE("peer frames: a payload that does not end with a message is told") {
+TEST_CASE("peer frames: a truncated message or malformed length prefix is rejected") {
   for (const std::string& payload :
        {std::string("\x05"
                     "ab",

@@ -17,13 +17,14 @@ using boost::asio::ip::tcp;
 
 namespace {
 
-// What one write takes off the queue.
+// Limits on the data that one write takes from the queue.
 constexpr size_t kWriteBytes = 1u << 20;
 constexpr size_t kWriteChunks = 64;
-// Answers of a peer are handshakes and signs of life.
+// A peer responds only with handshakes and pings, which are small.
 constexpr size_t kAnswerBytesMax = 64u << 10;
 
-// Between a half and the whole, so that nodes that lost one peer do not come back in step.
+// Returns a random value in [ms / 2, ms], so that nodes that lost the same peer do not retry in
+// lockstep.
 uint64_t jittered(uint64_t ms) {
   thread_local std::minstd_rand random{std::random_device{}()};
   return ms / 2 + random() % (ms / 2 + 1);
@@ -58,7 +59,8 @@ void PeerLink::send(NodeNumber to, std::string payload, uint32_t messages) {
 }
 
 void PeerLink::enqueue(Chunk chunk) {
-  // Whoever may be there is called at intervals, and may just have come: no pause beside them.
+  // Messages to an address instead of a member are periodic, and the node may have just started.
+  // They skip the backoff.
   const bool is_call = chunk.to == 0;
   queue_.push_back(std::move(chunk));
   if (state_ == State::kStopped) return drop_queue();
@@ -71,7 +73,7 @@ void PeerLink::meet(Greeted done) {
     if (self->state_ == State::kOpen) return done(&self->peer_, "");
     if (self->state_ == State::kStopped) return done(nullptr, "stopping");
     self->greeted_.push_back(std::move(done));
-    // A pause after a failure is for what nobody waits for.
+    // Skip the backoff, since a caller is waiting for the result.
     if (self->state_ == State::kIdle || self->state_ == State::kPausing) self->connect();
   });
 }
@@ -80,7 +82,7 @@ void PeerLink::end_if_revoked() {
   boost::asio::dispatch(loop_, [self = shared_from_this()] {
     if (!self->shared_->security.is_revoked(self->socket_)) return;
     self->shared_->logger->info(
-        "peer at {}: connecting again, since cluster secret {} is withdrawn", self->address_,
+        "peer at {}: reconnecting because cluster secret {} was revoked", self->address_,
         self->socket_.tls().key_name());
     self->close_socket();
     self->connect();
@@ -102,7 +104,7 @@ void PeerLink::stop() {
 // ---- connecting
 
 void PeerLink::connect() {
-  if (!target_) return fail("this is no address");
+  if (!target_) return fail("invalid address, expected host:port");
   state_ = State::kResolving;
   start_lookup();
   timer_.expires_after(std::chrono::milliseconds(shared_->options.slow_lookup_ms));
@@ -165,7 +167,7 @@ void PeerLink::open_socket() {
   timer_.async_wait([self = shared_from_this(), attempt](Error error) {
     if (error || attempt != self->attempt_) return;
     ++self->first_address_;
-    self->fail("no answer in time");
+    self->fail("connection timed out");
   });
   connect_address(0);
 }
@@ -201,18 +203,18 @@ void PeerLink::greet() {
 }
 
 void PeerLink::greeting_failed(Error error) {
-  if (!socket_.is_encrypted()) return fail("the connection broke: " + error.message());
+  if (!socket_.is_encrypted()) return fail("connection lost: " + error.message());
   if (socket_.tls().has_received()) {
-    return fail(absl::StrCat("it does not accept cluster secret ", socket_.tls().key_name(),
-                             ", which this node showed; its log names those that it knows (",
+    return fail(absl::StrCat("the peer does not accept cluster secret ", socket_.tls().key_name(),
+                             ", which this node offered; the peer's log lists the secrets that it accepts (",
                              socket_.reason(error), ")"));
   }
-  // A peer that speaks TLS answers before it closes, also when it refuses.
+  // A peer that uses TLS responds before it closes, even if it rejects the handshake.
   plain_next_ = shared_->options.accept_plaintext;
-  fail("it does not answer TLS: is cluster_secret_file set there?");
+  fail("no response to the TLS handshake; check that cluster_secret_file is set on the peer");
 }
 
-// ---- what the peer says
+// ---- receiving
 
 void PeerLink::read() {
   in_.prepare(0);
@@ -221,7 +223,7 @@ void PeerLink::read() {
       [self = shared_from_this(), attempt = attempt_](Error error, size_t bytes) {
         if (attempt != self->attempt_) return;
         if (error && self->state_ == State::kGreeting) return self->greeting_failed(error);
-        if (error) return self->fail("the connection broke: " + self->socket_.reason(error));
+        if (error) return self->fail("connection lost: " + self->socket_.reason(error));
         self->on_read(bytes);
       });
 }
@@ -237,7 +239,7 @@ void PeerLink::on_read(size_t bytes) {
     if (parsed == PeerParse::kMore) break;
     if (parsed == PeerParse::kGarbage || !take(batch.payload)) {
       ++shared_->counters.garbage;
-      return fail(*problem ? problem : "its answer is not understood");
+      return fail(*problem ? problem : "invalid response from the peer");
     }
     if (attempt != attempt_) return;
     in_.use(wanted);
@@ -245,7 +247,7 @@ void PeerLink::on_read(size_t bytes) {
   read();
 }
 
-// False: not understood. May end the attempt.
+// Returns false if the payload is invalid. May also fail the connection attempt and return true.
 bool PeerLink::take(std::string_view payload) {
   heard_us_ = steady_us();
   if (state_ == State::kOpen) return payload.empty();
@@ -257,13 +259,13 @@ bool PeerLink::take(std::string_view payload) {
   if (welcome.version() == 0) {
     ++shared_->counters.connections_refused;
     retry_ms_ = shared_->options.retry_ms_max;
-    fail("it refused us: " + welcome.refusal().substr(0, 200));
+    fail("the peer rejected the connection: " + welcome.refusal().substr(0, 200));
     return true;
   }
   if (welcome.version() < kPeerVersionMin || welcome.version() > kPeerVersionMax) return false;
   const pb::PeerHello& answerer = welcome.answerer();
   if (shared_->security.is_on() && answerer.encrypts() && !socket_.is_encrypted()) {
-    fail("it has a cluster secret, so no plain link is made");
+    fail("not connecting in plaintext, because the peer has a cluster secret");
     return true;
   }
   const PeerIdentity self = shared_->identity();
@@ -288,8 +290,9 @@ bool PeerLink::take(std::string_view payload) {
 
 // ---- sending
 
-// An attacker without the secret can still lead a connection back to the node that made it (RFC
-// 9257, 4.1). Such a link carries calls alone, by which a node finds itself among its seeds.
+// An attacker without the secret can still reflect a connection back to the node that opened it
+// (RFC 9257, section 4.1). Such a link therefore carries only messages without a destination
+// member, which a node needs to find itself among its seeds.
 void PeerLink::drop_all_but_calls() {
   std::erase_if(queue_, [this](const Chunk& chunk) {
     if (chunk.to != 0) count_dropped(chunk);
@@ -335,7 +338,7 @@ void PeerLink::on_written(Error error) {
   if (error) {
     shared_->counters.dropped_unreachable += writing_messages_;
     writing_bytes_ = writing_messages_ = 0;
-    return fail("the connection broke: " + error.message());
+    return fail("connection lost: " + error.message());
   }
   shared_->counters.messages_sent += writing_messages_;
   ++shared_->counters.batches_sent;
@@ -343,7 +346,7 @@ void PeerLink::on_written(Error error) {
   write();
 }
 
-// ---- time
+// ---- keepalive
 
 void PeerLink::watch() {
   timer_.expires_after(std::chrono::milliseconds(shared_->options.ping_interval_ms));
@@ -355,7 +358,7 @@ void PeerLink::watch() {
 void PeerLink::check_time() {
   const uint64_t now_us = steady_us();
   const PeerOptions& options = shared_->options;
-  if (now_us > heard_us_ + options.silence_ms * 1000) return fail("it gives no sign of life");
+  if (now_us > heard_us_ + options.silence_ms * 1000) return fail("no response to pings; closing the connection");
   if (queue_.empty() && !write_active_ && now_us > used_us_ + options.unused_ms * 1000) {
     close_socket();
     state_ = State::kIdle;
@@ -367,9 +370,9 @@ void PeerLink::check_time() {
   watch();
 }
 
-// ---- the end of a connection
+// ---- closing
 
-// What was queued is not kept: its senders have asked others or will send again.
+// Queued messages are dropped. Their senders retry or use other replicas.
 void PeerLink::fail(const std::string& why) {
   if (connected()) ++shared_->counters.connections_lost;
   if (why != last_failure_) {

@@ -1,9 +1,9 @@
-// One connection from this node to one peer; messages go in this direction only.
+// An outbound connection to one peer. Messages flow in this direction only.
 //
-// Promises: nobody waits for it. What it is given goes out in order, as much as there is in one
-// write; what does not fit its queue, or was queued when the connection broke, is dropped and
-// counted. It connects when there is something to send, tries again with growing, jittered pauses,
-// and ends a connection whose other side gives no sign of life.
+// Sending never blocks. Messages are sent in order, and as many as possible are combined into one
+// write. Messages that do not fit into the queue, or are queued when the connection fails, are
+// dropped and counted. The link connects on demand, retries with jittered exponential backoff, and
+// closes the connection if the peer stops responding to pings.
 //
 // A host name is resolved for each connection attempt, with at most one lookup in flight per link.
 // While DNS is slow or failing, the link uses the last addresses that it resolved.
@@ -28,29 +28,31 @@ namespace vordb::io {
 
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
-  // `address` is host:port. `loop` outlives the link.
+  // `address` is host:port. `loop` must outlive the link.
   PeerLink(boost::asio::io_context& loop, std::string address, std::shared_ptr<PeerShared> shared);
   ~PeerLink();
 
-  // From any thread.
+  // The methods below are thread-safe, except for stop().
+  //
+  // Whether `bytes` more fit into the send queue. Callers must check this before send().
   bool has_room(size_t bytes) const;
-  // `payload` holds `messages` messages (io/peer/peer_frames.h), for this member or, if 0, for
-  // whoever is there.
+  // Queues `payload`, which holds `messages` encoded messages (io/peer/peer_frames.h). `to` is the
+  // destination member, or 0 for any node at this address.
   void send(NodeNumber to, std::string payload, uint32_t messages);
   bool connected() const { return connected_.load(std::memory_order_relaxed); }
   bool encrypted() const { return encrypted_.load(std::memory_order_relaxed); }
   uint64_t queued_bytes() const { return queued_bytes_.load(std::memory_order_relaxed); }
-  // Who found no room for a message says so.
+  // Counts a message dropped because the send queue was full.
   void count_shed() { shed_.fetch_add(1, std::memory_order_relaxed); }
   uint64_t shed() const { return shed_.load(std::memory_order_relaxed); }
-  // Connects if need be; `done` is called once, on the loop's thread, with what the peer says of
-  // itself, or with null and why it cannot be reached or will not listen.
+  // Connects if necessary. Calls `done` once, on the loop's thread, with the peer's identity, or
+  // with null and the reason why the connection failed or was rejected.
   using Greeted = std::function<void(const pb::PeerHello* peer, const std::string& why)>;
   void meet(Greeted done);
-  // Connects anew if the connection was made with a secret that is withdrawn.
+  // Reconnects if the connection was authenticated with a secret that has been revoked.
   void end_if_revoked();
 
-  // On the loop's thread, or when it does not run: for good.
+  // Closes the link permanently. Call it on the loop's thread, or while the loop is not running.
   void stop();
 
  private:
@@ -103,18 +105,18 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::atomic<bool> connected_{false};
   std::atomic<bool> encrypted_{false};
 
-  // Of the loop's thread.
+  // Used only on the loop's thread.
   State state_ = State::kIdle;
   std::optional<HostLookup> lookup_;  // in flight
-  IpAddresses addresses_;             // of the last successful lookup
+  IpAddresses addresses_;  // from the last successful lookup
   size_t first_address_ = 0;          // advances when an address does not respond
   bool lookup_failed_ = false;        // the most recent one
   bool slow_lookup_logged_ = false;
   Socket socket_;
   boost::asio::steady_timer timer_;
-  uint64_t attempt_ = 0;  // handlers of earlier attempts find another number
+  uint64_t attempt_ = 0;  // incremented to invalidate pending handlers
   uint64_t retry_ms_ = 0;
-  bool plain_next_ = false;  // the peer seems not to encrypt
+  bool plain_next_ = false;  // the peer appears not to use TLS
   bool reflected_ = false;   // the peer is this node
   pb::PeerHello peer_;
   std::vector<Greeted> greeted_;

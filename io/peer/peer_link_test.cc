@@ -1,4 +1,5 @@
-// A connection to a peer that is there, is not there, comes back, hangs or says nonsense.
+// Tests links to peers that are reachable, unreachable, restarted or hung, or that send invalid
+// data.
 #include "io/peer/peer_link.h"
 
 #include <doctest/doctest.h>
@@ -25,7 +26,7 @@ PeerOptions quick() {
   return options;
 }
 
-// Listens, and takes connections only when it is told to.
+// A listener that accepts a connection only when accept() is called.
 class RawListener {
  public:
   RawListener() : acceptor_(loop_, {boost::asio::ip::make_address("127.0.0.1"), 0}) {}
@@ -55,7 +56,7 @@ void write_welcome(boost::asio::ip::tcp::socket& socket, uint32_t version) {
 
 }  // namespace
 
-TEST_CASE("peer link: messages arrive whole and in order, many in one write") {
+TEST_CASE("peer link: messages arrive intact and in order, and are batched") {
   ReceivingSide receiving;
   SendingSide sending;
   constexpr uint32_t kMessages = 20000;
@@ -75,7 +76,7 @@ TEST_CASE("peer link: messages arrive whole and in order, many in one write") {
   CHECK(sending.shared->counters.connections_made == 1);
 }
 
-TEST_CASE("peer link: a large message passes among small ones") {
+TEST_CASE("peer link: a large message is delivered between small ones") {
   ReceivingSide receiving;
   SendingSide sending;
   sending.send(receiving.address(), 2, announcement(1));
@@ -89,7 +90,7 @@ TEST_CASE("peer link: a large message passes among small ones") {
   });
 }
 
-TEST_CASE("peer link: a peer that comes back is connected to again, what was lost is counted") {
+TEST_CASE("peer link: the link reconnects to a restarted peer and counts the lost messages") {
   SendingSide sending(quick());
   uint16_t port = 0;
   {
@@ -113,7 +114,7 @@ TEST_CASE("peer link: a peer that comes back is connected to again, what was los
 }
 
 TEST_CASE(
-    "peer link: a hanging peer costs a bounded queue and nobody's time, then it is given up") {
+    "peer link: a hung peer fills a bounded queue without blocking, then is disconnected") {
   PeerOptions options = quick();
   options.queue_bytes = 1u << 20;
   SendingSide sending(options);
@@ -124,7 +125,7 @@ TEST_CASE(
   read_greeting(socket);
   write_welcome(socket, 1);
   REQUIRE(ReceivingSide::wait_until([&] { return link->connected(); }));
-  // The kernel's buffers take some before the queue fills, and then stays full.
+  // The kernel's socket buffers fill first. After that, the queue fills and stays full.
   size_t sent = 0;
   for (int full = 0; full < 50;) {
     if (!link->has_room(100000)) {
@@ -144,7 +145,7 @@ TEST_CASE(
   CHECK(ReceivingSide::wait_until([&] { return link->has_room(900000); }));
 }
 
-TEST_CASE("peer link: a peer that accepts and never greets is given up") {
+TEST_CASE("peer link: a connection times out if the peer never completes the handshake") {
   SendingSide sending(quick());
   RawListener mute;
   sending.send(mute.address(), 2, announcement(1));
@@ -153,7 +154,7 @@ TEST_CASE("peer link: a peer that accepts and never greets is given up") {
   CHECK(!sending.links->is_connected(mute.address()));
 }
 
-TEST_CASE("peer link: a refusal and nonsense end the attempt, and it is tried again") {
+TEST_CASE("peer link: a rejection or an invalid response fails the attempt, and the link retries") {
   SendingSide sending(quick());
   RawListener listener;
   sending.send(listener.address(), 2, announcement(1));
@@ -178,14 +179,14 @@ TEST_CASE("peer link: a refusal and nonsense end the attempt, and it is tried ag
   CHECK(ReceivingSide::wait_until([&] { return sending.links->is_connected(listener.address()); }));
 }
 
-TEST_CASE("peer link: signs of life keep an unused connection, until it is unused for long") {
+TEST_CASE("peer link: pings keep an idle connection open until the idle timeout") {
   PeerOptions options = quick();
   options.unused_ms = 1000;
   ReceivingSide receiving(options);
   SendingSide sending(options);
   sending.send(receiving.address(), 2, announcement(1));
   REQUIRE(receiving.wait_for(1));
-  // Longer than either side tolerates silence.
+  // Longer than the receive timeout of either side.
   std::this_thread::sleep_for(std::chrono::milliseconds(700));
   CHECK(sending.links->is_connected(receiving.address()));
   CHECK(
@@ -195,7 +196,7 @@ TEST_CASE("peer link: signs of life keep an unused connection, until it is unuse
   CHECK(receiving.wait_for(2));
 }
 
-TEST_CASE("peer link: meeting a peer tells who it is, or at once that it is not there") {
+TEST_CASE("peer link: ensure_connected reports the peer's identity or fails immediately") {
   ReceivingSide receiving;
   SendingSide sending;
   const auto meet = [&](const std::string& address) {
@@ -211,7 +212,7 @@ TEST_CASE("peer link: meeting a peer tells who it is, or at once that it is not 
   }
 }
 
-TEST_CASE("peer link: a name is resolved, and what is no address is told") {
+TEST_CASE("peer link: host names are resolved, and messages to invalid addresses are dropped") {
   ReceivingSide receiving;
   SendingSide sending(quick());
   sending.send("localhost:" + std::to_string(receiving.port), 2, announcement(1));

@@ -1,5 +1,5 @@
-// The connections from this node to its peers, by address. A link is made when somebody first sends
-// there, and stays.
+// This node's outbound connections, keyed by peer address. A link is created on first use and kept
+// until shutdown.
 #pragma once
 
 #include <map>
@@ -12,30 +12,31 @@
 
 namespace vordb::io {
 
-// What a link counts. All 0 where nobody has sent anything yet.
+// The statistics of a link. All are zero if the link does not exist yet.
 struct LinkFigures {
   bool connected = false;
   bool encrypted = false;
   uint64_t queued_bytes = 0;
-  uint64_t shed = 0;  // messages that found its queue full, since the start
+  uint64_t shed = 0;  // messages dropped on a full queue since startup
 };
 
 class PeerLinks {
  public:
   explicit PeerLinks(std::shared_ptr<PeerShared> shared) : shared_(std::move(shared)) {}
-  // The loops do not run any more.
+  // The event loops must have stopped.
   ~PeerLinks() { stop(); }
   PeerLinks(const PeerLinks&) = delete;
   PeerLinks& operator=(const PeerLinks&) = delete;
 
-  // Before anything is sent: the links are spread over these.
+  // Sets the event loops across which links are distributed. Call it before sending anything.
   void attach(std::vector<boost::asio::io_context*> loops) { loops_ = std::move(loops); }
 
-  // From any thread; valid as long as this object. Null before attach() and after stop().
+  // Returns the link to `address`, creating it if needed, or null before attach() and after stop().
+  // The pointer is valid until stop(). Thread-safe.
   PeerLink* link(const std::string& address);
   bool is_connected(const std::string& address) const { return figures(address).connected; }
   LinkFigures figures(const std::string& address) const;
-  // After a change of the cluster's secrets.
+  // Reconnects the links that use a revoked secret. Call it after the cluster secrets change.
   void end_revoked();
   void stop();
 

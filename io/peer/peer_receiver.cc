@@ -28,12 +28,12 @@ namespace {
 constexpr size_t kHelloBytesMax = 4000;
 // Charged for an unfinished TLS handshake, which allows 64 of them per shard.
 constexpr size_t kPeerHandshakeBytes = UnauthenticatedPool::kBudgetBytes / 64;
-// What a batch holds beyond its largest message.
+// A batch may exceed the maximum message size by this much.
 constexpr size_t kBatchBytesBeyond = 2u << 20;
 constexpr size_t kArenaBytes = 4096;
 constexpr uint64_t kPeerSweepMs = 1000;
 
-// The shard that a message is for; nothing when it names none of this node's.
+// Returns the destination shard of a message, or nullopt if this node has no such shard.
 std::optional<uint16_t> shard_of(const pb::PeerMessage& message, uint16_t shards) {
   switch (peer_target(message)) {
     case ActorKind::kMembership:
@@ -63,7 +63,7 @@ struct PeerReceiver::Impl {
   Routes routes;
   boost::asio::steady_timer sweep;
   std::set<std::shared_ptr<Connection>> connections;
-  UnauthenticatedPool unauthenticated;  // until the greeting is accepted
+  UnauthenticatedPool unauthenticated;  // until the handshake is accepted
   bool stopped = false;
 };
 
@@ -96,7 +96,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
                               self->in_.received(bytes);
                               self->receiver_->shared->counters.bytes_received += bytes;
                               if (!self->closing_) self->take_batches();
-                              // Sending the greeting slowly does not extend its deadline.
+                              // Sending the handshake slowly does not extend its deadline.
                               if (self->greeted_ && !self->closing_) self->heard_us_ = steady_us();
                               if (self->closing_) self->in_.release();
                               if (!self->closed_) self->read();
@@ -119,7 +119,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
 
   void end_if_revoked() {
     if (!receiver_->shared->security.is_revoked(socket_)) return;
-    note_refusal("its cluster secret " + socket_.tls().key_name() + " is withdrawn");
+    note_refusal("its cluster secret " + socket_.tls().key_name() + " was revoked");
     close();
   }
 
@@ -127,7 +127,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   void on_first_byte(bool speaks_tls) {
     const PeerShared& shared = *receiver_->shared;
     if (speaks_tls && !shared.security.is_on()) {
-      note_refusal("it speaks TLS, and cluster_secret_file is not set here");
+      note_refusal("it uses TLS, but cluster_secret_file is not set on this node");
       return close();
     }
     if (speaks_tls) {
@@ -135,8 +135,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       receiver_->unauthenticated.set_memory(pool_id_, kPeerHandshakeBytes);
     } else if (shared.security.is_on() && !shared.options.accept_plaintext) {
       pb::PeerWelcome welcome;
-      welcome.set_refusal("only encrypted connections are taken here: set cluster_secret_file");
-      refuse(welcome, "it does not encrypt, and accept_plaintext is not set here");
+      welcome.set_refusal("encryption is required; set cluster_secret_file");
+      refuse(welcome, "it does not use encryption, and accept_plaintext is not set on this node");
     }
     read();
   }
@@ -145,8 +145,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     if (!greeted_ && socket_.is_encrypted()) {
       const std::string& shown = socket_.tls().key_name();
       note_refusal(
-          absl::StrCat(shown.empty() ? "it shows no cluster secret" : "it shows cluster secret ",
-                       shown, ", known here: ", receiver_->shared->security.known_keys(), " (",
+          absl::StrCat(shown.empty() ? "it offered no cluster secret" : "it offered cluster secret ",
+                       shown, "; this node accepts ", receiver_->shared->security.known_keys(), " (",
                        socket_.reason(error), ")"));
     }
     close();
@@ -156,7 +156,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     PeerShared& shared = *receiver_->shared;
     ++shared.counters.connections_refused;
     if (shared.refusals.allows(address_, steady_us()))
-      shared.logger->warn("a peer at {} was refused: {}", address_, why);
+      shared.logger->warn("rejected a peer at {}: {}", address_, why);
   }
 
   void refuse(const pb::PeerWelcome& welcome, const std::string& why) {
@@ -198,7 +198,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   void refuse_bytes(const std::string& problem) {
     ++receiver_->shared->counters.garbage;
     if (greeted_ || receiver_->shared->refusals.allows(address_, steady_us()))
-      receiver_->shared->logger->warn("a connection from {} was closed: {}", address_, problem);
+      receiver_->shared->logger->warn("closed a connection from {}: {}", address_, problem);
     close();
   }
 
@@ -207,7 +207,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     pb::PeerHello hello;
     if (!next_message(&payload, &message) ||
         !hello.ParseFromArray(message.data(), int(message.size())))
-      return refuse_bytes("its greeting is not understood");
+      return refuse_bytes("malformed handshake");
     received_.by.life = hello.life();
     PeerShared& shared = *receiver_->shared;
     pb::PeerWelcome welcome;
@@ -216,9 +216,9 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     greeted_ = true;
     if (welcome.version() == 0) {
       welcome.set_refusal(
-          absl::StrCat("versions ", kPeerVersionMin, " to ", kPeerVersionMax, " are spoken here"));
+          absl::StrCat("supported protocol versions are ", kPeerVersionMin, " to ", kPeerVersionMax));
       return refuse(welcome,
-                    absl::StrCat(peer_name(hello), " speaks versions ", hello.version_min(), " to ",
+                    absl::StrCat(peer_name(hello), " requires protocol versions ", hello.version_min(), " to ",
                                  hello.version_max(), "; ", welcome.refusal()));
     }
     // Its handshake may have begun before the secrets changed.
@@ -228,7 +228,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     if (counted_plain_) ++shared.counters.plain_links;
     const uint64_t own = shared.identity().cluster;
     if (hello.cluster() != own && hello.cluster() != 0 && own != 0) {
-      // It may want to join: membership decides, and data is refused message by message.
+      // The peer may be trying to join. Membership decides that, and data messages are rejected
+      // individually.
       shared.logger->info(
           "peer {} does not share a cluster with this node yet; accepting join messages only",
           peer_name(hello));
@@ -242,9 +243,9 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     std::string_view rest = batch.payload;
     std::string_view bytes;
     while (!rest.empty()) {
-      if (!next_message(&rest, &bytes)) return refuse_bytes("a batch holds what is no message");
+      if (!next_message(&rest, &bytes)) return refuse_bytes("malformed message in a batch");
       ++shared.counters.messages_received;
-      // Who got the last message may have taken it over.
+      // The recipient of the previous message may have taken the arena.
       if (!received_.arena) received_.arena = std::make_unique<MessageArena>(kArenaBytes);
       received_.message = received_.arena->make<pb::PeerMessage>(bytes.size());
       const absl::Status read = read_peer_message(bytes, received_.message);
@@ -278,7 +279,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
                              });
   }
 
-  // The refusal must arrive: the other side closes once it has read it, or is closed for silence.
+  // Half-closes the socket so that the peer receives the rejection. The peer then closes the
+  // connection, or it times out.
   void end_gently() { socket_.end_sending(); }
 
   Socket socket_;
@@ -293,7 +295,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   uint64_t heard_us_;
   bool greeted_ = false;
   bool write_active_ = false;
-  bool closing_ = false;  // it was refused; nothing that it sends is looked at
+  bool closing_ = false;  // rejected; further input is discarded
   bool counted_plain_ = false;
   bool closed_ = false;
 };

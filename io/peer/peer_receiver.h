@@ -1,6 +1,6 @@
-// The connections that other nodes have made to this shard's loop. Each is greeted, its batches are
-// checked and taken apart, and each message is handed to the shard that it is for. What is garbage
-// costs its own connection and nothing else.
+// Serves the inbound peer connections of one shard's event loop. It performs the handshake,
+// validates and decodes batches, and routes each message to its destination shard. Invalid input
+// closes only the connection that it arrived on.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace vordb::io {
 
 struct ReceivedMessage {
   Delivery by;
-  std::unique_ptr<MessageArena> arena;  // of the message
+  std::unique_ptr<MessageArena> arena;  // owns `message`
   pb::PeerMessage* message = nullptr;
 };
 
@@ -26,22 +26,23 @@ class PeerReceiver {
  public:
   struct Routes {
     uint16_t shards = 1;
-    // A message for a shard of this node, which may take it over. On the loop's thread.
+    // Called on the loop's thread for each message. The callee may move from `received`.
     std::function<void(uint16_t shard, ReceivedMessage& received)> to_shard;
-    // All messages that were read together have been handed over.
+    // Called after all messages from one socket read have been passed to `to_shard`.
     std::function<void()> end_of_batch;
   };
 
-  // `loop` outlives the receiver. Destroyed after the loop has stopped, or on its thread.
+  // `loop` must outlive the receiver. Destroy the receiver on the loop's thread, or after the loop
+  // has stopped.
   PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<PeerShared> shared, Routes routes);
   ~PeerReceiver();
   PeerReceiver(const PeerReceiver&) = delete;
   PeerReceiver& operator=(const PeerReceiver&) = delete;
 
-  // Serves an accepted socket of this loop (io/net/listener.h).
+  // Serves an accepted socket that belongs to this loop (io/net/listener.h).
   void adopt(boost::asio::ip::tcp::socket socket);
 
-  // Closes the connections that were made with a secret that is withdrawn.
+  // Closes the connections that were authenticated with a revoked secret.
   void end_revoked();
 
   size_t connections() const;

@@ -1,4 +1,4 @@
-// What other nodes may send to a node: the greeting, byte by byte, and everything that is no batch.
+// Tests inbound peer connections: the handshake, message routing, limits and invalid input.
 #include "io/peer/peer_receiver.h"
 
 #include <doctest/doctest.h>
@@ -26,7 +26,7 @@ pb::PeerMessage for_coordinator(uint32_t shard) {
 
 }  // namespace
 
-TEST_CASE("peer receiver: a greeting and messages that come byte by byte are taken") {
+TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
   PeerOptions options;
   options.features = {"short-replicas"};
   ReceivingSide side(options);
@@ -47,7 +47,7 @@ TEST_CASE("peer receiver: a greeting and messages that come byte by byte are tak
   CHECK(client.read(kPeerHeaderBytes) == empty_batch());
 }
 
-TEST_CASE("peer receiver: each message goes to the shard that it is for, or nowhere") {
+TEST_CASE("peer receiver: each message is routed to its destination shard or dropped") {
   ReceivingSide side;
   RawClient client(side.port);
   client.send(greeting());
@@ -56,7 +56,7 @@ TEST_CASE("peer receiver: each message goes to the shard that it is for, or nowh
   of_the_future.set_partition(1);
   client.send(batch(2, heartbeat(1)) + batch(2, announcement(5)) + batch(2, for_coordinator(1)) +
               batch(2, for_coordinator(3)) + batch(2, of_the_future) +
-              // For a member that this node was before: the shard decides.
+              // Addressed to another member number. The shard checks that.
               batch(9, heartbeat(2)) + batch(0, announcement(4)));
   REQUIRE(side.wait_for(5));
   side.thread.run([&] {
@@ -74,7 +74,7 @@ TEST_CASE("peer receiver: each message goes to the shard that it is for, or nowh
   CHECK(side.shared->counters.messages_received == 7);
 }
 
-TEST_CASE("peer receiver: garbage closes its connection and nothing else") {
+TEST_CASE("peer receiver: invalid input closes only its own connection") {
   ReceivingSide side;
   RawClient good(side.port);
   good.send(greeting());
@@ -90,7 +90,7 @@ TEST_CASE("peer receiver: garbage closes its connection and nothing else") {
         empty_batch()}) {
     RawClient bad(side.port);
     bad.try_send(bytes);
-    bad.read_to_end();  // it was closed
+    bad.read_to_end();  // returns once the connection is closed
   }
   CHECK(side.shared->counters.garbage == 7);
   good.send(batch(2, announcement(3)));
@@ -98,7 +98,7 @@ TEST_CASE("peer receiver: garbage closes its connection and nothing else") {
   CHECK(side.count() == 1);
 }
 
-TEST_CASE("peer receiver: a batch longer than allowed is refused on its length alone") {
+TEST_CASE("peer receiver: an oversized batch is rejected from its header alone") {
   PeerOptions options;
   options.max_message_bytes = 100000;
   ReceivingSide side(options);
@@ -112,22 +112,22 @@ TEST_CASE("peer receiver: a batch longer than allowed is refused on its length a
   CHECK(client.read_to_end() == "");
 }
 
-TEST_CASE("peer receiver: an unknown version is told which ones are spoken, then closed") {
+TEST_CASE("peer receiver: an unsupported version is rejected with the supported range") {
   ReceivingSide side;
   RawClient client(side.port);
   client.send(greeting(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.refusal() == "versions 1 to 1 are spoken here");
+  CHECK(welcome.refusal() == "supported protocol versions are 1 to 1");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_refused == 1);
-  // A newer node that still speaks ours is welcome.
+  // A newer node that still supports this version is accepted.
   RawClient newer(side.port);
   newer.send(greeting(1, 5));
   CHECK(read_single<pb::PeerWelcome>(newer).version() == 1);
 }
 
-TEST_CASE("peer receiver: who gives no sign of life is closed") {
+TEST_CASE("peer receiver: a silent connection is closed") {
   PeerOptions options;
   options.silence_ms = 200;
   ReceivingSide side(options);

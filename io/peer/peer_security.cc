@@ -17,18 +17,18 @@ namespace {
 
 using KeyList = std::vector<ClusterKey>;
 
-// The only suite whose hash is the one that pre-shared keys of this kind go with: with OpenSSL's
-// own list it chooses another and then ignores the key.
+// The cipher suite's hash must match that of the pre-shared key (SHA-256). With its default list,
+// OpenSSL picks a suite with another hash and then ignores the key.
 constexpr const char* kSuite = "TLS_AES_128_GCM_SHA256";
 constexpr uint8_t kSuiteId[] = {0x13, 0x01};
-// OpenSSL takes a session only where it belongs to the context, if certificates are checked there.
+// With peer verification enabled, OpenSSL accepts a session only if its ID context matches.
 constexpr uint8_t kContextId[] = {'v', 'o', 'r', 'd', 'b'};
 
 void free_keys(void*, void* keys, CRYPTO_EX_DATA*, int, long, void*) {
   delete static_cast<KeyList*>(keys);
 }
 
-// Where a context holds its keys.
+// The ex_data index under which an SSL_CTX stores its keys.
 int keys_index() {
   static const int index = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, free_keys);
   return index;
@@ -48,7 +48,7 @@ SSL_SESSION* session_with(SSL* ssl, const ClusterKey& key) {
       SSL_SESSION_set_cipher(session, suite) == 1 &&
       SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1 &&
       SSL_SESSION_set1_id_context(session, kContextId, sizeof kContextId) == 1;
-  VORDB_ASSERT(made, "OpenSSL takes a pre-shared key");
+  VORDB_ASSERT(made, "OpenSSL rejected the pre-shared key");
   return session;
 }
 
@@ -63,11 +63,11 @@ int offer_key(SSL* ssl, const EVP_MD*, const uint8_t** name, size_t* name_bytes,
   return 1;
 }
 
-// The accepting side looks for the key that was offered. Without one the handshake fails, as there
-// is no certificate either.
+// The accepting side looks up the offered key. If it is unknown, the handshake fails, because there
+// is no certificate to fall back on.
 int find_key(SSL* ssl, const uint8_t* name, size_t name_bytes, SSL_SESSION** session) {
   const std::string_view offered(reinterpret_cast<const char*>(name), name_bytes);
-  // The name comes from a stranger and goes into the log.
+  // The name is untrusted input that will be logged, so truncate and escape it.
   TlsSession::note_key(ssl, absl::CHexEscape(std::string(offered.substr(0, 64))));
   *session = nullptr;
   for (const ClusterKey& key : keys_of(SSL_get_SSL_CTX(ssl))) {
@@ -76,7 +76,7 @@ int find_key(SSL* ssl, const uint8_t* name, size_t name_bytes, SSL_SESSION** ses
   return 1;
 }
 
-// A peer that does not use the key would show a certificate instead: none is good enough.
+// A peer without the key could present a certificate instead, so all certificates are rejected.
 int refuse_certificate(int, X509_STORE_CTX*) { return 0; }
 
 TlsContext make_context(const KeyList& keys) {
@@ -86,7 +86,7 @@ TlsContext make_context(const KeyList& keys) {
                      SSL_CTX_set_ciphersuites(made, kSuite) == 1 &&
                      SSL_CTX_set_session_id_context(made, kContextId, sizeof kContextId) == 1 &&
                      SSL_CTX_set_ex_data(made, keys_index(), new KeyList(keys)) == 1;
-  VORDB_ASSERT(ready, "OpenSSL has TLS 1.3");
+  VORDB_ASSERT(ready, "cannot configure TLS 1.3 in OpenSSL");
   SSL_CTX_set_verify(made, SSL_VERIFY_PEER, refuse_certificate);
   SSL_CTX_set_psk_use_session_callback(made, offer_key);
   SSL_CTX_set_psk_find_session_callback(made, find_key);
@@ -102,12 +102,12 @@ ClusterKey cluster_key(std::string_view secret) {
       HMAC(EVP_sha256(), secret.data(), int(secret.size()),
            reinterpret_cast<const uint8_t*>(kPurpose.data()), kPurpose.size(),
            reinterpret_cast<uint8_t*>(bytes.data()), nullptr);
-  VORDB_ASSERT(done != nullptr, "OpenSSL has HMAC");
+  VORDB_ASSERT(done != nullptr, "OpenSSL failed to compute an HMAC");
   return {bytes, "vordb1:" + absl::BytesToHexString(sha256(bytes).substr(0, 8))};
 }
 
 void PeerSecurity::use(const std::vector<std::string>& secrets) {
-  VORDB_ASSERT(!secrets.empty(), "a file of secrets holds one");
+  VORDB_ASSERT(!secrets.empty(), "the list of cluster secrets is empty");
   KeyList keys;
   for (const std::string& secret : secrets) keys.push_back(cluster_key(secret));
   TlsContext next = make_context(keys);

@@ -1,5 +1,6 @@
-// How connections between nodes are encrypted: TLS 1.3 with an external pre-shared key (RFC 9257)
-// that both sides derive from the cluster's secret, and no certificates. Thread-safe.
+// Encrypts and authenticates connections between nodes. It uses TLS 1.3 without certificates, with
+// an external pre-shared key (RFC 9257) that both sides derive from the cluster secret.
+// Thread-safe.
 #pragma once
 
 #include <mutex>
@@ -14,23 +15,23 @@ namespace vordb::io {
 class Socket;
 
 struct ClusterKey {
-  std::string bytes;  // 32: HMAC-SHA256(secret, "vordb cluster v1")
-  std::string name;   // "vordb1:" and 16 hex digits of SHA-256(bytes); it may be shown to anybody
+  std::string bytes;  // 32 bytes: HMAC-SHA256(secret, "vordb cluster v1")
+  std::string name;  // "vordb1:" and 16 hex digits of SHA-256(bytes); not secret
 };
 
 ClusterKey cluster_key(std::string_view secret);
 
 class PeerSecurity {
  public:
-  // From now on all of these secrets are accepted, and this node connects with the first. Without
-  // a call connections are plain.
+  // Replaces the accepted secrets. Outbound connections use the first one. Until this is called,
+  // connections are not encrypted. `secrets` must not be empty.
   void use(const std::vector<std::string>& secrets);
 
   bool is_on() const { return context() != nullptr; }
-  // The names of the keys in use, for logs. Requires is_on().
+  // Returns the names of the accepted keys, for logging. Requires is_enabled().
   std::string known_keys() const;
 
-  // Does nothing unless is_on().
+  // Does nothing unless is_enabled().
   void encrypt(Socket& socket, TlsRole role) const;
 
   // Whether the handshake was made with a key that is no longer in use.
@@ -40,7 +41,7 @@ class PeerSecurity {
   TlsContext context() const;
 
   mutable std::mutex mutex_;
-  TlsContext context_;  // holds the keys; a connection keeps the one that it began with
+  TlsContext context_;  // owns the keys; a connection keeps its original context
 };
 
 }  // namespace vordb::io

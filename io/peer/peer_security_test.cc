@@ -1,4 +1,4 @@
-// Encrypted connections between nodes: who is let in, who is told why not, and what ends them.
+// Tests encrypted peer connections: authentication, error messages, and secret rotation.
 #include "io/peer/peer_security.h"
 
 #include <doctest/doctest.h>
@@ -38,7 +38,7 @@ const std::string kNew = new_secret();
 
 }  // namespace
 
-TEST_CASE("peer security: with one secret messages of any size arrive in order") {
+TEST_CASE("peer security: with a shared secret, messages of any size arrive in order") {
   ReceivingSide receiving(quick());
   SendingSide sending(quick());
   receiving.shared->security.use({kOld});
@@ -53,7 +53,7 @@ TEST_CASE("peer security: with one secret messages of any size arrive in order")
   CHECK(is_encrypted(sending, receiving));
 }
 
-TEST_CASE("peer security: another secret, or none, is refused, and both sides say why") {
+TEST_CASE("peer security: a wrong or missing secret is rejected with the reason") {
   ReceivingSide receiving(quick());
   receiving.shared->security.use({kOld});
   SendingSide other(quick(true));
@@ -64,17 +64,17 @@ TEST_CASE("peer security: another secret, or none, is refused, and both sides sa
   }
   SendingSide plain(quick());
   CHECK(meet(plain, receiving.address()) ==
-        "it refused us: only encrypted connections are taken here: set cluster_secret_file");
+        "the peer rejected the connection: encryption is required; set cluster_secret_file");
   CHECK(receiving.shared->counters.messages_received == 0);
 
   ReceivingSide open(quick());
   SendingSide strict(quick());
   strict.shared->security.use({kOld});
   CHECK(meet(strict, open.address()) ==
-        "it does not answer TLS: is cluster_secret_file set there?");
+        "no response to the TLS handshake; check that cluster_secret_file is set on the peer");
 }
 
-TEST_CASE("peer security: a cluster changes over, and a peer that encrypts gets no plain link") {
+TEST_CASE("peer security: during a migration, a link is encrypted once the peer has a secret") {
   SendingSide sending(quick(true));
   sending.shared->security.use({kOld});
   uint16_t port = 0;
@@ -99,7 +99,7 @@ TEST_CASE("peer security: a cluster changes over, and a peer that encrypts gets 
   CHECK(ReceivingSide::wait_until([&] { return after.shared->counters.plain_links == 1; }));
 }
 
-TEST_CASE("peer security: a withdrawn secret ends the connections that it let in, on either side") {
+TEST_CASE("peer security: revoking a secret on either side closes the connections that use it") {
   ReceivingSide receiving(quick());
   SendingSide sending(quick());
   receiving.shared->security.use({kOld});
@@ -107,7 +107,7 @@ TEST_CASE("peer security: a withdrawn secret ends the connections that it let in
   sending.send(receiving.address(), 2, announcement(1));
   REQUIRE(receiving.wait_for(1));
 
-  // Both are known: nothing changes for what is open.
+  // Adding a second secret does not affect open connections.
   receiving.shared->security.use({kOld, kNew});
   receiving.thread.run([&] { receiving.receiver->end_revoked(); });
   CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 1);
@@ -127,7 +127,7 @@ TEST_CASE("peer security: a withdrawn secret ends the connections that it let in
   }));
 }
 
-TEST_CASE("peer security: a link that is led back to its own node carries nothing for a member") {
+TEST_CASE("peer security: a link reflected to its own node carries no messages for members") {
   SendingSide sending(quick());
   sending.shared->security.use({kOld});
   ReceivingSide mirror(quick());
@@ -139,16 +139,16 @@ TEST_CASE("peer security: a link that is led back to its own node carries nothin
   mirror.thread.run([&] { CHECK(mirror.arrived[0].message.partition() == 7); });
 }
 
-TEST_CASE("peer security: a wrong secret gets no plain link, though both sides accept plaintext") {
+TEST_CASE("peer security: a wrong secret does not fall back to plaintext, even if both sides allow it") {
   ReceivingSide receiving(quick(true));
   SendingSide sending(quick(true));
   receiving.shared->security.use({kOld});
   sending.shared->security.use({kNew});
   for (int times = 0; times < 3; ++times)
-    CHECK(meet(sending, receiving.address()).starts_with("it does not accept cluster secret"));
+    CHECK(meet(sending, receiving.address()).starts_with("the peer does not accept cluster secret"));
 }
 
-TEST_CASE("peer security: silent strangers do not keep a member out") {
+TEST_CASE("peer security: idle unauthenticated connections do not lock out a member") {
   PeerOptions options = quick();
   options.max_connections = 2;
   ReceivingSide receiving(options);
@@ -157,7 +157,8 @@ TEST_CASE("peer security: silent strangers do not keep a member out") {
   CHECK(meet(sending, receiving.address()) == "node2");
 }
 
-// By `printf %s "vordb cluster v1" | openssl dgst -sha256 -hmac ssssssssssssssssssssssssssssssss`.
+// Computed with:
+//   printf %s "vordb cluster v1" | openssl dgst -sha256 -hmac ssssssssssssssssssssssssssssssss
 TEST_CASE("peer security: every version derives the same key and name from a secret") {
   const ClusterKey key = cluster_key(std::string(32, 's'));
   CHECK(absl::BytesToHexString(key.bytes) ==

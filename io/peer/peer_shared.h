@@ -1,5 +1,4 @@
-// What the connections between this node and its peers share: limits, who this node is, and what
-// they count.
+// State shared by all peer connections of a node: options, the node's identity, and counters.
 #pragma once
 
 #include <atomic>
@@ -26,26 +25,27 @@ class PeerHello;
 namespace vordb::io {
 
 struct PeerOptions {
-  uint64_t queue_bytes = 64ull << 20;        // that wait for one connected peer
-  uint64_t unconnected_bytes = 1ull << 20;   // that wait while it is being connected to
-  uint32_t max_connections = 256;            // that peers have made, of one shard
-  uint64_t max_message_bytes = 64ull << 20;  // larger ones are neither sent nor taken
-  uint64_t connect_timeout_ms = 3000;        // with the handshake, without the DNS lookup
+  uint64_t queue_bytes = 64ull << 20;  // send queue limit per connected peer
+  uint64_t unconnected_bytes = 1ull << 20;  // send queue limit while not connected
+  uint32_t max_connections = 256;  // inbound connections per shard
+  uint64_t max_message_bytes = 64ull << 20;  // larger messages are not sent or accepted
+  uint64_t connect_timeout_ms = 3000;  // includes the handshake, but not DNS
   uint64_t slow_lookup_ms = 500;             // after this, the last known addresses are used
   uint64_t lookup_timeout_ms = 15000;  // without known addresses; a later result is still used
   uint64_t ping_interval_ms = 2000;
-  uint64_t silence_ms = 10000;  // without a sign of life: the connection is dead
-  uint64_t unused_ms = 300000;  // without a message: it is closed
-  uint64_t retry_ms = 50;       // doubled after each failure up to
+  uint64_t silence_ms = 10000;  // a connection is closed after receiving nothing for this long
+  uint64_t unused_ms = 300000;  // a link is closed after sending no message for this long
+  uint64_t retry_ms = 50;  // initial backoff, doubled after each failure
   uint64_t retry_ms_max = 2000;
-  Features features = {};  // of this program
-  // Beside encrypted connections, with peers that do not encrypt: while a cluster changes over.
+  Features features = {};  // supported by this binary
+  // Also allows plaintext connections with peers that have no secret, so that a running cluster can
+  // migrate to encryption.
   bool accept_plaintext = false;
 };
 
-// Who this node says it is.
+// The identity that this node presents in handshakes.
 struct PeerIdentity {
-  uint64_t cluster = 0;  // hash of the cluster's id; 0: it has joined none
+  uint64_t cluster = 0;  // hash of the cluster ID; 0 if not in a cluster
   uint64_t epoch = 0;
   NodeNumber node = 0;
   uint64_t incarnation = 0;
@@ -53,7 +53,7 @@ struct PeerIdentity {
   std::string node_id;
 };
 
-// Written by any thread.
+// Updated by any thread.
 struct PeerCounters {
   std::atomic<uint64_t> bytes_sent{0};
   std::atomic<uint64_t> bytes_received{0};
@@ -62,12 +62,12 @@ struct PeerCounters {
   std::atomic<uint64_t> batches_sent{0};
   std::atomic<uint64_t> dropped_unreachable{0};  // no address, or no connection
   std::atomic<uint64_t> dropped_full{0};         // the queue was full
-  std::atomic<uint64_t> dropped_arrived{0};  // ill-formed, for another node, or too much at once
+  std::atomic<uint64_t> dropped_arrived{0};  // received, but unroutable or shed under load
   std::atomic<uint64_t> connections_made{0};
   std::atomic<uint64_t> connections_lost{0};
   std::atomic<uint64_t> connections_refused{0};  // by either side
-  std::atomic<uint64_t> garbage{0};              // connections closed for what they carried
-  std::atomic<uint64_t> plain_links{0};          // open now, in either direction
+  std::atomic<uint64_t> garbage{0};  // connections closed for invalid input
+  std::atomic<uint64_t> plain_links{0};  // currently open, in either direction
 };
 
 class PeerShared {
@@ -100,10 +100,10 @@ class PeerShared {
   PeerIdentity identity_;
 };
 
-// "node2 (member 3)", for logs; the name is cut and cleaned.
+// Returns a name such as "node2 (member 3)" for logging. The node ID is truncated and sanitized.
 std::string peer_name(const pb::PeerHello& hello);
 
-// The version that both sides speak, or 0.
+// Returns the highest protocol version that both sides support, or 0 if there is none.
 uint32_t common_version(const pb::PeerHello& hello);
 
 }  // namespace vordb::io
