@@ -26,7 +26,7 @@ LogTelemetry::LogTelemetry(uint16_t shard, std::shared_ptr<spdlog::logger> logge
 
 void LogTelemetry::violated(std::string_view constraint) {
   ++counts_.violated;
-  logger_->debug("shard {}: a request broke {}", shard_, constraint);
+  logger_->debug("shard {}: a request violated constraint {}", shard_, constraint);
 }
 
 void LogTelemetry::log(LogLevel level, std::string_view text) {

@@ -1,8 +1,8 @@
-// The interface to observation in production: events are counted in plain arrays, lines for
-// operators go to the log.
+// The production implementation of Telemetry. It counts events in plain arrays and forwards log
+// messages to the process log.
 //
-// One a shard, called by its thread only; a copy of the counts made on that thread is what metrics
-// show.
+// Each shard has its own instance, used only on the shard's thread. A metrics scrape copies the
+// counts on that thread.
 #pragma once
 
 #include <array>
@@ -31,7 +31,7 @@ class LogTelemetry final : public Telemetry {
 
   void received(ActorKind actor, uint8_t tag) override { count(counts_.received, actor, tag); }
   void sent(ActorKind actor, uint8_t tag) override { count(counts_.sent, actor, tag); }
-  // Only drivers that compare states see transitions; production does not.
+  // Transitions are reported only by test drivers that compare states.
   void transition(ActorKind, uint8_t) override {}
   void violated(std::string_view constraint) override;
   void log(LogLevel level, std::string_view text) override;

@@ -25,17 +25,17 @@ namespace vordb::io {
 namespace {
 
 constexpr size_t kQueuedLines = 8192;
-// What the last lines may take.
+// The time allowed for flushing at exit.
 constexpr uint64_t kLastLinesUs = 500'000;
 constexpr auto kStuck = std::chrono::milliseconds(1000);
 constexpr int kPollMs = 50;
 
-// From when on nobody waits for standard error any more.
+// After this time, output is dropped if standard error is blocked.
 std::atomic<uint64_t> give_up_us{UINT64_MAX};
 
-// A pipe that nobody reads or a stopped terminal blocks whoever writes to it. The flags of the open
-// file belong to other processes too, so it stays as it is, and is only written to while it takes
-// something; what a pipe takes then is PIPE_BUF bytes.
+// A full pipe or a stopped terminal blocks its writer. O_NONBLOCK is not an option, because the
+// file's flags are shared with other processes. Instead, this polls before each write and writes at
+// most PIPE_BUF bytes, which a writable pipe accepts without blocking.
 void write_while_taken(std::string_view text) {
   while (!text.empty()) {
     pollfd standard_error{STDERR_FILENO, POLLOUT, 0};
@@ -48,7 +48,7 @@ void write_while_taken(std::string_view text) {
     if (written >= 0) {
       text.remove_prefix(size_t(written));
     } else if (errno == EAGAIN) {
-      // It is not blocking, and others were faster.
+      // The descriptor is non-blocking, and another writer filled it first.
       poll(nullptr, 0, kPollMs);
       if (steady_us() >= give_up_us) return;
     } else if (errno != EINTR) {
@@ -57,7 +57,7 @@ void write_while_taken(std::string_view text) {
   }
 }
 
-// Only the log's own thread writes.
+// Needs no mutex, because only the logging thread uses it.
 class StandardErrorSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
  private:
   void sink_it_(const spdlog::details::log_msg& message) override {
@@ -68,8 +68,8 @@ class StandardErrorSink final : public spdlog::sinks::base_sink<spdlog::details:
   void flush_() override {}
 };
 
-// A message as a JSON string: spdlog's patterns do not escape. The fields of an audit line follow
-// it as fields of their own.
+// Formats a message as a JSON string, which spdlog's patterns cannot do. The fields of an audit
+// record become top-level fields of the line.
 class JsonMessage final : public spdlog::custom_flag_formatter {
  public:
   void format(const spdlog::details::log_msg& message, const std::tm&,
@@ -90,8 +90,8 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
 }  // namespace
 
 std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json) {
-  // Protobuf would report each string of a client that is no UTF-8, on the shard's thread and
-  // straight to standard error.
+  // Protobuf would otherwise log every invalid UTF-8 string from a client directly to standard
+  // error, on the shard's thread.
   static const google::protobuf::LogSilencer silencer;
   spdlog::init_thread_pool(kQueuedLines, 1);
   auto sink = std::make_shared<StandardErrorSink>();
@@ -119,7 +119,7 @@ bool finish_logging() {
       },
       std::move(done))
       .detach();
-  // Somebody else may fill a pipe between the look and the write.
+  // A write can still block if another process fills the pipe between poll() and write().
   return finished.wait_for(kStuck) == std::future_status::ready;
 }
 

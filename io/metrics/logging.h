@@ -1,6 +1,6 @@
-// The log of a process: lines on standard error, written by a thread of their own, so that a reader
-// of the log that falls behind delays no request (it loses the oldest lines instead), and one that
-// reads nothing delays the end of the process by a second at most.
+// Asynchronous logging to standard error. A slow reader of the log never delays requests: the
+// oldest queued lines are dropped instead. A blocked reader delays process exit by at most a
+// second.
 #pragma once
 
 #include <memory>
@@ -13,15 +13,16 @@ class logger;
 
 namespace vordb::io {
 
-// `level`: debug, info, warn or error. `json`: one JSON object a line with time, level and message;
-// else text.
+// `level` is debug, info, warn or error. With `json`, each line is a JSON object with the fields
+// time, level and message; otherwise it is plain text.
 std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json);
 
-// Writes what is still queued, as far as standard error takes it. The loggers are of no use
-// afterwards. False: a write is stuck, and the process must end by _exit().
+// Flushes the queued lines, with a timeout. No logger may be used afterwards. Returns false if a
+// write is stuck, in which case the process must terminate with _exit().
 bool finish_logging();
 
-// Text on standard error before there is a log, as far as it is taken.
+// Writes directly to standard error, for use before a logger exists. Drops the remaining text if
+// standard error is still blocked after half a second.
 void write_to_standard_error(std::string_view text);
 
 }  // namespace vordb::io

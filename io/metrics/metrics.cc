@@ -75,7 +75,7 @@ struct MetricsCollector::Visit {
 
 MetricsCollector::MetricsCollector(std::vector<Source> sources, std::function<NodeFigures()> node)
     : sources_(std::move(sources)), node_(std::move(node)) {
-  VORDB_ASSERT(!sources_.empty(), "a node has a shard");
+  VORDB_ASSERT(!sources_.empty(), "a metrics collector needs at least one source");
 }
 
 void MetricsCollector::gather(std::function<void(std::vector<ShardSample>)> done) const {

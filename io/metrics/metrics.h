@@ -1,6 +1,6 @@
-// What /metrics shows. Each shard counts in plain arrays of its own (ShardMetrics); a scrape visits
-// every shard on its own thread, one after the other and without making any of them wait, and turns
-// the sum into Prometheus' text format.
+// Collects and renders the Prometheus metrics served at /metrics. Each shard keeps its own counters
+// (ShardMetrics). A scrape copies them on each shard's thread in turn, without blocking any shard,
+// and renders the totals in the Prometheus text format.
 #pragma once
 
 #include <array>
@@ -26,15 +26,15 @@ inline constexpr int kRequestStatuses = 3;
 
 RequestStatus status_of(const ClientReply& reply);
 
-// What a request counts as: reads that left the type open count as what they turned out to be.
+// Returns the operation under which a request is counted. A read whose type is determined by the
+// bucket (`by_bucket_type`) is counted as the type that it resolved to.
 Operation counted_operation(Operation asked, bool by_bucket_type, const ClientReply& reply);
 
-// Counters of one shard, written by its thread only. Copyable: a scrape takes a copy on that
-// thread.
+// The client request and connection counters of one shard. Only the shard's thread updates them,
+// and a scrape copies them on that thread.
 class ShardMetrics {
  public:
-  // Upper bounds of the buckets of a request's duration in microseconds, both included; above the
-  // last: +Inf.
+  // Inclusive upper bounds of the latency histogram's buckets. A final +Inf bucket follows.
   static constexpr std::array<uint64_t, 18> kDurationBoundsUs = {
       10,    25,    50,    100,    250,    500,    1000,    2500,    5000,
       10000, 25000, 50000, 100000, 250000, 500000, 1000000, 5000000, 10000000};
@@ -52,11 +52,10 @@ class ShardMetrics {
     uint64_t failed_logins = 0;
   };
 
-  // One answered request that took `duration_us`. `operation` is the reply's for reads by the
-  // bucket's type.
+  // Records a completed request. `operation` should be the result of counted_operation().
   void count(Operation operation, Protocol protocol, RequestStatus status, uint64_t duration_us);
 
-  // `plain`: it is not encrypted.
+  // `plain` is true for an unencrypted connection.
   void connection_opened(Protocol protocol, bool plain);
   void connection_closed(Protocol protocol, bool plain);
   void login_failed(Protocol protocol) { ++connections_[int(protocol)].failed_logins; }
@@ -79,7 +78,7 @@ class ShardMetrics {
   Connections connections_[kProtocols] = {};
 };
 
-// Another member, and the connection to it.
+// Another cluster member, and the state of the link to it.
 struct PeerSample {
   NodeNumber node = 0;
   std::string node_id;
@@ -88,16 +87,16 @@ struct PeerSample {
   uint64_t shed = 0;
 };
 
-// What the node as a whole adds.
+// Statistics that belong to the node as a whole, not to a shard.
 struct NodeFigures {
   uint64_t ring_version = 0;
   uint64_t partitions_owned = 0;
-  std::vector<PeerSample> others;  // members
+  std::vector<PeerSample> others;  // the other members
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;
   bool insecure = false;
   std::optional<int64_t> certificate_seconds_left;
-  const PeerCounters* peers = nullptr;  // null: there is no transport
+  const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;
 };
 
@@ -109,17 +108,17 @@ struct ShardSample {
 
 ShardFigures sum_of(const std::vector<ShardSample>& samples);
 
-// The text format 0.0.4 of these samples.
+// Renders the metrics in the Prometheus text format, version 0.0.4.
 std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFigures& node);
 
-// What GET /admin/handoff and /admin/repair show of the shards' counts.
+// The named statistics that GET /admin/handoff and GET /admin/repair return.
 std::vector<std::pair<std::string, uint64_t>> handoff_figures(const ShardFigures& figures);
 std::vector<std::pair<std::string, uint64_t>> repair_figures(const ShardFigures& figures);
 
 class MetricsCollector {
  public:
-  // One shard: `post` runs a task on its thread; `metrics`, `figures` and `telemetry` are read
-  // there only.
+  // One shard. `post` runs a task on the shard's thread, and the other members are accessed only on
+  // that thread.
   struct Source {
     std::function<void(std::function<void()>)> post;
     const ShardMetrics* metrics = nullptr;
@@ -127,11 +126,11 @@ class MetricsCollector {
     const TelemetryCounts* telemetry = nullptr;
   };
 
-  // `node` is called on the last source's thread. At least one source.
+  // `sources` must not be empty. `node` is called on the last source's thread.
   MetricsCollector(std::vector<Source> sources, std::function<NodeFigures()> node);
 
-  // From any thread; `done` is called on the last source's thread. The collector outlives what it
-  // has begun.
+  // Thread-safe. `done` is called on the last source's thread. The collector must outlive all
+  // pending calls.
   void gather(std::function<void(std::vector<ShardSample>)> done) const;
   void scrape(std::function<void(std::string)> done) const;
 

@@ -12,30 +12,31 @@ using prometheus::ClientMetric;
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 
-// One figure of the shards, summed over them, or of all the highest.
+// Maps a ShardStats field to a metric. The value is the sum over all shards, or the maximum if
+// `use_max` is set.
 struct FigureRow {
   uint64_t ShardFigures::*member;
   const char* name;
   const char* help;
   MetricType type;
   bool highest = false;
-  double per_unit = 1;  // of the figure's make one of the metric's
+  double per_unit = 1;  // units of the field per unit of the metric
 };
 constexpr FigureRow kFigures[] = {
-    {&ShardFigures::cache_hits, "vordb_cache_hit_total", "Reads answered from the key cache.",
+    {&ShardFigures::cache_hits, "vordb_cache_hit_total", "Reads served from the key cache.",
      MetricType::Counter},
     {&ShardFigures::cache_misses, "vordb_cache_miss_total",
-     "Reads that the key cache could not answer.", MetricType::Counter},
+     "Reads that missed the key cache.", MetricType::Counter},
     {&ShardFigures::cache_bytes, "vordb_cache_bytes", "Bytes in the key cache.", MetricType::Gauge},
     {&ShardFigures::keys_purged, "vordb_keys_purged_total", "Expired keys whose data was removed.",
      MetricType::Counter},
     {&ShardFigures::contexts_withheld, "vordb_contexts_withheld_total",
-     "Answers without a causal context, which would have been larger than 4 KiB.",
+     "Responses that omitted the causal context because it exceeded 4 KiB.",
      MetricType::Counter},
-    {&ShardFigures::commits, "vordb_commits_total", "Batches made durable.", MetricType::Counter},
+    {&ShardFigures::commits, "vordb_commits_total", "Write batches committed to disk.", MetricType::Counter},
     {&ShardFigures::corrupt_vnodes, "vordb_corrupt_vnodes",
-     "Partitions not served because their data is damaged.", MetricType::Gauge},
-    {&ShardFigures::waiting_operations, "vordb_waiting_operations", "Requests under way.",
+     "Vnodes that are not served because their data is corrupt.", MetricType::Gauge},
+    {&ShardFigures::waiting_operations, "vordb_waiting_operations", "Requests in progress.",
      MetricType::Gauge},
     {&ShardFigures::queued_requests, "vordb_queued_requests", "Requests waiting for admission.",
      MetricType::Gauge},
@@ -44,53 +45,50 @@ constexpr FigureRow kFigures[] = {
     {&ShardFigures::deferred_retries, "vordb_deferred_retries_total",
      "Retries postponed because the retry budget was exhausted.", MetricType::Counter},
     {&ShardFigures::dot_log_records, "vordb_dot_log_records",
-     "Upper bound of the number of records in the dot logs.", MetricType::Gauge},
+     "Upper bound on the number of records in the replication logs (dot logs).", MetricType::Gauge},
     {&ShardFigures::catching_up_vnodes, "vordb_catching_up_vnodes",
      "Vnodes that are fetching missed writes or waiting to do so.", MetricType::Gauge},
     {&ShardFigures::delta_messages, "vordb_gossip_delta_sent_total",
-     "Messages with entries sent to other owners.", MetricType::Counter},
+     "Delta messages sent to replicate writes to other replicas.", MetricType::Counter},
     {&ShardFigures::delta_keys, "vordb_gossip_delta_keys_total",
-     "Keys whose entries were sent to other owners.", MetricType::Counter},
-    {&ShardFigures::delta_bytes, "vordb_gossip_delta_bytes_total", "Bytes of these entries.",
+     "Keys sent to other replicas in delta messages.", MetricType::Counter},
+    {&ShardFigures::delta_bytes, "vordb_gossip_delta_bytes_total", "Bytes sent to other replicas in delta messages.",
      MetricType::Counter},
     {&ShardFigures::gossip_keys, "vordb_gossip_repair_keys_total",
-     "Keys whose entries were sent because an owner was found to lack them.", MetricType::Counter},
-    {&ShardFigures::gossip_bytes, "vordb_gossip_repair_bytes_total", "Bytes of these entries.",
+     "Keys sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
+    {&ShardFigures::gossip_bytes, "vordb_gossip_repair_bytes_total", "Bytes sent by anti-entropy to replicas that were missing updates.",
      MetricType::Counter},
     {&ShardFigures::repairs, "vordb_read_repairs_total",
-     "Reads that found an owner behind and had it sent what it lacked.", MetricType::Counter},
+     "Read repairs: reads that found a stale replica and triggered its update.", MetricType::Counter},
     {&ShardFigures::due_entries, "vordb_due_entries",
-     "Tombstones, resets and deadlines that the last sweeps found: they go once every owner "
-     "knows.",
+     "Tombstones, counter resets and expiry records awaiting garbage collection, as of the last scan.",
      MetricType::Gauge},
     {&ShardFigures::scrubbing_vnodes, "vordb_scrubbing_vnodes",
-     "Placements here that are being compared with another owner.", MetricType::Gauge},
+     "Vnodes that are being scrubbed (compared with another replica).", MetricType::Gauge},
     {&ShardFigures::scrub_ranges, "vordb_scrub_ranges_total",
-     "Ranges of entries that another owner holds just so.", MetricType::Counter},
-    {&ShardFigures::scrub_entries, "vordb_scrub_entries_total", "Entries in them.",
+     "Key ranges that a scrub found identical on another replica.", MetricType::Counter},
+    {&ShardFigures::scrub_entries, "vordb_scrub_entries_total", "Entries in the key ranges that a scrub found identical.",
      MetricType::Counter},
     {&ShardFigures::scrub_differences, "vordb_scrub_differences_total",
-     "Ranges of entries that differ between owners with equal clocks: never, unless something is "
-     "wrong.",
+     "Key ranges that differ between replicas that have applied the same writes; should always be 0.",
      MetricType::Counter},
     {&ShardFigures::scrub_given_up, "vordb_scrubs_given_up_total",
-     "Comparisons with an owner that did not answer or was never at rest.", MetricType::Counter},
+     "Scrubs abandoned because the other replica did not respond or was never quiescent.", MetricType::Counter},
     {&ShardFigures::unacknowledged_dots, "vordb_unacknowledged_dots",
-     "Mutations that some other owner has not said to hold.", MetricType::Gauge},
+     "Mutations that another replica has not yet acknowledged.", MetricType::Gauge},
     {&ShardFigures::stable_lag_ms, "vordb_convergence_lag_seconds",
-     "How far behind the clock the time lies up to which all owners hold everything; 0 while they "
-     "agree and nothing waits for that.",
+     "Replication lag: current time minus the time up to which all replicas have all writes; 0 while they agree and nothing waits for that time to advance.",
      MetricType::Gauge, true, 1000},
-    {&ShardFigures::moving_vnodes, "vordb_moving_vnodes", "Placements here that move.",
+    {&ShardFigures::moving_vnodes, "vordb_moving_vnodes", "Vnodes on this node whose partition is moving to new owners.",
      MetricType::Gauge},
     {&ShardFigures::receiving_vnodes, "vordb_receiving_vnodes",
-     "Of them: those that take over what others hold.", MetricType::Gauge},
+     "Moving vnodes for which this node is a pending owner.", MetricType::Gauge},
     {&ShardFigures::counting_vnodes, "vordb_counting_vnodes",
-     "And of those: what holds enough for its move to end.", MetricType::Gauge},
+     "Receiving vnodes that have caught up enough for their move to complete.", MetricType::Gauge},
     {&ShardFigures::draining_vnodes, "vordb_draining_vnodes",
-     "Placements here that hand over what they hold.", MetricType::Gauge},
+     "Vnodes that this node no longer owns and is still handing off.", MetricType::Gauge},
     {&ShardFigures::fetching_vnodes, "vordb_fetching_vnodes",
-     "Placements here that receive a snapshot.", MetricType::Gauge},
+     "Vnodes that are receiving a snapshot.", MetricType::Gauge},
     {&ShardFigures::handoff_received_bytes, "vordb_handoff_received_bytes_total",
      "Bytes received in snapshots.", MetricType::Counter},
     {&ShardFigures::handoff_sent_bytes, "vordb_handoff_sent_bytes_total",
@@ -114,7 +112,7 @@ void add(MetricFamily& made, std::vector<ClientMetric::Label> labels, double val
   made.metric.back().gauge.value = value;
 }
 
-// Events by actor and kind, of both directions: only those that there were.
+// Event counts by actor and kind, from the `received` or `sent` table. Zero counts are omitted.
 MetricFamily event_counts(const char* name, const char* help,
                           const std::vector<ShardSample>& samples,
                           decltype(TelemetryCounts::received) TelemetryCounts::*table) {
@@ -144,19 +142,19 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
   append("vordb_peer_messages_received_total", "Messages received from other nodes.",
          peers.messages_received);
   append("vordb_peer_batches_sent_total",
-         "Writes to other nodes; each carries what a turn brought.", peers.batches_sent);
-  append("vordb_peer_connections_made_total", "Connections to other nodes that were made.",
+         "Message batches written to other nodes.", peers.batches_sent);
+  append("vordb_peer_connections_made_total", "Outbound connections established to other nodes.",
          peers.connections_made);
-  append("vordb_peer_connections_lost_total", "Connections to other nodes that broke.",
+  append("vordb_peer_connections_lost_total", "Outbound connections to other nodes that were lost.",
          peers.connections_lost);
-  append("vordb_peer_connections_refused_total", "Greetings refused by either side.",
+  append("vordb_peer_connections_refused_total", "Peer connections rejected by this node or by the peer.",
          peers.connections_refused);
-  append("vordb_peer_garbage_total", "Connections closed for what they carried.", peers.garbage);
+  append("vordb_peer_garbage_total", "Peer connections closed because of invalid data.", peers.garbage);
   families->push_back(single("vordb_plain_links",
                              "Open connections to and from other nodes that are not encrypted.",
                              MetricType::Gauge, double(peers.plain_links)));
   MetricFamily dropped = family("vordb_peer_messages_dropped_total",
-                                "Messages dropped; what they carried comes again.", kCounter);
+                                "Peer messages dropped, by reason; the protocols retransmit as needed.", kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));
   add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_full));
   add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_arrived));
@@ -165,16 +163,16 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
 
 void append_other_members(const ShardFigures& figures, const std::vector<PeerSample>& others,
                           std::vector<MetricFamily>* families) {
-  MetricFamily up = family("vordb_peer_up", "1: this member is connected to.", MetricType::Gauge);
+  MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.", MetricType::Gauge);
   MetricFamily dots = family("vordb_peer_unacknowledged_dots",
-                             "Mutations that this member has not said to hold.", MetricType::Gauge);
+                             "Mutations that the peer has not yet acknowledged.", MetricType::Gauge);
   MetricFamily ahead =
       family("vordb_peer_clock_ahead_seconds",
-             "Seconds that this node's wall clock is before that member's.", MetricType::Gauge);
+             "Local clock minus the peer's clock, in seconds.", MetricType::Gauge);
   MetricFamily queued =
-      family("vordb_peer_queue_bytes", "Bytes that wait for this member.", MetricType::Gauge);
+      family("vordb_peer_queue_bytes", "Bytes in the send queue for the peer.", MetricType::Gauge);
   MetricFamily shed = family("vordb_peer_queue_shed_total",
-                             "Messages that found its queue full; what they carried comes again.",
+                             "Messages dropped because the send queue for the peer was full.",
                              MetricType::Counter);
   for (const PeerSample& other : others) {
     const auto label = [&] { return std::vector<ClientMetric::Label>{{"peer", other.node_id}}; };
@@ -192,8 +190,7 @@ void append_other_members(const ShardFigures& figures, const std::vector<PeerSam
 
 MetricFamily convergence_lags(const LagHistogram& lags) {
   MetricFamily made = family("vordb_convergence_seconds",
-                             "Seconds from a mutation being durable here until every owner "
-                             "has said to hold it; of samples.",
+                             "Time from a local commit until all replicas have acknowledged the mutation, in seconds (sampled).",
                              MetricType::Histogram);
   made.metric.emplace_back();
   made.metric.back().histogram =
@@ -268,20 +265,20 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   const auto append = [families](const char* name, const char* help, uint64_t value) {
     families->push_back(single(name, help, kGauge, double(value)));
   };
-  append("vordb_vnodes", "Placements that live on this node.", figures.vnodes);
-  append("vordb_ring_version", "Version of the ring in use.", node.ring_version);
+  append("vordb_vnodes", "Vnodes (partition replicas) on this node.", figures.vnodes);
+  append("vordb_ring_version", "Version (epoch) of the cluster configuration in use.", node.ring_version);
   append("vordb_partitions_owned", "Partitions that this node owns.", node.partitions_owned);
-  append("vordb_cluster_other_members", "Members beside this node.", node.others.size());
+  append("vordb_cluster_other_members", "Cluster members other than this node.", node.others.size());
   append("vordb_cluster_connected", "Other members with a live connection.",
          uint64_t(std::count_if(node.others.begin(), node.others.end(),
                                 [](const PeerSample& other) { return other.connected; })));
-  append("vordb_cluster_alone", "1: there are other members, and this node hears none of them.",
+  append("vordb_cluster_alone", "1 if the cluster has other members and this node suspects all of them to be down.",
          !samples.empty() && samples.front().figures.alone);
   const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().figures.disk;
   families->push_back(single("vordb_disk_pending_seconds",
                              "Age of the oldest incomplete disk operation; 5 or more is a stall.",
                              kGauge, double(disk.age_us) / 1e6));
-  append("vordb_disk_pending_bytes", "Size of the commits that wait for the disk.", disk.bytes);
+  append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", disk.bytes);
   families->push_back(single("vordb_store_write_stall_seconds_total",
                              "Time during which RocksDB delayed or stopped writes, in seconds.",
                              MetricType::Counter, double(node.store.write_stall_us) / 1e6));
@@ -290,26 +287,26 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   families->push_back(single("vordb_store_compactions_aborted_total",
                              "Compactions aborted for lack of free space.", MetricType::Counter,
                              double(node.store.aborted_compactions)));
-  append("vordb_moving_partitions", "Partitions that get new owners.", node.moving_partitions);
-  append("vordb_draining_partitions", "Partitions that earlier owners still hand over.",
+  append("vordb_moving_partitions", "Partitions that are moving to new owners.", node.moving_partitions);
+  append("vordb_draining_partitions", "Partitions that former owners are still handing off.",
          node.draining_partitions);
-  append("vordb_insecure", "1: this node is open to other machines; /status says how.",
+  append("vordb_insecure", "1 if this node is exposed to the network without full security; see /status.",
          node.insecure);
   if (node.certificate_seconds_left) {
     families->push_back(single("vordb_certificate_expires_seconds",
-                               "Seconds until the certificate for clients expires; negative after.",
+                               "Seconds until the TLS certificate served to clients expires; negative if expired.",
                                kGauge, double(*node.certificate_seconds_left)));
   }
   append_other_members(figures, node.others, families);
   MetricFamily turned_away =
       family("vordb_peer_messages_turned_away_total",
-             "Messages of nodes that are not listened to, by why.", MetricType::Counter);
+             "Messages from other nodes that were rejected, by reason.", MetricType::Counter);
   for (const auto& [why, times] : figures.turned_away)
     add(turned_away, {{"reason", to_string(why)}}, double(times));
   families->push_back(std::move(turned_away));
   families->push_back(convergence_lags(figures.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
-  families->push_back(event_counts("vordb_events_received_total", "Events that reached actors.",
+  families->push_back(event_counts("vordb_events_received_total", "Events delivered to actors, by actor and kind.",
                                    samples, &TelemetryCounts::received));
   families->push_back(event_counts("vordb_events_sent_total",
                                    "Messages sent to actors of other shards and nodes.", samples,
@@ -317,7 +314,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   uint64_t violated = 0;
   for (const ShardSample& sample : samples) violated += sample.telemetry.violated;
   families->push_back(single("vordb_constraints_violated_total",
-                             "Inputs refused for what their schema demands.", MetricType::Counter,
+                             "Inputs rejected for violating a schema constraint.", MetricType::Counter,
                              double(violated)));
 }
 

@@ -1,5 +1,5 @@
-// The families of /metrics that tell of the node and its cluster; those about clients are in
-// io/metrics/metrics_text.cc.
+// Builds the metric families for the node and its cluster. The families for client requests and
+// connections are in io/metrics/metrics_text.cc.
 #pragma once
 
 #include <prometheus/metric_family.h>
@@ -16,8 +16,8 @@ namespace vordb::io {
 
 prometheus::MetricFamily family(std::string name, std::string help, prometheus::MetricType type);
 
-// Of counts that are not cumulative; the last is of what lies above all bounds. `per_second` of
-// their unit make a second, in which Prometheus wants all times.
+// Builds a histogram in seconds from non-cumulative `counts`, the last of which is the +Inf bucket.
+// `per_second` is the number of units of `bounds` and `sum` in one second.
 template <size_t kBounds>
 prometheus::ClientMetric::Histogram histogram(const std::array<uint64_t, kBounds + 1>& counts,
                                               const std::array<uint64_t, kBounds>& bounds,

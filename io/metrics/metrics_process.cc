@@ -26,7 +26,7 @@ void append(std::vector<prometheus::MetricFamily>* families, const char* name, c
   families->push_back(std::move(made));
 }
 
-// 0: not known.
+// Returns 0 if unknown.
 double resident_bytes() {
   std::ifstream pages("/proc/self/statm");
   double size = 0, resident = 0;
@@ -50,10 +50,10 @@ double process_cpu_seconds() {
 }
 
 void append_process_families(std::vector<prometheus::MetricFamily>* families) {
-  append(families, "process_cpu_seconds_total", "Processor time used, of all cores together.",
+  append(families, "process_cpu_seconds_total", "Total user and system CPU time, in seconds.",
          MetricType::Counter, process_cpu_seconds());
   if (const double bytes = resident_bytes(); bytes > 0)
-    append(families, "process_resident_memory_bytes", "Memory in use.", MetricType::Gauge, bytes);
+    append(families, "process_resident_memory_bytes", "Resident memory size in bytes.", MetricType::Gauge, bytes);
   if (const double open = open_descriptors(); open > 0)
     append(families, "process_open_fds", "Open file descriptors.", MetricType::Gauge, open);
 }

@@ -1,5 +1,4 @@
-// The families of /metrics that tell of the process, under the names that Prometheus clients have
-// in common: processor time, memory and file descriptors.
+// The standard Prometheus process metrics: CPU time, memory and file descriptors.
 #pragma once
 
 #include <prometheus/metric_family.h>
@@ -8,10 +7,10 @@
 
 namespace vordb::io {
 
-// Seconds that this process has used of all cores together.
+// Returns the user and system CPU time of this process, summed over all threads.
 double process_cpu_seconds();
 
-// What /proc does not tell is left out.
+// Omits the metrics that cannot be read from /proc.
 void append_process_families(std::vector<prometheus::MetricFamily>* families);
 
 }  // namespace vordb::io

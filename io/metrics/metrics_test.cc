@@ -53,7 +53,7 @@ TEST_CASE("metrics: shards are summed, buckets are cumulative and end at +Inf = 
   CHECK(has_line(text, "vordb_ring_version 9"));
 }
 
-TEST_CASE("metrics: every family has HELP and TYPE once, before its lines, no series twice") {
+TEST_CASE("metrics: each family starts with one HELP and one TYPE line, and no series is repeated") {
   const std::string text = render_metrics({sample()}, {});
   CHECK(text.back() == '\n');
   std::istringstream lines(text);
@@ -63,7 +63,7 @@ TEST_CASE("metrics: every family has HELP and TYPE once, before its lines, no se
     if (line.rfind("# HELP ", 0) == 0) {
       family = line.substr(7, line.find(' ', 7) - 7);
       CHECK(families.insert(family).second);
-      // Prometheus wants base units.
+      // Prometheus conventions require base units.
       for (const char* unit : {"_ms", "_us", "_ns", "_milliseconds", "_microseconds", "_kb"})
         CHECK_MESSAGE((family + "_").find(std::string(unit) + "_") == std::string::npos, family);
       CHECK(line.size() > 8 + family.size());
@@ -78,7 +78,7 @@ TEST_CASE("metrics: every family has HELP and TYPE once, before its lines, no se
   CHECK(families.count("vordb_cluster_connected") == 1);
 }
 
-TEST_CASE("metrics: reads that left the type open count as what they found") {
+TEST_CASE("metrics: a read that uses the bucket's type is counted as the resolved operation") {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kCounter;
   CHECK(counted_operation(Operation::kGet, true, reply) == Operation::kCounterValue);
@@ -90,7 +90,7 @@ TEST_CASE("metrics: reads that left the type open count as what they found") {
   CHECK(status_of(reply) == RequestStatus::kNotFound);
 }
 
-TEST_CASE("metrics: a scrape visits each shard by its own way") {
+TEST_CASE("metrics: a scrape visits the shards one at a time through their task queues") {
   std::vector<std::function<void()>> queue;
   ShardMetrics metrics;
   metrics.count(Operation::kGet, Protocol::kHttp, RequestStatus::kOk, 1);
@@ -123,7 +123,7 @@ TEST_CASE("metrics: write stalls and compactions of the store") {
   CHECK(has_line(text, "vordb_store_compactions_aborted_total 3"));
 }
 
-TEST_CASE("metrics: what the process uses") {
+TEST_CASE("metrics: process CPU time, memory and file descriptors") {
   const std::string text = render_metrics({sample()}, {});
   for (const char* name :
        {"process_cpu_seconds_total", "process_resident_memory_bytes", "process_open_fds"}) {
@@ -133,11 +133,11 @@ TEST_CASE("metrics: what the process uses") {
   }
 }
 
-TEST_CASE("metrics: what goes to and comes from other nodes") {
+TEST_CASE("metrics: peer traffic, replication lag and clock offsets") {
   PeerCounters peers;
   peers.bytes_sent = 7;
   peers.dropped_full = 2;
-  // Each shard knows what it holds itself; of clocks shard 0 alone.
+  // Every shard reports its own unacknowledged dots, but only shard 0 reports clock offsets.
   ShardSample first = sample();
   ShardSample second = sample();
   first.figures.peers[2] = {5, -30};

@@ -1,5 +1,5 @@
-// The families of /metrics about clients, and the text of all. Labels hold fixed words only, never
-// what users sent.
+// Builds the metric families for clients, and renders all families as text. Their label values are
+// fixed strings, never user input.
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
@@ -22,7 +22,7 @@ using prometheus::MetricType;
 constexpr const char* kProtocolNames[kProtocols] = {"http", "tcp"};
 constexpr const char* kStatusNames[kRequestStatuses] = {"ok", "not_found", "error"};
 
-// Of the operations on one key, or of all others.
+// Covers the single-key operations if `single_key` is set, and all other operations otherwise.
 MetricFamily request_counts(const char* name, const char* help, bool of_key,
                             const ShardMetrics& sum) {
   MetricFamily made = family(name, help, MetricType::Counter);
@@ -43,11 +43,11 @@ MetricFamily request_counts(const char* name, const char* help, bool of_key,
   return made;
 }
 
-// Only for what was asked at least once: the histograms are most of the text.
+// Omits empty histograms, which would make up most of the output.
 MetricFamily request_durations(const ShardMetrics& sum) {
   MetricFamily made =
       family("vordb_request_duration_seconds",
-             "Seconds from the arrival of a request to its answer.", MetricType::Histogram);
+             "Request latency from arrival to response, in seconds.", MetricType::Histogram);
   for (int operation = 0; operation < kOperations; ++operation) {
     for (int protocol = 0; protocol < kProtocols; ++protocol) {
       ClientMetric metric;
@@ -86,9 +86,9 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFi
   constexpr MetricType kGauge = MetricType::Gauge;
   using Connections = ShardMetrics::Connections;
   std::vector<MetricFamily> families = {
-      request_counts("vordb_request_count_total", "Answered data requests.", true, sum),
+      request_counts("vordb_request_count_total", "Completed single-key requests.", true, sum),
       request_counts("vordb_other_request_count_total",
-                     "Answered requests that read or change no single value.", false, sum),
+                     "Completed requests other than single-key reads and writes.", false, sum),
       request_durations(sum),
       per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
                    &Connections::open),
@@ -97,9 +97,9 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFi
       per_protocol("vordb_plain_clients_accepted_total",
                    "Client connections that were served without encryption.", kCounter, sum,
                    &Connections::plain_ever),
-      per_protocol("vordb_auth_failures_total", "Credentials that were refused.", kCounter, sum,
+      per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
-      per_protocol("vordb_connections_refused_total", "Client connections refused for a limit.",
+      per_protocol("vordb_connections_refused_total", "Client connections rejected because of a limit.",
                    kCounter, sum, &Connections::refused)};
   append_node_families(samples, node, &families);
   append_process_families(&families);
