@@ -1,4 +1,5 @@
-// Users at the doors of both protocols: credentials, the right of each route, limits, audit lines.
+// Tests access control in the HTTP and binary protocols: authentication, the right that each route
+// requires, limits, and the audit log.
 #include <doctest/doctest.h>
 
 #include <deque>
@@ -55,7 +56,7 @@ std::string error_code(RawClient& client, const std::string& frame) {
 
 }  // namespace
 
-TEST_CASE("access: every route to the node takes its right, and no other") {
+TEST_CASE("access: every node route requires exactly its own right") {
   HttpFixture f;
   set_users(f, {kShop, kWatcher});
   RawClient client(f.port);
@@ -65,7 +66,7 @@ TEST_CASE("access: every route to the node takes its right, and no other") {
     if (target == "/admin/plan") return R"({"node_id":"n","change":"join"})";
     return target == "/admin/full-sync" ? "" : R"({"node_id":"n"})";
   };
-  // The statuses for a stranger, shop, watcher and admin.
+  // `statuses` are for an unauthenticated client, shop, watcher and admin, in this order.
   const auto expect = [&](const char* method, const std::string& target,
                           std::vector<int> statuses) {
     std::vector<int> got;
@@ -111,7 +112,7 @@ TEST_CASE("access: each HTTP request has its own user, as behind a proxy") {
   CHECK(users == std::vector<UserId>{kAdminUser, kAdminUser, kShop.id, kShop.id});
 }
 
-TEST_CASE("access: anonymous is asked for credentials where it lacks a right") {
+TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a right") {
   HttpFixture f;
   set_users(f, {{22, "anonymous", {}, kWatcher.grants}});
   RawClient client(f.port);
@@ -129,7 +130,7 @@ TEST_CASE("access: anonymous is asked for credentials where it lacks a right") {
   CHECK(get(client, "/metrics", "") == 401);
 }
 
-TEST_CASE("access: a node in no cluster serves admin, and tells others to retry") {
+TEST_CASE("access: a node outside a cluster serves admin and returns 503 to other users") {
   HttpFixture f;
   set_users(f, {}, 0);
   RawClient client(f.port);
@@ -138,7 +139,7 @@ TEST_CASE("access: a node in no cluster serves admin, and tells others to retry"
   CHECK(get(client, "/kv/k", as("shop")) == 503);
 }
 
-TEST_CASE("access: three failures close a connection, and no guess is logged") {
+TEST_CASE("access: three failed logins close a connection, and the credentials are not logged") {
   HttpFixture http;
   set_users(http, {kShop});
   RawClient browser(http.port);
@@ -161,7 +162,7 @@ TEST_CASE("access: three failures close a connection, and no guess is logged") {
   f.thread.run([&] { CHECK(f.metrics.connections(Protocol::kTcp).failed_logins == 3); });
 }
 
-TEST_CASE("access: frames belong to the last login, and to no user after one that failed") {
+TEST_CASE("access: frames run as the last login's user, and are unauthenticated after a failed login") {
   FrameFixture f;
   set_users(f, {kShop});
   RawClient client(f.port);
@@ -176,7 +177,7 @@ TEST_CASE("access: frames belong to the last login, and to no user after one tha
   }
 }
 
-TEST_CASE("access: a stranger's long request is refused before it has come") {
+TEST_CASE("access: a large unauthenticated request is rejected before its body arrives") {
   FrameFixture f;
   set_users(f, {});
   RawClient client(f.port);
@@ -190,7 +191,7 @@ TEST_CASE("access: a stranger's long request is refused before it has come") {
   }
 }
 
-TEST_CASE("access: a withdrawn secret closes the connections that it let in, and no others") {
+TEST_CASE("access: revoking a secret closes only the connections that used it") {
   HttpFixture http;
   FrameFixture f;
   User rotating = kShop;
@@ -211,7 +212,7 @@ TEST_CASE("access: a withdrawn secret closes the connections that it let in, and
   CHECK(error_code(new_frames, get_frame(1, "k")) == "");
 }
 
-TEST_CASE("access: of each address one refusal a second is logged") {
+TEST_CASE("access: at most one rejection per second is logged for each address") {
   LogThrottle throttle;
   CHECK(throttle.allows("a", 5));
   CHECK(!throttle.allows("a", 1'000'004));
@@ -276,7 +277,7 @@ TEST_CASE("access: at the connection limit, unauthenticated clients make room fo
   }
 }
 
-TEST_CASE("access: large HTTP heads before login share a budget, and a user's long key fits") {
+TEST_CASE("access: large unauthenticated HTTP headers share a budget, and a user's long key still fits") {
   HttpFixture f;
   set_users(f, {kShop});
   std::string head = "PUT /kv/k HTTP/1.1\r\nContent-Length: 1\r\n";

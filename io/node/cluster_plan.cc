@@ -22,7 +22,7 @@ const char* name_of(Kind kind) {
   return kind == Kind::kReplace ? "replace" : "remove";
 }
 
-// Someone who is not among the owners yet and would be.
+// Returns the number of nodes that become owners through this move.
 uint32_t newcomers(const cluster::PlannedMove& move) {
   return uint32_t(std::count_if(move.to.begin(), move.to.end(), [&](NodeNumber node) {
     return std::find(move.from.begin(), move.from.end(), node) == move.from.end();
@@ -59,7 +59,7 @@ PlanInfo plan_change(const Configuration& configuration, const PlanQuestion& que
   }
   plan.partitions_moved = uint32_t(moves->size());
   for (auto& [node, load] : loads) {
-    // A number that nobody has yet is the joiner's.
+    // A node number that is not in the configuration belongs to the joining node.
     if (load.node_id.empty()) {
       load.node_id =
           configuration.member(node) ? configuration.member(node)->node_id : plan.node_id;

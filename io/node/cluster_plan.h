@@ -1,4 +1,5 @@
-// What an operator is told before a change of the members: which partitions would go where.
+// Previews a membership change for the operator: the number of partitions that would move, and each
+// node's load before and after.
 #pragma once
 
 #include "core/cluster/configuration.h"
@@ -6,6 +7,7 @@
 
 namespace vordb::io {
 
+// An invalid change is reported in PlanInfo::error.
 PlanInfo plan_change(const Configuration& configuration, const PlanQuestion& question);
 
 }  // namespace vordb::io

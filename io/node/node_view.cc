@@ -16,10 +16,11 @@
 namespace vordb::io {
 namespace {
 
-// A change that was not answered by then is answered `unknown`; it may still come about. Reaching
-// the seed of a join comes on top.
+// After this time, a change fails with outcome `unknown`, although it may still take effect. For a
+// join, the time to connect to the seed is not included.
 constexpr std::chrono::seconds kPatience{35};
-// How long a change of users waits for the members to confirm it: three usual heartbeats.
+// How long a user change waits for confirmation from the members: three default heartbeat
+// intervals.
 constexpr uint64_t kConfirmationUs = 3'000'000;
 constexpr std::chrono::milliseconds kConfirmationPoll{50};
 
@@ -46,13 +47,13 @@ uint32_t partitions_of(const Configuration& configuration, NodeNumber node) {
 }
 
 ClientError late() {
-  return {ErrorCode::kUnavailable, Outcome::kUnknown, "the cluster has not decided yet",
-          "it may still be done: see /admin/members"};
+  return {ErrorCode::kUnavailable, Outcome::kUnknown, "timed out waiting for the cluster to commit the change",
+          "it may still take effect; check /admin/members"};
 }
 
 ClientError unreachable(const std::string& address, const std::string& why) {
   return {ErrorCode::kUnavailable, Outcome::kRejected, address + ": " + why,
-          "is a node running there, and is this its cluster port?"};
+          "check that a node is running at this address and that the port is its cluster port"};
 }
 
 }  // namespace
@@ -61,8 +62,8 @@ void NodeView::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
   shards_ = std::move(shards);
   store_ = &store;
   std::vector<MetricsCollector::Source> sources;
-  // Shard 0 comes last: the collector ends, and asks for the node's figures, on the last source's
-  // thread.
+  // Shard 0 is last, because the collector calls stats() and its completion callback on the last
+  // source's thread.
   for (auto shard = shards_.rbegin(); shard != shards_.rend(); ++shard) {
     sources.push_back({[loop = *shard](std::function<void()> task) { loop->post(std::move(task)); },
                        &(*shard)->metrics(), [loop = *shard] { return loop->figures(); },
@@ -75,7 +76,7 @@ void NodeView::with_configuration(std::function<void(const Configuration&)> use)
   shards_.front()->post([this, use = std::move(use)] { use(*shards_.front()->configuration()); });
 }
 
-// Null before it has joined. On the thread of shard 0.
+// Returns null until this node has joined. Runs on shard 0's thread.
 const Member* NodeView::self(const Configuration& configuration) const {
   return configuration.member(shards_.front()->node());
 }
@@ -119,12 +120,12 @@ NodeStatus NodeView::status_of(const Configuration& configuration) const {
     status.state = own->status == MemberStatus::kLeaving ? "leaving" : "running";
     status.serving = true;
   }
-  // A vnode comes to life with the first key of its partition; the partition is this node's before.
+  // Vnodes are created lazily with their first key, so count the owned partitions instead.
   if (own) status.num_vnodes = partitions_of(configuration, own->node);
   return status;
 }
 
-// What an operator is to know who wonders why a node serves nothing.
+// Explains to the operator why the node is not serving requests.
 std::string NodeView::why_not_serving(const std::string& state, const Configuration& configuration,
                                       const ShardFigures& figures) const {
   if (state == "disk_stalled") {
@@ -133,23 +134,23 @@ std::string NodeView::why_not_serving(const std::string& state, const Configurat
   }
   if (state == "starting") {
     const std::string names = absl::StrJoin(names_of(configuration, figures.awaited), ", ");
-    return names.empty() ? "it looks for the other members"
-                         : "it waits for other members to follow its start: " + names;
+    return names.empty() ? "contacting the other members"
+                         : "waiting for other members to acknowledge this node's startup: " + names;
   }
-  if (state == "founding") return "it waits for the other members of initial_members";
+  if (state == "founding") return "waiting for the other nodes in initial_members";
   if (state == "quarantined")
-    return "its time is too far ahead of the other members'; its log names the remedy";
+    return "this node's logical clock (HLC) is too far ahead of the other members; see its log for the remedy";
   if (state == "copy")
-    return "its disk is a copy of one that has served elsewhere since; nothing on it is erased";
+    return "the data directory is a clone or an outdated copy of one that has been in use since; its data is kept";
   if (state == "left") {
     return cluster::member_by_id(configuration, options_.node_id)
-               ? "another disk has taken its place under its name; this one is kept"
-               : "it was removed from its cluster; its disk is kept";
+               ? "this node was replaced by another with the same node_id; its data is kept"
+               : "this node was removed from its cluster; its data is kept";
   }
   if (!figures.why_joining.empty()) return figures.why_joining;
-  if (configuration.epoch != 0) return "its cluster has yet to admit it";
-  return options_.seed_nodes.empty() ? "it is in no cluster"
-                                     : "none of its seed_nodes has admitted it yet";
+  if (configuration.epoch != 0) return "waiting to be admitted to the cluster";
+  return options_.seed_nodes.empty() ? "this node is not in a cluster"
+                                     : "not yet admitted by any of the seed_nodes";
 }
 
 void NodeView::status(Answer<NodeStatus> done) {
@@ -268,7 +269,7 @@ void NodeView::plan(PlanQuestion question, Answer<PlanInfo> done) {
       });
 }
 
-// ---- the operator's commands
+// ---- admin commands
 
 void NodeView::change(ClusterChange change, Answer<AdminOutcome> done) {
   if (change.kind == ClusterChange::Kind::kJoin)
@@ -308,7 +309,7 @@ void NodeView::await_members(uint64_t epoch, uint64_t until_us, const Answer<Adm
 
 void NodeView::join_through(ClusterChange change, Answer<AdminOutcome> done) {
   const std::optional<Seed> seed = parse_seed(change.node);
-  if (!seed) return done({unreachable(change.node, "this is no address")});
+  if (!seed) return done({unreachable(change.node, "invalid address")});
   const std::string name = seed->name;
   const std::string address = seed->address;
   PeerLink* const link = peers_.link(address);
@@ -318,7 +319,7 @@ void NodeView::join_through(ClusterChange change, Answer<AdminOutcome> done) {
     if (!peer) return done({unreachable(address, why)});
     if (!name.empty() && peer->node_id() != name) {
       return done({ClientError{ErrorCode::kConflict, Outcome::kRejected,
-                               "the node at " + address + " is not called " + name, ""}});
+                               "the node at " + address + " does not have node_id " + name, ""}});
     }
     shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
       change_now(std::move(change), std::move(done));
@@ -343,7 +344,7 @@ void NodeView::change_now(ClusterChange change, Answer<AdminOutcome> done) {
 
 void NodeView::answer_operator(ClusterChangeReply reply) {
   const auto found = waiting_.find(reply.request);
-  if (found == waiting_.end()) return;  // it has been told that this takes too long
+  if (found == waiting_.end()) return;  // already timed out
   const Answer<AdminOutcome> done = std::move(found->second.done);
   waiting_.erase(found);
   done({std::move(reply.error)});

@@ -1,6 +1,5 @@
-// What the admin routes tell of the node and its cluster (io/net/node_admin.h), read from the
-// configuration in use on shard 0 and from what the shards count; and the operator's commands on
-// their way to membership and back.
+// Implements the admin API (io/net/node_admin.h). Queries are served from shard 0's configuration
+// and the statistics of all shards. Commands are forwarded to the membership actor on shard 0.
 #pragma once
 
 #include <map>
@@ -26,13 +25,14 @@ class NodeView final : public NodeAdmin {
   NodeView(NodeOptions options, std::vector<std::string> insecure, PeerLinks& peers)
       : options_(std::move(options)), insecure_(std::move(insecure)), peers_(peers) {}
 
-  // Before the first call. The shards and the store outlive all requests.
+  // Must be called before any request. The shards and the store must outlive all requests.
   void attach(std::vector<ShardLoop*> shards, const RocksStore& store);
 
-  // Before the shards go: whoever still waits is not told any more.
+  // Drops pending commands without a response. Call it before the shards are destroyed.
   void detach() { waiting_.clear(); }
 
-  // Of Network::reply_to_operator: on shard 0's thread.
+  // Completes a pending command with the reply from Network::reply_to_operator(). Runs on shard 0's
+  // thread.
   void answer_operator(ClusterChangeReply reply);
 
   void status(Answer<NodeStatus> done) override;
@@ -46,21 +46,22 @@ class NodeView final : public NodeAdmin {
   void metrics(Answer<std::string> done) override;
 
  private:
-  // A command that membership has not answered yet.
+  // A command that is waiting for the membership actor's reply.
   struct Waiting {
     Answer<AdminOutcome> done;
-    std::unique_ptr<boost::asio::steady_timer> deadline;  // null: it may take as long as it takes
+    std::unique_ptr<boost::asio::steady_timer> deadline;  // null if there is no timeout
   };
   using Figures = std::vector<std::pair<std::string, uint64_t>>;
 
   // On shard 0's thread.
   void change_now(ClusterChange change, Answer<AdminOutcome> done);
-  // Answers once every member is known to use the epoch, or names those that are not by `until_us`.
+  // Calls `done` once every member is known to use `epoch` or a later one, or at `until_us` with
+  // the members that have not confirmed it.
   void await_members(uint64_t epoch, uint64_t until_us, const Answer<AdminOutcome>& done);
-  // Refuses at once a seed that cannot be reached or is another node than the operator meant.
+  // Rejects the join early if the seed is unreachable or does not have the expected node ID.
   void join_through(ClusterChange change, Answer<AdminOutcome> done);
 
-  // Calls `use` on shard 0's thread.
+  // Calls `task` on shard 0's thread.
   void with_configuration(std::function<void(const Configuration&)> use);
   const Member* self(const Configuration& configuration) const;
   NodeFigures figures();

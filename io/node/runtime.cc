@@ -22,7 +22,7 @@ uint32_t share(uint64_t whole, uint16_t shards) { return uint32_t((whole + shard
 
 PeerOptions peer_options(const RuntimeOptions& options) {
   PeerOptions peers;
-  // A delta or a page of a snapshot holds a few of the largest values.
+  // A delta or a snapshot page may hold several values of the maximum size.
   peers.max_message_bytes = 4 * uint64_t{options.max_frame_bytes};
   peers.max_connections = share(options.descriptors.peer_connections, options.node.shards);
   peers.queue_bytes = std::max(peers.queue_bytes, peers.max_message_bytes);
@@ -43,7 +43,7 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
   loop.http.metrics_enabled = options.metrics_enabled;
   loop.http.names = options.names;
   loop.tls.accept_plaintext = options.accept_plaintext;
-  // A plain client may open its connection long before it needs it.
+  // A plaintext client may connect long before it sends its first request.
   if (options.accept_plaintext)
     loop.tls.silence = std::chrono::milliseconds(options.idle_timeout_ms);
   return loop;
@@ -62,7 +62,8 @@ struct Runtime::Impl {
         peers(peer_shared),
         view(options.node, options.insecure, peers) {}
 
-  // The loops stop before the shards go, and all before the store.
+  // The loops must stop before the shards are destroyed, and the shards must be destroyed before
+  // the store.
   ~Impl() {
     for (const auto& shard : shards) shard->join();
     http_listener.reset();
@@ -95,7 +96,7 @@ struct Runtime::Impl {
 void Runtime::Impl::use_cluster_secrets() {
   if (files.secrets().cluster.empty()) return;
   peer_shared->security.use(files.secrets().cluster);
-  logger->info("cluster secrets known here: {}", peer_shared->security.known_keys());
+  logger->info("accepted cluster secrets: {}", peer_shared->security.known_keys());
   peers.end_revoked();
 }
 
@@ -114,7 +115,7 @@ absl::Status Runtime::Impl::open_store() {
   store_options.log = [log = logger](std::string_view text) { log->warn("store: {}", text); };
   absl::StatusOr<std::unique_ptr<RocksStore>> opened =
       RocksStore::open(store_options, [log = logger](std::string_view why) {
-        log->critical("the disk failed, stopping at once: {}", why);
+        log->critical("exiting after a disk failure: {}", why);
         finish_logging();
       });
   if (!opened.ok()) return opened.status();
@@ -180,8 +181,7 @@ absl::Status Runtime::start() {
   for (const auto& shard : impl_->shards) {
     if (absl::Status status = shard->start(); !status.ok()) return status;
   }
-  // The ports open before the threads run, so that a port that is taken stops the start without a
-  // race.
+  // Bind the ports before the threads start, so that a port conflict fails startup without a race.
   if (absl::Status status = impl_->listen(); !status.ok()) return status;
   for (const auto& shard : impl_->shards) shard->run();
   return absl::OkStatus();
@@ -204,7 +204,7 @@ void Runtime::reread_secrets() {
 
 bool Runtime::drain(uint64_t timeout_ms) {
   impl_->store->watchdog().begin_shutdown();
-  // Shared with the shards: one that drains after the timeout still finds it.
+  // Shared with the shards, because one may finish draining after the timeout.
   struct Progress {
     std::mutex mutex;
     std::condition_variable changed;

@@ -18,14 +18,14 @@ absl::Status SecurityFiles::read() {
 
 bool SecurityFiles::reread() {
   for (const std::string& problem : read_all())
-    log_.error("{}; what was read before stays in use", problem);
+    log_.error("{}; keeping the previously loaded version", problem);
   return !changed_.empty();
 }
 
 void SecurityFiles::log_changes() {
   for (const std::string& path : changed_) {
     if (path == paths_.tls_cert) {
-      log_.info("clients are shown a certificate for {}, valid until {}",
+      log_.info("serving a TLS certificate for {}, valid until {}",
                 secrets_.certificate->names_text(), secrets_.certificate->expiry_text());
     }
     audit_.record({"", "", "load", path, "ok"});
@@ -33,7 +33,7 @@ void SecurityFiles::log_changes() {
   changed_.clear();
 }
 
-// Returns the problems.
+// Returns one error message per setting that could not be loaded.
 std::vector<std::string> SecurityFiles::read_all() {
   std::vector<std::string> problems;
   const auto check = [&](const char* setting, const absl::Status& status) {
@@ -44,7 +44,7 @@ std::vector<std::string> SecurityFiles::read_all() {
   check("tls_cert_file, tls_key_file", read_certificate());
   const absl::Status usable = secrets_.tls ? check_usable(pair_.certificate) : absl::OkStatus();
   if (!usable.ok() && !unusable_logged_) {
-    log_.error("the certificate in {} {}: clients refuse this node until it is replaced",
+    log_.error("the certificate in {} {}: clients will reject this node until it is replaced",
                paths_.tls_cert, std::string(usable.message()));
   }
   unusable_logged_ = !usable.ok();

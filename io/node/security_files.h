@@ -1,4 +1,5 @@
-// The files with a node's secrets and its certificate, which may change while the node runs.
+// Loads a node's secrets and TLS certificate from their files, and reloads them while the node
+// runs.
 #pragma once
 
 #include <optional>
@@ -11,7 +12,7 @@
 
 namespace vordb::io {
 
-// Paths; an empty one switches its part off.
+// An empty path disables the corresponding feature.
 struct SecurityPaths {
   std::string cluster_secret;
   std::string tls_cert;
@@ -19,7 +20,7 @@ struct SecurityPaths {
   std::string admin_secret;
 };
 
-// What the files hold; empty where no file is set.
+// The loaded contents. A field is empty if its file is not configured.
 struct NodeSecrets {
   std::vector<std::string> cluster;
   std::vector<std::string> admin;
@@ -29,17 +30,18 @@ struct NodeSecrets {
 
 class SecurityFiles {
  public:
-  // Both logs outlive the object.
+  // `log` and `audit` must outlive this object.
   SecurityFiles(SecurityPaths paths, spdlog::logger& log, AuditLog& audit)
       : paths_(std::move(paths)), log_(log), audit_(audit) {}
 
-  // At the start. The error names the setting and the file.
+  // Loads the files at startup. Returns InvalidArgument, naming the setting and the file, on
+  // failure.
   absl::Status read();
-  // Later: whether secrets() has changed. A file that is no good is logged, and what it held
-  // before stays in use; the other files count all the same.
+  // Reloads the files, and returns whether secrets() has changed. An invalid file is logged and its
+  // previous content stays in use; the other files are still reloaded.
   bool reread();
-  // Logs the files that have changed. Called once the node uses their content, since an operator
-  // takes the line to mean that a withdrawn secret lets nobody in.
+  // Logs the files that have changed. Call it only once the new contents are in effect, since
+  // operators take the log line as confirmation that a revoked secret no longer works.
   void log_changes();
 
   const NodeSecrets& secrets() const { return secrets_; }
@@ -53,8 +55,8 @@ class SecurityFiles {
   spdlog::logger& log_;
   AuditLog& audit_;
   NodeSecrets secrets_;
-  CertifiedKey pair_;                 // of secrets_.tls
-  std::vector<std::string> changed_;  // paths, until log_changes()
+  CertifiedKey pair_;  // the source of secrets_.tls
+  std::vector<std::string> changed_;  // paths not yet reported by log_changes()
   bool unusable_logged_ = false;
 };
 

@@ -5,9 +5,9 @@
 namespace vordb::io {
 namespace {
 
-// A shard whose first writes are not durable by then has a disk that does not answer.
+// If a shard's initial writes take longer than this, the disk is considered unresponsive.
 constexpr std::chrono::seconds kStartPatience{60};
-// Messages of other nodes that wait for this shard's thread.
+// The limit on peer messages queued for this shard's thread.
 constexpr uint64_t kPeerMessagesWaitingMax = 100000;
 
 }  // namespace
@@ -51,7 +51,7 @@ absl::Status ShardLoop::start() {
   while (!shard_.idle()) {
     if (loop_.run_one_until(deadline) == 0) {
       return absl::DeadlineExceededError("shard " + std::to_string(options_.index) +
-                                         ": its first writes did not become durable");
+                                         ": timed out waiting for its initial writes to become durable");
     }
   }
   return absl::OkStatus();
@@ -78,7 +78,7 @@ void ShardLoop::deliver(std::vector<Envelope> messages) {
 }
 
 void ShardLoop::deliver_peers(std::vector<ReceivedMessage> messages) {
-  // A shard that falls behind loses what its peers will send again.
+  // Shed load if the shard has fallen behind. Peers retransmit.
   if (peer_messages_waiting_ > kPeerMessagesWaitingMax) {
     peer_shared_->counters.dropped_arrived += messages.size();
     return;
@@ -148,12 +148,12 @@ void ShardLoop::drain(std::function<void()> drained) {
 
 void ShardLoop::submit(ClientRequest&& request) {
   shard_.submit(std::move(request), at_this_moment());
-  // A read that was answered from memory leaves nothing for the turn's end.
+  // A read that was served from memory does not need a turn.
   if (shard_.turn_has_work() || network_.has_messages() || drained_) open_turn();
 }
 
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
-  // The client may be gone: then nobody is told.
+  // The reply is dropped if the client has disconnected.
   if (is_http(client)) {
     http_->deliver(client, std::move(reply));
   } else {
@@ -170,7 +170,7 @@ void ShardLoop::open_turn() {
 void ShardLoop::end_turn() {
   turn_open_ = false;
   shard_.end_turn(at_this_moment());
-  // Before the other shards hear that this one uses a new configuration.
+  // Must precede the flush, which notifies the other shards of a new configuration.
   if (access_.users.use(shard_.configuration())) end_revoked_clients();
   network_.flush();
   if (drained_ && is_drained()) std::exchange(drained_, nullptr)();

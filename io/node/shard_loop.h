@@ -1,10 +1,8 @@
-// One shard with everything around it: its event loop and thread, its interfaces, and the servers
-// of its connections.
+// Runs one shard: owns its thread, event loop, Env implementations and connection servers.
 //
-// The turn: whatever brings the shard something (a request, a message, a disk event, a tick) marks
-// the turn open, which posts its end behind what is already waiting in the loop. So all events of
-// one round of the loop share one turn, and their mutations one commit, without a timer and without
-// waiting for more.
+// Events (requests, messages, disk completions and ticks) are processed in turns. The first event
+// opens a turn and posts the end of the turn behind the handlers already queued in the loop. All
+// events from one loop iteration thus share a turn and a commit, without any batching delay.
 #pragma once
 
 #include <atomic>
@@ -39,15 +37,15 @@ class ShardLoop final : public Backend {
     HttpServerOptions http;
     TlsAcceptorOptions tls;
   };
-  // The ways out of a shard into the rest of the node.
+  // Callbacks from this shard to the rest of the node.
   struct Routes {
     std::function<void(uint16_t shard, std::vector<Envelope> messages)> to_shard;
-    // What came from other nodes for another shard.
+    // Forwards messages from other nodes to their destination shard.
     std::function<void(uint16_t shard, std::vector<ReceivedMessage> messages)> peers_to_shard;
     std::function<void(ClusterChangeReply reply)> to_operator;
   };
 
-  // `store`, `admin`, `peers` and `audit` outlive the loop.
+  // `store`, `admin`, `peers` and `audit` must outlive the loop.
   ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinks& peers,
             std::shared_ptr<PeerShared> peer_shared, Routes routes,
             std::shared_ptr<spdlog::logger> logger, AuditLog& audit);
@@ -55,21 +53,21 @@ class ShardLoop final : public Backend {
   ShardLoop(const ShardLoop&) = delete;
   ShardLoop& operator=(const ShardLoop&) = delete;
 
-  // Brings the shard to life on the calling thread and waits until what it wrote is durable. Before
-  // run().
+  // Starts the shard on the calling thread and waits until its initial writes are durable. Call it
+  // before run(). Returns the error of Shard::start(), or DeadlineExceeded after 60 seconds.
   absl::Status start();
 
-  // Starts the thread; the destructor or join() ends it.
+  // Starts the thread. join() or the destructor stops it.
   void run();
   void join();
 
-  // From any thread.
+  // Thread-safe.
   void post(std::function<void()> task);
   void deliver(std::vector<Envelope> messages);
   void deliver_peers(std::vector<ReceivedMessage> messages);
 
-  // From any thread: serves no new requests; `drained` is called on the loop's thread once nothing
-  // is in flight.
+  // Stops accepting requests, and calls `drained` on the loop's thread once nothing is in flight.
+  // Thread-safe.
   void drain(std::function<void()> drained);
 
   boost::asio::io_context& loop() { return loop_; }
@@ -81,10 +79,10 @@ class ShardLoop final : public Backend {
   FrameServer& frames() { return *frames_; }
   HttpServer& http() { return *http_; }
   PeerReceiver& peers() { return *receiver_; }
-  // Also ends the connections that were let in by a secret that is withdrawn now.
+  // Also closes the connections that were authenticated with a secret that is now revoked.
   void use(const NodeSecrets& secrets);
   const std::optional<CertificateInfo>& certificate() const { return certificate_; }
-  // Of shard 0; answered by Routes::to_operator.
+  // Shard 0 only. The reply is delivered through Routes::to_operator.
   void change_cluster(const ClusterChange& change);
   void full_sync();
   std::shared_ptr<const Configuration> configuration() const { return shard_.configuration(); }
@@ -94,7 +92,7 @@ class ShardLoop final : public Backend {
   const TelemetryCounts& telemetry() const { return telemetry_.counts(); }
 
  private:
-  // From the store's threads.
+  // Called on the store's threads.
   void post_disk_events(std::vector<DiskEvent> events);
   void on_reply(ClientId client, ClientReply&& reply);
   void on_peer_message(uint16_t shard, ReceivedMessage& received);

@@ -9,9 +9,9 @@
 namespace vordb::io {
 namespace {
 
-// More than this goes off before the turn ends.
+// A peer's buffer is flushed before the end of the turn once it reaches this size.
 constexpr size_t kHandOverBytes = 256u << 10;
-// Addresses outside of the cluster that are remembered.
+// The limit on cached non-member addresses.
 constexpr size_t kStrangersMax = 64;
 
 }  // namespace

@@ -1,8 +1,8 @@
-// The interface to other actors, other nodes and clients in production.
+// The production implementation of Network, through which a shard sends to other shards, other
+// nodes and clients.
 //
-// Messages to another shard, and those to another node, are collected and handed over once a turn:
-// a turn costs the other side one wake-up and one write, however much it brings. Answers go at once
-// to whoever serves the client on this thread.
+// Messages to shards and nodes are buffered and flushed once per turn, so each destination costs
+// one wake-up or write per turn. Client replies are delivered immediately, on the shard's thread.
 #pragma once
 
 #include <cstdint>
@@ -22,13 +22,13 @@ class PeerLinks;
 class ShardNetwork final : public Network {
  public:
   struct Routes {
-    // Brings a shard its messages, in order and on its own thread.
+    // Delivers messages to a shard, in order and on that shard's thread.
     std::function<void(uint16_t shard, std::vector<Envelope> messages)> to_shard;
-    // The answer to a client of this shard.
+    // Delivers a reply to a client of this shard.
     std::function<void(ClientId client, ClientReply&& reply)> to_client;
-    // The answer to an operator; of shard 0.
+    // Delivers the reply to an admin command. Shard 0 only.
     std::function<void(ClusterChangeReply reply)> to_operator = {};
-    // The connections to other nodes; null: there are none, and what goes there is dropped.
+    // The connections to other nodes. If null, messages to other nodes are dropped.
     PeerLinks* peers = nullptr;
   };
 
@@ -43,15 +43,15 @@ class ShardNetwork final : public Network {
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
   bool has_messages() const { return sent_ || !unsent_.empty(); }
-  // Ends a turn: what was sent to other shards and nodes goes off.
+  // Sends the buffered messages to other shards and nodes. Called at the end of a turn.
   void flush();
 
  private:
-  // What goes to one member, or to one address.
+  // The send buffer for one member or address.
   struct Peer {
     std::string address;
     NodeNumber node = 0;
-    PeerLink* link = nullptr;  // made when it is first needed
+    PeerLink* link = nullptr;  // created on first use
     std::string payload;
     uint32_t messages = 0;
   };
@@ -64,9 +64,9 @@ class ShardNetwork final : public Network {
   std::vector<std::vector<Envelope>> outboxes_;  // by shard
   bool sent_ = false;
   std::map<NodeNumber, Peer> members_;
-  std::map<std::string, Peer, std::less<>> strangers_;  // by address
+  std::map<std::string, Peer, std::less<>> strangers_;  // keyed by address
   std::vector<Peer*> unsent_;
-  std::string encoded_;  // the message that is being sent, behind its length; empty: too large
+  std::string encoded_;  // the current message, length-prefixed; empty if it is too large
 };
 
 }  // namespace vordb::io

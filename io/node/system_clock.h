@@ -1,5 +1,5 @@
-// The machine's clocks as the interface core/env/clock.h. They are read once for each event: it
-// happens at one moment, as in the simulator.
+// The production implementation of Clock (core/env/clock.h). The system clocks are sampled once per
+// event, so time does not advance while an event is handled, as in the simulator.
 #pragma once
 
 #include <chrono>
@@ -13,7 +13,7 @@ class SystemClock final : public Clock {
  public:
   SystemClock() { look(); }
 
-  // Until the next look this is the time.
+  // Samples the system clocks. The getters return these values until the next call.
   void look() {
     wall_ms_ = uint64_t(std::chrono::duration_cast<std::chrono::milliseconds>(
                             std::chrono::system_clock::now().time_since_epoch())

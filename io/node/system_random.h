@@ -1,5 +1,5 @@
-// The kernel's entropy as the interface core/env/random.h. Bytes are fetched many at a time: most
-// draws are a copy.
+// The production implementation of Random (core/env/random.h). It buffers entropy from the kernel,
+// so most calls need no system call.
 #pragma once
 
 #include <sys/random.h>
@@ -19,10 +19,11 @@ class SystemRandom final : public Random {
   }
 
  private:
-  // getrandom() gives up to 256 bytes at once and whole once the system has started.
+  // Once the entropy pool is initialized, getrandom() always returns requests of up to 256 bytes in
+  // full.
   void refill() {
     const ssize_t got = getrandom(words_.data(), sizeof words_, 0);
-    VORDB_ASSERT(got == ssize_t(sizeof words_), "the kernel gives entropy");
+    VORDB_ASSERT(got == ssize_t(sizeof words_), "getrandom() failed or returned too few bytes");
     at_ = 0;
   }
 

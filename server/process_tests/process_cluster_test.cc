@@ -185,7 +185,7 @@ TEST_CASE("three nodes: a node with a wiped disk joins again and its new writes 
   cluster.start(2);
   CHECK(poll_until(kAgreeMs, [&] { return answers(cluster.node(2), "/status", "\"left\""); }));
   CHECK(cluster.node(2).http("GET", "/readyz").status == 503);
-  CHECK(answers(cluster.node(2), "/readyz", "another disk has taken its place under its name"));
+  CHECK(answers(cluster.node(2), "/readyz", "this node was replaced by another with the same node_id"));
   CHECK(poll_until(kAgreeMs, [&] {
     return has(cluster.node(2).log(), "another disk has taken this member's place");
   }));
@@ -336,7 +336,7 @@ TEST_CASE("a node with seeds says joining and serves nothing until one of them a
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 503);
   CHECK(node.http("GET", "/kv/k").status == 503);
   CHECK(node.http("GET", "/readyz").status == 503);
-  CHECK(answers(node, "/readyz", "none of its seed_nodes has admitted it yet"));
+  CHECK(answers(node, "/readyz", "not yet admitted by any of the seed_nodes"));
   CHECK(node.http("GET", "/healthz").status == 200);
   seed.start();
   CHECK(poll_until(20000, [&] { return answers(node, "/status", R"("status":"running")"); }));

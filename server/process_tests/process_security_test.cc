@@ -102,10 +102,10 @@ TEST_CASE("security: a cluster changes over, rotates its secret and goes back, w
   for (const std::string& text : {absl::StrCat(old_secret, "\n", new_secret),
                                   absl::StrCat(new_secret, "\n", old_secret), new_secret}) {
     write_secrets(dir + "cluster", text);
-    for (const size_t number : all) cluster.node(number).reload("cluster secrets known here");
+    for (const size_t number : all) cluster.node(number).reload("accepted cluster secrets");
     CHECK(all_serve(with_tls));
   }
-  CHECK(has(cluster.node(1).log(), io::cluster_key(old_secret).name + " is withdrawn"));
+  CHECK(has(cluster.node(1).log(), io::cluster_key(old_secret).name + " was revoked"));
   CHECK(poll_until(30000, [&] { return links_are(cluster, true); }));
 
   restart_all(changing, with_tls);
@@ -183,7 +183,7 @@ TEST_CASE("security: a node with another secret, or a file that is no good, does
       second.http("POST", "/admin/join", json{{"seed_node", first.cluster_address()}}.dump());
   CHECK(refused.status != 200);
   CHECK_MESSAGE(has(refused.body, "does not accept cluster secret vordb1:"), refused.body);
-  CHECK(poll_until(5000, [&] { return has(first.log(), "it shows cluster secret vordb1:"); }));
+  CHECK(poll_until(5000, [&] { return has(first.log(), "it offered cluster secret vordb1:"); }));
 
   // What a running node finds in its file is used only when it is good.
   write_secrets(path, "short");

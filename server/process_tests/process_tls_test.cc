@@ -79,10 +79,10 @@ TEST_CASE("tls: a certificate is replaced under load, and half of a new pair is 
   t.renew("second");
   const std::string new_key = read_file(t.dir + "/node.key");
   std::ofstream(t.dir + "/node.key") << old_key;
-  t.node.reload("the certificate is for another key; what was read before stays in use");
+  t.node.reload("the certificate is for another key; keeping the previously loaded version");
   CHECK(has(t.shown(), "names: first, "));
   std::ofstream(t.dir + "/node.key") << new_key;
-  t.node.reload("a certificate for second");
+  t.node.reload("certificate for second");
   CHECK(has(t.shown(), "names: second, "));
   const uint64_t before = load.acknowledged();
   CHECK(poll_until(30000, [&] { return load.acknowledged() > before + 10; }));
