@@ -8,7 +8,7 @@
 namespace vordb::server {
 
 size_t columns_of(const std::string& text) {
-  // Not the user's locale: names of buckets are UTF-8 whatever that is.
+  // Bucket names are UTF-8 regardless of the user's locale.
   static const locale_t kUtf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   if (kUtf8 == locale_t()) return text.size();
   const locale_t before = uselocale(kUtf8);

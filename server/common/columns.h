@@ -1,4 +1,4 @@
-// How wide text is on a terminal, for what is to stand in line.
+// The display width of text on a terminal, for aligning output.
 #pragma once
 
 #include <cstddef>
@@ -6,8 +6,9 @@
 
 namespace vordb::server {
 
-// Of UTF-8, whatever the locale is: wide letters take two, and what stands on others none. Bytes
-// that are no letter, and letters that the C library does not know, take one.
+// Returns the width of UTF-8 `text` in columns, regardless of the locale. Wide characters count as
+// two and combining characters as zero. Invalid bytes and characters unknown to the C library count
+// as one.
 size_t columns_of(const std::string& text);
 
 }  // namespace vordb::server

@@ -9,7 +9,7 @@ namespace {
 
 std::string to_plain_digits(std::string& text) {
   const bool digits = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
-  if (!digits) return "must be a whole number in decimal digits, not " + text;
+  if (!digits) return "must be a non-negative decimal integer, got " + text;
   text.erase(0, std::min(text.find_first_not_of('0'), text.size() - 1));
   return "";
 }

@@ -1,5 +1,5 @@
-// Numbers on command lines and in environment variables as vordb itself reads them: in decimal
-// digits. CLI11 takes 010 for 8.
+// Makes CLI11 parse integers in flags and environment variables as decimal, as vordb does. By
+// default, CLI11 reads 010 as octal.
 #pragma once
 
 namespace CLI {
@@ -8,8 +8,7 @@ class App;
 
 namespace vordb::server {
 
-// For all options of `app` and its commands that are whole numbers; to be called once all are
-// declared.
+// Applies to all integer options of `app` and its subcommands. Call it after declaring them.
 void read_decimal(CLI::App& app);
 
 }  // namespace vordb::server

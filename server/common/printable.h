@@ -5,8 +5,8 @@
 
 namespace vordb::server {
 
-// Text that cannot move the cursor of a terminal: control characters become \xNN, \n and the like.
-// So do U+0080 to U+009F and bidirectional overrides (\uNNNN), and bytes that are not UTF-8.
+// Escapes everything that could control a terminal. ASCII control characters and invalid UTF-8
+// bytes become \xNN (or \n, \t, \r); U+0080 to U+009F and bidirectional overrides become \uNNNN.
 std::string printable(const std::string& text);
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// A whole file, or why it cannot be read.
+// Reads a whole file into memory.
 #pragma once
 
 #include <cstddef>
@@ -6,8 +6,8 @@
 
 namespace vordb::server {
 
-// 0, or what errno would say. A folder can be opened like a file and fails when it is read; of more
-// than `max` bytes, such as a device may give without end, it is EFBIG.
+// Appends the contents of `file` to `bytes`. Returns 0 or an errno value, such as EISDIR for a
+// directory, or EFBIG after more than `max` bytes (a device may never reach end of file).
 int read_bytes(const std::string& file, size_t max, std::string* bytes);
 
 }  // namespace vordb::server

@@ -1,8 +1,7 @@
 // The settings of a node and the table that describes them.
 //
-// One row a setting: its name, range, default and meaning. Parsing, range checks, --help,
-// --print-config and docs/configuration.md are all made from these rows, so a setting cannot be in
-// one place and not in another.
+// Each row has a setting's name, range, default and description. Parsing, validation, --help,
+// --print-config and docs/configuration.md are all derived from the table, so they cannot disagree.
 #pragma once
 
 #include <cstdint>
@@ -80,11 +79,11 @@ struct Setting {
   const char* name;
   const char* group;
   Member member;
-  uint64_t min = 0;  // of a number
+  uint64_t min = 0;  // inclusive range; numbers only
   uint64_t max = 0;
-  const char* choices = nullptr;  // of a text: the only ones allowed, separated by |
+  const char* choices = nullptr;  // allowed strings, separated by |; null: any
   const char* default_text =
-      nullptr;  // of a default that depends on other settings or on the machine
+      nullptr;  // describes a default that is computed at startup
   const char* meaning = "";
 
   bool is_number() const { return std::holds_alternative<uint64_t Settings::*>(member); }
@@ -94,27 +93,27 @@ struct Setting {
   }
 };
 
-// Every setting, in the order of the documentation.
+// Returns all settings in documentation order.
 std::span<const Setting> settings_table();
 
-// The row of this name, or null.
+// Returns null if the name is unknown.
 const Setting* find_setting(std::string_view name);
 
-// The known name that `name` probably meant, or nothing.
+// Returns the setting name most similar to a misspelled `name`, if any is close.
 std::optional<std::string> closest_setting(std::string_view name);
 
-// What a value must be, such as "a whole number, 1 to 65535".
+// Describes the allowed values, such as "an integer from 1 to 65535".
 std::string range_text(const Setting& setting);
 
-// Sets the row's member from text as it stands in an environment variable or after a flag. On
-// failure nothing changes and the answer says what the value must be.
+// Parses `text`, in the syntax of flags and environment variables, into the setting's member. On
+// failure, leaves `settings` unchanged and returns a message that begins with "must be".
 std::optional<std::string> assign(Settings& settings, const Setting& setting,
                                   std::string_view text);
 
-// The value as TOML: 4001, "info", true, ["a:7001"].
+// Formats the value as TOML: 4001, "info", true, ["a:7001"].
 std::string toml_value(const Settings& settings, const Setting& setting);
 
-// The default as documentation shows it.
+// Formats the default value for --help and the documentation.
 std::string default_text(const Setting& setting);
 
 }  // namespace vordb::server

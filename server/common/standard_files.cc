@@ -8,7 +8,7 @@ namespace vordb::server {
 void hold_standard_files() {
   for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
     if (fcntl(fd, F_GETFD) != -1) continue;
-    // The lowest free number is this one: those below it are open.
+    // open() returns the lowest free descriptor, and all below `fd` are open.
     const int got = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
     if (got != -1 && got != fd) close(got);
   }

@@ -1,11 +1,11 @@
-// Standard input, output and error of a program, as its caller left them.
+// Guards against closed standard file descriptors.
 #pragma once
 
 namespace vordb::server {
 
-// Of the three, puts those that are closed on /dev/null, turned round so that using them is an
-// error. Otherwise the next file or connection that is opened would get the number, and what is
-// meant for people would be written into it. Before anything is opened.
+// Opens /dev/null on each of stdin, stdout and stderr that is closed, in the opposite access mode
+// so that using it still fails. Otherwise the next file or socket would get that descriptor and
+// receive console output. Call this before opening anything.
 void hold_standard_files();
 
 }  // namespace vordb::server

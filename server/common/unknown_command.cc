@@ -18,7 +18,7 @@ std::string unknown_command(const CLI::App& app) {
   const std::vector<const CLI::App*> commands = at->get_subcommands(nullptr);
   const std::vector<std::string> left = app.remaining(true);
   if (commands.empty() || left.empty()) return "";
-  // Some write `version` for `--version`.
+  // Options are candidates too, since users often type `version` for `--version`.
   std::vector<std::string> names;
   for (const CLI::App* command : commands) names.push_back(command->get_name());
   for (const CLI::Option* option : app.get_options())
@@ -26,7 +26,7 @@ std::string unknown_command(const CLI::App& app) {
   const std::string meant(closest_name(left[0], {names.begin(), names.end()}));
   const std::string what =
       left[0].starts_with('-') ? "option `" : absl::StrCat("command `", before);
-  return absl::StrCat("there is no ", what, left[0], "`",
+  return absl::StrCat("unknown ", what, left[0], "`",
                       meant.empty() ? "" : absl::StrCat("; did you mean ", meant, "?"));
 }
 

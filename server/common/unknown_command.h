@@ -1,4 +1,4 @@
-// What people are told who name a command that there is not.
+// The error message for an unknown subcommand.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@ class App;
 
 namespace vordb::server {
 
-// After a parse that found no command where one is needed: the word that stands there instead, and
-// what it may have been meant to be. Empty: nothing stands there.
+// After a failed parse, returns a message that names the argument found in place of a subcommand
+// and suggests the closest match. Returns "" if there is no such argument.
 std::string unknown_command(const CLI::App& app);
 
 }  // namespace vordb::server

@@ -149,7 +149,7 @@ class Comparison {
           const std::string path = "setting " + name;
           const std::string_view kind = kind_of_setting(is);
           // Whoever gave one of the choices gave a text.
-          if (kind != kind_of_setting(was) && !(was.contains("choices") && kind == "text"))
+          if (kind != kind_of_setting(was) && !(was.contains("choices") && kind == "a string"))
             tell(path, ": takes ", plain(is.at("value")), ", was ", plain(was.at("value")));
           if (is.at("default") != was.at("default"))
             tell(path, ": its default is ", plain(is.at("default")), ", was ",

@@ -97,9 +97,9 @@ TEST_CASE("compat: each thing that others relied on is named") {
        [](Json& all) { all["settings"]["http_port"]["max"] = 9999; }},
       {"setting durability: buffered is gone",
        [](Json& all) { all["settings"]["durability"]["choices"].erase(1); }},
-      {"setting seed_nodes: takes text, was a list of texts",
-       [](Json& all) { all["settings"]["seed_nodes"]["value"] = "text"; }},
-      {"setting zone: takes one of a, b, was text",
+      {"setting seed_nodes: takes a string, was a list of strings",
+       [](Json& all) { all["settings"]["seed_nodes"]["value"] = "a string"; }},
+      {"setting zone: takes one of a, b, was a string",
        [](Json& all) {
          all["settings"]["zone"]["choices"] = {"a", "b"};
          all["settings"]["zone"]["value"] = "one of a, b";
