@@ -1,10 +1,10 @@
-// Reads a node's settings: a TOML file, overridden by environment variables VORDB_<NAME>,
-// overridden by flags --<name>.
+// Loads a node's settings. Flags (--<name>) override environment variables (VORDB_<NAME>), which
+// override the TOML file.
 //
-// Every value is checked wherever it stands; each wrong or unknown one becomes one line of `errors`
-// that names its place (file:line:column, variable or flag) and what it must be. An unknown
-// variable is only a warning, since other programs set variables too. Nothing here touches the data
-// directory or the network.
+// Values from all sources are validated. Each invalid or unknown one adds a line to `errors` with
+// its origin (file:line:column, variable or flag) and the allowed values. An unknown variable is
+// only a warning, since other programs also set variables. Loading touches neither the data
+// directory nor the network.
 #pragma once
 
 #include <map>
@@ -16,28 +16,28 @@
 
 namespace vordb::server {
 
-// Variables of the process's environment by name.
+// Environment variables by name.
 using Environment = std::map<std::string, std::string>;
 
 struct Config {
   enum class Action { kRun, kPrint };
 
   Action action = Action::kRun;
-  std::string text;  // of kPrint: what to write to standard output before exit 0
+  std::string text;  // for kPrint: write this to stdout and exit with status 0
   Settings settings;
   std::map<std::string, std::string>
-      origins;  // setting -> where its value stands; absent: the default
-  // Asked for on the command line only: it is for one start, after an operator has looked.
+      origins;  // setting name -> origin of its value; absent for defaults
+  // These discard data, so they are accepted only as flags, for a single start.
   bool accept_log_loss = false;
   bool fresh_start = false;
-  std::string untrusted_file;         // the entry of `errors` about such a default file, if any
-  std::vector<std::string> errors;    // not empty: print them and exit 2
-  std::vector<std::string> warnings;  // to be logged; they do not prevent the start
+  std::string untrusted_file;  // the entry of `errors` for an untrusted default file
+  std::vector<std::string> errors;  // if any: print them and exit with status 2
+  std::vector<std::string> warnings;  // to be logged; they do not prevent startup
 };
 
-// `arguments` without the program's name. `default_file` is read when no --config is given and
-// there is something of this name; one that cannot be read is an error. So is one that another user
-// could have written; it is not read.
+// `arguments` excludes the program name. `default_file` is read if it exists and neither --config
+// nor VORDB_CONFIG is given. It is an error if that file is unreadable, or if another user could
+// have written it; in that case it is not read.
 Config load_config(const std::vector<std::string>& arguments, const Environment& environment,
                    const std::string& default_file = "vordb.toml",
                    const ResourceLimits& limits = process_limits());
@@ -46,13 +46,13 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
 // service named vordb-http produces one in VORDB_HTTP_PORT.
 bool is_service_url(std::string_view value);
 
-// The environment of this process.
+// Returns the environment of this process.
 Environment process_environment();
 
-// The settings as a TOML file, each with a comment that says where its value comes from.
+// Formats the settings as a TOML file, with the origin of each value as a comment.
 std::string print_config(const Config& config);
 
-// The settings table of docs/configuration.md.
+// Returns the settings tables of docs/configuration.md.
 std::string config_docs();
 
 }  // namespace vordb::server

@@ -1,5 +1,4 @@
-// Settings: the three sources and their order, every kind of error with its place, and
-// documentation that agrees.
+// Tests loading of settings: source precedence, error messages and the generated documentation.
 #include "server/node/config.h"
 
 #include <unistd.h>
@@ -41,7 +40,7 @@ Config load_text(const std::string& toml) {
   return load({"--config", file.path()});
 }
 
-// The one error of `config`, with the file's folder taken away.
+// Returns the only error of `config`, with the temporary file's path shortened to "file.toml".
 std::string only_error(const Config& config) {
   REQUIRE_MESSAGE(config.errors.size() == 1, fmt::format("{}", fmt::join(config.errors, "\n")));
   const std::string& error = config.errors.front();
@@ -49,7 +48,7 @@ std::string only_error(const Config& config) {
   return toml == std::string::npos ? error : "file" + error.substr(toml);
 }
 
-TEST_CASE("without any settings the documented defaults hold") {
+TEST_CASE("the documented defaults apply when nothing is set") {
   const Config config = load({});
   REQUIRE(config.errors.empty());
   const Settings& s = config.settings;
@@ -80,14 +79,14 @@ TEST_CASE("a flag overrides the environment, which overrides the file") {
   CHECK(config.origins.at("cluster_port") == file.path() + ":3:16");
 }
 
-TEST_CASE("the default file is read when it is there, and --config or VORDB_CONFIG name another") {
+TEST_CASE("the default file is read unless --config or VORDB_CONFIG names another") {
   ConfigFile here("zone = \"here\"\n"), there("zone = \"there\"\n");
   CHECK(load_config({}, {}, here.path()).settings.zone == "here");
   CHECK(load_config({"--config", there.path()}, {}, here.path()).settings.zone == "there");
   CHECK(load_config({}, {{"VORDB_CONFIG", there.path()}}, here.path()).settings.zone == "there");
 }
 
-TEST_CASE("every setting can be set in each of the three ways") {
+TEST_CASE("every setting can be set by flag, environment variable and file") {
   for (const Setting& setting : settings_table()) {
     CAPTURE(setting.name);
     // A value other than the default that passes every check on its own.
@@ -115,7 +114,7 @@ TEST_CASE("every setting can be set in each of the three ways") {
     const Config by_file =
         load_text(fmt::format("{} = {}\n", setting.name, toml_value(expected, setting)));
     for (const Config& config : {by_flag, by_variable, by_file}) {
-      // A certificate and its key are refused without each other.
+      // A certificate without its key, or the reverse, is an error.
       const size_t errors = std::string_view(setting.name).starts_with("tls_") ? 1 : 0;
       CHECK_MESSAGE(config.errors.size() == errors,
                     fmt::format("{}", fmt::join(config.errors, "\n")));
@@ -136,15 +135,15 @@ TEST_CASE("flags may be written with dashes, and a lone boolean flag means true"
   CHECK_FALSE(config.settings.metrics_enabled);
 }
 
-TEST_CASE("an unknown setting is named with its place and a suggestion") {
+TEST_CASE("an unknown setting is reported with its origin and a suggestion") {
   CHECK(only_error(load_text("zone = \"a\"\n  htpp_port = 4001\n")) ==
-        "file.toml:2:3: there is no setting htpp_port; did you mean http_port?");
-  CHECK(only_error(load({"--colour=red"})) == "flag --colour: there is no setting colour");
+        "file.toml:2:3: unknown setting htpp_port; did you mean http_port?");
+  CHECK(only_error(load({"--colour=red"})) == "flag --colour: unknown setting colour");
   CHECK(only_error(load({"serve"})) ==
-        "argument serve: not expected; settings are --<name> <value>");
+        "unexpected argument serve; pass settings as --<name> <value>");
 }
 
-TEST_CASE("variables that Kubernetes sets for a service called vordb are not ours") {
+TEST_CASE("Kubernetes variables for a service named vordb are ignored") {
   const Config config = load({}, {{"VORDB_SERVICE_HOST", "10.0.0.1"},
                                   {"VORDB_SERVICE_PORT_HTTP", "80"},
                                   {"VORDB_PORT", "tcp://10.0.0.1:80"},
@@ -153,64 +152,63 @@ TEST_CASE("variables that Kubernetes sets for a service called vordb are not our
   CHECK_MESSAGE(config.errors.empty(), fmt::format("{}", fmt::join(config.errors, "\n")));
 }
 
-TEST_CASE("a value out of range is named with its place and its range") {
+TEST_CASE("an out-of-range value is reported with its origin and the allowed range") {
   CHECK(only_error(load_text("http_port = 70000\n")) ==
-        "file.toml:1:13: http_port = \"70000\" must be a whole number, 1 to 65535");
+        "file.toml:1:13: http_port = \"70000\" must be an integer from 1 to 65535");
   CHECK(only_error(load_text("shards = -1\n")) ==
-        "file.toml:1:10: shards = \"-1\" must be a whole number, 1 to 256");
+        "file.toml:1:10: shards = \"-1\" must be an integer from 1 to 256");
   CHECK(only_error(load({}, {{"VORDB_SHARDS", "0"}})) ==
-        "environment variable VORDB_SHARDS: shards = \"0\" must be a whole number, 1 to 256");
+        "environment variable VORDB_SHARDS: shards = \"0\" must be an integer from 1 to 256");
   CHECK(only_error(load({"--replication_n", "10"})) ==
-        "flag --replication_n: replication_n = \"10\" must be a whole number, 1 to 9");
+        "flag --replication_n: replication_n = \"10\" must be an integer from 1 to 9");
   CHECK(only_error(load({"--durability", "maybe"})) ==
         "flag --durability: durability = \"maybe\" must be one of fsync, buffered");
 }
 
-TEST_CASE("a value of the wrong kind is named with its place and what it must be") {
+TEST_CASE("a value of the wrong type is reported with its origin and the expected type") {
   CHECK(only_error(load_text("http_port = \"4001\"\n")) ==
-        "file.toml:1:13: http_port must be a whole number, 1 to 65535");
-  CHECK(only_error(load_text("node_id = 3\n")) == "file.toml:1:11: node_id must be text");
+        "file.toml:1:13: http_port must be an integer from 1 to 65535");
+  CHECK(only_error(load_text("node_id = 3\n")) == "file.toml:1:11: node_id must be a string");
   CHECK(only_error(load_text("insecure = \"yes\"\n")) ==
         "file.toml:1:12: insecure must be true or false");
   CHECK(only_error(load_text("seed_nodes = \"a:7001\"\n")) ==
-        "file.toml:1:14: seed_nodes must be a list of texts");
+        "file.toml:1:14: seed_nodes must be a list of strings");
   CHECK(only_error(load_text("[http_port]\n")) ==
-        "file.toml:1:1: http_port must be a whole number, 1 to 65535");
+        "file.toml:1:1: http_port must be an integer from 1 to 65535");
   for (const char* text : {"", "4e3", "0x10", "+5", " 5", "5 ", "5.0", "18446744073709551616"}) {
     CAPTURE(text);
     CHECK(only_error(load({}, {{"VORDB_HTTP_PORT", text}})) ==
-          fmt::format("environment variable VORDB_HTTP_PORT: http_port = \"{}\" must be a whole "
-                      "number, 1 to 65535",
+          fmt::format("environment variable VORDB_HTTP_PORT: http_port = \"{}\" must be an integer from 1 to 65535",
                       text));
   }
 }
 
-TEST_CASE("a file that is missing or no TOML is named with the line") {
+TEST_CASE("a missing file is reported, and a TOML syntax error includes its line") {
   CHECK(boost::algorithm::contains(only_error(load({"--config", "/nonexistent/x"})),
-                                   "/nonexistent/x: cannot be read"));
+                                   "/nonexistent/x: cannot read configuration file"));
   CHECK(boost::algorithm::starts_with(only_error(load_text("zone = \"a\"\nhost = = 3\n")),
                                       "file.toml:2:8: "));
   CHECK(boost::algorithm::starts_with(only_error(load_text("zone = \"a\"\nzone = \"b\"\n")),
                                       "file.toml:2:"));
 }
 
-TEST_CASE("a file of settings that cannot be read is an error, the default one too") {
+TEST_CASE("an unreadable configuration file is an error, including the default file") {
   const std::string folder = std::filesystem::temp_directory_path().string();
-  const std::string wrong = folder + ": cannot be read: Is a directory";
+  const std::string wrong = folder + ": cannot read configuration file: Is a directory";
   CHECK(boost::algorithm::starts_with(only_error(load({"--config", folder})), wrong));
   CHECK(boost::algorithm::starts_with(only_error(load({}, {{"VORDB_CONFIG", folder}})), wrong));
   CHECK(boost::algorithm::starts_with(only_error(load_config({}, {}, folder)), wrong));
   const std::string link = fmt::format("{}/vordb-link-{}", folder, getpid());
   std::filesystem::create_symlink(link, link);
-  CHECK(boost::algorithm::contains(only_error(load_config({}, {}, link)), "cannot be read"));
+  CHECK(boost::algorithm::contains(only_error(load_config({}, {}, link)), "cannot read"));
   std::filesystem::remove(link);
 }
 
-TEST_CASE("settings that contradict each other are named") {
+TEST_CASE("conflicting settings are reported") {
   CHECK(only_error(load({"--tcp_port", "4001"})) ==
-        "default: http_port must differ from the other ports");
+        "default: http_port must differ from tcp_port and cluster_port");
   CHECK(only_error(load({"--tcp_port", "64000"})) ==
-        "default: cluster_port would be tcp_port + 2000 = 66000: set it, 1 to 65535");
+        "default: cluster_port defaults to tcp_port + 2000 = 66000, which exceeds 65535; set it explicitly");
   CHECK(only_error(load({"--default_write_quorum", "4"})) ==
         "flag --default_write_quorum: default_write_quorum must be at most replication_n");
   CHECK(only_error(load({"--default_read_quorum", "4"})) ==
@@ -233,7 +231,7 @@ TEST_CASE("seed nodes are host:port or name@host") {
   }
 }
 
-TEST_CASE("initial members are one list that names this node, and exclude seeds") {
+TEST_CASE("initial_members must include this node and excludes seed_nodes") {
   const Config config =
       load_text("node_id = \"a\"\ninitial_members = [\"a=h:7001\", \"b=[::1]:7001\"]\n");
   CHECK(config.errors.empty());
@@ -253,7 +251,7 @@ TEST_CASE("initial members are one list that names this node, and exclude seeds"
                                    "must be node_id=host:port"));
 }
 
-TEST_CASE("IPv6 addresses stand in brackets where a port follows") {
+TEST_CASE("IPv6 addresses in seed_nodes require brackets") {
   const Config config = load({"--seed_nodes", "[::1]:7001,n@[fe80::2]"});
   CHECK(config.errors.empty());
   for (const char* seed : {"::1:7001", "[::1]", "n@::1"}) {
@@ -263,7 +261,7 @@ TEST_CASE("IPv6 addresses stand in brackets where a port follows") {
   CHECK(load({"--host", "[::1]"}).settings.host == "::1");
 }
 
-TEST_CASE("peers are told the host, or what advertise names") {
+TEST_CASE("advertise defaults to host and must be a reachable address") {
   CHECK(load({"--host", "10.0.0.1"}).settings.advertise == "10.0.0.1");
   CHECK(load({"--host", "0.0.0.0", "--advertise", "node1.lan"}).settings.advertise == "node1.lan");
   CHECK(load({"--host", "::", "--advertise", "[fd00::1]"}).settings.advertise == "fd00::1");
@@ -271,7 +269,7 @@ TEST_CASE("peers are told the host, or what advertise names") {
     CAPTURE(host);
     CHECK(boost::algorithm::contains(only_error(load({"--host", host})), "set advertise to"));
     CHECK(boost::algorithm::contains(only_error(load({"--advertise", host})),
-                                     "flag --advertise: advertise must be a name or an address"));
+                                     "flag --advertise: advertise must be a host name or IP address"));
   }
   for (const char* wrong : {"a:7001", "[::1]:7001", "a b", "http://a"}) {
     CAPTURE(wrong);
@@ -286,7 +284,7 @@ TEST_CASE("all errors are reported, not only the first") {
   CHECK(load({"--config", file.path(), "--xyz"}, {{"VORDB_RING_SIZE", "0"}}).errors.size() == 4);
 }
 
-TEST_CASE("what --print-config prints is a file with the same settings") {
+TEST_CASE("the output of --print-config loads as the same settings") {
   const std::vector<std::string> arguments = {"--node_id",    "n1",           "--zone",
                                               "a\"b\\\n\x01", "--seed_nodes", "a:7001,b@c",
                                               "--insecure",   "--shards",     "3"};
@@ -300,7 +298,7 @@ TEST_CASE("what --print-config prints is a file with the same settings") {
   CHECK(boost::algorithm::contains(printed.text, "shards = 3  # flag --shards\n"));
 }
 
-TEST_CASE("--help names every setting with its range and default") {
+TEST_CASE("--help lists every setting") {
   const Config config = load({"--help"});
   REQUIRE(config.action == Config::Action::kPrint);
   for (const Setting& setting : settings_table()) {
@@ -309,11 +307,11 @@ TEST_CASE("--help names every setting with its range and default") {
   }
 }
 
-TEST_CASE("docs/configuration.md holds the table that the code prints") {
+TEST_CASE("docs/configuration.md contains the generated settings tables") {
   const std::string docs = io::read_file(std::string(VORDB_SOURCE_DIR) + "/docs/configuration.md");
   CHECK_MESSAGE(
       boost::algorithm::contains(docs, config_docs()),
-      "replace the tables in docs/configuration.md by what `vordb --print-config-docs` prints");
+      "replace the tables in docs/configuration.md with the output of `vordb --print-config-docs`");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The settings as text for people: --print-config and the table of docs/configuration.md.
+// Formats the settings for --print-config and docs/configuration.md.
 #include <fmt/format.h>
 
 #include "server/node/config.h"
@@ -27,7 +27,7 @@ std::string config_docs() {
     if (group != setting.group) {
       group = setting.group;
       text +=
-          fmt::format("{}### {}\n\n| setting | default | allowed | meaning |\n|---|---|---|---|\n",
+          fmt::format("{}### {}\n\n| Setting | Default | Allowed values | Description |\n|---|---|---|---|\n",
                       text.empty() ? "" : "\n", group);
     }
     const std::string value = setting.default_text ? std::string(setting.default_text)

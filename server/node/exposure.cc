@@ -55,12 +55,12 @@ Exposure judge_exposure(const Settings& settings, AddressScope scope, bool exemp
        "set admin_secret_file (vordb-cli secret admin.secret)");
   exposure.refused =
       !mends.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
-  note(settings.accept_plaintext, "plaintext", "take accept_plaintext away after the change-over");
+  note(settings.accept_plaintext, "plaintext", "unset accept_plaintext once all connections are encrypted");
   if (mends.empty()) return exposure;
   exposure.message = fmt::format(
-      "host = \"{}\" {} this node open to other machines: {}{}; see docs/security.md",
-      settings.host, exposure.refused ? "would leave" : "leaves", fmt::join(mends, ", "),
-      exposure.refused ? "; or set insecure = true if that is meant" : "");
+      "host = \"{}\" {} this node to other machines without full security: {}{}; see docs/security.md",
+      settings.host, exposure.refused ? "would expose" : "exposes", fmt::join(mends, ", "),
+      exposure.refused ? "; or set insecure = true to allow this" : "");
   return exposure;
 }
 

@@ -1,5 +1,5 @@
-// Keeps a node from being open by accident: whether it may listen at its address with the security
-// that it has (docs/security.md).
+// Prevents a node from being exposed to the network by accident: decides whether its security
+// settings are sufficient for its listen address (docs/security.md).
 #pragma once
 
 #include <cstdint>
@@ -12,26 +12,25 @@
 
 namespace vordb::server {
 
-// From where an address can be reached, narrowest first.
+// The reachability of an address, narrowest first.
 enum class AddressScope : uint8_t {
   kLoopback,
   kPrivate,  // 10/8, 172.16/12, 192.168/16, fc00::/7
-  kPublic,   // every other, and the wildcards
+  kPublic,  // all others, including wildcard addresses
 };
 
-// The widest of a host's addresses.
+// Returns the widest scope among a host's addresses.
 AddressScope scope_of(const io::IpAddresses& addresses);
 
 struct Exposure {
-  // What other machines find unprotected, as /status names it: "cluster_secret", "tls", "users",
-  // "plaintext".
+  // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
   std::vector<std::string> insecure;
-  std::string message;  // one line about them, with the commands that mend them
-  bool refused = false;
+  std::string message;  // one log line with the remedies; empty if nothing is missing
+  bool refused = false;  // the node must not start
 };
 
-// `exempt`: the data directory may have been served openly by a version without this check, and an
-// upgrade must not stop its cluster.
+// `exempt` turns a rejection into a warning. A version without this check may have served the data
+// directory unprotected, and an upgrade must not stop that cluster.
 Exposure judge_exposure(const Settings& settings, AddressScope scope, bool exempt);
 
 // Whether the directory holds a store and has not been marked by end_exemption().

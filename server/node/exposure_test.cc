@@ -4,7 +4,7 @@
 
 namespace vordb::server::exposure_test {
 
-TEST_CASE("exposure: an address is loopback, private or public however it is written") {
+TEST_CASE("exposure: addresses are classified as loopback, private or public in any notation") {
   for (const std::string host : {"127.0.0.1", "127.9.9.9", "::1", "localhost", "::ffff:127.0.0.1"})
     CHECK_MESSAGE(scope_of(io::resolve_host(host).value()) == AddressScope::kLoopback, host);
   for (const std::string host : {"10.0.0.1", "172.16.0.1", "172.31.9.9", "192.168.1.1", "fd00::1"})
@@ -14,7 +14,7 @@ TEST_CASE("exposure: an address is loopback, private or public however it is wri
     CHECK_MESSAGE(scope_of(io::resolve_host(host).value()) == AddressScope::kPublic, host);
 }
 
-TEST_CASE("exposure: a public address needs all three, unless it is meant or was so before") {
+TEST_CASE("exposure: a public address requires all security files, unless insecure is set or the node is exempt") {
   Settings secured;
   secured.cluster_secret_file = secured.tls_cert_file = secured.admin_secret_file = "file";
   CHECK(judge_exposure(secured, AddressScope::kPublic, false).message == "");

@@ -39,7 +39,7 @@ ResourceLimits apply_cgroup_limits(ResourceLimits host, const std::string& root)
     const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(':', 2));
     if (fields.size() != 3) continue;
     for (const auto controller : absl::StrSplit(fields[1], ',')) {
-      // A container may have its own group mounted at the top, whatever the path says.
+      // In a container, the process's cgroup may be mounted at the root regardless of its path.
       std::filesystem::path directory = mount / std::string(controller);
       apply_cgroup_directory(directory, host);
       for (const auto& part : std::filesystem::path(fields[2]).relative_path())

@@ -1,4 +1,4 @@
-// The CPUs and memory that this process may use, which in a container are less than the host has.
+// The CPUs and memory available to this process. In a container they may be less than the host's.
 #pragma once
 
 #include <cstdint>
