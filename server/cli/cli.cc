@@ -23,10 +23,10 @@ namespace vordb::server {
 namespace {
 
 constexpr const char* kFooter =
-    "A value or element of - is read from standard input.\n"
-    "Exit status: 0 done, 1 not found (contains: no), 2 wrong arguments, 3 refused (nothing was "
-    "applied),\n"
-    "4 outcome unknown (may have been applied), 5 no connection. Details: docs/cli.md";
+    "Pass - as a value or element to read it from standard input.\n"
+    "Exit status: 0 success, 1 not found (or contains is false), 2 invalid arguments,\n"
+    "3 rejected (not applied), 4 unknown outcome (may have been applied), 5 connection failed.\n"
+    "See docs/cli.md for details.";
 
 int not_connected(Cli& cli, const absl::Status& status) {
   if (absl::IsFailedPrecondition(status)) return tls_failed(cli, status);
@@ -43,9 +43,7 @@ int not_connected(Cli& cli, const absl::Status& status) {
     return kCliRefused;
   }
   const std::string hint = fmt::format(
-      "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), "
-      "and the line "
-      "\"vordb listens\" in its log.",
+      "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), and look for \"vordb started\" in its log.",
       cli.host, cli.tcp_port);
   print_error(cli, "UNREACHABLE", std::string(status.message()), hint, "rejected");
   return kCliUnreachable;
@@ -57,8 +55,8 @@ int refused(Cli& cli, const pb::ErrorResponse& error) {
   return rejected ? kCliRefused : kCliUnknown;
 }
 
-// CLI11 takes an argument in brackets for a list and splits it. A byte behind the bracket, which no
-// argument of a process can hold, keeps it whole; each option takes it away again.
+// CLI11 treats an argument in brackets as a list and splits it. Appending a NUL byte, which no
+// process argument can contain, prevents that. Each option strips the byte again.
 constexpr char kWhole = '\0';
 
 std::string keep_whole(std::string text) {
@@ -83,7 +81,7 @@ std::string port_variable(const char* name) {
   return value != nullptr && is_service_url(value) ? "" : name;
 }
 
-// Wrong usage ends the parser before it has set any flag.
+// Scans the arguments directly, because a parse error occurs before any flag is set.
 bool asks_for_json(const std::vector<std::string>& arguments) {
   const auto end = std::find(arguments.begin(), arguments.end(), "--");
   return std::find(arguments.begin(), end, "--json") != end;
@@ -96,7 +94,7 @@ int wrong_usage(Cli& cli, const CLI::App& app, const CLI::ParseError& parsed) {
   if (!cli.json) {
     app.exit(CLI::ParseError(printable(error.what()), error.get_exit_code()), cli.out, cli.err);
   } else {
-    print_error(cli, "BAD_USAGE", error.what(), "vordb-cli --help lists the commands", "rejected");
+    print_error(cli, "BAD_USAGE", error.what(), "Run vordb-cli --help for usage.", "rejected");
   }
   return kCliUsage;
 }
@@ -127,8 +125,7 @@ int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint) {
 
 int tls_failed(Cli& cli, const absl::Status& why) {
   print_error(cli, "TLS_FAILED", std::string(why.message()),
-              "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` tells what a node "
-              "shows. It takes a new certificate on SIGHUP, or within 30 s.",
+              "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` prints the node's certificate. A node reloads its certificate on SIGHUP and every 30 s.",
               "rejected");
   return kCliUnreachable;
 }
@@ -154,8 +151,8 @@ std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text) 
     bytes.append(part, size_t(cli.in.gcount()));
   } while (cli.in);
   if (!cli.in.bad()) return bytes;
-  print_error(cli, "BAD_USAGE", "standard input cannot be read",
-              "- stands for standard input, which must be a file or a pipe here", "rejected");
+  print_error(cli, "BAD_USAGE", "cannot read from standard input",
+              "The argument - reads standard input; redirect it from a file or a pipe.", "rejected");
   return std::nullopt;
 }
 
@@ -170,30 +167,30 @@ bool from_base64(const std::string& text, std::string* bytes) {
 }
 
 void declare_connection_options(CLI::App& app, Cli& cli) {
-  app.add_option("--host", cli.host, "Address of the node")
+  app.add_option("--host", cli.host, "Connect to the node at this address")
       ->envname("VORDB_HOST")
       ->capture_default_str();
-  app.add_option("--tcp-port,--tcp_port", cli.tcp_port, "Port of the binary protocol")
+  app.add_option("--tcp-port,--tcp_port", cli.tcp_port, "Use this port for the binary protocol")
       ->envname(port_variable("VORDB_TCP_PORT"))
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();
-  app.add_option("--http-port,--http_port", cli.http_port, "Port of HTTP, for status and cluster")
+  app.add_option("--http-port,--http_port", cli.http_port, "Use this port for HTTP requests")
       ->envname(port_variable("VORDB_HTTP_PORT"))
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();
-  app.add_option("--ca-file", cli.ca_file, "Speak TLS, and trust the authorities in this file")
+  app.add_option("--ca-file", cli.ca_file, "Use TLS and trust the CA certificates in this file")
       ->envname("VORDB_CA_FILE")
       ->check(refuse_empty);
-  app.add_flag("--tls", cli.tls, "Speak TLS, and trust the system's authorities")
+  app.add_flag("--tls", cli.tls, "Use TLS and trust the system's CA certificates")
       ->envname("VORDB_TLS");
-  app.add_option("--user", cli.user, "Name of the user; admin if only a secret is given")
+  app.add_option("--user", cli.user, "Authenticate as this user; default with a secret: admin")
       ->envname("VORDB_USER")
       ->check(refuse_empty);
-  app.add_option("--secret-file", cli.secret_file, "File with that user's secret")
+  app.add_option("--secret-file", cli.secret_file, "Read the user's secret from this file")
       ->envname("VORDB_SECRET_FILE")
       ->check(refuse_empty);
   app.add_flag("--allow-plaintext", cli.allow_plaintext,
-               "Allow sending the secret without TLS beyond loopback")
+               "Allow sending the secret without TLS to a non-loopback address")
       ->envname("VORDB_ALLOW_PLAINTEXT");
 }
 
@@ -206,17 +203,17 @@ void declare_commands(CLI::App& app, Cli& cli) {
 }
 
 int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
-  CLI::App app("Talks to a VorDB node.", "vordb-cli");
+  CLI::App app("Command-line client for VorDB.", "vordb-cli");
   app.footer(kFooter);
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", std::string("vordb-cli ") + version());
   declare_connection_options(app, cli);
-  app.add_option("--timeout-ms", cli.timeout_ms, "How long to wait for the node")
+  app.add_option("--timeout-ms", cli.timeout_ms, "Wait at most this long for the node")
       ->check(CLI::Range(1, 3600000))
       ->capture_default_str();
-  app.add_flag("--json", cli.json, "Answers as JSON, for scripts");
-  app.add_flag("--raw", cli.raw, "get: exactly the bytes of the value, without a line break");
+  app.add_flag("--json", cli.json, "Print results and errors as JSON");
+  app.add_flag("--raw", cli.raw, "Print the value of get unescaped and without a newline");
   declare_commands(app, cli);
   read_decimal(app);
   restore_whole(app);
@@ -234,9 +231,9 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   try {
     return cli.action();
   } catch (const std::exception& error) {
-    // JSON of another shape than a node answers with.
-    print_error(cli, "NO_ANSWER", fmt::format("the answer is not understood: {}", error.what()),
-                "does a VorDB node of this version listen there?", "unknown");
+    // The response is JSON, but does not have the expected structure.
+    print_error(cli, "NO_ANSWER", fmt::format("unexpected response: {}", error.what()),
+                "Check that the server is a VorDB node of the same version.", "unknown");
     return kCliUnknown;
   }
 }

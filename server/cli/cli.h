@@ -1,5 +1,5 @@
-// vordb-cli: every client operation from a shell. The commands are declared by family (cli_*.cc);
-// what they share is here: where the node is, how answers are shown, and what exit statuses mean.
+// vordb-cli, the command-line client. Each group of commands is declared in its own cli_*.cc file.
+// This header has their shared parts: connection options, output helpers and exit statuses.
 #pragma once
 
 #include <cstdint>
@@ -23,19 +23,20 @@ class Response;
 
 namespace vordb::server {
 
-// Exit statuses, as docs/cli.md lists them.
+// Exit statuses, documented in docs/cli.md.
 enum CliExit : int {
   kCliOk = 0,
-  kCliNo = 1,           // not found; of `contains`: it does not
-  kCliUsage = 2,        // wrong arguments
-  kCliRefused = 3,      // the node refused: nothing was applied
-  kCliUnknown = 4,      // the outcome is not known: it may have been applied, or may yet be
-  kCliUnreachable = 5,  // no connection: nothing was sent
+  kCliNo = 1,  // not found, or `contains` is false
+  kCliUsage = 2,  // invalid arguments
+  kCliRefused = 3,  // rejected by the node: nothing was applied
+  kCliUnknown = 4,  // unknown outcome: it may have been applied, or may still be
+  kCliUnreachable = 5,  // connection failed: nothing was sent
 };
 
-// A node answers a change of its cluster within 40 s.
+// A node responds to a cluster configuration change within 40 s.
 inline constexpr int kChangeTimeoutMs = 45000;
 
+// The streams and global options of one invocation.
 struct Cli {
   std::istream& in;
   std::ostream& out;
@@ -54,23 +55,23 @@ struct Cli {
   std::string ca_file = {};
   std::string user = {};
   std::string secret_file = {};
-  // What a flag or a variable has set; the rest may come from the settings of a local node.
+  // Which options a flag or variable has set. The others may come from a local node's settings.
   struct {
     bool host = false, tcp_port = false, http_port = false;
   } given = {};
-  std::optional<io::ClientOptions> client = {};  // once prepare_connection() has succeeded
+  std::optional<io::ClientOptions> client = {};  // set by prepare_connection()
 
-  // What the chosen command does; its result is the exit status.
+  // Runs the selected command and returns the exit status.
   std::function<int()> action = {};
 };
 
-// Parses and runs one command line (without the program's name).
+// Parses and runs a command line, without the program name. Returns the exit status.
 int run_cli(const std::vector<std::string>& arguments, Cli& cli);
 
 // Declares the flags for address, TLS and credentials, which vordb-bench shares.
 void declare_connection_options(CLI::App& app, Cli& cli);
 
-// All commands, and those of each family.
+// declare_commands() calls all of the others.
 void declare_commands(CLI::App& app, Cli& cli);
 void declare_data_commands(CLI::App& app, Cli& cli);
 void declare_bucket_commands(CLI::App& app, Cli& cli);
@@ -78,19 +79,19 @@ void declare_cluster_commands(CLI::App& app, Cli& cli);
 void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);
 
-// `members` without a key: those of the cluster.
+// Lists the members of the cluster, for `members` without a key.
 int show_cluster_members(Cli& cli);
 
-// A failure: one JSON object on standard output with --json, else lines on standard error.
-// `outcome` is rejected or unknown.
+// Prints an error to stderr or, with --json, as one object to stdout. `outcome` is "rejected" or
+// "unknown".
 void print_error(Cli& cli, const std::string& code, const std::string& message,
                  const std::string& hint, const char* outcome);
 
-// A check of CLI11 for an option that does something else when it is absent: a variable that a
-// script has not set must not pass for that.
+// A CLI11 validator that rejects an empty value, so that an unset shell variable is not mistaken
+// for an omitted option.
 std::string refuse_empty(const std::string& text);
 
-// These print a failure and return its exit status.
+// These print an error and return its exit status.
 int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
 int secret_withheld(Cli& cli, const absl::Status& why);
 int tls_failed(Cli& cli, const absl::Status& why);
@@ -101,18 +102,18 @@ absl::Status resolve_connection(Cli& cli);
 // Calls resolve_connection() once. On failure, prints the error and returns its exit status.
 int prepare_connection(Cli& cli);
 
-// One request over the binary protocol. On anything but an answer without an error it prints why
-// and returns the exit status; kCliOk leaves the answer in `response`.
+// Sends one request over the binary protocol. Returns kCliOk with the result in `response`, or
+// prints the error and returns its exit status.
 int cli_call(Cli& cli, const pb::Request& request, pb::Response* response);
 
-// Text from a user: "-" reads standard input to its end. Nothing when that cannot be read, which
-// was printed then: the exit status is kCliUsage.
+// Returns `text`, or all of stdin if `text` is "-". If stdin is unreadable, prints an error and
+// returns nullopt; the caller then exits with kCliUsage.
 std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text);
 
-// Bytes as a line: escaped on a terminal, else as they are.
+// Prints `bytes` and a newline. Control characters are escaped only on a terminal.
 void print_line(Cli& cli, const std::string& bytes);
 
-// Causal contexts as people can copy them.
+// URL-safe base64, for causal contexts and pagination cursors.
 std::string base64(const std::string& bytes);
 bool from_base64(const std::string& text, std::string* bytes);
 

@@ -1,4 +1,4 @@
-// Commands on buckets, and ping.
+// The vordb-cli commands `bucket` and `ping`.
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <memory>
@@ -27,7 +27,7 @@ Json to_json(const pb::BucketConfig& config) {
 }
 
 int print_buckets(Cli& cli, const pb::BucketsResponse& answer) {
-  TextTable table({"name", "type", ">ttl s", ">n", ">w", ">r"});
+  TextTable table({"name", "type", ">ttl (s)", ">replicas", ">write quorum", ">read quorum"});
   for (const pb::BucketConfig& config : answer.buckets()) {
     table.add({config.name(), config.type(),
                config.ttl_seconds() == 0 ? "-" : std::to_string(config.ttl_seconds()),
@@ -56,7 +56,7 @@ int show_bucket(Cli& cli, const std::string& name) {
   request.mutable_get_bucket()->set_name(name);
   if (const int status = cli_call(cli, request, &response); status != kCliOk) return status;
   if (response.buckets().buckets().empty()) {
-    print_error(cli, "NOT_FOUND", "no bucket has this name", "", "rejected");
+    print_error(cli, "NOT_FOUND", "bucket not found", "", "rejected");
     return kCliNo;
   }
   return cli.json ? print_json(cli, to_json(response.buckets().buckets(0)))
@@ -80,7 +80,7 @@ int ping(Cli& cli) {
   const double ms =
       std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - start).count();
   if (cli.json) return print_json(cli, {{"ok", true}, {"milliseconds", ms}});
-  cli.out << fmt::format("pong, {:.2f} ms with the connection\n", ms);
+  cli.out << fmt::format("pong in {:.2f} ms, including connection setup\n", ms);
   return kCliOk;
 }
 
@@ -88,35 +88,34 @@ void declare_create(CLI::App& bucket, Cli& cli) {
   const auto request = std::make_shared<pb::Request>();
   pb::BucketConfig* config = request->mutable_create_bucket()->mutable_config();
   config->set_type(to_string(BucketType::kLww));
-  CLI::App* command = bucket.add_subcommand("create", "Creates a bucket");
+  CLI::App* command = bucket.add_subcommand("create", "Create a bucket");
   command
       ->add_option_function<std::string>(
-          "name", [config](const std::string& v) { config->set_name(v); }, "Name")
+          "name", [config](const std::string& v) { config->set_name(v); }, "Bucket name")
       ->required();
   command
       ->add_option_function<std::string>(
           "--type", [config](const std::string& v) { config->set_type(v); },
-          "lww (the default), orswot or pn_counter")
+          "Set the data type: lww (default), orswot or pn_counter")
       ->check(CLI::IsMember(bucket_type_names()));
   command
       ->add_option_function<int64_t>(
           "--ttl", [config](int64_t v) { config->set_ttl_seconds(v); },
-          "Seconds after its last change that a key lives; 0 = for ever; without it the node's "
-          "default")
+          "Expire keys this many seconds after their last update; 0 = never; default: the node's default_ttl_seconds")
       ->check(CLI::Range(int64_t{0}, int64_t{3153600000}));
   command
       ->add_option_function<int64_t>(
-          "--n", [config](int64_t v) { config->set_replication_n(v); }, "Replicas")
+          "--n", [config](int64_t v) { config->set_replication_n(v); }, "Set the number of replicas")
       ->check(CLI::Range(1, 9));
   CLI::Option* w = command->add_option_function<int64_t>(
       "--w", [config](int64_t v) { config->set_write_quorum(v); },
-      "Replicas that hold a write before it is answered");
+      "Set the write quorum: the replicas that must persist a write");
   CLI::Option* r = command->add_option_function<int64_t>(
-      "--r", [config](int64_t v) { config->set_read_quorum(v); }, "Replicas that a read asks");
+      "--r", [config](int64_t v) { config->set_read_quorum(v); }, "Set the read quorum: the replicas that must respond to a read");
   command
       ->add_option_function<std::string>(
           "--consistency", [config](const std::string& v) { config->set_consistency(v); },
-          "eventual, session, consistent or paranoid: sets both quorums")
+          "Set both quorums from a preset: eventual, session, consistent or paranoid")
       ->check(CLI::IsMember(consistency_names()))
       ->excludes(w->check(CLI::Range(1, 9)))
       ->excludes(r->check(CLI::Range(1, 9)));
@@ -127,23 +126,23 @@ void declare_create(CLI::App& bucket, Cli& cli) {
 }  // namespace
 
 void declare_bucket_commands(CLI::App& app, Cli& cli) {
-  CLI::App* command = app.add_subcommand("ping", "Whether the node answers");
+  CLI::App* command = app.add_subcommand("ping", "Check that the node responds");
   command->callback([&cli] { cli.action = [&cli] { return ping(cli); }; });
 
-  CLI::App* bucket = app.add_subcommand("bucket", "Creates, lists, shows and deletes buckets");
+  CLI::App* bucket = app.add_subcommand("bucket", "Manage buckets");
   bucket->require_subcommand(1);
   bucket->fallthrough();
   declare_create(*bucket, cli);
-  bucket->add_subcommand("list", "Lists the buckets")->callback([&cli] {
+  bucket->add_subcommand("list", "List all buckets")->callback([&cli] {
     cli.action = [&cli] { return list_buckets(cli); };
   });
   const auto name = std::make_shared<std::string>();
-  command = bucket->add_subcommand("show", "Shows one bucket");
-  command->add_option("name", *name, "Name")->required();
+  command = bucket->add_subcommand("show", "Show the settings of a bucket");
+  command->add_option("name", *name, "Bucket name")->required();
   command->callback(
       [&cli, name] { cli.action = [&cli, name] { return show_bucket(cli, *name); }; });
-  command = bucket->add_subcommand("delete", "Deletes a bucket and all that is in it");
-  command->add_option("name", *name, "Name")->required();
+  command = bucket->add_subcommand("delete", "Delete a bucket and all its keys");
+  command->add_option("name", *name, "Bucket name")->required();
   command->callback([&cli, name] {
     cli.action = [&cli, name] {
       pb::Request request;

@@ -1,6 +1,6 @@
-// Commands on the node and its cluster, over the HTTP admin routes. Where there is no better way to
-// show an answer it is shown as it comes, JSON objects and lists as tables, so that a node that
-// tells more is shown in full by an older vordb-cli too.
+// The vordb-cli commands `status` and `cluster`, which use the HTTP admin endpoints. Responses
+// without a dedicated printer are formatted generically, so an older vordb-cli also shows the
+// fields that a newer node adds.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -21,7 +21,7 @@
 namespace vordb::server {
 namespace {
 
-// Leaving takes as long as the data takes.
+// `leave` blocks until all data has been handed off.
 constexpr int kLeaveTimeoutMs = 24 * 3600 * 1000;
 constexpr auto kWatchPause = std::chrono::milliseconds(300);
 
@@ -30,7 +30,7 @@ std::string cell_text(const Json& value) {
   return value.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-// A list of objects as one row each; the columns are the names of the first.
+// Formats an array of objects as a table. The keys of the first object are the columns.
 std::string rows_table(const Json& rows) {
   std::vector<std::string> titles;
   for (const auto& [name, ignored] : rows.front().items()) titles.push_back(name);
@@ -80,7 +80,7 @@ std::string text_or(const Json& body, const char* name, const std::string& other
   return found != body.end() && found->is_string() ? found->get<std::string>() : otherwise;
 }
 
-// 4xx means refused; 5xx too where the answer says that nothing was applied.
+// Prints an error response. The outcome is "rejected" for 4xx, and for 5xx if the body states so.
 int failure(Cli& cli, const io::HttpAnswer& answer, const Json& body) {
   const bool rejected = answer.status < 500 || text_or(body, "outcome", "") == "rejected";
   print_error(cli, text_or(body, "error", fmt::format("HTTP_{}", answer.status)),
@@ -112,9 +112,9 @@ void print_members(Cli& cli, const Json& answer) {
   cli.out << table.to_string();
   if (!answer.contains("plain_links")) return;
   const int links = answer.value("plain_links", 0), clients = answer.value("plain_clients", 0);
-  cli.out << "plain connections of this node: "
-          << (links + clients == 0 ? "none left"
-                                   : fmt::format("{} with nodes, {} with clients", links, clients))
+  cli.out << "unencrypted connections on this node: "
+          << (links + clients == 0 ? "none"
+                                   : fmt::format("{} peer, {} client", links, clients))
           << '\n';
 }
 
@@ -124,9 +124,9 @@ std::string joined(const Json& names) {
   return text;
 }
 
-// How much of the ring each node holds.
+// Prints the number of partitions that each node owns.
 void print_ring(Cli& cli, const Json& answer) {
-  std::map<std::string, std::pair<int, int>> held;  // all, and as the first owner
+  std::map<std::string, std::pair<int, int>> held;  // as any owner, as the first owner
   for (const Json& owners : answer.value("owners", Json::array())) {
     for (size_t i = 0; i < owners.size(); ++i) {
       auto& [all, first] = held[cell_text(owners[i])];
@@ -134,7 +134,7 @@ void print_ring(Cli& cli, const Json& answer) {
       first += i == 0;
     }
   }
-  TextTable table({"node", ">partitions", ">of them first"});
+  TextTable table({"node", ">partitions", ">as first owner"});
   for (const auto& [node, counts] : held)
     table.add({node, std::to_string(counts.first), std::to_string(counts.second)});
   cli.out << fmt::format("ring of {} partitions, version {}, {} moving\n",
@@ -147,7 +147,7 @@ void print_partitions(Cli& cli, const Json& answer) {
   std::map<size_t, std::string> moves;
   for (const Json& move : answer.value("moves", Json::array()))
     moves[move.value("partition", size_t{0})] = joined(move.value("next", Json::array()));
-  TextTable table({">partition", "owners", "next", ">version"});
+  TextTable table({">partition", "owners", "pending owners", ">version"});
   const Json owners = answer.value("owners", Json::array());
   const Json versions = answer.value("partition_versions", Json::array());
   for (size_t p = 0; p < owners.size(); ++p) {
@@ -158,11 +158,11 @@ void print_partitions(Cli& cli, const Json& answer) {
 }
 
 void print_plan(Cli& cli, const Json& answer) {
-  cli.out << fmt::format("{} of {}: {} partitions would change owners, {} copies would move\n",
+  cli.out << fmt::format("{} {}: {} partitions would change owners, {} replicas would move\n",
                          printable(answer.value("change", "")),
                          printable(answer.value("node_id", "")),
                          answer.value("partitions_moved", 0), answer.value("replicas_moved", 0));
-  TextTable table({"node", ">partitions now", ">then"});
+  TextTable table({"node", ">partitions before", ">partitions after"});
   for (const Json& load : answer.value("members", Json::array())) {
     table.add({load.value("node_id", ""), std::to_string(load.value("before", 0)),
                std::to_string(load.value("after", 0))});
@@ -177,8 +177,8 @@ std::string progress_bar(size_t done, size_t total) {
                      std::string(kWidth - filled, '.'), done, total);
 }
 
-// One line that is written over until nothing moves any more; where nobody looks, a line for each
-// step.
+// Shows progress until all joins and handoffs are complete. Redraws one line on a terminal, and
+// otherwise prints a line per change.
 int watch_handoff(Cli& cli) {
   size_t total = 0;
   std::string shown;
@@ -193,7 +193,7 @@ int watch_handoff(Cli& cli) {
     if (left == 0 && !joining.empty())
       bar = fmt::format("waiting for {} to join the cluster", fmt::join(joining, ", "));
     const auto silent = json.value("waits_for", std::vector<std::string>{});
-    if (!silent.empty()) bar += fmt::format(", waits for {}, silent", fmt::join(silent, ", "));
+    if (!silent.empty()) bar += fmt::format(", blocked by unresponsive nodes: {}", fmt::join(silent, ", "));
     if (cli.out_is_terminal)
       cli.out << fmt::format("\r{:<{}}", printable(bar), shown.size()) << std::flush;
     if (!cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
@@ -216,8 +216,8 @@ void add_show(CLI::App& app, Cli& cli, const char* name, const char* meaning, co
 
 void add_ring(CLI::App& app, Cli& cli) {
   const auto all = std::make_shared<bool>(false);
-  CLI::App* ring = app.add_subcommand("ring", "Shows which nodes hold how much");
-  ring->add_flag("--partitions", *all, "Each partition with its owners");
+  CLI::App* ring = app.add_subcommand("ring", "Show the number of partitions per node");
+  ring->add_flag("--partitions", *all, "List every partition with its owners");
   ring->callback([&cli, all] {
     cli.action = [&cli, all] {
       return show(cli, "GET", "/admin/ring", "", cli.timeout_ms,
@@ -229,8 +229,8 @@ void add_ring(CLI::App& app, Cli& cli) {
 void add_handoff(CLI::App& app, Cli& cli) {
   const auto watch = std::make_shared<bool>(false);
   CLI::App* handoff =
-      app.add_subcommand("handoff", "Shows which partitions move, and how far they are");
-  handoff->add_flag("--watch", *watch, "A progress bar, until nothing moves any more");
+      app.add_subcommand("handoff", "Show the progress of partition handoffs");
+  handoff->add_flag("--watch", *watch, "Show a progress bar until all handoffs are complete");
   handoff->callback([&cli, watch] {
     cli.action = [&cli, watch] {
       if (*watch && !cli.json) return watch_handoff(cli);
@@ -247,30 +247,30 @@ struct ChangeArguments {
   bool yes = false;
 };
 
-// Whether acknowledged writes may be lost for good: whoever sits at a terminal is asked, a script
-// says so with --yes.
+// Returns whether the user accepts the possible loss of acknowledged writes, either with --yes or
+// at a prompt. Without a terminal, --yes is required.
 bool may_lose(Cli& cli, bool yes, const std::string& loss) {
   if (yes) return true;
   if (!cli.in_is_terminal) {
-    print_error(cli, "BAD_USAGE", loss, "--yes says that this is meant", "rejected");
+    print_error(cli, "BAD_USAGE", loss, "Pass --yes to confirm.", "rejected");
     return false;
   }
-  cli.err << loss << "\nGo on? [y/N] " << std::flush;
+  cli.err << loss << "\nContinue? [y/N] " << std::flush;
   std::string answer;
   std::getline(cli.in, answer);
   if (answer == "y" || answer == "yes") return true;
-  cli.err << "Nothing was done.\n";
+  cli.err << "Aborted.\n";
   return false;
 }
 
 void add_plan(CLI::App& app, Cli& cli) {
   const auto arguments = std::make_shared<ChangeArguments>();
-  CLI::App* plan = app.add_subcommand("plan", "What a change would move; changes nothing");
+  CLI::App* plan = app.add_subcommand("plan", "Preview a membership change without applying it");
   plan->add_option("change", arguments->change, "join, leave, remove or replace")
       ->required()
       ->check(CLI::IsMember({"join", "leave", "remove", "replace"}));
-  plan->add_option("node", arguments->node, "Name of the node that would join or go")->required();
-  plan->add_option("--zone", arguments->zone, "Of a node that would join");
+  plan->add_option("node", arguments->node, "Name of the node that would join or be removed")->required();
+  plan->add_option("--zone", arguments->zone, "Assume this zone for the joining node");
   plan->callback([&cli, arguments] {
     cli.action = [&cli, arguments] {
       Json body = {{"change", arguments->change}, {"node_id", arguments->node}};
@@ -282,8 +282,8 @@ void add_plan(CLI::App& app, Cli& cli) {
 
 void add_join(CLI::App& app, Cli& cli) {
   const auto seed = std::make_shared<std::string>();
-  CLI::App* join = app.add_subcommand("join", "Joins the node to a cluster; it must be empty");
-  join->add_option("seed", *seed, "A member: host:port of its cluster port, or name@host[:port]")
+  CLI::App* join = app.add_subcommand("join", "Join this node, which must be empty, to a cluster");
+  join->add_option("seed", *seed, "Cluster address of a member: host:port or name@host[:port]")
       ->required();
   join->callback([&cli, seed] {
     cli.action = [&cli, seed] {
@@ -294,7 +294,7 @@ void add_join(CLI::App& app, Cli& cli) {
 }
 
 void add_leave(CLI::App& app, Cli& cli) {
-  app.add_subcommand("leave", "Hands all data over and takes the node out of the cluster")
+  app.add_subcommand("leave", "Hand off all data and remove this node from the cluster")
       ->callback([&cli] {
         cli.action = [&cli] {
           return show(cli, "POST", "/admin/leave", "", std::max(cli.timeout_ms, kLeaveTimeoutMs));
@@ -304,7 +304,7 @@ void add_leave(CLI::App& app, Cli& cli) {
 
 void add_down(CLI::App& app, Cli& cli) {
   const auto node = std::make_shared<std::string>();
-  CLI::App* down = app.add_subcommand("down", "Marks a member as known to be away");
+  CLI::App* down = app.add_subcommand("down", "Mark a member as temporarily down");
   down->add_option("node", *node, "Name of the member")->required();
   down->callback([&cli, node] {
     cli.action = [&cli, node] {
@@ -314,22 +314,22 @@ void add_down(CLI::App& app, Cli& cli) {
   });
 }
 
-// remove and replace: of another member, whose disk is lost.
+// Declares `remove` or `replace`, which remove another member whose disk is lost.
 void add_removal(CLI::App& app, Cli& cli, const char* name, const char* meaning) {
   const auto arguments = std::make_shared<ChangeArguments>();
   CLI::App* change = app.add_subcommand(name, meaning);
   change->add_option("node", arguments->node, "Name of the member")->required();
   change->add_flag("--accept-loss", arguments->accept_loss,
-                   "Even where writes may be lost that only lost disks held");
-  change->add_flag("--yes", arguments->yes, "Do not ask before something may be lost");
+                   "Proceed even if acknowledged writes may be lost");
+  change->add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
   const std::string target = std::string("/admin/") + name;
   change->callback([&cli, arguments, target] {
     cli.action = [&cli, arguments, target] {
       Json body = {{"node_id", arguments->node}};
       if (arguments->accept_loss) {
         body["accept_loss"] = true;
-        const std::string loss = "Writes that only the disk of " + arguments->node +
-                                 " and of other members taken out so held are lost for good.";
+        const std::string loss = "Writes stored only on " + arguments->node +
+                                 " or on other members removed with --accept-loss will be lost permanently.";
         if (!may_lose(cli, arguments->yes, loss)) return int(kCliUsage);
       }
       return show(cli, "POST", target, body.dump(), std::max(cli.timeout_ms, kChangeTimeoutMs));
@@ -340,13 +340,12 @@ void add_removal(CLI::App& app, Cli& cli, const char* name, const char* meaning)
 void add_force(CLI::App& app, Cli& cli) {
   const auto yes = std::make_shared<bool>(false);
   CLI::App* force = app.add_subcommand(
-      "force", "Makes the node go on alone: a majority of the members is lost for good");
-  force->add_flag("--yes", *yes, "Do not ask before something may be lost");
+      "force", "Force a single-node cluster after permanently losing a majority");
+  force->add_flag("--yes", *yes, "Do not prompt for confirmation");
   force->callback([&cli, yes] {
     cli.action = [&cli, yes] {
       const std::string loss =
-          "The node becomes a cluster of its own. What only other members hold is lost for good, "
-          "and they are strangers from then on.";
+          "This node will become a single-node cluster. All other members will be removed, and data stored only on them will be lost permanently.";
       if (!may_lose(cli, *yes, loss)) return int(kCliUsage);
       return show(cli, "POST", "/admin/force", Json({{"accept_loss", true}}).dump(),
                   std::max(cli.timeout_ms, kChangeTimeoutMs));
@@ -361,10 +360,10 @@ void declare_on(CLI::App& app, Cli& cli) {
   add_join(app, cli);
   add_leave(app, cli);
   add_down(app, cli);
-  add_removal(app, cli, "replace", "Takes a member out and has others take over what it held");
+  add_removal(app, cli, "replace", "Remove a failed member and rebuild its replicas on other nodes");
   add_force(app, cli);
-  add_show(app, cli, "repair", "Shows what replicas still owe one another", "GET", "/admin/repair");
-  add_show(app, cli, "full-sync", "Has the node compare everything with its peers", "POST",
+  add_show(app, cli, "repair", "Show the replication backlog", "GET", "/admin/repair");
+  add_show(app, cli, "full-sync", "Start a scrub: compare all of this node's data with its peers", "POST",
            "/admin/full-sync");
 }
 
@@ -391,7 +390,7 @@ int ask_node(Cli& cli, const std::string& method, const std::string& target,
   *json = Json::parse(answer->body, nullptr, false);
   if (answer->status != 200) return failure(cli, *answer, *json);
   if (json->is_discarded()) {
-    print_error(cli, "NO_ANSWER", "the answer is no JSON", "is --http-port that of a node?",
+    print_error(cli, "NO_ANSWER", "the response is not valid JSON", "Check that --http-port is the HTTP port of a VorDB node.",
                 "unknown");
     return kCliUnknown;
   }
@@ -403,15 +402,15 @@ int show_cluster_members(Cli& cli) {
 }
 
 void declare_cluster_commands(CLI::App& app, Cli& cli) {
-  add_show(app, cli, "status", "Shows whether the node runs and what it holds", "GET", "/status");
+  add_show(app, cli, "status", "Show the status of the node", "GET", "/status");
   declare_on(app, cli);
-  CLI::App* cluster = app.add_subcommand("cluster", "The same commands, and members and remove");
+  CLI::App* cluster = app.add_subcommand("cluster", "Manage cluster membership");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   declare_on(*cluster, cli);
-  // These names belong to sets on the top level.
-  add_removal(*cluster, cli, "remove", "Takes a member out whose disk is lost");
-  cluster->add_subcommand("members", "Lists the members of the cluster")->callback([&cli] {
+  // At the top level, these two names are set commands.
+  add_removal(*cluster, cli, "remove", "Remove a failed member and shrink the cluster");
+  cluster->add_subcommand("members", "List the members of the cluster")->callback([&cli] {
     cli.action = [&cli] { return show_cluster_members(cli); };
   });
 }

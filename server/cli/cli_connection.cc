@@ -1,4 +1,4 @@
-// How vordb-cli connects: whether with TLS, and as which user (prepare_connection of cli.h).
+// Resolves the address, TLS settings and credentials that vordb-cli and vordb-bench connect with.
 #include <ostream>
 
 #include "core/base/host_port.h"
@@ -9,11 +9,11 @@
 namespace vordb::server {
 namespace {
 
-// The settings of the node on this machine, if it has security files and is the one to be asked:
-// its admin secret is never sent to another host.
+// Returns the local node's settings if it has security files and the target host is this machine.
+// Its admin secret is never sent to another host.
 std::optional<Settings> local_node(const Cli& cli) {
   Environment environment = process_environment();
-  environment.erase("VORDB_HOST");  // it names the node to be asked, wherever that is
+  environment.erase("VORDB_HOST");  // here it names the target node, which may be remote
   const Config config = load_config({}, environment);
   if (!config.untrusted_file.empty()) cli.err << "warning: " << config.untrusted_file << '\n';
   const Settings& settings = config.settings;
@@ -43,7 +43,7 @@ absl::Status choose_user(const Cli& cli, const Settings& local, io::ClientOption
   const std::string& path = by_local ? local.admin_secret_file : cli.secret_file;
   if (path.empty() && cli.user.empty()) return absl::OkStatus();
   if (path.empty())
-    return absl::InvalidArgumentError("--user needs --secret-file (VORDB_SECRET_FILE)");
+    return absl::InvalidArgumentError("--user requires --secret-file (VORDB_SECRET_FILE)");
   const absl::StatusOr<std::vector<std::string>> secrets = io::read_secrets(path);
   if (secrets.ok()) options->credentials = Credentials{user, secrets->front()};
   if (by_local) {
@@ -83,7 +83,7 @@ int prepare_connection(Cli& cli) {
   if (cli.client) return kCliOk;
   const absl::Status status = resolve_connection(cli);
   if (status.ok()) return kCliOk;
-  return bad_usage(cli, status, "--ca-file, --user and --secret-file say how to connect");
+  return bad_usage(cli, status, "Check --ca-file, --user and --secret-file.");
 }
 
 }  // namespace vordb::server

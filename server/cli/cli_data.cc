@@ -1,4 +1,4 @@
-// Commands on keys: registers, sets, counters, and the keys of a bucket.
+// The vordb-cli commands for registers, sets, counters and key listing.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -17,7 +17,7 @@
 namespace vordb::server {
 namespace {
 
-// What the commands take; each has some of it.
+// The arguments of all key commands. Each command uses a subset.
 struct KeyArguments {
   std::string bucket;
   std::string key;
@@ -36,10 +36,10 @@ struct KeyArguments {
 std::string check_base64(const std::string& text) {
   std::string ignored;
   return from_base64(text, &ignored) ? ""
-                                     : "is no base64: give it as an answer with --json showed it";
+                                     : "is not valid base64; pass the value exactly as vordb-cli printed it";
 }
 
-// 1 to 2^63-1, else 0. CLI11 would take a bigger number for 2^63-1.
+// Returns 0 unless `text` is in [1, 2^63-1]. CLI11 would clamp larger numbers to 2^63-1.
 int64_t parse_amount(const std::string& text) {
   int64_t amount = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), amount);
@@ -47,14 +47,14 @@ int64_t parse_amount(const std::string& text) {
 }
 
 std::string check_amount(const std::string& text) {
-  return parse_amount(text) > 0 ? "" : "must be a whole number, 1 to 9223372036854775807";
+  return parse_amount(text) > 0 ? "" : "must be an integer from 1 to 9223372036854775807";
 }
 
 std::string check_token(const std::string& text) {
-  return text.size() <= 64 ? "" : "is longer than 64 bytes";
+  return text.size() <= 64 ? "" : "must be at most 64 bytes long";
 }
 
-// The command's arguments and options: one for each field of the operation's message.
+// Declares an argument or option for each field of the operation's request message.
 template <typename Body>
 void declare_fields(CLI::App* command, KeyArguments& arguments, const Body* body) {
   command->add_option("key", arguments.key, "Key")->required();
@@ -74,32 +74,32 @@ void declare_fields(CLI::App* command, KeyArguments& arguments, const Body* body
         ->capture_default_str();
   }
   command->add_option("--bucket", arguments.bucket,
-                      "Bucket; without it the default one of the type");
+                      "Use this bucket instead of the type's default bucket");
   command
-      ->add_option("--context", arguments.context, "Causal context of an earlier answer (base64)")
+      ->add_option("--context", arguments.context, "Send the causal context of an earlier response")
       ->check(CLI::Validator(check_base64, "BASE64"));
   if constexpr (requires { body->request_token(); }) {
     command
         ->add_option("--token", arguments.token,
-                     "Makes a retry with the same token have no second effect")
+                     "Set an idempotency key, so that retries are applied only once")
         ->check(CLI::Validator(check_token, ""));
   }
   if constexpr (requires { body->w(); }) {
-    command->add_option("--w", arguments.w, "Replicas to wait for; without it the bucket's own")
+    command->add_option("--w", arguments.w, "Override the bucket's write quorum")
         ->check(CLI::Range(1, 9));
   }
   if constexpr (requires { body->r(); }) {
-    command->add_option("--r", arguments.r, "Replicas to ask; without it the bucket's own")
+    command->add_option("--r", arguments.r, "Override the bucket's read quorum")
         ->check(CLI::Range(1, 9));
   }
   if constexpr (requires { body->limit(); }) {
-    command->add_option("--limit", arguments.limit, "At most so many elements; without it all")
+    command->add_option("--limit", arguments.limit, "Return at most this many elements; default: all")
         ->check(CLI::Range(1, 1000000));
-    command->add_option("--after", arguments.after, "Only elements after this one");
+    command->add_option("--after", arguments.after, "Return only the elements after this one");
   }
 }
 
-// False: standard input cannot be read.
+// Copies the arguments into `body`. Returns false if stdin is needed and unreadable.
 template <typename Body>
 bool fill(Cli& cli, const KeyArguments& arguments, Body* body) {
   body->set_key(arguments.key);
@@ -177,7 +177,7 @@ int print_members(Cli& cli, const pb::SetMembersResponse& answer) {
   }
   for (const std::string& member : answer.members()) print_line(cli, member);
   if (answer.has_next())
-    cli.err << "there are more: go on with --after '" << printable(answer.next()) << "'\n";
+    cli.err << "more elements available; continue with --after '" << printable(answer.next()) << "'\n";
   return kCliOk;
 }
 
@@ -190,7 +190,7 @@ int print_counter(Cli& cli, const pb::CounterValueResponse& answer) {
     set_context(json, answer.context());
     return print_json(cli, json);
   }
-  cli.out << answer.value() << (answer.saturated() ? " (the true value lies beyond 64 bits)" : "")
+  cli.out << answer.value() << (answer.saturated() ? " (saturated: the exact value exceeds 64 bits)" : "")
           << '\n';
   return kCliOk;
 }
@@ -206,7 +206,7 @@ int print_contains(Cli& cli, const pb::SetContainsResponse& answer) {
   return answer.contains() ? kCliOk : kCliNo;
 }
 
-// Sends the request and shows whatever comes.
+// Sends the request, prints the response and returns the exit status.
 int ask(Cli& cli, const pb::Request& request) {
   pb::Response response;
   if (const int status = cli_call(cli, request, &response); status != kCliOk) return status;
@@ -226,7 +226,7 @@ int ask(Cli& cli, const pb::Request& request) {
   }
 }
 
-// The command of an operation on one key.
+// Declares the command for a single-key operation.
 void declare_operation(CLI::App& app, Cli& cli, const OperationRow& row) {
   const auto arguments = std::make_shared<KeyArguments>();
   CLI::App* command = app.add_subcommand(row.command, row.meaning);
@@ -249,7 +249,7 @@ void declare_operation(CLI::App& app, Cli& cli, const OperationRow& row) {
   });
 }
 
-// All pages, or one when a limit was given. `next` is opaque bytes: base64 for people.
+// Lists all pages, or only one if --limit is given. The cursor is opaque and printed as base64.
 int list_keys(Cli& cli, const KeyArguments& arguments) {
   pb::Request request;
   pb::ListKeysRequest* body = request.mutable_list_keys();
@@ -276,18 +276,18 @@ int list_keys(Cli& cli, const KeyArguments& arguments) {
     return print_json(cli, json);
   }
   if (last.has_next())
-    cli.err << "there are more: go on with --after " << base64(last.next()) << '\n';
+    cli.err << "more keys available; continue with --after " << base64(last.next()) << '\n';
   return kCliOk;
 }
 
 void declare_keys(CLI::App& app, Cli& cli) {
   const auto arguments = std::make_shared<KeyArguments>();
   CLI::App* command =
-      app.add_subcommand("keys", "Lists the keys of a bucket, in no particular order");
-  command->add_option("bucket", arguments->bucket, "Bucket")->required();
-  command->add_option("--limit", arguments->limit, "At most so many; without it all")
+      app.add_subcommand("keys", "List the keys of a bucket, in no particular order");
+  command->add_option("bucket", arguments->bucket, "Bucket name")->required();
+  command->add_option("--limit", arguments->limit, "Return at most this many keys; default: all")
       ->check(CLI::Range(1, 1000000));
-  command->add_option("--after", arguments->after, "Where the page before ended (base64)")
+  command->add_option("--after", arguments->after, "Continue from the cursor of the previous page")
       ->check(CLI::Validator(check_base64, "BASE64"));
   command->callback(
       [&cli, arguments] { cli.action = [&cli, arguments] { return list_keys(cli, *arguments); }; });

@@ -1,4 +1,4 @@
-// How vordb-cli --json shows bytes: text where they are UTF-8, else base64 under another name.
+// JSON output and HTTP requests of vordb-cli.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -12,7 +12,7 @@ namespace vordb::server {
 
 using Json = nlohmann::ordered_json;
 
-// Sets json[name], or json[name_base64] where the bytes are no UTF-8.
+// Sets json[name], or json[name + "_base64"] if `bytes` is not valid UTF-8.
 inline void set_bytes(Json& json, const std::string& name, const std::string& bytes) {
   if (is_utf8(bytes)) {
     json[name] = bytes;
@@ -32,7 +32,8 @@ inline int print_json(Cli& cli, const Json& json) {
   return kCliOk;
 }
 
-// One request over HTTP. Anything but kCliOk: why `json` has no answer was printed.
+// Sends one HTTP request. Returns kCliOk with the response in `json`, or prints the error and
+// returns its exit status.
 int ask_node(Cli& cli, const std::string& method, const std::string& target,
              const std::string& body, int timeout_ms, Json* json);
 

@@ -1,4 +1,4 @@
-// The commands that make secrets and certificates. They need no running node.
+// The vordb-cli commands `secret` and `cert`, which do not require a running node.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -18,7 +18,7 @@ namespace vordb::server {
 namespace {
 
 struct CertArguments {
-  std::string place;  // a folder, a file or host:port
+  std::string place;  // a directory, a file or host:port
   std::vector<std::string> names;
   int days = 5 * 365;
 };
@@ -37,7 +37,7 @@ int make_secret(Cli& cli, const std::string& path) {
   }
   const absl::Status created = io::create_file(path, secret + "\n", 0600);
   if (absl::IsAlreadyExists(created))
-    return bad_usage(cli, created, "to add a secret to it: vordb-cli secret >> " + path);
+    return bad_usage(cli, created, "To append a secret, run: vordb-cli secret >> " + path);
   if (!created.ok()) return bad_usage(cli, created);
   return cli.json ? print_json(cli, {{"ok", true}}) : kCliOk;
 }
@@ -59,7 +59,7 @@ int print_certificate(Cli& cli, const io::CertificateInfo& info) {
   return kCliOk;
 }
 
-// A running node never reads half of the file.
+// Replaces the file atomically, so that a running node never reads a partial one.
 absl::Status replace_file(const std::string& path, const std::string& text, mode_t mode) {
   const std::string next = path + ".new";
   std::error_code error;
@@ -69,7 +69,7 @@ absl::Status replace_file(const std::string& path, const std::string& text, mode
   return error ? absl::InternalError(path + ": " + error.message()) : absl::OkStatus();
 }
 
-// The folder's authority, which is made if there is none.
+// Loads the CA certificate and key from the directory, creating them if neither exists.
 absl::StatusOr<io::CertifiedKey> authority_in(const std::string& folder) {
   const std::string certificate_path = folder + "/ca.crt", key_path = folder + "/ca.key";
   if (!is_there(certificate_path) && !is_there(key_path)) {
@@ -89,7 +89,7 @@ absl::StatusOr<io::CertifiedKey> authority_in(const std::string& folder) {
 
 int create_certificate(Cli& cli, const CertArguments& arguments) {
   const std::string& folder = arguments.place;
-  if (folder.empty()) return bad_usage(cli, absl::InvalidArgumentError("the folder has no name"));
+  if (folder.empty()) return bad_usage(cli, absl::InvalidArgumentError("the directory name is empty"));
   const absl::StatusOr<io::CertifiedKey> authority = authority_in(folder);
   if (!authority.ok()) return bad_usage(cli, authority.status());
   const absl::StatusOr<io::CertifiedKey> pair =
@@ -100,8 +100,7 @@ int create_certificate(Cli& cli, const CertArguments& arguments) {
   if (!written.ok()) return bad_usage(cli, written);
   if (!cli.json) {
     cli.out << fmt::format(
-        "For nodes: {0}/node.crt and {0}/node.key. For clients: {0}/ca.crt. "
-        "Keep {0}/ca.key off the nodes.\n",
+        "Install {0}/node.crt and {0}/node.key on the nodes, and {0}/ca.crt on the clients. Do not copy {0}/ca.key to the nodes.\n",
         folder);
   }
   return print_certificate(cli, *io::parse_certificate(pair->certificate));
@@ -117,7 +116,7 @@ int show_certificate(Cli& cli, const std::string& place) {
   const absl::StatusOr<std::string> text = io::read_small_file(place);
   const auto info = text.ok() ? io::parse_certificate(*text) : text.status();
   if (!info.ok())
-    return bad_usage(cli, info.status(), "name a file such as node.crt, or HOST:PORT");
+    return bad_usage(cli, info.status(), "Pass a certificate file, such as node.crt, or HOST:PORT.");
   return print_certificate(cli, *info);
 }
 
@@ -125,26 +124,26 @@ int show_certificate(Cli& cli, const std::string& place) {
 
 void declare_security_commands(CLI::App& app, Cli& cli) {
   const auto path = std::make_shared<std::string>();
-  CLI::App* const secret = app.add_subcommand("secret", "Makes a new secret");
-  secret->add_option("file", *path, "A new file for it; without one it is printed");
+  CLI::App* const secret = app.add_subcommand("secret", "Generate a random secret");
+  secret->add_option("file", *path, "File to create; default: print the secret");
   secret->callback([&cli, path] { cli.action = [&cli, path] { return make_secret(cli, *path); }; });
 
   const auto arguments = std::make_shared<CertArguments>();
-  CLI::App* const cert = app.add_subcommand("cert", "Makes and shows certificates");
+  CLI::App* const cert = app.add_subcommand("cert", "Manage TLS certificates");
   cert->require_subcommand(1);
   CLI::App* const create = cert->add_subcommand(
-      "create", "Makes node.crt and node.key, and ca.crt and ca.key if they are absent");
-  create->add_option("folder", arguments->place, "Where the files lie")->required();
-  create->add_option("name", arguments->names, "Host names and IP addresses that clients use")
+      "create", "Create node.crt and node.key, and a CA (ca.crt, ca.key) if there is none");
+  create->add_option("directory", arguments->place, "Output directory")->required();
+  create->add_option("name", arguments->names, "Host names and IP addresses that clients connect to")
       ->required();
-  create->add_option("--days", arguments->days, "How long it is valid")
+  create->add_option("--days", arguments->days, "Set the validity period in days")
       ->check(CLI::Range(1, 3650))
       ->capture_default_str();
   create->callback([&cli, arguments] {
     cli.action = [&cli, arguments] { return create_certificate(cli, *arguments); };
   });
-  CLI::App* const show = cert->add_subcommand("show", "Shows names, issuer and days left");
-  show->add_option("certificate", arguments->place, "A file, or HOST:PORT of a server")->required();
+  CLI::App* const show = cert->add_subcommand("show", "Show the names, issuer and expiry of a certificate");
+  show->add_option("certificate", arguments->place, "Certificate file, or HOST:PORT of a server")->required();
   show->callback([&cli, arguments] {
     cli.action = [&cli, arguments] { return show_certificate(cli, arguments->place); };
   });

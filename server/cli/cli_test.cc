@@ -1,4 +1,4 @@
-// vordb-cli against a real node: what it prints for people and for scripts, and its exit statuses.
+// Tests the text output, JSON output and exit statuses of vordb-cli against a real node.
 #include "server/cli/cli.h"
 
 #include <doctest/doctest.h>
@@ -17,7 +17,7 @@ struct CliResult {
   std::string err;
 };
 
-// `asked`: whoever types the input sits at a terminal.
+// `interactive`: stdin is treated as a terminal.
 CliResult run(const std::vector<std::string>& arguments, const std::string& input = "",
               bool asked = false) {
   std::istringstream in(input);
@@ -31,7 +31,7 @@ bool contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-// A node that the cases of this file ask.
+// Starts a node and runs commands against it.
 class Client {
  public:
   Client() : node_(dir_.path() + "/data") { node_.start(); }
@@ -54,7 +54,7 @@ class Client {
   NodeProcess node_;
 };
 
-TEST_CASE("wrong arguments end with status 2 and say what is wrong") {
+TEST_CASE("invalid arguments print an error and exit with status 2") {
   for (const std::vector<std::string>& arguments : std::vector<std::vector<std::string>>{
            {},
            {"fly"},
@@ -75,28 +75,28 @@ TEST_CASE("wrong arguments end with status 2 and say what is wrong") {
   }
 }
 
-TEST_CASE("an unknown command is named, with the one that was meant") {
+TEST_CASE("an unknown command is reported with a suggestion") {
   const auto told = [](const std::vector<std::string>& arguments, const std::string& what) {
     const CliResult result = run(arguments);
     CHECK(result.status == kCliUsage);
     CHECK_MESSAGE(contains(result.err, what), result.err);
   };
-  told({"bucket", "creat", "x"}, "there is no command `bucket creat`; did you mean create?");
-  told({"version"}, "there is no command `version`; did you mean --version?");
-  told({"--host", "h", "gte", "k"}, "there is no command `gte`; did you mean get?");
+  told({"bucket", "creat", "x"}, "unknown command `bucket creat`; did you mean create?");
+  told({"version"}, "unknown command `version`; did you mean --version?");
+  told({"--host", "h", "gte", "k"}, "unknown command `gte`; did you mean get?");
   told({"cluster", "handof", "--watch"}, "`cluster handof`; did you mean handoff?");
   told({"--hots", "h", "get", "k"}, "--hots");
-  told({"incomprehensible"}, "there is no command `incomprehensible`\n");
-  told({"--hots", "h"}, "there is no option `--hots`; did you mean --host?");
-  told({"\x1b[2Jwipe"}, "there is no command `\\x1b[2Jwipe`");
+  told({"incomprehensible"}, "unknown command `incomprehensible`\n");
+  told({"--hots", "h"}, "unknown option `--hots`; did you mean --host?");
+  told({"\x1b[2Jwipe"}, "unknown command `\\x1b[2Jwipe`");
   told({"get", "k", "\x1b[2J"}, "\\x1b[2J");
   told({"bucket"}, "A subcommand is required");
   const CliResult json = run({"--json", "bucket", "lits"});
   CHECK(nlohmann::json::parse(json.out)["message"] ==
-        "there is no command `bucket lits`; did you mean list?");
+        "unknown command `bucket lits`; did you mean list?");
 }
 
-TEST_CASE("numbers are decimal, with zeros before them too, wherever they come from") {
+TEST_CASE("numbers in flags and variables are decimal, even with leading zeros") {
   Client cli;
   CHECK(cli({"bucket", "create", "b", "--ttl", "010"}).status == kCliOk);
   CHECK(cli.json({"bucket", "show", "b"})["ttl_seconds"] == 10);
@@ -113,7 +113,7 @@ TEST_CASE("numbers are decimal, with zeros before them too, wherever they come f
   const std::string port = "0" + std::to_string(cli.node().tcp_port());
   CHECK(run_program("vordb-cli", {"ping"}, {{"VORDB_TCP_PORT", port}}).exit_status == kCliOk);
   CHECK(run_program("vordb-cli", {"ping", "--tcp-port", port}).exit_status == kCliOk);
-  // A key is a text.
+  // Keys and values keep their leading zeros.
   CHECK(cli({"put", "007", "0042"}).status == kCliOk);
   CHECK(cli({"get", "007"}).out == "0042\n");
   const ProgramResult bench = run_program(
@@ -121,7 +121,7 @@ TEST_CASE("numbers are decimal, with zeros before them too, wherever they come f
   CHECK_MESSAGE(contains(bench.out, "\"clients\":10"), bench.out, bench.err);
 }
 
-TEST_CASE("a refused connection says what to check and ends with status 5") {
+TEST_CASE("a refused connection prints a hint and exits with status 5") {
   const std::string port = std::to_string(free_port());
   const CliResult tcp = run({"--tcp-port", port, "get", "k"});
   CHECK(tcp.status == kCliUnreachable);
@@ -162,17 +162,17 @@ TEST_CASE("with --json every failure is one JSON object on standard output") {
                                              {"incr", "k", "0", "--json"},
                                              {"--json", "get", "k", "--context", "!"}})
     failure(run(wrong), kCliUsage, "BAD_USAGE", "rejected");
-  // Not the option: an element of that text.
+  // After --, "--json" is an element and not the flag.
   CHECK(run({"add", "--nonsense", "--", "--json"}).out.empty());
   Client cli;
   failure(cli({"--json", "bucket", "show", "absent"}), kCliRefused, "NOT_FOUND", "rejected");
   failure(cli({"--json", "down", "absent"}), kCliRefused, "bad_request", "rejected");
-  // Neither port speaks the other's protocol.
+  // An HTTP request to the binary protocol port fails.
   failure(run({"--json", "--http-port", std::to_string(cli.node().tcp_port()), "status"}),
           kCliUnreachable, "UNREACHABLE", "rejected");
 }
 
-TEST_CASE("standard input that cannot be read and standard output that takes nothing are said") {
+TEST_CASE("errors on standard input and standard output are reported") {
   Client cli;
   const std::map<std::string, std::string> at = {
       {"VORDB_TCP_PORT", std::to_string(cli.node().tcp_port())}};
@@ -181,7 +181,7 @@ TEST_CASE("standard input that cannot be read and standard output that takes not
     CAPTURE(script);
     const ProgramResult result = run_in_shell("vordb-cli", script, at);
     CHECK(result.exit_status == kCliUsage);
-    CHECK(contains(result.err, "standard input cannot be read"));
+    CHECK(contains(result.err, "cannot read from standard input"));
   }
   CHECK(cli({"get", "k"}).status == kCliNo);
   CHECK(cli({"put", "k", "v"}).status == kCliOk);
@@ -190,7 +190,7 @@ TEST_CASE("standard input that cannot be read and standard output that takes not
     CAPTURE(script);
     const ProgramResult result = run_in_shell("vordb-cli", script, at);
     CHECK(result.exit_status == kCliUnknown);
-    CHECK(contains(result.err, "standard output cannot be written"));
+    CHECK(contains(result.err, "cannot write to standard output"));
   }
 }
 
@@ -236,7 +236,7 @@ TEST_CASE("sets and counters from the shell") {
   CHECK(cli.json({"value", "n"})["value"] == 7);
 }
 
-TEST_CASE("a page behind the last element of a set is empty, and the set is there") {
+TEST_CASE("a page after the last element of an existing set is empty instead of not found") {
   Client cli;
   const auto page = [&](const std::string& target, int status) {
     const io::HttpAnswer answer = cli.node().http("GET", target);
@@ -256,21 +256,21 @@ TEST_CASE("a page behind the last element of a set is empty, and the set is ther
     CHECK(page(path + "?after=b", 200)["members"] == nlohmann::json::array({"c"}));
   }
   CHECK(cli({"members", "s", "--after", "c"}).status == kCliOk);
-  // The element that the page before ended with may be gone.
+  // The last element of the previous page may have been removed.
   CHECK(cli({"remove", "s", "b", "c"}).status == kCliOk);
   page("/set/s?after=c", 200);
   CHECK(cli({"remove", "s", "a"}).status == kCliOk);
   page("/set/s?after=c", 404);
   page("/set/absent?after=c", 404);
   CHECK(cli({"members", "absent", "--after", "c"}).status == kCliNo);
-  // The keys of a bucket that is there are a list, however short.
+  // Listing an existing bucket succeeds even if there are no keys.
   const std::string next = cli.json({"keys", "ttl", "--limit", "1"}).value("next", "AA");
   CHECK(page("/bucket/ttl?after=" + next, 200)["keys"].empty());
   CHECK(cli({"bucket", "create", "none"}).status == kCliOk);
   CHECK(page("/bucket/none", 200)["keys"].empty());
 }
 
-TEST_CASE("elements, keys and values of any text are exactly that text") {
+TEST_CASE("elements, keys and values with special characters are passed verbatim") {
   Client cli;
   const std::vector<std::string> texts = {"[a,b]", "[1,2]", "[]",    "{}",  "%%",  "[",
                                           "]",     "a,b",   "\"q\"", "'q'", "\\n", "-5",
@@ -359,7 +359,7 @@ TEST_CASE("ping, status and the cluster from the shell") {
   CHECK(cli({"join", "nonsense"}).status == kCliRefused);
 }
 
-TEST_CASE("before writes may be lost people are asked, and scripts say that they mean it") {
+TEST_CASE("commands that may lose writes require confirmation or --yes") {
   Client cli;
   const std::vector<std::string> remove = {"cluster", "remove", "nobody", "--accept-loss"};
   CliResult result = cli(remove);
@@ -368,9 +368,9 @@ TEST_CASE("before writes may be lost people are asked, and scripts say that they
   for (const char* no : {"", "n\n", "\n", "yesss\n"}) {
     result = cli(remove, no, true);
     CHECK(result.status == kCliUsage);
-    CHECK(contains(result.err, "Nothing was done."));
+    CHECK(contains(result.err, "Aborted."));
   }
-  // The node was asked, and has no such member.
+  // The request reaches the node, which rejects the unknown member.
   for (const char* yes : {"y\n", "yes\n"}) CHECK(cli(remove, yes, true).status == kCliRefused);
   CHECK(cli({"replace", "nobody", "--accept-loss", "--yes"}).status == kCliRefused);
   CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRefused);
@@ -383,7 +383,7 @@ TEST_CASE("before writes may be lost people are asked, and scripts say that they
   CHECK(cli.json({"members"})["members"].size() == 1);
 }
 
-TEST_CASE("a join through a port that nobody listens on is refused and changes nothing") {
+TEST_CASE("a join through a closed port fails and changes nothing") {
   Client cli;
   const CliResult join = cli({"join", "127.0.0.1:" + std::to_string(free_port())});
   CHECK(join.status != kCliOk);

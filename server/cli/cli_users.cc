@@ -1,4 +1,4 @@
-// The commands on users. A secret is made here, and the node gets only its hash.
+// The vordb-cli command `user`. Secrets are generated locally; the node receives only their hashes.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -17,7 +17,7 @@ namespace vordb::server {
 namespace {
 
 constexpr const char* kGrantMeaning =
-    "Such as read,write:cart* or read:catalogue, buckets:tmp*, monitor, admin";
+    "Permissions, such as read,write:cart*, read:catalog, buckets:tmp*, monitor or admin";
 
 struct UserArguments {
   std::string name;
@@ -41,18 +41,17 @@ int list_users(Cli& cli) {
   return kCliOk;
 }
 
-// Standard output holds the new secret alone, so that it can be written to a file.
+// Only the new secret goes to stdout, so that it can be redirected to a file.
 int print_change(Cli& cli, Json answer, const std::string& secret) {
   if (!secret.empty()) answer["secret"] = secret;
   if (cli.json) return print_json(cli, answer);
   print_line(cli, secret.empty() ? "ok" : secret);
-  if (!secret.empty() && cli.out_is_terminal) cli.err << "This secret is not shown again.\n";
+  if (!secret.empty() && cli.out_is_terminal) cli.err << "Save this secret now; it cannot be shown again.\n";
   for (const std::string& warning : answer.value("warnings", std::vector<std::string>{}))
     cli.err << "warning: " << printable(warning) << '\n';
   for (const std::string& member : answer.value("unconfirmed", std::vector<std::string>{}))
     cli.err << printable(member)
-            << " has not confirmed this change: until it hears of it, it serves the users as they "
-               "were.\n";
+            << " has not confirmed this change and will use the previous credentials and grants until it receives the update.\n";
   return kCliOk;
 }
 
@@ -73,7 +72,7 @@ int change_user(Cli& cli, const std::string& verb, const UserArguments& argument
                               body.dump(-1, ' ', false, Json::error_handler_t::replace),
                               std::max(cli.timeout_ms, kChangeTimeoutMs), &answer);
   if (status == kCliOk) return print_change(cli, std::move(answer), made);
-  // The change may still come about, and the secret is nowhere else.
+  // The change may still take effect, and this is the only copy of the secret.
   if (status == kCliUnknown && !made.empty()) print_change(cli, Json::object(), made);
   return status;
 }
@@ -81,9 +80,9 @@ int change_user(Cli& cli, const std::string& verb, const UserArguments& argument
 }  // namespace
 
 void declare_user_commands(CLI::App& app, Cli& cli) {
-  CLI::App* const user = app.add_subcommand("user", "Creates, lists and changes users");
+  CLI::App* const user = app.add_subcommand("user", "Manage users and permissions");
   user->require_subcommand(1);
-  user->add_subcommand("list", "Lists the users and their grants")->callback([&cli] {
+  user->add_subcommand("list", "List all users and their grants")->callback([&cli] {
     cli.action = [&cli] { return list_users(cli); };
   });
   const auto arguments = std::make_shared<UserArguments>();
@@ -96,26 +95,26 @@ void declare_user_commands(CLI::App& app, Cli& cli) {
       };
     });
   };
-  // Not --secret-file: that holds the secret of the caller, which must not become the user's.
+  // Distinct from --secret-file, so that the caller's own secret is never assigned by accident.
   const auto add_secret_file = [&](CLI::App* command) {
     return command
         ->add_option("--new-secret-file", arguments->secret_file,
-                     "Takes the user's secret from this file instead of making one")
+                     "Read the user's secret from this file instead of generating one")
         ->check(refuse_empty);
   };
-  CLI::App* const create = add("create", "Creates a user and prints its secret, once");
+  CLI::App* const create = add("create", "Create a user and print its secret");
   create->add_option("--grant", arguments->grants, kGrantMeaning)->allow_extra_args(false);
   add_secret_file(create);
-  add("grant", "Gives a user rights")
+  add("grant", "Grant permissions to a user")
       ->add_option("grant", arguments->grants, kGrantMeaning)
       ->required();
-  add("revoke", "Takes rights from a user")
+  add("revoke", "Revoke permissions from a user")
       ->add_option("grant", arguments->grants, kGrantMeaning)
       ->required();
-  CLI::App* const rotate = add("rotate", "Prints a second secret; both are valid until --finish");
-  rotate->add_flag("--finish", arguments->finish, "Withdraws the older secret")
+  CLI::App* const rotate = add("rotate", "Add and print a new secret; the old one stays valid until --finish");
+  rotate->add_flag("--finish", arguments->finish, "Revoke the old secret")
       ->excludes(add_secret_file(rotate));
-  add("delete", "Deletes a user and closes its connections");
+  add("delete", "Delete a user and close its connections");
 }
 
 }  // namespace vordb::server

@@ -29,7 +29,7 @@ TextTable::TextTable(std::vector<std::string> titles) : titles_(std::move(titles
 }
 
 void TextTable::add(std::vector<std::string> cells) {
-  VORDB_ASSERT(cells.size() == titles_.size(), "a row has a cell for each column");
+  VORDB_ASSERT(cells.size() == titles_.size(), "a row must have one cell per column");
   for (std::string& cell : cells) cell = printable(cell);
   rows_.push_back(std::move(cells));
 }

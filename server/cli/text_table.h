@@ -1,5 +1,5 @@
-// Rows of text as an aligned table for people: a header, a rule and columns padded to the widest
-// cell.
+// Formats rows as a plain-text table: a header, a separator line, and columns padded to their
+// widest cell.
 #pragma once
 
 #include <string>
@@ -9,10 +9,10 @@ namespace vordb::server {
 
 class TextTable {
  public:
-  // A column whose title begins with ">" is aligned to the right (the sign is not shown).
+  // A leading ">" in a title right-aligns the column and is not printed.
   explicit TextTable(std::vector<std::string> titles);
 
-  // One cell a column; line breaks and control characters are shown escaped.
+  // Appends a row, which must have one cell per column. Control characters are escaped.
   void add(std::vector<std::string> cells);
 
   bool empty() const { return rows_.empty(); }

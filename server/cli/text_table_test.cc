@@ -29,13 +29,13 @@ TEST_CASE("a table counts code points and shows control characters escaped") {
         "a\\nb\\x1b[  2\n");
 }
 
-TEST_CASE("columns are in line where letters are wide, or stand on others") {
+TEST_CASE("a table aligns wide and combining characters") {
   TextTable table({"name", "type"});
   table.add({"日本語", "lww"});
   table.add({"cafe\u0301", "lww"});
   table.add({"🦊", "lww"});
   table.add({"abcdefgh", "lww"});
-  // Six columns, four and two.
+  // The first three names are 6, 4 and 2 columns wide.
   CHECK(table.to_string() ==
         "name      type\n"
         "--------  ----\n"
@@ -45,7 +45,7 @@ TEST_CASE("columns are in line where letters are wide, or stand on others") {
         "abcdefgh  lww\n");
 }
 
-TEST_CASE("a table takes any bytes, and letters that nobody knows yet") {
+TEST_CASE("a table accepts invalid UTF-8 and unassigned code points") {
   TextTable table({"k", "v"});
   table.add({"\xff\xfe", "1"});
   table.add({"\u0378\xe6\x97", "2"});
