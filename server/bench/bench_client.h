@@ -15,15 +15,15 @@ namespace vordb::server {
 
 uint64_t now_ns();
 
-// Which operation comes next, and its bytes. One a thread.
+// Generates and encodes the requests of one load thread.
 class OperationSource {
  public:
-  // Thread `index` of spec.threads takes every threads-th step of an ordered load and its share of
-  // the operations.
+  // Thread `index` takes every spec.threads-th step of an ordered load, and an equal share of
+  // spec.operations.
   OperationSource(const LoadSpec& spec, uint32_t index);
 
-  // Appends one request; false when there are no more. `is_read` tells which histogram its answer
-  // belongs to.
+  // Appends the next request to `out`, or returns false if there are no more. `is_read` selects the
+  // latency histogram for the response.
   bool append_next(RequestWriter& writer, std::string& out, bool* is_read);
 
  private:
@@ -38,10 +38,10 @@ class OperationSource {
   uint64_t left_;
 };
 
-// One non-blocking connection. Unavailable from any method: it cannot be opened, or it broke.
+// One non-blocking connection. Methods return Unavailable if it cannot be opened or has failed.
 class BenchClient {
  public:
-  // Both outlive the client, which records its latencies and errors in `result`.
+  // Both arguments must outlive the client, which records latencies and errors in `result`.
   BenchClient(const LoadSpec& spec, LoadResult& result);
 
   // Other errors are those of io::FrameClient::connect().

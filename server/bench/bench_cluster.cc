@@ -58,7 +58,8 @@ class ClusterBench {
     return spec;
   }
 
-  // From the answer to a write through the first node until a read of the second shows it.
+  // Measures the time from a write's acknowledgement on the first node until a read on the second
+  // node returns it.
   absl::Status visible() {
     auto writer = io::FrameClient::connect(nodes_[0].host, nodes_[0].tcp_port, kBenchTimeoutMs,
                                            nodes_[0].client);
@@ -82,13 +83,13 @@ class ClusterBench {
         if (absl::Status status = reader->call(get, &answer); !status.ok()) return status;
         if (answer.has_error()) return absl::InternalError(answer.error().message());
         if (seconds_since(written_ns) > kBenchTimeoutMs / 1000.0)
-          return absl::DeadlineExceededError("the second node never shows a write of the first");
+          return absl::DeadlineExceededError("timed out waiting for a write to become visible on the second node");
       } while (answer.value().value() != value);
       delay_ns.record(now_ns() - written_ns);
     }
-    tell("write shows on the second node, p50", double(delay_ns.quantile(0.5)) / 1000, "us",
+    tell("replication lag, p50", double(delay_ns.quantile(0.5)) / 1000, "us",
          "< 500");
-    tell("write shows on the second node, p99", double(delay_ns.quantile(0.99)) / 1000, "us",
+    tell("replication lag, p99", double(delay_ns.quantile(0.99)) / 1000, "us",
          "< 2000");
     return absl::OkStatus();
   }
@@ -106,7 +107,7 @@ class ClusterBench {
     return ask_node(nodes_[0], "DELETE", "/buckets/" + name).status();
   }
 
-  // In turns, so that what else the machine does meets both.
+  // Alternates between W=1 and W=2, so that background load affects both equally.
   absl::Status quorums() {
     const std::string run = std::to_string(now_ns());
     const auto bucket = [&](int w) { return fmt::format("bench-w{}-{}", w, run); };
@@ -126,7 +127,7 @@ class ClusterBench {
     }
     tell(fmt::format("writes, W=1, {} connections", options_.spec.clients), rate[0], "/s");
     tell(fmt::format("writes, W=2, {} connections", options_.spec.clients), rate[1], "/s");
-    tell("W=2 against W=1", rate[1] / rate[0], "x", "> 0.5");
+    tell("throughput ratio, W=2 to W=1", rate[1] / rate[0], "x", "> 0.5");
     for (const int w : {1, 2}) {
       if (absl::Status status = remove(bucket(w)); !status.ok()) return status;
     }
@@ -143,7 +144,7 @@ class ClusterBench {
     if (!after.ok()) return after.status();
     const double copies = double(kBytesWrites) * double(nodes_.size() - 1);
     copy_bytes_ = (*after - *before) / copies;
-    tell("bytes between nodes, a write of 100 B and a copy", copy_bytes_, "B",
+    tell("peer traffic per 100 B write and replica", copy_bytes_, "B",
          fmt::format("< {:.0f}", 2.5 * double(bench_key(kBytesKeys).size() + 100)));
     return absl::OkStatus();
   }
@@ -161,13 +162,13 @@ class ClusterBench {
       if (absl::Status status = remove(fmt::format("bench-{}-{}", run, i)); !status.ok())
         return status;
     }
-    tell("bucket created, p50", double(took_ns.quantile(0.5)) / 1e6, "ms", "< 20");
+    tell("bucket creation latency, p50", double(took_ns.quantile(0.5)) / 1e6, "ms", "< 20");
     return absl::OkStatus();
   }
 
   absl::Status idle() {
     if (absl::Status status = settle(nodes_); !status.ok()) return status;
-    sleep_ms(2000);  // what has settled is still told and forgotten
+    sleep_ms(2000);  // lets the final announcements and garbage collection finish
     const uint64_t began_ns = now_ns();
     const absl::StatusOr<std::vector<std::string>> before = metrics_of(nodes_);
     if (!before.ok()) return before.status();
@@ -181,26 +182,26 @@ class ClusterBench {
         highest = std::max(highest, metric_sum((*after)[i], name) - metric_sum((*before)[i], name));
       return highest / seconds;
     };
-    tell("idle, bytes sent a node", most("vordb_peer_bytes_sent_total"), "B/s", "< 2000");
-    tell("idle, of a core a node", 100 * most("process_cpu_seconds_total"), "%", "< 1");
-    tell("idle, commits a node", most("vordb_commits_total"), "/s", "0");
+    tell("idle peer traffic per node", most("vordb_peer_bytes_sent_total"), "B/s", "< 2000");
+    tell("idle CPU usage per node", 100 * most("process_cpu_seconds_total"), "%", "< 1");
+    tell("idle commits per node", most("vordb_commits_total"), "/s", "0");
     return absl::OkStatus();
   }
 
-  // The last node stands still while the first takes writes.
+  // Pauses the last node while the first one receives writes, then measures its catch-up.
   absl::Status away() {
     if (options_.away_pid == 0) return absl::OkStatus();
     const uint64_t writes = options_.away_writes;
     std::vector<BenchNode> present = nodes_;
     present.pop_back();
-    // Counted where it arrives, and from here on: the first deltas are sent while it stands still,
-    // and wait in the sockets.
+    // Count at the receiver, starting before the pause: the first deltas are sent during the pause
+    // and wait in socket buffers.
     const std::vector<BenchNode> last = {nodes_.back()};
     const absl::StatusOr<double> before = metric(last, "vordb_peer_bytes_received_total");
     if (!before.ok()) return before.status();
     if (kill(options_.away_pid, SIGSTOP) != 0)
       return absl::InvalidArgumentError(
-          fmt::format("process {} cannot be stopped; is it the last node's?", options_.away_pid));
+          fmt::format("cannot pause process {}; pass the last node's process ID as --away-pid", options_.away_pid));
     absl::Status written = write_each(nodes_[0], kAwayKeys, writes);
     const absl::StatusOr<uint64_t> owed = repair_figure(nodes_[0], "unacknowledged_dots");
     const uint64_t back_ns = now_ns();
@@ -209,14 +210,14 @@ class ClusterBench {
     if (!owed.ok()) return owed.status();
     if (*owed == 0)
       return absl::FailedPreconditionError(fmt::format(
-          "nothing waits for the last node: is process {} another one?", options_.away_pid));
+          "the last node missed no writes; check that process {} is that node", options_.away_pid));
     if (absl::Status status = settle(present); !status.ok()) return status;
     const double seconds = seconds_since(back_ns);
     const absl::StatusOr<double> after = metric(last, "vordb_peer_bytes_received_total");
     if (!after.ok()) return after.status();
     const double missed = double(writes) * copy_bytes_;
-    tell(fmt::format("away for {} writes, caught up after", writes), seconds, "s", "< 10");
-    tell("sent to it, against what an owner that is there is sent", (*after - *before) / missed,
+    tell(fmt::format("catch-up time after {} missed writes", writes), seconds, "s", "< 10");
+    tell("traffic ratio, catch-up to normal replication", (*after - *before) / missed,
          "x", "< 1.5");
     return absl::OkStatus();
   }
@@ -224,14 +225,14 @@ class ClusterBench {
   const BenchOptions& options_;
   const BenchReport& report_;
   std::vector<BenchNode> nodes_;
-  double copy_bytes_ = 0;  // sent for one write of 100 B to one other owner
+  double copy_bytes_ = 0;  // peer traffic per 100 B write and remote replica
 };
 
 }  // namespace
 
 absl::Status run_cluster(const BenchOptions& options, const BenchReport& report) {
   if (options.nodes.size() < 2)
-    return absl::InvalidArgumentError("the run cluster wants two nodes or more: --node");
+    return absl::InvalidArgumentError("at least two nodes are required; pass them with --node");
   return ClusterBench(options, report).run();
 }
 

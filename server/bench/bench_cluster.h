@@ -1,6 +1,6 @@
-// vordb-bench cluster: what replication costs and how soon it shows, measured on the nodes of a
-// running cluster from outside: over the binary protocol, the admin routes and /metrics. Nodes that
-// do nothing else are presumed, and three that hold every key.
+// vordb-bench cluster: measures the cost and lag of replication in a running cluster, using only
+// the binary protocol, the admin endpoints and /metrics. Assumes three otherwise idle nodes that
+// each replicate every key.
 #pragma once
 
 #include "absl/status/status.h"

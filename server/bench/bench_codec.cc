@@ -20,7 +20,7 @@ using google::protobuf::io::CodedInputStream;
 constexpr std::string_view kLineEnd = "\r\n";
 constexpr std::string_view kHeadEnd = "\r\n\r\n";
 
-// The default bucket's short path over HTTP.
+// Returns the HTTP path prefix of the operation's default bucket.
 const char* legacy_path(Operation operation) {
   switch (operation) {
     case Operation::kPut:
@@ -34,7 +34,7 @@ const char* legacy_path(Operation operation) {
   }
 }
 
-// The message of an operation's own fields, its bucket and key set.
+// Sets the bucket and key of `body` and returns it.
 template <typename Body>
 Body* with_key(Body* body, const std::string& bucket, std::string_view key) {
   body->set_bucket(bucket);
@@ -65,8 +65,8 @@ ScannedReply scan_frame(std::string_view in) {
   return reply;
 }
 
-// Where a chunked body that begins at `at` ends, or 0. Bench data holds no line breaks, so the last
-// chunk's line is found by looking for it.
+// Returns the end of the chunked body that begins at `at`, or 0 if it is incomplete. Benchmark data
+// contains no line breaks, so a plain search finds the last chunk.
 size_t chunked_end(std::string_view in, size_t at) {
   constexpr std::string_view kLastChunk = "0\r\n\r\n";
   if (in.substr(at).starts_with(kLastChunk)) return at + kLastChunk.size();
@@ -74,7 +74,7 @@ size_t chunked_end(std::string_view in, size_t at) {
   return end == std::string_view::npos ? 0 : end + 2 + kLastChunk.size();
 }
 
-// The value of a header in an HTTP head, or nothing found: empty.
+// Returns the value of an HTTP header, or "" if it is absent.
 std::string_view header(std::string_view head, std::string_view name) {
   const auto found = boost::algorithm::ifind_first(head, name);
   if (found.empty()) return {};
@@ -256,7 +256,7 @@ void RequestWriter::append_redis(std::string& out, const BenchRequest& request) 
   const uint32_t elements = request.operation == Operation::kSetAdd ? request.elements : 0;
   fmt::format_to(std::back_inserter(out), "*{}\r\n", 2 + (puts ? 1 : 0) + elements);
   append_bulk(out, redis_command(request.operation));
-  // Redis has no buckets: without their names a set and a counter would be one key.
+  // Redis has no buckets, so the path prefix keeps keys of different types distinct.
   append_bulk(out, path_of(request));
   if (puts) append_bulk(out, request.value);
   for (uint32_t i = 0; i < elements; ++i)
@@ -286,7 +286,7 @@ std::string reply_error(Protocol protocol, std::string_view reply) {
   if (protocol == Protocol::kRedis) return std::string(reply.substr(1, reply.find(kLineEnd) - 1));
   pb::Response response;
   if (reply.size() < 4 || !response.ParseFromArray(reply.data() + 4, int(reply.size() - 4))) {
-    return "an answer that is no message of the protocol";
+    return "malformed response";
   }
   return response.error().code() + ": " + response.error().message();
 }

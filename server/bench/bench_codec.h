@@ -1,6 +1,6 @@
-// What the load client writes and how it finds the ends of answers, for each protocol: bytes in,
-// bytes out, no sockets. Buffers and messages are reused; an answer is looked at only as far as its
-// kind.
+// Encodes requests and finds response boundaries for each protocol of the load generator. Performs
+// no I/O. To keep the client cheap, buffers are reused and a response is parsed only far enough to
+// classify it.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ class Request;
 
 namespace vordb::server {
 
-// kRedis drives a Redis server, so that one client measures both.
+// kRedis targets a Redis server, so that the same client can measure both systems.
 enum class Protocol : uint8_t { kTcp, kHttp, kRedis };
 
 const char* to_string(Protocol protocol);
@@ -25,18 +25,18 @@ const char* to_string(Protocol protocol);
 struct BenchRequest {
   Operation operation = Operation::kGet;
   std::string_view key;
-  std::string_view value;      // put: printable, without " and \.
-  uint64_t first_element = 0;  // set_add: elements are numbered
+  std::string_view value;  // put: printable characters except " and \.
+  uint64_t first_element = 0;  // set_add: the number of the first element
   uint32_t elements = 1;
 };
 
-// Keys and elements by their number: of one length, so that every request costs the same.
+// These return fixed-length names, so that every request costs the same.
 std::string bench_key(uint64_t number);
 std::string bench_element(uint64_t number);
 
 class RequestWriter {
  public:
-  // An empty bucket stands for the default bucket of each operation's type.
+  // An empty `bucket` selects the default bucket for each operation's type.
   RequestWriter(Protocol protocol, std::string bucket);
   ~RequestWriter();
 
@@ -61,13 +61,13 @@ class RequestWriter {
 struct ScannedReply {
   enum class Kind : uint8_t { kIncomplete, kOk, kNotFound, kError };
   Kind kind = Kind::kIncomplete;
-  size_t bytes = 0;  // of the whole answer; 0 when incomplete
+  size_t bytes = 0;  // length of the response; 0 if incomplete
 };
 
-// The first answer in `in`, which begins at the start of one.
+// Classifies the first response in `in`, which must begin at a response boundary.
 ScannedReply scan_reply(Protocol protocol, std::string_view in);
 
-// What an answer of kind kError says, for people.
+// Returns a readable description of a kError response.
 std::string reply_error(Protocol protocol, std::string_view reply);
 // Whether an error response has the outcome `rejected`, not `unknown`.
 bool is_rejection(Protocol protocol, std::string_view reply);

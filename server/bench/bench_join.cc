@@ -14,14 +14,14 @@ using nlohmann::json;
 
 constexpr uint64_t kJoinKeys = 6'000'000'000;
 
-// Where the other nodes find it.
+// Returns a cluster address to use as the seed.
 absl::StatusOr<std::string> peer_address(const BenchNode& node) {
   const absl::StatusOr<std::string> body = ask_node(node, "GET", "/admin/members");
   if (!body.ok()) return body.status();
   const json members = json::parse(*body, nullptr, false);
   const json::json_pointer first("/members/0/address");
   if (!members.is_object() || !members.contains(first) || !members[first].is_string())
-    return absl::InternalError("GET /admin/members does not tell an address");
+    return absl::InternalError("the response to GET /admin/members contains no address");
   return members[first].get<std::string>();
 }
 
@@ -29,7 +29,7 @@ absl::StatusOr<std::string> peer_address(const BenchNode& node) {
 
 absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   if (!options.joiner)
-    return absl::InvalidArgumentError("the run join wants an empty node that runs: --joiner");
+    return absl::InvalidArgumentError("a running, empty node is required; pass it with --joiner");
   const std::vector<BenchNode>& nodes = options.nodes;
   const std::vector<BenchNode> joiner = {*options.joiner};
   if (absl::Status status = await_rest(nodes); !status.ok()) return status;
@@ -48,7 +48,7 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   const std::string request = json{{"seed_node", *seed}}.dump();
   if (auto joined = ask_node(joiner[0], "POST", "/admin/join", request); !joined.ok())
     return joined.status();
-  // The load goes on in short pieces until the joiner has its share.
+  // Run the load in short intervals until the handoff is complete.
   LoadResult during;
   spec.seconds = 0.5;
   for (double left = 1; left > 0;) {
@@ -68,15 +68,15 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   const auto tell = [&](std::string figure, double value, std::string unit, std::string goal) {
     report.figure({std::move(figure), value, std::move(unit), std::move(goal)});
   };
-  tell("the joiner has its share after", seconds, "s", "");
-  tell("entries handed to it", *entries, "", "");
-  tell(options.quiet_join ? "keys moved, without load" : "keys moved, beside load",
+  tell("join duration", seconds, "s", "");
+  tell("entries handed off", *entries, "", "");
+  tell(options.quiet_join ? "handoff rate without load" : "handoff rate under load",
        *entries / seconds, "/s", options.quiet_join ? "> 50000" : "> 20000");
   if (options.quiet_join) return absl::OkStatus();
   const double p99 = double(before->latency_ns.quantile(0.99)) / 1000;
   const double p99_during = double(during.latency_ns.quantile(0.99)) / 1000;
-  tell("requests before, p99", p99, "us", "");
-  tell("requests meanwhile, p99", p99_during, "us", fmt::format("< {:.0f}", 5 * p99));
+  tell("latency before the join, p99", p99, "us", "");
+  tell("latency during the join, p99", p99_during, "us", fmt::format("< {:.0f}", 5 * p99));
   return absl::OkStatus();
 }
 

@@ -1,5 +1,5 @@
-// vordb-bench join: how fast a node that joins is handed its share, and what clients notice of it.
-// The nodes of the cluster and the one that joins run already; the latter is empty.
+// vordb-bench join: measures the handoff rate to a joining node and its effect on client latency.
+// The cluster and the joining node must already be running, and the joining node must be empty.
 #pragma once
 
 #include "absl/status/status.h"

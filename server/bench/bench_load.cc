@@ -113,7 +113,7 @@ class LoadThread {
       sleep_until(has_room ? std::min(due_ns(next), stop_ns) : stop_ns);
       if (absl::Status status = poll_events(0, false); !status.ok()) return status;
     }
-    // In at most a few thousand steps, since the backlog can be arbitrarily long.
+    // Record the unsent requests in at most a few thousand steps, since the backlog is unbounded.
     const double backlog = double(stop_ns - std::min(due_ns(next), stop_ns)) / interval_ns();
     for (const auto step = uint64_t(backlog / 2000) + 1; due_ns(next) < stop_ns;) {
       const uint64_t count = due_ns(next + step - 1) < stop_ns ? step : 1;

@@ -50,14 +50,13 @@ struct LoadSpec {
   bool zipfian = false;        // the key distribution; otherwise uniform
   uint64_t rate = 0;           // requests per second of an open loop; 0 = closed loop
   uint32_t value_bytes = 100;  // registers
-  uint64_t elements = 100;     // sets: adds choose among so many elements
-  uint32_t batch = 1;          // sets: elements an add
-  // Write every key (every element of every set) once and in order instead of choosing; ends when
-  // that is done.
+  uint64_t elements = 100;  // sets: number of distinct elements to add
+  uint32_t batch = 1;  // sets: elements per add
+  // Writes every key (or every element of every set) once, in order, and then ends.
   bool in_order = false;
-  uint64_t first_element = 0;  // of an ordered load
-  double seconds = 5;          // of a random load
-  uint64_t operations = 0;     // at most so many; 0 = no limit
+  uint64_t first_element = 0;  // ordered loads only
+  double seconds = 5;  // duration; random loads only
+  uint64_t operations = 0;  // maximum number of requests; 0 = no limit
   uint64_t seed = 1;
 };
 
@@ -73,8 +72,8 @@ struct LoadResult {
   uint64_t unsent = 0;   // open loop: due, but all pipelines were full until the end
   double goodput = 0;    // successful responses per second while load was offered
   std::string first_error;
-  double seconds = 0;      // from the first request to the last answer
-  double cpu_seconds = 0;  // of this process meanwhile
+  double seconds = 0;  // from the first request to the last response
+  double cpu_seconds = 0;  // CPU time of this process during the load
 
   uint64_t errors() const { return rejected + unknown; }
   uint64_t operations() const { return read_ns.count() + write_ns.count(); }
@@ -82,8 +81,8 @@ struct LoadResult {
   void merge(const LoadResult& other);
 };
 
-// Error answers are counted in the result. The status is not ok when a connection cannot be made or
-// breaks.
+// Runs the load. Error responses are counted in the result. Fails with the errors of BenchClient if
+// a connection fails, and with DeadlineExceeded if a closed loop is missing responses at the end.
 absl::StatusOr<LoadResult> run_load(const LoadSpec& spec);
 
 }  // namespace vordb::server

@@ -29,7 +29,7 @@ absl::StatusOr<BenchNode> parse_bench_node(std::string_view text) {
                                       : parse_address("host" + std::string(text.substr(colon)));
   if (tcp && http) return BenchNode{tcp->host, tcp->port, http->port};
   return absl::InvalidArgumentError(
-      fmt::format("\"{}\" is no node: host:tcp_port:http_port, such as 127.0.0.1:5001:4001", text));
+      fmt::format("invalid node \"{}\"; expected host:tcp_port:http_port, such as 127.0.0.1:5001:4001", text));
 }
 
 void sleep_ms(int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); }
@@ -42,7 +42,7 @@ absl::StatusOr<std::string> ask_node(const BenchNode& node, const std::string& m
       io::http_call(node.host, node.http_port, method, target, body, kBenchTimeoutMs, node.client);
   if (!answer.ok()) return answer.status();
   if (answer->status / 100 == 2) return std::move(answer->body);
-  return absl::InternalError(fmt::format("{} {} of {}:{} answers {}: {}", method, target, node.host,
+  return absl::InternalError(fmt::format("{} {} on {}:{} returned status {}: {}", method, target, node.host,
                                          node.http_port, answer->status, answer->body));
 }
 
@@ -52,7 +52,7 @@ absl::StatusOr<uint64_t> repair_figure(const BenchNode& node, const char* name) 
   const nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
   const auto found = repair.is_object() ? repair.find(name) : repair.end();
   if (found == repair.end() || !found->is_number_unsigned())
-    return absl::InternalError(fmt::format("GET /admin/repair does not tell {}", name));
+    return absl::InternalError(fmt::format("the response to GET /admin/repair lacks {}", name));
   return found->get<uint64_t>();
 }
 
@@ -105,12 +105,12 @@ absl::Status await_rest(const std::vector<BenchNode>& nodes) {
       const double others = metric_sum(text, "vordb_cluster_connected");
       if (others + 1 < double(nodes.size()))
         return absl::FailedPreconditionError(fmt::format(
-            "{}:{} is connected to {} other members; {} nodes of one cluster are wanted",
+            "{}:{} is connected to only {} other members; all {} nodes must be in one cluster",
             nodes[i].host, nodes[i].http_port, others, nodes.size()));
     }
     if (moving == 0) return absl::OkStatus();
     if (std::chrono::steady_clock::now() > until)
-      return absl::DeadlineExceededError("partitions are still on the move");
+      return absl::DeadlineExceededError("timed out waiting for partition handoffs");
     sleep_ms(100);
   }
 }
@@ -124,7 +124,7 @@ absl::Status settle(const std::vector<BenchNode>& nodes) {
       if (*dots == 0) break;
       if (std::chrono::steady_clock::now() > until)
         return absl::DeadlineExceededError(
-            fmt::format("{}:{} still has {} mutations that another node lacks", node.host,
+            fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes", node.host,
                         node.http_port, *dots));
       sleep_ms(10);
     }

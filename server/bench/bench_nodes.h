@@ -1,5 +1,5 @@
-// The nodes of a running cluster as vordb-bench sees them from outside: their admin routes and
-// /metrics. An error says which node answered what.
+// Helpers with which vordb-bench inspects a running cluster through its admin endpoints and
+// /metrics, waits for it to converge, and preloads data.
 #pragma once
 
 #include <cstdint>
@@ -13,36 +13,37 @@
 
 namespace vordb::server {
 
-// "host:tcp_port:http_port"; an IPv6 address in brackets. InvalidArgument says what is wrong.
+// Parses "host:tcp_port:http_port", with an IPv6 host in brackets. Fails with InvalidArgument.
 absl::StatusOr<BenchNode> parse_bench_node(std::string_view text);
 
 void sleep_ms(int ms);
 double seconds_since(uint64_t began_ns);
 
-// The body of the answer; an answer that is no success is an error.
+// Sends an HTTP request and returns the response body. Internal: the status is not 2xx.
 absl::StatusOr<std::string> ask_node(const BenchNode& node, const std::string& method,
                                      const std::string& target, const std::string& body = "");
-// What one figure of GET /admin/repair says.
+// Returns a numeric field of GET /admin/repair. Internal: the field is missing.
 absl::StatusOr<uint64_t> repair_figure(const BenchNode& node, const char* name);
 
-// What GET /metrics says of each.
+// Returns the /metrics text of each node.
 absl::StatusOr<std::vector<std::string>> metrics_of(const std::vector<BenchNode>& nodes);
-// The sum of all samples of a metric in a /metrics text; 0 where there is none.
+// Returns the sum of all samples of a metric in a /metrics text; 0 if there are none.
 double metric_sum(std::string_view metrics, std::string_view name);
 absl::StatusOr<double> metric(const std::vector<BenchNode>& nodes, const char* name);
-// Partitions that get new owners, or whose earlier ones keep what they have until every owner has
-// it, as a /metrics text tells.
+// Returns the number of moving and draining partitions in a /metrics text.
 double unsettled_partitions(std::string_view metrics);
 
-// Until all are connected and no partition is on the move.
+// Waits until no partition is moving or draining. FailedPrecondition: a node is not connected to
+// all others. DeadlineExceeded: after 10 minutes.
 absl::Status await_rest(const std::vector<BenchNode>& nodes);
-// Until no node has anything that another is not known to hold.
+// Waits until all writes are acknowledged by all replicas. DeadlineExceeded: after 10 minutes.
 absl::Status settle(const std::vector<BenchNode>& nodes);
 
 // The load phase: writes every key of `spec` once. An error response fails it with Internal.
 absl::Status preload(LoadSpec spec);
 // Preloads registers of 100 bytes through this node.
 absl::Status write_each(const BenchNode& node, uint64_t first_key, uint64_t keys);
+// Turns a result that contains error responses into Internal.
 absl::StatusOr<LoadResult> without_errors(absl::StatusOr<LoadResult> result);
 
 }  // namespace vordb::server

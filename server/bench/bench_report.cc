@@ -28,7 +28,7 @@ ordered_json latency_json(const Histogram& histogram) {
           {"max", double(histogram.max()) / 1000}};
 }
 
-// What is particular about a row: the size of its values or sets.
+// Formats the value size or set size of a load.
 std::string size_text(const LoadSpec& spec) {
   if (spec.type == BucketType::kLww) return fmt::format("{} B", spec.value_bytes);
   return spec.type == BucketType::kOrswot ? fmt::format("{} elements", spec.elements) : "";
@@ -88,7 +88,7 @@ std::string open_loop_table(const std::vector<BenchRow>& rows) {
 }
 
 std::string balance_table(const BalanceRow& row) {
-  TextTable table({">keys", ">partitions", ">least", ">mean", ">most", ">deviation"});
+  TextTable table({">keys", ">partitions", ">min", ">mean", ">max", ">stddev"});
   table.add({std::to_string(row.keys), std::to_string(row.partitions), std::to_string(row.least),
              fmt::format("{:.1f}", row.mean), std::to_string(row.most),
              fmt::format("{:.1f}", row.deviation)});
@@ -96,7 +96,7 @@ std::string balance_table(const BalanceRow& row) {
 }
 
 std::string figure_table(const std::vector<FigureRow>& rows) {
-  TextTable table({"figure", ">value", "unit", "goal"});
+  TextTable table({"measurement", ">value", "unit", "target"});
   for (const FigureRow& row : rows)
     table.add({row.figure, fmt::format("{:.{}f}", row.value, row.value < 100 ? 2 : 0), row.unit,
                row.goal});

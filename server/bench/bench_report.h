@@ -1,4 +1,4 @@
-// What vordb-bench shows: a table for people, or one JSON object a line for programs.
+// Formats the results of vordb-bench as text tables or JSON lines.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace vordb::server {
 
-// Latencies in microseconds, "" where nothing was measured.
+// bench_table() shows latencies in microseconds. Cells without a measurement are empty.
 std::string bench_table(const std::vector<BenchRow>& rows);
 std::string open_loop_table(const std::vector<BenchRow>& rows);
 std::string balance_table(const BalanceRow& row);
@@ -21,7 +21,7 @@ std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult&
 // A quantile in milliseconds; "" for an empty histogram.
 std::string quantile_ms(const Histogram& ns, double share);
 
-// One line without a line break.
+// These return one line without a newline.
 std::string bench_json(const BenchRow& row);
 std::string balance_json(const BalanceRow& row);
 std::string figure_json(const FigureRow& row);

@@ -14,7 +14,7 @@
 namespace vordb::server {
 namespace {
 
-// Keys apart, so that no run meets what another left behind.
+// Disjoint key ranges, so that no run sees the data of another.
 constexpr uint64_t kSetKeys = 1'000'000'000;
 constexpr uint64_t kSizeKeys = 2'000'000'000;
 
@@ -49,7 +49,7 @@ absl::Status run_load_once(const BenchOptions& options, const BenchReport& repor
   return absl::OkStatus();
 }
 
-// The three types side by side: registers, sets of 100 elements, counters.
+// Compares the three data types: registers, sets of 100 elements and counters.
 absl::Status run_crdt(const BenchOptions& options, const BenchReport& report) {
   for (const BucketTypeRow& row : kBucketTypes) {
     BenchOptions typed = options;
@@ -68,7 +68,7 @@ absl::Status run_crdt(const BenchOptions& options, const BenchReport& report) {
   return absl::OkStatus();
 }
 
-// What one more element costs a set that already holds 10 to 1,000,000.
+// Measures the cost of adding an element to a set of 10 to 1,000,000 elements.
 absl::Status run_sets(const BenchOptions& options, const BenchReport& report) {
   uint64_t key = kSetKeys;
   for (uint64_t size = 10; size <= options.elements_max; size *= 10) {
@@ -80,7 +80,7 @@ absl::Status run_sets(const BenchOptions& options, const BenchReport& report) {
       spec.elements = size;
       spec.first_element = 0;
       if (absl::Status status = fill(options, spec); !status.ok()) return status;
-      // At most a tenth more elements, each of them new.
+      // Add only new elements: a tenth of the set size, between 10 and 2,000.
       spec.in_order = true;
       spec.clients = spec.depth = spec.threads = spec.batch = 1;
       spec.first_element = size;
@@ -99,7 +99,7 @@ absl::Status run_sizes(const BenchOptions& options, const BenchReport& report) {
   uint64_t first_key = kSizeKeys;
   for (const uint32_t bytes : {100u, 1000u, 10'000u, 100'000u, 900'000u, 1'000'000u}) {
     for (const Protocol protocol : options.protocols) {
-      // HTTP takes bodies of up to 1,000,000 bytes, the JSON around the value included.
+      // The HTTP body limit of 1,000,000 bytes includes the JSON around the value.
       if (bytes == (protocol == Protocol::kHttp ? 1'000'000u : 900'000u)) continue;
       LoadSpec spec = with_protocol(options, protocol);
       spec.value_bytes = bytes;
@@ -122,13 +122,13 @@ absl::StatusOr<uint32_t> asked_ring_size(const BenchOptions& options) {
   const nlohmann::json ring = nlohmann::json::parse(*answer, nullptr, false);
   const auto size = ring.is_object() ? ring.find("ring_size") : ring.end();
   if (size == ring.end() || !size->is_number_unsigned() || *size == 0) {
-    return absl::InternalError("GET /admin/ring does not tell ring_size; give it with --ring-size");
+    return absl::InternalError("the response to GET /admin/ring lacks ring_size; pass --ring-size");
   }
   return size->get<uint32_t>();
 }
 
 absl::Status run_balance(const BenchOptions& options, const BenchReport& report) {
-  // Only VorDB has this ring.
+  // Redis has no ring.
   if (options.protocols.front() == Protocol::kRedis) return absl::OkStatus();
   uint32_t partitions = options.ring_size;
   if (partitions == 0) {
@@ -159,15 +159,15 @@ BalanceRow key_balance(uint64_t keys, uint32_t partitions) {
 
 const std::vector<BenchRun>& bench_runs() {
   static const std::vector<BenchRun> runs = {
-      {"load", "one load as the flags describe it", run_load_once, false},
-      {"crdt", "registers, sets of 100 elements and counters, half reads", run_crdt},
-      {"sets", "the cost of an add to a set of 10 to 1,000,000 elements", run_sets},
-      {"sizes", "values of 100 bytes to 1 MB, half reads", run_sizes},
-      {"balance", "how evenly the keys spread over the partitions", run_balance},
-      {"cluster", "what replication costs and how soon it shows, on three nodes", run_cluster,
+      {"load", "run one load, as specified by the flags", run_load_once, false},
+      {"crdt", "compare registers, sets of 100 elements and counters at 50% reads", run_crdt},
+      {"sets", "measure adds to sets of 10 to 1,000,000 elements", run_sets},
+      {"sizes", "compare values of 100 bytes to 1 MB at 50% reads", run_sizes},
+      {"balance", "show the distribution of keys over partitions", run_balance},
+      {"cluster", "measure replication cost and lag on three nodes", run_cluster,
        false},
-      {"join", "how fast a node that joins a cluster is handed its share", run_join, false},
-      {"report", "start one and three nodes; YCSB and an overload sweep as Markdown", run_report,
+      {"join", "measure the handoff to a joining node", run_join, false},
+      {"report", "start one and three nodes; report YCSB and an overload sweep as Markdown", run_report,
        false, 8, true},
       {"soak", "start three nodes; check data, memory and throughput under faults", run_soak, false,
        1200, true},

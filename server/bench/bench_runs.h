@@ -1,5 +1,5 @@
-// The named runs of vordb-bench: each fills what it needs, measures, and hands every measured row
-// to a report at once.
+// The named runs of vordb-bench. Each preloads its data, measures, and reports every result as soon
+// as it is available.
 #pragma once
 
 #include <cstdint>
@@ -15,20 +15,20 @@
 namespace vordb::server {
 
 struct BenchOptions {
-  LoadSpec spec;  // nodes, keys, value size, duration, threads, seed; of the run `load` everything
+  LoadSpec spec;  // the run `load` uses all fields; the others override some
   std::vector<Protocol> protocols = {Protocol::kTcp};
-  bool no_fill = false;             // an earlier run has written the keys
+  bool no_fill = false;  // skip the load phase
   uint64_t elements_max = 1000000;  // the largest set of the run `sets`
-  uint32_t ring_size = 0;           // of the run `balance`; 0 = ask the node
-  // Of the run `cluster`. By default those of `make cluster`.
+  uint32_t ring_size = 0;  // for the run `balance`; 0 = query the node
+  // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
       {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
-  int away_pid = 0;  // the last of them, on this machine; 0 = none is made to stand still
+  int away_pid = 0;  // local process of the last node, to be paused; 0 = none
   uint64_t away_writes = 100'000;
-  std::optional<BenchNode> joiner;  // of the run `join`
-  bool quiet_join = false;          // nobody asks anything meanwhile
+  std::optional<BenchNode> joiner;  // for the run `join`
+  bool quiet_join = false;  // no client load during the join
   std::string server;               // the path of vordb, for runs that start nodes
-  uint64_t cache_mb = 8;            // of the run `soak`: block cache plus key cache of a node
+  uint64_t cache_mb = 8;  // for the run `soak`: block plus key cache per node
 };
 
 struct BenchRow {
@@ -44,10 +44,10 @@ struct BalanceRow {
   uint64_t least = 0;
   uint64_t most = 0;
   double mean = 0;
-  double deviation = 0;  // standard deviation
+  double deviation = 0;
 };
 
-// One thing measured of a cluster, and what it ought to be; empty: no matter.
+// One measurement of a cluster. The target is empty if there is none.
 struct FigureRow {
   std::string figure;
   double value = 0;
@@ -71,10 +71,10 @@ struct BenchRun {
   bool starts_nodes = false;
 };
 
-// In the order in which `all` runs them.
+// Returns all runs, in the order in which `all` executes them.
 const std::vector<BenchRun>& bench_runs();
 
-// The counts of the first `keys` bench keys in the default register bucket of a ring.
+// Computes the distribution of the first `keys` benchmark keys of the default register bucket.
 BalanceRow key_balance(uint64_t keys, uint32_t partitions);
 
 }  // namespace vordb::server

@@ -314,14 +314,14 @@ class Soak {
   LocalCluster& cluster_;
   const uint64_t registers_;
   std::array<double, kSoakNodes> peak_mb_ = {};
-  std::vector<double> goodput_;  // of each interval
+  std::vector<double> goodput_;  // per interval
 
   std::mutex mutex_;  // guards the following while clients run
   SoakModel model_;
   std::vector<SoakKey> preload_;  // the writes that remain
   Totals totals_;
   std::string last_error_;
-  std::string unexpected_error_;  // one that neither a fault nor overload explains
+  std::string unexpected_error_;  // an error that neither a fault nor overload explains
 
   std::vector<std::jthread> clients_;  // last, so that they stop first
 };

@@ -7,8 +7,8 @@
 
 namespace vordb::server {
 
-// Internal: a check failed, or a node exited or did not recover. InvalidArgument: no server
-// program.
+// Internal: a check failed, or a node exited or did not recover. InvalidArgument: the server binary
+// is not executable.
 absl::Status run_soak(const BenchOptions& options, const BenchReport& report);
 
 }  // namespace vordb::server

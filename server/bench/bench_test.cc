@@ -1,5 +1,4 @@
-// The load client: its bytes against the schema, its scanner on every prefix of an answer, and
-// short runs on a real node.
+// Tests the load generator: request encoding, response scanning, and short runs on real nodes.
 #include <arpa/inet.h>
 
 #include <doctest/doctest.h>
@@ -29,7 +28,7 @@ std::string frame(const google::protobuf::MessageLite& message) {
   return std::string(reinterpret_cast<const char*>(&size), 4) + message.SerializeAsString();
 }
 
-// The scanner finds this answer only when it is whole, and not a byte of what follows.
+// Checks that every proper prefix of `reply` is incomplete, and that the scan stops at its end.
 void check_scan(Protocol protocol, const std::string& reply, Kind kind) {
   for (size_t i = 0; i < reply.size(); ++i) {
     CAPTURE(i);
@@ -40,7 +39,7 @@ void check_scan(Protocol protocol, const std::string& reply, Kind kind) {
   CHECK(whole.bytes == reply.size());
 }
 
-TEST_CASE("frames that the load client writes are requests of the schema") {
+TEST_CASE("binary requests of the load generator parse as protocol messages") {
   RequestWriter writer(Protocol::kTcp, "b");
   std::string out;
   writer.append(out,
@@ -62,7 +61,7 @@ TEST_CASE("frames that the load client writes are requests of the schema") {
   CHECK_FALSE(put.has_set_add());
 }
 
-TEST_CASE("a node of a cluster is host:tcp_port:http_port") {
+TEST_CASE("a node address is parsed as host:tcp_port:http_port") {
   const absl::StatusOr<BenchNode> node = parse_bench_node("[::1]:5002:4002");
   REQUIRE(node.ok());
   CHECK(node->host == "::1");
@@ -74,13 +73,13 @@ TEST_CASE("a node of a cluster is host:tcp_port:http_port") {
   }
 }
 
-TEST_CASE("the samples of a metric are added up") {
+TEST_CASE("the samples of a metric are summed") {
   const char* text = "# HELP a x\na 1\na{k=\"1 2\"} 2.5\nab 7\na_sum 9\n a 4\n";
   CHECK(metric_sum(text, "a") == 3.5);
   CHECK(metric_sum(text, "b") == 0);
 }
 
-TEST_CASE("HTTP requests that the load client writes carry their length") {
+TEST_CASE("HTTP requests with a body have a Content-Length") {
   RequestWriter writer(Protocol::kHttp, "");
   std::string out;
   writer.append(out, {.operation = Operation::kPut, .key = "k", .value = "v"});
@@ -90,7 +89,7 @@ TEST_CASE("HTTP requests that the load client writes carry their length") {
   CHECK(out == "GET /counter/k HTTP/1.1\r\nHost: vordb\r\n\r\n");
 }
 
-TEST_CASE("commands for Redis that the load client writes") {
+TEST_CASE("Redis commands are encoded in RESP") {
   RequestWriter writer(Protocol::kRedis, "");
   const auto written = [&](const BenchRequest& request) {
     std::string out;
@@ -112,7 +111,7 @@ TEST_CASE("commands for Redis that the load client writes") {
         "*2\r\n$3\r\nGET\r\n$10\r\n/counter/k\r\n");
 }
 
-TEST_CASE("the scanner finds whole frames and their kind") {
+TEST_CASE("the scanner delimits and classifies binary frames") {
   pb::Response response;
   response.set_request_id(300);
   response.mutable_ok()->set_timestamp(5);
@@ -128,7 +127,7 @@ TEST_CASE("the scanner finds whole frames and their kind") {
   CHECK(reply_error(Protocol::kTcp, frame(response)) == "UNAVAILABLE: why");
 }
 
-TEST_CASE("the scanner finds whole HTTP answers and their kind") {
+TEST_CASE("the scanner delimits and classifies HTTP responses") {
   check_scan(Protocol::kHttp, "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nX: y\r\n\r\nabcde",
              Kind::kOk);
   check_scan(Protocol::kHttp, "HTTP/1.1 404 Not Found\r\ncontent-length:2\r\n\r\n{}",
@@ -143,7 +142,7 @@ TEST_CASE("the scanner finds whole HTTP answers and their kind") {
              Kind::kOk);
 }
 
-TEST_CASE("the scanner finds whole answers of Redis and their kind") {
+TEST_CASE("the scanner delimits and classifies Redis replies") {
   check_scan(Protocol::kRedis, "+OK\r\n", Kind::kOk);
   check_scan(Protocol::kRedis, ":12\r\n", Kind::kOk);
   check_scan(Protocol::kRedis, "$4\r\na\r\nb\r\n", Kind::kOk);
@@ -175,7 +174,7 @@ TEST_CASE("bench: Zipfian keys have YCSB's skew and a long tail") {
   CHECK(shares[9'900] > 0);
 }
 
-TEST_CASE("the balance of keys counts each of them once") {
+TEST_CASE("the key balance counts each key once") {
   const BalanceRow row = key_balance(100000, 64);
   CHECK(row.mean == doctest::Approx(100000.0 / 64));
   CHECK(row.least > row.mean * 0.85);
@@ -212,7 +211,7 @@ TEST_CASE("all named runs measure a real node without an error") {
                     {"load", 2}, {"crdt", 6}, {"sets", 4}, {"sizes", 10}, {"balance", 1}});
 }
 
-TEST_CASE("a load ends after the requests it is given, and fills nothing when told so") {
+TEST_CASE("a load stops after --operations requests, and --no-fill skips the load phase") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -320,7 +319,7 @@ TEST_CASE("bench: TLS and credentials follow the rules of vordb-cli") {
   CHECK(has(remote.err, "--allow-plaintext"));
 }
 
-// What a run told of the first three nodes of a cluster.
+// Runs vordb-bench on the first three nodes and returns its measurements by name.
 std::map<std::string, double> figures_of(Cluster& cluster, std::vector<std::string> arguments) {
   for (size_t number = 1; number <= 3; ++number)
     arguments.insert(arguments.end(), {"--node", argument_of(cluster.node(number))});
@@ -335,27 +334,27 @@ std::map<std::string, double> figures_of(Cluster& cluster, std::vector<std::stri
   return figures;
 }
 
-TEST_CASE("a cluster is measured, the return of a node too") {
+TEST_CASE("the cluster run reports its measurements, including catch-up") {
   Cluster cluster(3);
   auto figures = figures_of(cluster, {"cluster", "--json", "--seconds", "0.5", "--away-writes",
                                       "500", "--away-pid", std::to_string(cluster.node(3).pid())});
   CHECK(figures.size() == 12);
-  CHECK(figures["write shows on the second node, p50"] > 0);
-  CHECK(figures["W=2 against W=1"] > 0);
-  CHECK(figures["bytes between nodes, a write of 100 B and a copy"] > 100);
-  CHECK(figures["sent to it, against what an owner that is there is sent"] > 0.5);
+  CHECK(figures["replication lag, p50"] > 0);
+  CHECK(figures["throughput ratio, W=2 to W=1"] > 0);
+  CHECK(figures["peer traffic per 100 B write and replica"] > 100);
+  CHECK(figures["traffic ratio, catch-up to normal replication"] > 0.5);
 }
 
-TEST_CASE("a join is measured, beside load") {
+TEST_CASE("the join run reports its measurements under load") {
   Cluster cluster(3);
   const NodeProcess& joiner = cluster.add_node();
   cluster.start(4);
   auto figures = figures_of(cluster, {"join", "--json", "--seconds", "0.5", "--keys", "3000",
                                       "--clients", "4", "--joiner", argument_of(joiner)});
   CHECK(figures.size() == 5);
-  CHECK(figures["the joiner has its share after"] > 0);
-  CHECK(figures["entries handed to it"] > 0);
-  CHECK(figures["requests meanwhile, p99"] > 0);
+  CHECK(figures["join duration"] > 0);
+  CHECK(figures["entries handed off"] > 0);
+  CHECK(figures["latency during the join, p99"] > 0);
 }
 
 TEST_CASE("bench: the report has tables and a chart for one and for three nodes") {
@@ -401,11 +400,11 @@ TEST_CASE("bench: a short soak loses no write over kills and pauses") {
     CHECK_MESSAGE(has(result.out, part), result.out, result.err);
 }
 
-TEST_CASE("a load on a port without a server says so") {
+TEST_CASE("an unreachable server and invalid arguments are reported") {
   const std::string port = std::to_string(free_port());
   const ProgramResult result = run_program("vordb-bench", {"--tcp-port", port});
   CHECK(result.exit_status == 1);
-  CHECK(result.err.find("Does a node run there?") != std::string::npos);
+  CHECK(result.err.find("Is a node running there?") != std::string::npos);
   CHECK(run_program("vordb-bench", {"--clients", "0"}).exit_status == 2);
   CHECK(has(run_program("vordb-bench", {"sets", "--rate", "5"}).err, "--rate does not apply"));
 }

@@ -1,6 +1,6 @@
-// A log-linear histogram of 64-bit values: each power of two is cut into 64 equal cells, so that a
-// quantile is exact below 64 and at most 1/64 (1.6 %) too high above. Recording is an increment;
-// memory is 30 KB whatever is recorded.
+// A log-linear histogram of 64-bit values. Each power of two is divided into 64 equal bins, so a
+// quantile is exact below 64 and otherwise at most 1/64 (1.6%) too high. Recording takes constant
+// time, and the size is fixed at 30 KB.
 #pragma once
 
 #include <algorithm>
@@ -33,8 +33,8 @@ class Histogram {
   uint64_t max() const { return max_; }
   double mean() const { return count_ == 0 ? 0 : sum_ / double(count_); }
 
-  // The smallest recorded value such that at least this share (0 to 1) of all values is no greater,
-  // rounded up to the end of its cell. 0 when nothing was recorded.
+  // Returns the quantile for `fraction` (0 to 1), rounded up to the end of its bin and clamped to
+  // the recorded range. Returns 0 if the histogram is empty.
   uint64_t quantile(double share) const {
     const double wanted = std::clamp(share, 0.0, 1.0) * double(count_);
     uint64_t seen = 0;
@@ -49,14 +49,14 @@ class Histogram {
   static constexpr int kCellBits = 6;
   static constexpr uint64_t kCells = 1 << kCellBits;
 
-  // Values below 64 have a cell each; above, the highest 7 bits of a value name its cell.
+  // Values below 64 have one bin each. Larger values are binned by their 7 most significant bits.
   static size_t cell_of(uint64_t value) {
     if (value < kCells) return value;
     const int shift = std::bit_width(value) - 1 - kCellBits;
     return (uint64_t(shift) << kCellBits) + (value >> shift);
   }
 
-  // The greatest value in a cell.
+  // Returns the largest value in a bin.
   static uint64_t end_of(size_t cell) {
     if (cell < kCells) return cell;
     const int shift = int(cell >> kCellBits) - 1;

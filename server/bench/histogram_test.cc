@@ -1,4 +1,4 @@
-// The histogram against sorted lists of the same values.
+// Compares the histogram with exact quantiles of the same values.
 #include "server/bench/histogram.h"
 
 #include <doctest/doctest.h>
@@ -7,7 +7,7 @@
 namespace vordb::server::histogram_test {
 namespace {
 
-// What quantile() approximates.
+// Returns the exact quantile.
 uint64_t exact(std::vector<uint64_t> values, double share) {
   std::sort(values.begin(), values.end());
   size_t index = 0;
@@ -24,7 +24,7 @@ void check_close(const Histogram& histogram, const std::vector<uint64_t>& values
   }
 }
 
-TEST_CASE("an empty histogram answers zero") {
+TEST_CASE("an empty histogram returns zero") {
   const Histogram histogram;
   CHECK(histogram.count() == 0);
   CHECK(histogram.min() == 0);
@@ -42,7 +42,7 @@ TEST_CASE("small values are exact") {
   CHECK(histogram.mean() == doctest::Approx(31.5));
 }
 
-TEST_CASE("quantiles are at most one 64th too high over the whole range of 64 bits") {
+TEST_CASE("quantiles are at most 1/64 too high over the whole 64-bit range") {
   std::vector<uint64_t> values = {0, 1, 63, 64, 65, 127, 128, UINT64_MAX, UINT64_MAX - 1};
   uint64_t state = 12345;
   for (int i = 0; i < 20000; ++i) {
@@ -56,7 +56,7 @@ TEST_CASE("quantiles are at most one 64th too high over the whole range of 64 bi
   check_close(histogram, values);
 }
 
-TEST_CASE("merged histograms hold what both recorded") {
+TEST_CASE("a merged histogram contains the values of both inputs") {
   Histogram left, right, both;
   std::vector<uint64_t> values;
   for (uint64_t value = 1; value < 100000; value += 7) {

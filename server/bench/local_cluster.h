@@ -13,7 +13,8 @@
 namespace vordb::server {
 
 // The nodes inherit the environment, listen on free loopback ports from 24000 to 24999, and keep
-// their data and logs in a new directory under TMPDIR. They end with the thread that started them.
+// their data and logs in a new directory under TMPDIR. They are killed when the thread that started
+// them exits.
 class LocalCluster {
  public:
   // `server` is the path of vordb; `flags` are passed to every node.

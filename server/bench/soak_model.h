@@ -1,13 +1,12 @@
-// The client-side model of the soak test: given the outcomes of all writes, which values may a key
-// have after convergence? Any number of writes to one key may be in flight. Not thread-safe.
+// The client-side model of the soak test. Given the outcomes of all writes, it determines the legal
+// values of a key after convergence. Any number of writes to one key may be in flight. Not
+// thread-safe.
 //
 // - A register has the acknowledged value with the highest timestamp, or that of an unknown write.
 // - A counter is the sum of the acknowledged amounts and of a subset of the unknown ones. Amounts
-// are
-//   random, so an applied unknown write cannot hide a lost one.
+//   are random, so an applied unknown write cannot hide a lost one.
 // - A set element is added once and removed once, with the causal context of its addition. It must
-// be
-//   present in between, and may be present only if one of the two outcomes is unknown.
+//   be present in between. Otherwise it may be present only if one of the two outcomes is unknown.
 #pragma once
 
 #include <compare>
@@ -44,8 +43,8 @@ class SoakModel {
   explicit SoakModel(uint64_t seed) : ids_(seed) {}
 
   static pb::Request read_request(SoakKey key);
-  // Returns nothing for a counter with so many undecided writes that one more would make check()
-  // too slow. Every write must be passed to end_write().
+  // Returns nullopt if one more undecided write to a counter would make check() too slow. Every
+  // returned write must be passed to end_write().
   std::optional<SoakWrite> begin_write(SoakKey key);
   // An error without an outcome counts as unknown.
   void end_write(const SoakWrite& write, const pb::Response& response);
