@@ -1,5 +1,5 @@
-// vordb-bench: how fast a running node is. Exit status: 0 measured, 1 the server could not be
-// reached or answered with errors, 2 wrong arguments.
+// vordb-bench: the load generator and benchmark suite. Exit status: 0 success, 1 the server was
+// unreachable or returned errors, 2 invalid arguments.
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -35,7 +35,7 @@ struct Arguments {
 
 void declare(CLI::App& app, Arguments& arguments) {
   LoadSpec& spec = arguments.options.spec;
-  std::string runs = "What to measure, any of:";
+  std::string runs = "Select one or more runs:";
   std::vector<std::string> names = {"all"};
   for (const BenchRun& run : bench_runs()) {
     runs += fmt::format("\n  {}: {}", run.name, run.meaning);
@@ -44,18 +44,18 @@ void declare(CLI::App& app, Arguments& arguments) {
   runs += "\n  all: crdt, sets, sizes and balance\n";
   app.add_option("run", arguments.runs, runs)->check(CLI::IsMember(names))->type_name("");
   app.add_option("--protocol", arguments.protocol,
-                 "tcp, http or both; redis measures a Redis server")
+                 "Use tcp, http or both; redis benchmarks a Redis server instead")
       ->check(CLI::IsMember({"tcp", "http", "both", "redis"}))
       ->capture_default_str();
   declare_connection_options(app, arguments.connection);
-  app.add_option("--redis-port", spec.redis_port, "Port of Redis")->capture_default_str();
-  app.add_option("--clients", spec.clients, "Connections")
+  app.add_option("--redis-port", spec.redis_port, "Connect to Redis on this port")->capture_default_str();
+  app.add_option("--clients", spec.clients, "Open this many connections")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();
   app.add_option("--depth", spec.depth,
                  "Limit the requests in flight per connection; default 1, with --rate 1000")
       ->check(CLI::Range(1u, kBenchDepthMax));
-  app.add_option("--reads", spec.read_percent, "Share of reads, %")
+  app.add_option("--reads", spec.read_percent, "Set the percentage of reads")
       ->check(CLI::Range(0, 100))
       ->capture_default_str();
   app.add_flag("--zipfian", spec.zipfian,
@@ -76,40 +76,40 @@ void declare(CLI::App& app, Arguments& arguments) {
          "--rate", spec.rate,
          "Offer this many requests per second, however fast the server responds (open loop)")
       ->check(CLI::Range(1, 100000000));
-  app.add_option("--keys", spec.keys, "Different keys")
+  app.add_option("--keys", spec.keys, "Use this many distinct keys")
       ->check(CLI::Range(1, 1000000000))
       ->capture_default_str();
-  app.add_option("--value-bytes", spec.value_bytes, "Size of a register's value")
+  app.add_option("--value-bytes", spec.value_bytes, "Set the size of register values")
       ->check(CLI::Range(0, 13000000))
       ->capture_default_str();
-  app.add_option("--elements", spec.elements, "Elements of each set")
+  app.add_option("--elements", spec.elements, "Set the number of elements per set")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
   app.add_option("--max-elements", arguments.options.elements_max,
-                 "The largest set of the run sets")
+                 "Limit the set size in the run sets")
       ->check(CLI::Range(10, 100000000))
       ->capture_default_str();
   std::map<std::string, BucketType> types_by_name;
   for (const BucketTypeRow& row : kBucketTypes) types_by_name[row.name] = row.type;
-  app.add_option("--type", spec.type, "lww, orswot or pn_counter")
+  app.add_option("--type", spec.type, "Use this data type: lww, orswot or pn_counter")
       ->transform(CLI::CheckedTransformer(types_by_name))
       ->type_name("");
-  app.add_option("--bucket", spec.bucket, "Bucket of that type instead of the default one");
+  app.add_option("--bucket", spec.bucket, "Use this bucket instead of the type's default bucket");
   app.add_option("--seconds", spec.seconds,
                  "Set the duration of each measurement; default 5, report 8, soak 1200")
       ->check(CLI::Range(0.01, 86400.0));
   app.add_option("--operations", spec.operations,
-                 "End each measurement after so many requests if they take less; 0 = no limit")
+                 "Stop each measurement after this many requests; 0 = no limit")
       ->excludes("--rate")
       ->capture_default_str();
   app.add_flag("--no-fill", arguments.options.no_fill,
-               "Measure at once: an earlier run has written the keys");
-  app.add_option("--threads", spec.threads, "Threads of the client")
+               "Skip the load phase and use the keys of an earlier run");
+  app.add_option("--threads", spec.threads, "Use this many client threads")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
-  app.add_option("--seed", spec.seed, "Seed of the choice of keys")->capture_default_str();
+  app.add_option("--seed", spec.seed, "Set the random seed for key selection")->capture_default_str();
   app.add_option("--ring-size", arguments.options.ring_size,
-                 "Partitions, for the run balance; 0 asks the node")
+                 "Set the number of partitions for the run balance; 0 = query the node")
       ->check(CLI::Range(0, 4096))
       ->capture_default_str();
   const auto node = [](const char* option, const std::string& text) {
@@ -124,8 +124,7 @@ void declare(CLI::App& app, Arguments& arguments) {
            for (const std::string& text : texts)
              arguments.options.nodes.push_back(node("--node", text));
          },
-         "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster "
-         "and join default to the three of `make cluster`")
+         "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster and join default to the three nodes of `make cluster`")
       ->type_name("NODE");
   app.add_option("--start-nodes", arguments.start_nodes,
                  "Start this many temporary nodes and measure them")
@@ -135,28 +134,27 @@ void declare(CLI::App& app, Arguments& arguments) {
   arguments.options.server =
       std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("vordb");
   app.add_option("--server", arguments.options.server,
-                 "Start nodes with this program; default: vordb beside vordb-bench");
+                 "Start nodes with this binary; default: vordb in the directory of vordb-bench");
   app.add_option_function<std::string>(
          "--joiner",
          [&arguments, node](const std::string& text) {
            arguments.options.joiner = node("--joiner", text);
          },
-         "An empty node that the run join lets join them")
+         "Add this running, empty node to the cluster in the run join")
       ->type_name("NODE");
   app.add_flag("--quiet-join", arguments.options.quiet_join,
-               "Without requests of clients meanwhile");
+               "Generate no client load during the join");
   app.add_option("--away-pid", arguments.options.away_pid,
-                 "Process of the last of them: it is stopped during writes, and the run cluster "
-                 "measures its return")
+                 "Pause this process (the last --node) during writes in the run cluster, and measure its catch-up")
       ->check(CLI::Range(1, 1 << 30));
-  app.add_option("--away-writes", arguments.options.away_writes, "How many")
+  app.add_option("--away-writes", arguments.options.away_writes, "Send this many writes during the pause")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
   app.add_option("--cache-mb", arguments.options.cache_mb,
                  "Set each node's caches in the run soak, in MiB; it preloads ten times as much")
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
-  app.add_flag("--json", arguments.json, "One JSON object a line instead of tables");
+  app.add_flag("--json", arguments.json, "Print one JSON object per line instead of tables");
   app.set_version_flag("--version", std::string("vordb-bench ") + version());
   read_decimal(app);
 }
@@ -226,7 +224,7 @@ absl::Status resolve_nodes(const CLI::App& app, Arguments& arguments) {
 int fail(const std::string& run, const absl::Status& status) {
   fmt::print(stderr, "vordb-bench: {}: {}\n", run, std::string(status.message()));
   if (absl::IsUnavailable(status))
-    std::fputs("Does a node run there? See --host, --tcp-port, --http-port and --redis-port.\n",
+    std::fputs("Is a node running there? Check --host, --tcp-port, --http-port and --redis-port.\n",
                stderr);
   if (absl::IsUnauthenticated(status)) std::fputs("Check --user and --secret-file.\n", stderr);
   if (!absl::IsPermissionDenied(status)) return 1;
@@ -285,7 +283,7 @@ int measure(const Arguments& arguments) {
     if (!status.ok()) return fail(run.name, cluster.keep_on_error(status));
   }
   if (errors == 0) return 0;
-  fmt::print(stderr, "vordb-bench: {} requests failed, the first with: {}\n", errors, first_error);
+  fmt::print(stderr, "vordb-bench: {} requests failed; first error: {}\n", errors, first_error);
   // An open loop may overload the server on purpose, so there errors are a result.
   return open_loop && goodput > 0 ? 0 : 1;
 }
@@ -317,9 +315,9 @@ int run(int argc, char** argv) {
     const int exit_status = measure(arguments);
     if (std::fflush(stdout) == 0) return exit_status;
   } catch (const std::system_error&) {
-    // fmt says so of a full device.
+    // fmt::print() throws if the write fails, for example on a full device.
   }
-  std::fputs("vordb-bench: standard output cannot be written\n", stderr);
+  std::fputs("vordb-bench: cannot write to standard output\n", stderr);
   return 1;
 }
 

@@ -1,4 +1,4 @@
-// vordb-cli: server/cli/cli.h on a terminal.
+// vordb-cli: the command-line client. Connects run_cli() to the standard streams.
 #include <unistd.h>
 
 #include <iostream>
@@ -17,7 +17,7 @@ int main(int argc, char** argv) {
   const int status = vordb::server::run_cli(std::vector<std::string>(argv + 1, argv + argc), cli);
   std::cout.flush();
   if (!std::cout) {
-    std::cerr << "vordb-cli: standard output cannot be written\n";
+    std::cerr << "vordb-cli: cannot write to standard output\n";
     return vordb::server::kCliUnknown;
   }
   return status;

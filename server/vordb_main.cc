@@ -1,6 +1,7 @@
-// vordb: one node. Reads its settings, holds its data directory, runs until SIGTERM or SIGINT, then
-// answers what is in flight and exits. SIGHUP reads the settings again. Exit status: 0 stopped as
-// asked, 1 could not start, 2 wrong settings, 74 the disk failed or stalled.
+// vordb: the server. Reads the settings, locks the data directory and serves until SIGTERM or
+// SIGINT, then drains the requests in flight and exits. SIGHUP reloads the settings.
+//
+// Exit status: 0 clean shutdown, 1 startup failure, 2 invalid settings, 74 disk failure or stall.
 #include <fmt/format.h>
 #include <pthread.h>
 #include <spdlog/spdlog.h>
@@ -29,8 +30,8 @@
 namespace vordb::server {
 namespace {
 
-// What a client may take to read its answers after SIGTERM; closing the store must fit into the
-// rest of 5 s.
+// The time that clients get to read their responses after SIGTERM. Shutdown must take at most 5 s,
+// including closing the store.
 constexpr uint64_t kDrainMs = 3500;
 
 constexpr time_t kSecretsIntervalSeconds = 30;
@@ -44,11 +45,12 @@ sigset_t handled_signals() {
   return signals;
 }
 
-// Without its own setting: not below the busy and idle clients of a small site.
+// HTTP has no connection limit setting. It uses tcp_max_connections, but at least this value, which
+// covers the active and idle clients of a small deployment.
 constexpr uint64_t kHttpConnectionsMin = 4096;
 
-// Connections and table files are descriptors; the usual soft limit of 1,024 is too small for both.
-// The limit that holds then.
+// Raises the soft limit on open files to the hard limit, since the usual 1,024 is too low for
+// connections and table files. Returns the effective limit, or 0 if it cannot be read.
 uint64_t raise_descriptor_limit() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
@@ -56,7 +58,8 @@ uint64_t raise_descriptor_limit() {
   return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : soft;
 }
 
-// What the limit leaves for connections, and a warning when that is less than the settings allow.
+// Divides the open file limit between the store and connections. Logs a warning if it allows fewer
+// connections than the settings do.
 absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
                                                        spdlog::logger& log) {
   io::DescriptorWish wish;
@@ -67,15 +70,15 @@ absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
   absl::StatusOr<io::DescriptorShares> shares = io::share_descriptors(wish);
   if (shares.ok() && shares->cut) {
     log.warn(
-        "the limit of open files is {}: at most {} TCP and {} HTTP connections are taken, not {} "
-        "and {}; a limit of {} would be enough (ulimit -n, LimitNOFILE= of systemd)",
+        "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} and {}; raise it to {} (ulimit -n, or LimitNOFILE= in systemd)",
         wish.limit, shares->tcp_connections, shares->http_connections, wish.tcp_connections,
         wish.http_connections, shares->limit_for_all);
   }
   return shares;
 }
 
-// For tests of an upgrade: this program, as if it were the version before.
+// For upgrade tests: if this variable is set, the node has only the features of the previous
+// version.
 constexpr const char* kFormerVersion = "TEST_FORMER_VORDB_VERSION";
 
 NodeOptions node_options(const Settings& settings) {
@@ -136,29 +139,30 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   return options;
 }
 
-// Deletes the data. False: it could not.
+// Implements --fresh-start. Logs the error and returns false if the data cannot be deleted.
 bool make_fresh(const Settings& settings, io::DataDir& dir, spdlog::logger& log) {
   const absl::StatusOr<bool> cleared = dir.clear();
   if (!cleared.ok()) {
     log.error("fresh_start: {}", std::string(cleared.status().message()));
     return false;
   }
-  log.warn("fresh_start: {} {}", *cleared ? "deleted all data in" : "there was no data in",
+  log.warn("fresh_start: {} {}", *cleared ? "deleted all data in" : "found no data in",
            settings.data_dir);
   return true;
 }
 
-// A full disk must not keep a node from starting.
+// Ends the data directory's exemption from the exposure check. A failure is only a warning, because
+// a full disk must not prevent startup.
 void guard(const Settings& settings, spdlog::logger& log) {
   const absl::Status ended = end_exemption(settings.data_dir);
   if (!ended.ok()) log.warn("{}", std::string(ended.message()));
 }
 
-// Takes over what can change while a node runs, and names what needs a restart.
+// Reloads the settings. Applies log_level and logs the changed settings that require a restart.
 void read_again(const std::vector<std::string>& arguments, Settings* running, spdlog::logger& log) {
   const Config config = load_config(arguments, process_environment());
   for (const std::string& error : config.errors) log.error("SIGHUP: {}", error);
-  if (!config.errors.empty()) return log.error("SIGHUP: nothing has changed");
+  if (!config.errors.empty()) return log.error("SIGHUP: reload failed; keeping the current settings");
   running->log_level = config.settings.log_level;
   log.set_level(spdlog::level::from_str(running->log_level));
   std::vector<std::string> waiting;
@@ -167,12 +171,12 @@ void read_again(const std::vector<std::string>& arguments, Settings* running, sp
       waiting.push_back(setting.name);
   }
   log.warn(
-      "SIGHUP: the settings were read again, log_level is {}{}", running->log_level,
-      waiting.empty() ? "" : fmt::format("; a restart is needed for {}", fmt::join(waiting, ", ")));
+      "SIGHUP: settings reloaded, log_level is {}{}", running->log_level,
+      waiting.empty() ? "" : fmt::format("; restart required to apply {}", fmt::join(waiting, ", ")));
 }
 
-// Until SIGTERM, SIGINT, or the end of the terminal that the log went to. The signal. Meanwhile
-// files with secrets are read again at intervals.
+// Blocks until SIGTERM, SIGINT or a hangup of the terminal on stderr, and returns the signal.
+// Meanwhile, reloads the secret files periodically and on SIGHUP.
 int wait_to_stop(const std::vector<std::string>& arguments, Settings running, io::Runtime& runtime,
                  spdlog::logger& log) {
   const bool at_terminal = isatty(STDERR_FILENO) != 0;
@@ -204,7 +208,7 @@ std::optional<absl::StatusOr<io::IpAddresses>> resolve_own_host(const std::strin
   }
 }
 
-// The node's life. The exit status.
+// Starts the node, serves until a stop signal arrives, and returns the exit status.
 int serve(const Config& config, const std::vector<std::string>& arguments,
           const std::shared_ptr<spdlog::logger>& log) {
   const Settings& settings = config.settings;
@@ -236,7 +240,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 1;
   }
   if (config.fresh_start && !make_fresh(settings, *dir, *log)) return 1;
-  // Before a new store is made, which would pass for an old one after a crash.
+  // Must precede the creation of a store, which would otherwise appear exempt after a crash.
   if (!exempt) guard(settings, *log);
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
   options.host = (*addresses)->front().to_string();
@@ -247,20 +251,20 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->error("cannot start: {}", std::string(status.message()));
     return 1;
   }
-  // Only now: after a start that has failed, an operator goes back to the settings before.
+  // Only after a successful start: after a failed one, the operator must be able to revert to the
+  // previous settings.
   if (exempt && (scope != AddressScope::kPublic || exposure.insecure.empty()))
     guard(settings, *log);
   log->info(
-      "vordb listens: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, "
-      "shards {}, durability {}, cluster port {}",
+      "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, durability {}, cluster port {}",
       version(), settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
       format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
       settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
   const int signal = wait_to_stop(arguments, settings, runtime, *log);
-  log->info("{}: answering what is in flight, then stopping", signal == SIGTERM ? "SIGTERM"
+  log->info("{}: draining requests and shutting down", signal == SIGTERM ? "SIGTERM"
                                                               : signal == SIGINT
                                                                   ? "SIGINT"
-                                                                  : "the terminal is gone");
+                                                                  : "terminal closed");
   if (!runtime.drain(kDrainMs))
     log->warn("requests or disk writes were still in flight after {} ms", kDrainMs);
   return 0;
@@ -268,7 +272,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
 
 int print(const std::string& text) {
   if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return 0;
-  io::write_to_standard_error("vordb: standard output cannot be written\n");
+  io::write_to_standard_error("vordb: cannot write to standard output\n");
   return 1;
 }
 
@@ -288,7 +292,7 @@ int run(int argc, char** argv) {
       io::write_to_standard_error(fmt::format("vordb: warning: {}\n", printable(warning)));
     return print(config.text);
   }
-  // Before the first thread, so that every one of them leaves the signals to sigwait.
+  // Block the signals before any thread starts, so that only sigtimedwait() receives them.
   const sigset_t signals = handled_signals();
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::signal(SIGPIPE, SIG_IGN);

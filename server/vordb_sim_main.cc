@@ -1,4 +1,5 @@
-// vordb-sim: runs whole nodes in a simulated world, one seed or many, and says what it found.
+// vordb-sim: the deterministic simulator. Runs complete nodes in a simulated environment, with one
+// seed or many, and reports violations.
 //
 //   vordb-sim run scenarios/one-node-crashes.json --seed 7 --trace run.txt
 //   vordb-sim swarm scenarios/one-node-crashes.json --seeds 1..1000 --jobs 2
@@ -17,14 +18,14 @@
 //   vordb-sim surface --json > new.json
 //   vordb-sim compat old.json new.json
 //
-// Exit code: 0 pass, 1 violation, 2 wrong usage or runs that could not be made, 3 UNDER-TESTED
-// (docs/simulation.md).
+// Exit status: 0 pass, 1 violation, 2 invalid arguments or a run that could not be executed,
+// 3 UNDER-TESTED (docs/simulation.md).
 
 #include "server/sim/commands/commands.h"
 
 int main(int argc, char** argv) {
   using namespace vordb::server;
-  CommandLine line("Runs VorDB nodes in a simulated world and checks what their clients see.");
+  CommandLine line("Run VorDB nodes in a deterministic simulation and check their behavior.");
   for (const auto add :
        {add_run, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export, add_report,
         add_promote, add_explore, add_mutants, add_posture, add_settings, add_surface, add_compat})

@@ -49,7 +49,7 @@ TEST_CASE("clients that take every connection are refused, and the store goes on
   }
   for (uint32_t key = 1; key < 60; ++key) REQUIRE(put(client, key, 500000) == "ok");
   CHECK_FALSE(node.has_exited());
-  CHECK(contains(node.log(), "the limit of open files is 256"));
+  CHECK(contains(node.log(), "the open file limit is 256"));
   idle.clear();
   // A connection is free again.
   CHECK(poll_until(10000, [&] {

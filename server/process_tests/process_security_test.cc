@@ -93,10 +93,10 @@ TEST_CASE("security: a cluster changes over, rotates its secret and goes back, w
 
   Load before(cluster, all, "before");
   restart_all(changing, {});
-  CHECK(members_say("0 with nodes, 1 with clients"));
+  CHECK(members_say("0 peer, 1 client"));
   Load encrypted(cluster, all, "encrypted", with_tls);
   before.stop();
-  CHECK(members_say("none left"));
+  CHECK(members_say("on this node: none"));
   restart_all(secured, with_tls);
 
   for (const std::string& text : {absl::StrCat(old_secret, "\n", new_secret),
@@ -162,7 +162,7 @@ TEST_CASE("security: a new node refuses to be open, and one of an earlier versio
     CHECK(node.http("GET", "/kv/k").status == 200);
     node.kill_hard();
   }
-  CHECK(has(node.log(), "leaves this node open to other machines: set cluster_secret_file"));
+  CHECK(has(node.log(), "machines without full security: set cluster_secret_file"));
   node.start();
   node.reload("SIGHUP");
   CHECK(is_refused(open));

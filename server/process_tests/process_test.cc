@@ -129,8 +129,8 @@ TEST_CASE("wrong settings are all named with status 2 and nothing is touched") {
       run_program("vordb", {"--shards", "0", "--no_such"},
                   {{"VORDB_HTTP_PORT", "99999"}, {"VORDB_DATA_DIR", dir.path() + "/data"}});
   CHECK(result.exit_status == 2);
-  CHECK(contains(result.err, "flag --shards: shards = \"0\" must be a whole number, 1 to 256"));
-  CHECK(contains(result.err, "flag --no_such: there is no setting no_such"));
+  CHECK(contains(result.err, "flag --shards: shards = \"0\" must be an integer from 1 to 256"));
+  CHECK(contains(result.err, "flag --no_such: unknown setting no_such"));
   CHECK(
       contains(result.err, "environment variable VORDB_HTTP_PORT: http_port = \"99999\" must be"));
   CHECK(access((dir.path() + "/data").c_str(), F_OK) != 0);
@@ -257,11 +257,11 @@ TEST_CASE("SIGHUP reads the settings again, and ends nothing") {
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     CHECK_MESSAGE(contains(node.log(), expected), node.log());
   };
-  hang_up("the settings were read again, log_level is info\n");
+  hang_up("settings reloaded, log_level is info\n");
   write("log_level = \"warn\"\ncache_size_mb = 20\nzone = \"b\"\n");
-  hang_up("log_level is warn; a restart is needed for zone, cache_size_mb\n");
+  hang_up("log_level is warn; restart required to apply zone, cache_size_mb\n");
   write("log_level = \"loud\"\n");
-  hang_up("nothing has changed");
+  hang_up("reload failed");
   CHECK(contains(node.log(), "vordb.toml:1:13: log_level = \"loud\" must be one of debug, "));
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
@@ -275,7 +275,7 @@ TEST_CASE("a node says when it listens, and in JSON when asked to") {
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
   const std::string log = node.log();
-  CHECK(contains(log, R"("level":"info","message":"vordb listens: version )"));
+  CHECK(contains(log, R"("level":"info","message":"vordb started: version )"));
   CHECK(contains(log, fmt::format("http 127.0.0.1:{}, tcp 127.0.0.1:{}, data_dir {}, ring_size 256",
                                   node.http_port(), node.tcp_port(), node.data_dir())));
   CHECK(contains(log, "durability fsync"));

@@ -285,7 +285,7 @@ TEST_CASE("users: a vordb.toml that another user controls is not read implicitly
     SUBCASE("another owner") { REQUIRE(chown(settings.c_str(), 1, 1) == 0); }
   }
   const ProgramResult ignored = run_in_shell("vordb-cli", status);
-  CHECK(has(ignored.err, "vordb.toml is not read"));
+  CHECK(has(ignored.err, "vordb.toml was not loaded"));
   CHECK(has(ignored.err, "this node serves only its users"));
   CHECK(run_in_shell("vordb", run_there + "--print-config").exit_status == 2);
   CHECK(run_in_shell("vordb-cli", status, {{"VORDB_CONFIG", settings}}).exit_status == 0);
