@@ -181,7 +181,8 @@ absl::Status RocksStore::check_database() {
   if (absl::IsDataLoss(cut.status()) && !options_.accept_log_loss) {
     return absl::DataLossError(absl::StrCat(
         text,
-        ". Restore the missing or corrupt file. In a cluster, replace this node (vordb-cli replace) and start it with --fresh_start. To continue without the lost writes, start once with --accept-log-loss"));
+        ". Restore the missing or corrupt file. In a cluster, replace this node (vordb-cli cluster replace) "
+        "and start it with --fresh_start. To continue without the lost writes, start once with --accept-log-loss"));
   }
   if (!cut.ok() && !absl::IsDataLoss(cut.status())) return cut.status();
   if (text.empty() || !options_.log) return absl::OkStatus();

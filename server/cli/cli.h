@@ -79,9 +79,6 @@ void declare_cluster_commands(CLI::App& app, Cli& cli);
 void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);
 
-// Lists the members of the cluster, for `members` without a key.
-int show_cluster_members(Cli& cli);
-
 // Prints an error to stderr or, with --json, as one object to stdout. `outcome` is "rejected" or
 // "unknown".
 void print_error(Cli& cli, const std::string& code, const std::string& message,

@@ -397,22 +397,20 @@ int ask_node(Cli& cli, const std::string& method, const std::string& target,
   return kCliOk;
 }
 
-int show_cluster_members(Cli& cli) {
-  return show(cli, "GET", "/admin/members", "", cli.timeout_ms, print_members);
-}
-
 void declare_cluster_commands(CLI::App& app, Cli& cli) {
   add_show(app, cli, "status", "Show the status of the node", "GET", "/status");
-  declare_on(app, cli);
   CLI::App* cluster = app.add_subcommand("cluster", "Manage cluster membership");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   declare_on(*cluster, cli);
-  // At the top level, these two names are set commands.
+  // The commands so far also have top-level aliases, which an empty group hides from --help.
+  declare_on(app, cli);
+  for (const CLI::App* command : cluster->get_subcommands({}))
+    app.get_subcommand(command->get_name())->group("");
+  // These two have no aliases: at the top level, their names are set commands.
   add_removal(*cluster, cli, "remove", "Remove a failed member and shrink the cluster");
-  cluster->add_subcommand("members", "List the members of the cluster")->callback([&cli] {
-    cli.action = [&cli] { return show_cluster_members(cli); };
-  });
+  add_show(*cluster, cli, "members", "List the members of the cluster", "GET", "/admin/members",
+           print_members);
 }
 
 }  // namespace vordb::server

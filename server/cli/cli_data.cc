@@ -234,11 +234,8 @@ void declare_operation(CLI::App& app, Cli& cli, const OperationRow& row) {
   with_body(row.operation, &empty, [&](const auto* body) {
     if constexpr (requires { body->key(); }) declare_fields(command, *arguments, body);
   });
-  const bool of_members = row.operation == Operation::kSetMembers;
-  if (of_members) command->get_option("key")->required(false);
-  command->callback([&cli, arguments, of_members, operation = row.operation] {
-    cli.action = [&cli, arguments, of_members, operation] {
-      if (of_members && arguments->key.empty()) return show_cluster_members(cli);
+  command->callback([&cli, arguments, operation = row.operation] {
+    cli.action = [&cli, arguments, operation] {
       pb::Request request;
       const bool filled = with_body(operation, &request, [&](auto* body) {
         if constexpr (requires { body->key(); }) return fill(cli, *arguments, body);

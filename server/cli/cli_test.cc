@@ -59,6 +59,7 @@ TEST_CASE("invalid arguments print an error and exit with status 2") {
            {},
            {"fly"},
            {"put", "k"},
+           {"members"},
            {"incr", "k", "0"},
            {"incr", "k", "9223372036854775808"},
            {"get", "k", "--r", "0"},
@@ -85,6 +86,7 @@ TEST_CASE("an unknown command is reported with a suggestion") {
   told({"version"}, "unknown command `version`; did you mean --version?");
   told({"--host", "h", "gte", "k"}, "unknown command `gte`; did you mean get?");
   told({"cluster", "handof", "--watch"}, "`cluster handof`; did you mean handoff?");
+  told({"handof"}, "unknown command `handof`\n");  // hidden aliases are not suggested
   told({"--hots", "h", "get", "k"}, "--hots");
   told({"incomprehensible"}, "unknown command `incomprehensible`\n");
   told({"--hots", "h"}, "unknown option `--hots`; did you mean --host?");
@@ -148,10 +150,12 @@ TEST_CASE("with --json every failure is one JSON object on standard output") {
     CHECK(json["outcome"] == outcome);
     CHECK_FALSE(json["message"].get<std::string>().empty());
   };
-  for (const char* command : {"status", "members", "ring", "repair", "leave", "full-sync"}) {
+  failure(run({"--json", "--http-port", port, "status"}), kCliUnreachable, "UNREACHABLE",
+          "rejected");
+  for (const char* command : {"members", "ring", "repair", "leave", "full-sync"}) {
     CAPTURE(command);
-    failure(run({"--json", "--http-port", port, command}), kCliUnreachable, "UNREACHABLE",
-            "rejected");
+    failure(run({"--json", "--http-port", port, "cluster", command}), kCliUnreachable,
+            "UNREACHABLE", "rejected");
   }
   failure(run({"ping", "--tcp-port", port, "--json"}), kCliUnreachable, "UNREACHABLE", "rejected");
   for (const std::vector<std::string>& wrong :
@@ -166,7 +170,7 @@ TEST_CASE("with --json every failure is one JSON object on standard output") {
   CHECK(run({"add", "--nonsense", "--", "--json"}).out.empty());
   Client cli;
   failure(cli({"--json", "bucket", "show", "absent"}), kCliRefused, "NOT_FOUND", "rejected");
-  failure(cli({"--json", "down", "absent"}), kCliRefused, "bad_request", "rejected");
+  failure(cli({"--json", "cluster", "down", "absent"}), kCliRefused, "bad_request", "rejected");
   // An HTTP request to the binary protocol port fails.
   failure(run({"--json", "--http-port", std::to_string(cli.node().tcp_port()), "status"}),
           kCliUnreachable, "UNREACHABLE", "rejected");
@@ -332,31 +336,37 @@ TEST_CASE("ping, status and the cluster from the shell") {
   CHECK(contains(cli({"ping"}).out, "pong"));
   CHECK(contains(cli({"status"}).out, "status: running\n"));
   CHECK(cli.json({"status"})["num_vnodes"].get<int>() > 0);
-  for (const std::vector<std::string>& arguments :
-       {std::vector<std::string>{"members"}, {"cluster", "members"}}) {
-    const CliResult members = cli(arguments);
-    CHECK(members.status == kCliOk);
-    CHECK(contains(members.out, "node"));
-    CHECK(contains(members.out, "node1"));
-  }
-  CHECK(cli.json({"members"})["members"].size() == 1);
-  CHECK(contains(cli({"ring"}).out, "ring of 256 partitions"));
-  CHECK(contains(cli({"ring"}).out, "node1"));
+  const CliResult members = cli({"cluster", "members"});
+  CHECK(members.status == kCliOk);
+  CHECK(contains(members.out, "node1"));
+  CHECK(cli.json({"cluster", "members"})["members"].size() == 1);
+  CHECK(contains(cli({"cluster", "ring"}).out, "ring of 256 partitions"));
+  CHECK(contains(cli({"cluster", "ring"}).out, "node1"));
   CHECK(contains(cli({"cluster", "ring", "--partitions"}).out, "255"));
-  CHECK(cli.json({"ring"})["owners"].size() == 256);
-  CHECK(contains(cli({"handoff"}).out, "moving: 0"));
-  CHECK(contains(cli({"handoff", "--watch"}).out, "no handoff in progress"));
-  CHECK(cli({"repair"}).status == kCliOk);
-  CHECK(cli({"full-sync"}).status == kCliOk);
-  const CliResult plan = cli({"plan", "join", "node2"});
+  CHECK(cli.json({"cluster", "ring"})["owners"].size() == 256);
+  CHECK(contains(cli({"cluster", "handoff"}).out, "moving: 0"));
+  CHECK(contains(cli({"cluster", "handoff", "--watch"}).out, "no handoff in progress"));
+  CHECK(cli({"cluster", "repair"}).status == kCliOk);
+  CHECK(cli({"cluster", "full-sync"}).status == kCliOk);
+  const CliResult plan = cli({"cluster", "plan", "join", "node2"});
   CHECK(plan.status == kCliOk);
   CHECK(contains(plan.out, "node2"));
-  CHECK(cli.json({"plan", "join", "node2"})["members"].size() == 2);
-  CHECK(cli({"plan", "leave", "nobody"}).status == kCliRefused);
-  CHECK(cli({"down", "nobody"}).status == kCliRefused);
+  CHECK(cli.json({"cluster", "plan", "join", "node2"})["members"].size() == 2);
+  CHECK(cli({"cluster", "plan", "leave", "nobody"}).status == kCliRefused);
+  CHECK(cli({"cluster", "down", "nobody"}).status == kCliRefused);
   CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRefused);
-  CHECK(cli({"replace", "nobody"}).status == kCliRefused);
-  CHECK(cli({"join", "nonsense"}).status == kCliRefused);
+  CHECK(cli({"cluster", "replace", "nobody"}).status == kCliRefused);
+  CHECK(cli({"cluster", "join", "nonsense"}).status == kCliRefused);
+
+  // The top-level aliases work, but --help lists them only under `cluster`.
+  CHECK(cli.json({"ring"})["owners"].size() == 256);
+  for (const std::string alias : {"ring", "handoff", "plan", "join", "leave", "down", "replace",
+                                  "force", "repair", "full-sync"}) {
+    CAPTURE(alias);
+    const std::string entry = "\n  " + alias + " ";
+    CHECK_FALSE(contains(run({"--help"}).out, entry));
+    CHECK(contains(run({"cluster", "--help"}).out, entry));
+  }
 }
 
 TEST_CASE("commands that may lose writes require confirmation or --yes") {
@@ -372,22 +382,22 @@ TEST_CASE("commands that may lose writes require confirmation or --yes") {
   }
   // The request reaches the node, which rejects the unknown member.
   for (const char* yes : {"y\n", "yes\n"}) CHECK(cli(remove, yes, true).status == kCliRefused);
-  CHECK(cli({"replace", "nobody", "--accept-loss", "--yes"}).status == kCliRefused);
+  CHECK(cli({"cluster", "replace", "nobody", "--accept-loss", "--yes"}).status == kCliRefused);
   CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRefused);
 
-  const uint64_t version = cli.json({"ring"})["version"];
-  CHECK(cli({"force"}).status == kCliUsage);
-  CHECK(cli.json({"ring"})["version"] == version);
+  const uint64_t version = cli.json({"cluster", "ring"})["version"];
+  CHECK(cli({"cluster", "force"}).status == kCliUsage);
+  CHECK(cli.json({"cluster", "ring"})["version"] == version);
   CHECK(cli({"cluster", "force", "--yes"}).status == kCliOk);
-  CHECK(cli.json({"ring"})["version"] > version);
-  CHECK(cli.json({"members"})["members"].size() == 1);
+  CHECK(cli.json({"cluster", "ring"})["version"] > version);
+  CHECK(cli.json({"cluster", "members"})["members"].size() == 1);
 }
 
 TEST_CASE("a join through a closed port fails and changes nothing") {
   Client cli;
-  const CliResult join = cli({"join", "127.0.0.1:" + std::to_string(free_port())});
+  const CliResult join = cli({"cluster", "join", "127.0.0.1:" + std::to_string(free_port())});
   CHECK(join.status != kCliOk);
-  CHECK(cli.json({"members"})["members"].size() == 1);
+  CHECK(cli.json({"cluster", "members"})["members"].size() == 1);
 }
 
 TEST_CASE("stored control characters do not reach a terminal") {

@@ -20,7 +20,10 @@ std::string unknown_command(const CLI::App& app) {
   if (commands.empty() || left.empty()) return "";
   // Options are candidates too, since users often type `version` for `--version`.
   std::vector<std::string> names;
-  for (const CLI::App* command : commands) names.push_back(command->get_name());
+  for (const CLI::App* command : commands) {
+    const bool is_hidden = command->get_group().empty();
+    if (!is_hidden) names.push_back(command->get_name());
+  }
   for (const CLI::Option* option : app.get_options())
     for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
   const std::string meant(closest_name(left[0], {names.begin(), names.end()}));

@@ -25,7 +25,7 @@ TEST_CASE("nodes at IPv6 addresses print, tell and find each other") {
   const io::HttpAnswer members = first.http("GET", "/admin/members");
   CHECK(json::parse(members.body)["members"][0]["address"] == first.cluster_address());
   const ProgramResult joined = run_program(
-      "vordb-cli", {"join", first.cluster_address()},
+      "vordb-cli", {"cluster", "join", first.cluster_address()},
       {{"VORDB_HOST", "[::1]"}, {"VORDB_HTTP_PORT", std::to_string(second.http_port())}});
   CHECK_MESSAGE(joined.exit_status == 0, joined.err);
   CHECK(poll_until(15000, [&] {

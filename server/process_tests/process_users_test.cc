@@ -66,7 +66,7 @@ struct CommandRight {
   std::string arguments;
 };
 
-// Commands that are also below `cluster` are named once.
+// A `cluster` command that has a hidden top-level alias is listed, and run, under that alias.
 const std::map<std::string, CommandRight> kCommands = {{"get", {"read", " k"}},
                                                        {"members", {"read", " k"}},
                                                        {"contains", {"read", " k e"}},
