@@ -1,4 +1,5 @@
-// Several real nodes that form a cluster, and clients that keep count of what was acknowledged.
+// Test harness for a cluster of real node processes, with a load generator that records which
+// writes were acknowledged.
 #pragma once
 
 #include <atomic>
@@ -19,18 +20,20 @@ class Cluster {
   // Starts node1 to node<count> and joins all of them to the first.
   explicit Cluster(size_t count, std::vector<std::string> flags = {});
 
-  NodeProcess& node(size_t number) { return *nodes_[number - 1]; }  // from 1
+  NodeProcess& node(size_t number) { return *nodes_[number - 1]; }  // 1-based
   size_t size() const { return nodes_.size(); }
 
-  // One more, not started, of the next number.
+  // Adds a node with the next number, without starting it.
   NodeProcess& add_node();
-  // Starts it with the flags of the cluster and its own name.
+  // Starts the node with the cluster's flags and its own node ID.
   void start(size_t number);
-  // POST /admin/join through another member; fails the test case when it is refused.
+  // Joins node `number` to the cluster through node `seed`. Fails the test if the join is rejected.
   void join(size_t number, size_t seed);
+  // Deletes the node's data directory.
   void wipe(size_t number);
 
-  // Until these nodes, and nobody else, are up in the eyes of each of them and no partition moves.
+  // Waits until each of these nodes reports exactly these members, all of them up, and no partition
+  // is moving. Fails the test after 60 s.
   void settle(const std::vector<size_t>& numbers);
   bool settled(const std::vector<size_t>& numbers);
 
@@ -42,7 +45,8 @@ class Cluster {
   std::vector<std::unique_ptr<NodeProcess>> nodes_;
 };
 
-// What was asked of the keys of one run, and what is known of it.
+// The expected state of the keys that a test wrote. The `maybe_` fields hold writes with an unknown
+// outcome.
 struct Ledger {
   std::map<std::string, std::string> registers;  // acknowledged, each key written once
   std::map<std::string, std::set<std::string>> added, perhaps_added;  // by set
@@ -51,22 +55,24 @@ struct Ledger {
   uint64_t unknown = 0;
   uint64_t rejected = 0;
 
-  // What a node serves that this does not allow; empty: nothing.
+  // Reads the recorded keys through `node` and describes the first result that contradicts the
+  // ledger. Returns an empty string if there is none.
   std::string contradiction(NodeProcess& node) const;
 };
 
-// A thread that writes through these nodes in turn, with W = 1 and 2 in turn, until it is stopped.
+// A background thread that sends writes to the given nodes round-robin, alternating between W=1 and
+// W=2, until it is stopped.
 class Load {
  public:
-  // `name` keeps its keys apart from other loads'.
+  // `name` is the key prefix, which separates this generator's keys from those of others.
   Load(Cluster& cluster, std::vector<size_t> through, std::string name,
        io::ClientOptions options = {});
   ~Load() { stop(); }
 
   void stop();
-  // Operations that were acknowledged so far.
+  // The number of writes acknowledged so far.
   uint64_t acknowledged() const { return acknowledged_; }
-  // After stop().
+  // Valid only after stop().
   const Ledger& ledger() const { return ledger_; }
 
  private:
@@ -84,8 +90,8 @@ class Load {
   std::thread thread_;
 };
 
-// Fails the test case unless all these nodes serve what the ledger demands within 30 s, and none
-// has been sent garbage by another: no fault of the tests damages what is on its way.
+// Fails the test unless each of these nodes serves data that matches the ledger within 30 s. Also
+// checks that none has logged malformed peer traffic, since no test corrupts data in transit.
 void check_ledger(Cluster& cluster, const std::vector<size_t>& numbers, const Ledger& ledger);
 
 bool has(const std::string& text, const std::string& part);

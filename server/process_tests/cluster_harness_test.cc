@@ -105,7 +105,7 @@ std::string Ledger::contradiction(NodeProcess& node) const {
     pb::Request request;
     request.mutable_get()->set_key(key);
     const auto response = ask(node, request);
-    if (!response) return "no answer";
+    if (!response) return "no response";
     if (!response->has_value() || response->value().value() != value)
       return fmt::format("register {}: {}", key, response->ShortDebugString());
   }
@@ -113,29 +113,29 @@ std::string Ledger::contradiction(NodeProcess& node) const {
     pb::Request request;
     request.mutable_set_members()->set_key(key);
     const auto response = ask(node, request);
-    if (!response) return "no answer";
+    if (!response) return "no response";
     const auto& members = response->set_members().members();
     const std::set<std::string> found(members.begin(), members.end());
     for (const std::string& element : elements) {
-      if (!found.contains(element)) return fmt::format("set {} lacks {}", key, element);
+      if (!found.contains(element)) return fmt::format("set {} is missing {}", key, element);
     }
     const auto perhaps = perhaps_added.find(key);
     for (const std::string& element : found) {
       if (elements.contains(element)) continue;
       if (perhaps == perhaps_added.end() || !perhaps->second.contains(element))
-        return fmt::format("set {} has {}, which nobody added", key, element);
+        return fmt::format("set {} contains {}, which was never added", key, element);
     }
   }
   for (const auto& [key, sum] : increments) {
     pb::Request request;
     request.mutable_counter_value()->set_key(key);
     const auto response = ask(node, request);
-    if (!response) return "no answer";
+    if (!response) return "no response";
     const uint64_t value = uint64_t(response->counter_value().value());
     const auto perhaps = perhaps_increments.find(key);
     const uint64_t most = sum + (perhaps == perhaps_increments.end() ? 0 : perhaps->second);
     if (value < sum || value > most)
-      return fmt::format("counter {} is {}, must be {} to {}", key, value, sum, most);
+      return fmt::format("counter {} is {}, expected {} to {}", key, value, sum, most);
   }
   return "";
 }
@@ -213,11 +213,11 @@ void check_ledger(Cluster& cluster, const std::vector<size_t>& numbers, const Le
     });
     CHECK_MESSAGE(problem.empty(), "node" << number << ": " << problem);
     const std::string log = cluster.node(number).log();
-    CHECK_MESSAGE(!has(log, "a connection from"), "a peer was sent garbage: " << log);
+    CHECK_MESSAGE(!has(log, "a connection from"), "the node received malformed peer traffic: " << log);
   }
 }
 
-TEST_CASE("a ledger tells what is missing and what is too much") {
+TEST_CASE("a ledger detects missing and unexpected data") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -230,15 +230,15 @@ TEST_CASE("a ledger tells what is missing and what is too much") {
   ledger.registers["k"] = "v";
   CHECK(ledger.contradiction(node) == "");
   ledger.added["s"] = {"a", "b"};
-  CHECK(ledger.contradiction(node) == "set s lacks b");
+  CHECK(ledger.contradiction(node) == "set s is missing b");
   ledger.added["s"] = {};
-  CHECK(ledger.contradiction(node) == "set s has a, which nobody added");
+  CHECK(ledger.contradiction(node) == "set s contains a, which was never added");
   ledger.perhaps_added["s"] = {"a"};
   CHECK(ledger.contradiction(node) == "");
   ledger.increments["c"] = 2;
-  CHECK(ledger.contradiction(node) == "counter c is 1, must be 2 to 2");
+  CHECK(ledger.contradiction(node) == "counter c is 1, expected 2 to 2");
   ledger.increments["c"] = 0;
-  CHECK(ledger.contradiction(node) == "counter c is 1, must be 0 to 0");
+  CHECK(ledger.contradiction(node) == "counter c is 1, expected 0 to 0");
   ledger.perhaps_increments["c"] = 1;
   CHECK(ledger.contradiction(node) == "");
   ledger.registers["k"] = "w";

@@ -1,4 +1,4 @@
-// The addresses that a node listens at, prints and tells its peers.
+// Tests the addresses that a node listens on, logs and advertises to its peers.
 #include <doctest/doctest.h>
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -13,7 +13,7 @@ namespace {
 
 using nlohmann::json;
 
-TEST_CASE("nodes at IPv6 addresses print, tell and find each other") {
+TEST_CASE("nodes with IPv6 addresses log and advertise them and connect to each other") {
   TempDir dir;
   NodeProcess first(dir.path() + "/first", {"--node_id", "first"});
   NodeProcess second(dir.path() + "/second", {"--node_id", "second"});
@@ -34,7 +34,7 @@ TEST_CASE("nodes at IPv6 addresses print, tell and find each other") {
   }));
 }
 
-TEST_CASE("a node at every address must be told what its peers are to be told") {
+TEST_CASE("a node that listens on the wildcard address requires an advertised address") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.settle_in("0.0.0.0", "");
@@ -43,9 +43,9 @@ TEST_CASE("a node at every address must be told what its peers are to be told") 
   CHECK(node.log().find("set advertise to") != std::string::npos);
 }
 
-// As containers do that get their addresses anew. No entry of the chain can tell them: nobody hears
-// anybody.
-TEST_CASE("three nodes that come back at each other's addresses, ten times, lose nothing") {
+// Containers can get new addresses on restart. The configuration log cannot distribute them,
+// because no node can reach any other at its recorded address.
+TEST_CASE("three nodes that restart ten times with shuffled addresses lose no writes") {
   std::vector<uint16_t> ports = {free_port(), free_port(), free_port(), free_port()};
   std::string seeds;
   for (const uint16_t port : ports)

@@ -1,5 +1,5 @@
-// Real nodes that form a cluster, and what is done to them: killed, stopped, wiped, joined, taken
-// out. Whatever was acknowledged must be there afterwards, on every node, and nothing else.
+// Tests a cluster of real nodes that are killed, paused, wiped, added and removed. Afterwards every
+// node must serve all acknowledged writes and no unexpected data.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
@@ -16,9 +16,9 @@ namespace vordb::server::process_cluster_test {
 namespace {
 
 constexpr int kAgreeMs = 30000;
-// A node that starts alone waits for the others for about a second.
+// With this interval, a node that starts alone waits about one second for its peers.
 const std::vector<std::string> kQuickAlone = {"--ring_gossip_interval_ms", "600"};
-// Where much moves: partitions move one by one.
+// For tests that rebalance: partitions move one at a time, so a small ring is faster.
 const std::vector<std::string> kSmallRing = {"--ring_size", "32", "--ring_gossip_interval_ms",
                                              "600"};
 
@@ -53,7 +53,7 @@ int64_t ms_of(const std::function<void()>& task) {
       .count();
 }
 
-TEST_CASE("three nodes: 100 increments through one node read 100 on all of them, for ever") {
+TEST_CASE("three nodes: 100 increments read as 100 on all nodes, also after restarts and full syncs") {
   Cluster cluster(3);
   for (int i = 0; i < 100; ++i) ok(cluster.node(1), "POST", "/counter/c/increment");
   check_all(cluster, "/counter/c", R"("value":100)");
@@ -72,7 +72,7 @@ TEST_CASE("three nodes: 100 increments through one node read 100 on all of them,
   }));
 }
 
-TEST_CASE("three nodes: what a node missed while it was away, it learns, and nothing comes back") {
+TEST_CASE("three nodes: a node catches up on writes it missed while down, and no deleted data reappears") {
   Cluster cluster(3);
   ok(cluster.node(1), "POST", "/set/s/add", R"({"elements":["stays","goes"]})");
   ok(cluster.node(1), "POST", "/buckets", R"({"name":"b","type":"lww"})");
@@ -100,7 +100,7 @@ TEST_CASE("three nodes: what a node missed while it was away, it learns, and not
   }));
 }
 
-TEST_CASE("three nodes: kill -9 of one and of all under load loses nothing acknowledged") {
+TEST_CASE("three nodes: kill -9 of one node or all nodes under load loses no acknowledged write") {
   Cluster cluster(3, kQuickAlone);
   Load load(cluster, {1, 2, 3}, "l");
   await_more(load, 300);
@@ -115,7 +115,7 @@ TEST_CASE("three nodes: kill -9 of one and of all under load loses nothing ackno
   load.stop();
   for (size_t number = 1; number <= 3; ++number) {
     cluster.node(number).wait();
-    // Alone for a moment: it remembers its cluster and serves.
+    // The node uses its stored configuration and serves before its peers have restarted.
     cluster.start(number);
     ok(cluster.node(number), "PUT", fmt::format("/kv/alone{}", number), R"({"value":"v"})");
   }
@@ -125,7 +125,7 @@ TEST_CASE("three nodes: kill -9 of one and of all under load loses nothing ackno
     check_all(cluster, fmt::format("/kv/alone{}", number), R"("value":"v")");
 }
 
-TEST_CASE("three nodes: one that hangs does not stop the others, and catches up when it goes on") {
+TEST_CASE("three nodes: a paused node does not block the others and catches up when resumed") {
   Cluster cluster(3);
   cluster.node(3).signal(SIGSTOP);
   Ledger ledger;
@@ -141,7 +141,7 @@ TEST_CASE("three nodes: one that hangs does not stop the others, and catches up 
     ledger.registers[key] = "v";
     ledger.added["s"].insert(key);
   }
-  // Longer than every time-out between nodes.
+  // Longer than any timeout between nodes.
   poll_until(11000, [] { return false; });
   const int64_t ms = ms_of([&] { ok(cluster.node(1), "PUT", "/kv/k0?w=2", R"({"value":"w"})"); });
   CHECK(ms < 4000);
@@ -150,7 +150,7 @@ TEST_CASE("three nodes: one that hangs does not stop the others, and catches up 
   check_ledger(cluster, {1, 2, 3}, ledger);
 }
 
-TEST_CASE("three nodes: a node with a wiped disk joins again and its new writes count") {
+TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take effect") {
   Cluster cluster(3);
   Ledger ledger;
   for (int i = 0; i < 30; ++i) {
@@ -178,7 +178,7 @@ TEST_CASE("three nodes: a node with a wiped disk joins again and its new writes 
   check_ledger(cluster, {1, 2, 3}, ledger);
   cluster.settle({1, 2, 3});
   check_ledger(cluster, {1, 2, 3}, ledger);
-  // The lost disk turns up again: it is kept, and says why it serves nothing.
+  // Restore the replaced disk. The node keeps its data and reports why it does not serve.
   cluster.node(2).kill_hard();
   cluster.wipe(2);
   std::filesystem::rename(lost, folder);
@@ -191,7 +191,7 @@ TEST_CASE("three nodes: a node with a wiped disk joins again and its new writes 
   }));
 }
 
-TEST_CASE("three nodes: one whose folder is put back as it was returns as another member") {
+TEST_CASE("three nodes: a node restored from an old backup rejoins as a new member") {
   Cluster cluster(3);
   Ledger ledger;
   const auto write = [&](const std::string& keys) {
@@ -221,7 +221,7 @@ TEST_CASE("three nodes: one whose folder is put back as it was returns as anothe
   check_ledger(cluster, {1, 2, 3}, ledger);
 }
 
-TEST_CASE("a node joins and the seed leaves under load, then each of the rest alone holds all") {
+TEST_CASE("a node joins and the seed leaves under load, then each remaining node alone serves all data") {
   Cluster cluster(3, kSmallRing);
   Load load(cluster, {2, 3}, "l");
   await_more(load, 300);
@@ -250,7 +250,7 @@ TEST_CASE("a node joins and the seed leaves under load, then each of the rest al
   }
 }
 
-TEST_CASE("a join, a leave and a crash at once lose nothing") {
+TEST_CASE("a concurrent join, leave and crash lose no writes") {
   Cluster cluster(4, kSmallRing);
   Load load(cluster, {1, 4}, "l");
   await_more(load, 200);
@@ -278,7 +278,7 @@ TEST_CASE("a join, a leave and a crash at once lose nothing") {
   check_ledger(cluster, {1, 3, 4, 5}, load.ledger());
 }
 
-TEST_CASE("joins that cannot be are refused and change nothing") {
+TEST_CASE("invalid joins are rejected and have no effect") {
   Cluster cluster(2);
   TempDir dir;
   NodeProcess other(dir.path() + "/other", {"--node_id", "other"});
@@ -294,7 +294,7 @@ TEST_CASE("joins that cannot be are refused and change nothing") {
   };
   const std::string seed = cluster.node(1).cluster_address();
   CHECK(join(other, fmt::format("127.0.0.1:{}", free_port())).status >= 400);
-  // A port that speaks another protocol, and a seed of another name.
+  // A port that serves another protocol, and a seed with the wrong node ID.
   CHECK(join(other, fmt::format("127.0.0.1:{}", cluster.node(1).http_port())).status >= 400);
   CHECK(join(other, "stranger@" + seed).status >= 400);
   ok(other, "PUT", "/kv/k", R"({"value":"mine"})");
@@ -309,7 +309,7 @@ TEST_CASE("joins that cannot be are refused and change nothing") {
 }
 
 TEST_CASE(
-    "three nodes: the later write wins, also after one through a node that has just started") {
+    "three nodes: the later write wins, even after a write through a newly restarted node") {
   Cluster cluster(3, kQuickAlone);
   const auto put = [&](size_t number) {
     const io::HttpAnswer answer =
@@ -326,7 +326,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a node with seeds says joining and serves nothing until one of them answers") {
+TEST_CASE("a node with seeds reports joining and serves no requests until a seed responds") {
   TempDir dir;
   NodeProcess seed(dir.path() + "/seed", {"--node_id", "seed"});
   NodeProcess node(dir.path() + "/node", {"--node_id", "node"});
@@ -340,19 +340,19 @@ TEST_CASE("a node with seeds says joining and serves nothing until one of them a
   CHECK(node.http("GET", "/healthz").status == 200);
   seed.start();
   CHECK(poll_until(20000, [&] { return answers(node, "/status", R"("status":"running")"); }));
-  // Two copies, once the partitions have moved.
+  // W=2 succeeds once the partitions have moved.
   CHECK(poll_until(30000, [&] {
     return node.http("PUT", "/kv/k?w=2", R"({"value":"v"})", 20000).status == 200;
   }));
   CHECK(answers(seed, "/kv/k", R"("value":"v")"));
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
-  // It remembers, without seeds.
+  // After a restart the node uses its stored configuration and needs no seeds.
   node.start();
   CHECK(poll_until(20000, [&] { return answers(node, "/kv/k", R"("value":"v")"); }));
 }
 
-TEST_CASE("three nodes with the same initial_members found one cluster, and each takes writes") {
+TEST_CASE("three nodes with the same initial_members bootstrap one cluster, and each accepts writes") {
   TempDir dir;
   std::vector<std::unique_ptr<NodeProcess>> nodes;
   std::string listed;
@@ -382,7 +382,7 @@ TEST_CASE("three nodes with the same initial_members found one cluster, and each
     }
     CHECK(answers(*node, "/admin/members", "node3"));
   }
-  // A restart needs one other, and waits for the third for a while.
+  // A restarted node needs one peer, and waits for the other only for a limited time.
   nodes[1]->kill_hard();
   nodes[0]->kill_hard();
   nodes[0]->start(flags);

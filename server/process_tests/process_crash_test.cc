@@ -1,5 +1,5 @@
-// kill -9 under load: whatever was acknowledged is there after a restart, in both durability modes.
-// This is a process crash, not a power loss: what the kernel already has survives it.
+// Tests that acknowledged writes survive kill -9 under load, in both durability modes. This is a
+// process crash, not a power loss: data in the page cache survives.
 #include <fmt/format.h>
 
 #include <doctest/doctest.h>
@@ -18,7 +18,7 @@ constexpr uint32_t kWriters = 4;
 constexpr uint32_t kDepth = 32;
 constexpr uint32_t kKeysAWriter = 20;
 
-// What one writer sent and what was acknowledged, over all rounds.
+// The writes that were sent and acknowledged, over all rounds.
 struct Ledger {
   std::map<std::string, uint64_t> acked_put;  // key -> the highest acknowledged number
   std::map<std::string, uint64_t> sent_put;   // key -> the highest number sent
@@ -27,14 +27,14 @@ struct Ledger {
   uint64_t sent_increments = 0;
 };
 
-// One connection with a pipeline of puts, adds and increments in turn. Numbers of puts rise for
-// ever.
+// One connection that pipelines puts, set adds and increments in rotation. Put values are sequence
+// numbers that increase across rounds.
 class Writer {
  public:
   Writer(NodeProcess& node, uint32_t index, Ledger& ledger, uint64_t& next)
       : client_(node.client()), index_(index), ledger_(ledger), next_(next) {}
 
-  // Fills the pipeline and takes one answer. False when the connection is dead.
+  // Fills the pipeline and receives one response. Returns false if the connection has failed.
   bool step() {
     while (pending_.size() < kDepth) send_one();
     if (!client_.flush().ok()) return false;
@@ -88,8 +88,8 @@ class Writer {
   std::vector<uint64_t> pending_;
 };
 
-// Loads the node until `operations` are acknowledged, kills it in the middle, and drains what was
-// already on the way.
+// Sends writes until `operations` are acknowledged, kills the node with requests in flight, and
+// drains the responses that it had already sent.
 void load_and_kill(NodeProcess& node, Ledger& ledger, uint64_t& next, uint32_t operations) {
   std::vector<Writer> writers;
   for (uint32_t i = 0; i < kWriters; ++i) writers.emplace_back(node, i, ledger, next);
@@ -164,19 +164,19 @@ void crash_rounds(const std::string& durability, const std::string& shards) {
   CHECK(ledger.acked_increments > 100);
 }
 
-TEST_CASE("kill -9 under load loses nothing acknowledged with durability fsync") {
+TEST_CASE("kill -9 under load loses no acknowledged write with durability fsync") {
   crash_rounds("fsync", "1");
 }
 
-TEST_CASE("kill -9 under load loses nothing acknowledged with durability buffered") {
+TEST_CASE("kill -9 under load loses no acknowledged write with durability buffered") {
   crash_rounds("buffered", "1");
 }
 
-TEST_CASE("kill -9 under load loses nothing acknowledged with several shards") {
+TEST_CASE("kill -9 under load loses no acknowledged write with several shards") {
   crash_rounds("fsync", "3");
 }
 
-TEST_CASE("kill -9 while a node starts or has just started loses nothing") {
+TEST_CASE("kill -9 during or just after startup loses no acknowledged write") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   Ledger ledger;
@@ -185,7 +185,7 @@ TEST_CASE("kill -9 while a node starts or has just started loses nothing") {
   load_and_kill(node, ledger, next, 500);
   for (int round = 0; round < 5; ++round) {
     node.launch();
-    // Each time a little later into the start.
+    // Each round kills the node slightly later in its startup.
     poll_until(round * 40, [] { return false; });
     node.kill_hard();
   }

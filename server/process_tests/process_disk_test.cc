@@ -1,5 +1,5 @@
-// A node whose disk fills up or lies: refused writes that say so, reads that go on, and damage that
-// is reported and never served.
+// Tests a node whose disk is full or corrupt. A full disk rejects writes with a clear error while
+// reads continue. Corrupt data is reported and never served.
 #include <fmt/format.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -39,7 +39,7 @@ pb::Response get(io::FrameClient& client, const std::string& key) {
   return call(client, request);
 }
 
-// Bytes that do not compress, the same for the same seed.
+// Returns incompressible bytes that depend only on `seed`.
 std::string noise(uint64_t seed, size_t bytes) {
   std::string out;
   uint64_t state = seed * 2654435761 + 1;
@@ -50,7 +50,7 @@ std::string noise(uint64_t seed, size_t bytes) {
   return out;
 }
 
-// A file system of its own in a folder, gone with the object.
+// A tmpfs of limited size, mounted on a temporary directory for the lifetime of the object.
 class SmallDisk {
  public:
   explicit SmallDisk(int mib) {
@@ -68,7 +68,7 @@ class SmallDisk {
   bool mounted_ = false;
 };
 
-TEST_CASE("a full disk refuses writes with a clear error, goes on reading, and recovers") {
+TEST_CASE("a full disk rejects writes with a clear error, keeps serving reads, and recovers") {
   SmallDisk disk(160);
   if (!disk.mounted()) {
     MESSAGE("SKIPPED: mounting a tmpfs needs root");
@@ -76,7 +76,7 @@ TEST_CASE("a full disk refuses writes with a clear error, goes on reading, and r
   }
   const std::string ballast = disk.path() + "/ballast";
   std::ofstream(ballast) << std::string(48u << 20, 'x');
-  // What is kept free must hold all that is in memory and still to be flushed.
+  // The free-space reserve must be large enough to flush all memtables.
   NodeProcess node(disk.path() + "/data", {"--min_free_mb", "32", "--column_families", "2",
                                            "--cf_write_buffer_size_mb", "2"});
   node.start();
@@ -176,7 +176,7 @@ struct Place {
   uint64_t offset = 0;
 };
 
-// Where these bytes lie in a table file below a folder.
+// Finds `bytes` in a table file under `directory`.
 std::optional<Place> find_in_tables(const std::string& folder, const std::string& bytes) {
   for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
     if (entry.path().extension() != ".sst") continue;
@@ -189,8 +189,7 @@ std::optional<Place> find_in_tables(const std::string& folder, const std::string
 constexpr uint32_t kKeys = 200;
 constexpr size_t kValueBytes = 20000;
 
-// Every key is served as it was written or answered with an error that says it is damaged; at least
-// one of each.
+// Checks that every read returns either the written value or CORRUPT, and that both cases occur.
 void check_damage_is_reported(NodeProcess& node, uint32_t damaged) {
   io::FrameClient client = node.client();
   uint32_t served = 0;
@@ -222,7 +221,8 @@ TEST_CASE("a flipped byte in a table file is reported and never served") {
   }
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
-  // A node that meets the damage while it starts refuses to: then another value is damaged instead.
+  // The node fails to start if it reads the corrupt block during startup. In that case, corrupt
+  // another value instead.
   bool reported_to_a_client = false;
   for (uint32_t key = 0; key < kKeys && !reported_to_a_client; key += 7) {
     const std::optional<Place> place =
@@ -244,15 +244,15 @@ TEST_CASE("a flipped byte in a table file is reported and never served") {
   CHECK(reported_to_a_client);
 }
 
-TEST_CASE("three nodes: one whose table file is damaged comes back with what the others have") {
-  // What is in memory is not read from the disk again.
+TEST_CASE("three nodes: a node with a corrupt table file is rebuilt from the other replicas") {
+  // Small caches force reads to go to the disk.
   Cluster cluster(3,
                   {"--column_families", "1", "--cache_size_mb", "0", "--block_cache_size_mb", "1"});
   io::FrameClient client = cluster.node(3).client();
   for (uint32_t i = 0; i < kKeys; ++i) {
     REQUIRE(put(client, fmt::format("k{}", i), noise(i, kValueBytes)).has_ok());
   }
-  // A file may just have been compacted, and be read no more: then another one is damaged.
+  // The file may have just been compacted and never be read again. Then corrupt another one.
   const auto noticed = [&] { return has(cluster.node(3).log(), "is corrupt"); };
   for (uint32_t key = 0; key < kKeys && !noticed(); key += 7) {
     const std::optional<Place> place =

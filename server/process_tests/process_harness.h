@@ -1,5 +1,5 @@
-// Runs the real programs for tests: a node on free ports in a folder of its own, and programs that
-// end by themselves. Everything that waits polls with a deadline; nothing sleeps for a fixed time.
+// Test harness that runs the real binaries: a node with its own ports and data directory, or a
+// command that runs to completion. Waits poll with a deadline instead of sleeping for a fixed time.
 #pragma once
 
 #include <sys/types.h>
@@ -19,33 +19,33 @@ namespace vordb::server {
 using io::read_file;
 using io::TempDir;
 
-// Asks `done` every few milliseconds until it says true; false after `timeout_ms`.
+// Calls `done` every few milliseconds until it returns true. Returns false after `timeout_ms`.
 bool poll_until(int timeout_ms, const std::function<bool()>& done);
 
-// A port of 127.0.0.1 that nobody listens on.
+// Returns an unused port on 127.0.0.1.
 uint16_t free_port();
 
 struct ProgramResult {
-  int exit_status = -1;  // -signal when a signal ended it
+  int exit_status = -1;  // or the negated number of the terminating signal
   std::string out;
   std::string err;
 };
 
-// Runs a program of VORDB_BIN_DIR to its end, `input` on its standard input. VORDB_ variables of
-// the tests' own environment are not passed on.
+// Runs a binary from VORDB_BIN_DIR to completion, with `input` on its standard input. The VORDB_
+// variables of the test's own environment are not inherited.
 ProgramResult run_program(const std::string& name, const std::vector<std::string>& arguments,
                           const std::map<std::string, std::string>& environment = {},
                           const std::string& input = "");
 
-// Runs a program of VORDB_BIN_DIR as a shell script says, in which it is "$0"; for what only a
-// shell can arrange about its descriptors.
+// Runs a shell script in which "$0" is the binary `name` from VORDB_BIN_DIR. Use it for
+// redirections that require a shell.
 ProgramResult run_in_shell(const std::string& name, const std::string& script,
                            const std::map<std::string, std::string>& environment = {});
 
-// Runs a command line to its end, as long as it takes: how long a test may is for ctest to say.
+// Runs a shell command to completion. There is no timeout other than ctest's.
 ProgramResult run_command(const std::string& command);
 
-// A pipe under a name that nobody reads from and that takes nothing more.
+// A named pipe that is full and never read, so writes to it block.
 class FullPipe {
  public:
   explicit FullPipe(const std::string& path);
@@ -57,33 +57,36 @@ class FullPipe {
   int fd_ = -1;
 };
 
+// A `vordb` server process. The destructor kills it.
 class NodeProcess {
  public:
-  // Not started yet. `flags` override the defaults of the tests: small buffers, few shards.
+  // Does not start the node. `flags` override the test defaults (small buffers, few shards).
   explicit NodeProcess(std::string data_dir, std::vector<std::string> flags = {});
   ~NodeProcess();
   NodeProcess(const NodeProcess&) = delete;
   NodeProcess& operator=(const NodeProcess&) = delete;
 
-  // Starts it and waits until it answers; fails the test case with its log when it does not within
-  // 15 s.
+  // Starts the node and waits until it responds. Fails the test with the node's log after 15 s.
   void start(const std::vector<std::string>& more_flags = {});
-  // Starts it without waiting.
+  // Starts the node without waiting.
   void launch(const std::vector<std::string>& more_flags = {});
   bool is_ready();
 
-  // Has ended, and wait() will return at once.
+  // Whether the process has exited, so that wait() will not block.
   bool has_exited() const;
 
   void signal(int number);
-  // The exit status, or -signal; fails the test case when it still runs after `timeout_ms`.
+  // Returns the exit status or the negated signal number. Fails the test if the process is still
+  // running after `timeout_ms`.
   int wait(int timeout_ms = 10000);
+  // Sends SIGKILL and reaps the process. Does nothing if it is not running.
   void kill_hard();
 
-  // At another address than 127.0.0.1, or in a network namespace of its own; before it starts.
+  // Sets the listen address and, unless empty, the network namespace. Call before starting the
+  // node.
   void settle_in(std::string host, std::string network_namespace);
 
-  // At this port for peers; before it starts.
+  // Sets the port for peer connections. Call before starting the node.
   void move_to(uint16_t cluster_port) { cluster_port_ = cluster_port; }
 
   // Additional environment variables for later starts.
@@ -91,16 +94,17 @@ class NodeProcess {
     environment_ = std::move(added);
   }
 
-  // With so many descriptors at most (`ulimit -n`); before it starts.
+  // Limits the number of open files (`ulimit -n`). Call before starting the node.
   void limit_descriptors(int count);
-  // With this file as its standard error; before it starts. log() has only what a plain file holds.
+  // Redirects standard error to `path`. Call before starting the node. log() returns an empty
+  // string unless `path` is a regular file.
   void log_to(std::string path);
 
-  // How the tests' clients connect from now on.
+  // Sets the options for later client connections.
   void connect_with(io::ClientOptions options) { client_options_ = std::move(options); }
   const io::ClientOptions& client_options() const { return client_options_; }
 
-  // Runs vordb-cli with this node's ports, and nothing of client_options().
+  // Runs vordb-cli with this node's ports. Ignores client_options().
   ProgramResult cli(const std::vector<std::string>& arguments) const;
   io::FrameClient client();
   io::HttpAnswer http(const std::string& method, const std::string& target,
@@ -113,9 +117,9 @@ class NodeProcess {
   uint16_t http_port() const { return http_port_; }
   uint16_t tcp_port() const { return tcp_port_; }
   const std::string& data_dir() const { return data_dir_; }
-  // Everything that it and its predecessors in this folder logged.
+  // The log output of all starts of this node.
   std::string log() const;
-  // Sends SIGHUP, and fails the test case unless the log gets this text after it.
+  // Sends SIGHUP, and fails the test unless `expected_log` is logged afterwards.
   void reload(const std::string& logged);
 
  private:
@@ -127,7 +131,7 @@ class NodeProcess {
   uint16_t tcp_port_ = free_port();
   uint16_t cluster_port_ = free_port();
   std::string host_ = "127.0.0.1";
-  std::vector<std::string> before_;  // the command that runs it
+  std::vector<std::string> before_;  // command prefix that runs the binary
   io::ClientOptions client_options_;
   pid_t pid_ = -1;
 };

@@ -41,8 +41,8 @@ std::vector<char*> pointers(std::vector<std::string>& strings) {
   return result;
 }
 
-// Starts a program with these files as its standard input, output and error; `before`, if any, is
-// the command that runs it.
+// Starts a binary with these files as its standard input, output and error. `wrapper` is an
+// optional command prefix.
 pid_t spawn(const std::string& name, const std::vector<std::string>& arguments,
             const std::map<std::string, std::string>& environment, const std::string& in,
             const std::string& out, const std::string& err,
@@ -68,7 +68,7 @@ int status_of(int wait_status) {
   return WIFSIGNALED(wait_status) ? -WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
 
-// Runs a program to its end; `before`, if any, is the command that runs it.
+// Runs a binary to completion. `wrapper` is an optional command prefix.
 ProgramResult run_behind(const std::vector<std::string>& before, const std::string& name,
                          const std::vector<std::string>& arguments,
                          const std::map<std::string, std::string>& environment,
@@ -121,9 +121,9 @@ bool is_free(uint16_t port) {
 
 }  // namespace
 
-// Not of those that the kernel gives to outgoing connections (32768 and up): one of these could
-// take the port before the node does, or while it restarts. Test programs that run at the same time
-// begin at ports of their own.
+// Avoids the ephemeral range (32768 and up), where an outgoing connection could take the port
+// before the node binds it or while the node restarts. Concurrent test processes start at different
+// offsets.
 uint16_t free_port() {
   constexpr int kFirst = 10'000, kCount = 22'000, kOfOneProcess = 64;
   static int next = getpid() * kOfOneProcess % kCount;
@@ -283,7 +283,7 @@ TEST_CASE("every program prints its version and commit") {
   }
 }
 
-TEST_CASE("a program's exit status and both of its outputs come back") {
+TEST_CASE("run_program returns the exit status, standard output and standard error") {
   const ProgramResult good = run_program("vordb", {"--version"});
   CHECK(good.exit_status == 0);
   CHECK(good.out.starts_with("vordb "));

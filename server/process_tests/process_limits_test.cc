@@ -1,5 +1,5 @@
-// A node whose surroundings give too little: too few descriptors for its clients and its store, and
-// a standard error that nobody reads.
+// Tests a node under resource limits: too few file descriptors for its clients and store, and a
+// standard error that is never read.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -18,7 +18,7 @@ bool contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-// What a put of `bytes` that do not compress is answered, or why there is no answer.
+// Puts a pseudo-random value of `bytes` bytes. Returns "ok", or a description of the error.
 std::string put(io::FrameClient& client, uint32_t key, size_t bytes) {
   pb::Request request;
   request.mutable_put()->set_key(fmt::format("k{}", key));
@@ -32,9 +32,9 @@ std::string put(io::FrameClient& client, uint32_t key, size_t bytes) {
   return response.has_ok() ? "ok" : response.ShortDebugString();
 }
 
-TEST_CASE("clients that take every connection are refused, and the store goes on making files") {
+TEST_CASE("excess client connections are rejected, so the store can still create files") {
   TempDir dir;
-  // Two shards: what one has accepted for the other counts too.
+  // With two shards, connections that one shard accepts for the other must be counted too.
   NodeProcess node(dir.path() + "/data", {"--shards", "2"});
   node.limit_descriptors(256);
   node.start();
@@ -51,7 +51,7 @@ TEST_CASE("clients that take every connection are refused, and the store goes on
   CHECK_FALSE(node.has_exited());
   CHECK(contains(node.log(), "the open file limit is 256"));
   idle.clear();
-  // A connection is free again.
+  // Connections are accepted again.
   CHECK(poll_until(10000, [&] {
     absl::StatusOr<io::FrameClient> more =
         io::FrameClient::connect(node.host(), node.tcp_port(), 1000);
@@ -61,7 +61,7 @@ TEST_CASE("clients that take every connection are refused, and the store goes on
   CHECK(node.wait(5000) == 0);
 }
 
-TEST_CASE("a limit of open files that leaves nothing for clients is refused at the start") {
+TEST_CASE("startup fails if the open file limit leaves no descriptors for clients") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.limit_descriptors(100);
@@ -71,7 +71,7 @@ TEST_CASE("a limit of open files that leaves nothing for clients is refused at t
   CHECK(contains(node.log(), "ulimit -n"));
 }
 
-TEST_CASE("a node whose standard error is a full pipe stops within 5 s all the same") {
+TEST_CASE("a node whose standard error is a full pipe still stops within 5 s") {
   TempDir dir;
   const FullPipe pipe(dir.path() + "/err");
   NodeProcess node(dir.path() + "/data");
@@ -81,7 +81,7 @@ TEST_CASE("a node whose standard error is a full pipe stops within 5 s all the s
   CHECK(node.wait(5000) == 0);
 }
 
-TEST_CASE("a node that cannot start says so to a full pipe for a moment only") {
+TEST_CASE("a node that cannot start exits promptly even if its standard error is a full pipe") {
   TempDir dir;
   NodeProcess first(dir.path() + "/first");
   first.start();
@@ -96,7 +96,7 @@ TEST_CASE("a node that cannot start says so to a full pipe for a moment only") {
   CHECK(wrong.wait(5000) == 2);
 }
 
-TEST_CASE("a node without a standard error writes its log into no file of its own") {
+TEST_CASE("a node whose standard error is closed does not write its log into a data file") {
   TempDir dir;
   const ProgramResult result = run_in_shell(
       "vordb",
@@ -110,7 +110,7 @@ TEST_CASE("a node without a standard error writes its log into no file of its ow
   CHECK_MESSAGE(contains(result.out, "/dev/null"), result.out);
 }
 
-TEST_CASE("settings that cannot be printed are no success") {
+TEST_CASE("printing the configuration fails if standard output cannot be written") {
   CHECK(run_in_shell("vordb", "\"$0\" --print-config > /dev/full").exit_status == 1);
   CHECK(run_in_shell("vordb", "\"$0\" --print-config >&-").exit_status == 1);
 }

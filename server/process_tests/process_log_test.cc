@@ -1,5 +1,5 @@
-// A node whose store's log was damaged while it was down: it does not start as if nothing were
-// lost. A write that was torn by a crash is no such damage.
+// Tests a node whose write-ahead log was corrupted while it was down: startup must fail instead of
+// silently losing writes. A write that was torn by a crash is not treated as corruption.
 #include <fmt/format.h>
 
 #include <doctest/doctest.h>
@@ -9,7 +9,7 @@
 
 #include "server/process_tests/process_harness.h"
 
-namespace vordb::server::process_log_test {
+namespace vordb::server::process_wal_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -26,7 +26,7 @@ fs::path log_of(const NodeProcess& node) {
   return log;
 }
 
-// Where these bytes first lie in the file.
+// Returns the offset of the first occurrence of `bytes` in the file.
 uint64_t find(const fs::path& path, const std::string& bytes) {
   const size_t at = read_file(path).find(bytes);
   REQUIRE(at != std::string::npos);
@@ -37,8 +37,9 @@ int get_status(NodeProcess& node, const std::string& key) {
   return node.http("GET", "/kv/" + key).status;
 }
 
-// Three writes, each acknowledged, then kill -9, all within the second in which the store does not
-// note anew how far its log is synced: on a slow machine too, so the note of before is put back.
+// Performs three acknowledged writes, then kill -9. The store records the synced WAL position in
+// the SYNCED file about once per second. The file is restored afterwards so that it predates the
+// writes even on a slow machine.
 void write_three_and_crash(NodeProcess& node) {
   node.start();
   const fs::path note = node.data_dir() + "/store/SYNCED";
@@ -60,7 +61,7 @@ void check_refused(NodeProcess& node, const std::string& what) {
   CHECK(contains(node.log(), "--accept-log-loss"));
 }
 
-TEST_CASE("a flipped bit in the middle of the log stops the start, until its loss is accepted") {
+TEST_CASE("a flipped bit in the middle of the WAL prevents startup until the loss is accepted") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   write_three_and_crash(node);
@@ -80,20 +81,20 @@ TEST_CASE("a flipped bit in the middle of the log stops the start, until its los
   CHECK(get_status(node, "k1") == 200);
 }
 
-TEST_CASE("a log that was removed stops the start, until its loss is accepted") {
+TEST_CASE("a missing WAL file prevents startup until the loss is accepted") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   write_three_and_crash(node);
   const fs::path log = log_of(node);
   fs::rename(log, dir.path() + "/aside");
   check_refused(node, log.string() + " is missing");
-  // Put back, nothing is lost.
+  // No data is lost once the file is restored.
   fs::rename(dir.path() + "/aside", log);
   node.start();
   CHECK(get_status(node, "k3") == 200);
 }
 
-TEST_CASE("a write that a crash has torn is cut from the log, and the node says how much") {
+TEST_CASE("a write torn by a crash is truncated from the WAL, and the node logs the truncation") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   write_three_and_crash(node);
@@ -106,7 +107,7 @@ TEST_CASE("a write that a crash has torn is cut from the log, and the node says 
   CHECK(get_status(node, "k3") == 404);
 }
 
-TEST_CASE("a node that was stopped has promised its log to the last byte") {
+TEST_CASE("after a clean shutdown, corruption of the last WAL record prevents startup") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -120,4 +121,4 @@ TEST_CASE("a node that was stopped has promised its log to the last byte") {
 }
 
 }  // namespace
-}  // namespace vordb::server::process_log_test
+}  // namespace vordb::server::process_wal_test

@@ -1,5 +1,5 @@
-// Real nodes in network namespaces of their own, cut off from one another in one direction, in both
-// and so that only one node reaches the others. Needs root; says so where it is not.
+// Tests real nodes in separate network namespaces under symmetric, one-way and bridge partitions.
+// Requires root; otherwise the test reports that it was skipped.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -17,9 +17,9 @@ bool shell(const std::string& command) {
   return std::system((command + " >/dev/null 2>&1").c_str()) == 0;
 }
 
-// A namespace for each node, and a cable from each to each and to the test. There is no bridge:
-// what crosses one is subject to the machine's firewall, which Docker closes. Routes into nothing
-// cut one direction of one pair.
+// One network namespace per node, with a veth pair between every two nodes and between each node
+// and the test. A Linux bridge is avoided because bridged traffic passes the host's firewall, where
+// Docker drops it. A blackhole route cuts one direction of one link.
 class Net {
  public:
   explicit Net(size_t nodes) : id_(getpid() % 100000), nodes_(nodes) {
@@ -48,7 +48,7 @@ class Net {
     return fmt::format("10.{}.{}.{}", 100 + id_ / 256 % 100, id_ % 256, n);
   }
 
-  // What `from` sends to `to` is lost.
+  // Drops all packets from `from` to `to`.
   void cut(size_t from, size_t to) { route("add", from, to); }
   void heal(size_t from, size_t to) { route("del", from, to); }
 
@@ -56,8 +56,8 @@ class Net {
   static constexpr size_t kTest = 254;
 
   std::string cable(size_t n) const { return fmt::format("v{}x{}", id_, n); }
-  // The end of a cable in the namespace of `n` leads to `to`. A route into nothing has a lower
-  // metric.
+  // Configures `device` in the namespace of node `n` as the route to `to`. The metric lets a
+  // blackhole route take precedence.
   bool plug(size_t n, const std::string& device, size_t to) const {
     return shell(
         fmt::format("ip -n {0} addr add {1}/32 dev {2} && ip -n {0} link set {2} up && "
@@ -80,7 +80,7 @@ void ok(NodeProcess& node, const std::string& method, const std::string& target,
   REQUIRE_MESSAGE(answer.status / 100 == 2, method << " " << target << ": " << answer.body);
 }
 
-TEST_CASE("three nodes through partitions of all shapes: served where it can be, then all agree") {
+TEST_CASE("three nodes stay available where quorums allow under all partition shapes, then converge") {
   Net net(3);
   if (!net.made()) {
     MESSAGE("SKIPPED: network namespaces need root");
@@ -106,7 +106,7 @@ TEST_CASE("three nodes through partitions of all shapes: served where it can be,
   ok(cluster.node(1), "POST", "/buckets", R"({"name":"strict","consistency":"consistent"})");
   ok(cluster.node(1), "PUT", "/bucket/strict/k", R"({"value":"1"})");
 
-  // Node 3 alone: it serves W = 1 and refuses what needs others; they go on.
+  // Node 3 is isolated: it serves W=1 and rejects quorum requests. The majority continues.
   for (const size_t n : {size_t(1), size_t(2)}) net.cut(n, 3), net.cut(3, n);
   write(3, "alone", 1);
   write(1, "majority", 2);
@@ -118,13 +118,13 @@ TEST_CASE("three nodes through partitions of all shapes: served where it can be,
     return has(cluster.node(3).http("GET", "/bucket/strict/k", "", 20000).body, R"("value":"2")");
   }));
 
-  // One direction only: 1 hears nothing of 2.
+  // One-way partition: node 1 receives nothing from node 2.
   net.cut(2, 1);
   write(1, "deaf", 1);
   write(2, "unheard", 2);
   net.heal(2, 1);
 
-  // A bridge: 1 and 2 see only node 3.
+  // Bridge partition: nodes 1 and 2 can reach only node 3.
   net.cut(1, 2), net.cut(2, 1);
   write(1, "left", 2);
   write(2, "right", 2);

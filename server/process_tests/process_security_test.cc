@@ -1,5 +1,5 @@
-// Real nodes that are secured: a change-over under load, secrets that differ, and starts that would
-// leave a node open.
+// Tests security on real nodes: enabling it under load, mismatched cluster secrets, and startup
+// configurations that would expose an unprotected node.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -25,7 +25,7 @@ void write_secrets(const std::string& path, const std::string& text) {
   std::filesystem::rename(path + ".new", path);
 }
 
-// Every member is connected to every other, and all, or none, of the connections are encrypted.
+// Whether the members are fully connected and all links (or none, if not `encrypted`) use TLS.
 bool links_are(Cluster& cluster, bool encrypted) {
   for (size_t number = 1; number <= cluster.size(); ++number) {
     const json answer = json::parse(cluster.node(number).http("GET", "/admin/members").body);
@@ -41,7 +41,7 @@ bool links_are(Cluster& cluster, bool encrypted) {
 
 }  // namespace
 
-TEST_CASE("security: a cluster changes over, rotates its secret and goes back, while it serves") {
+TEST_CASE("security: a cluster enables security, rotates its secret and disables it again while serving") {
   const std::vector<size_t> all = {1, 2, 3};
   Cluster cluster(3, {"--ring_size", "32"});
   const std::string dir = cluster.folder() + "/";
@@ -61,7 +61,7 @@ TEST_CASE("security: a cluster changes over, rotates its secret and goes back, w
   std::vector<std::string> changing = secured;
   changing.emplace_back("--accept_plaintext");
 
-  // Each node takes a write that needs all three, from a client like those of the load.
+  // Checks that each node accepts a W=3 write from a client with these options.
   const auto all_serve = [&](const io::ClientOptions& client) {
     return std::all_of(all.begin(), all.end(), [&](size_t number) {
       return poll_until(30000, [&] {
@@ -120,7 +120,7 @@ TEST_CASE("security: a cluster changes over, rotates its secret and goes back, w
   }
 }
 
-TEST_CASE("security: nodes with a secret found a cluster by seeds that give them other names") {
+TEST_CASE("security: nodes with a secret bootstrap a cluster from seeds that use other host names") {
   Cluster cluster(0);
   const std::string path = cluster.folder() + "/secret";
   write_secrets(path, io::new_secret());
@@ -132,7 +132,7 @@ TEST_CASE("security: nodes with a secret found a cluster by seeds that give them
   cluster.settle({1, 2});
 }
 
-TEST_CASE("security: a new node refuses to be open, and one of an earlier version warns") {
+TEST_CASE("security: a new node will not start unprotected, and an upgraded node only warns") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   const std::vector<std::string> open = {"--host", "0.0.0.0", "--advertise", "127.0.0.1"};
@@ -168,7 +168,7 @@ TEST_CASE("security: a new node refuses to be open, and one of an earlier versio
   CHECK(is_refused(open));
 }
 
-TEST_CASE("security: a node with another secret, or a file that is no good, does not get in") {
+TEST_CASE("security: a node with a different secret cannot join, and an invalid secret file is rejected") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
   write_secrets(path, io::new_secret());
@@ -185,7 +185,7 @@ TEST_CASE("security: a node with another secret, or a file that is no good, does
   CHECK_MESSAGE(has(refused.body, "does not accept cluster secret vordb1:"), refused.body);
   CHECK(poll_until(5000, [&] { return has(first.log(), "it offered cluster secret vordb1:"); }));
 
-  // What a running node finds in its file is used only when it is good.
+  // A running node keeps its current secrets if the reloaded file is invalid.
   write_secrets(path, "short");
   first.signal(SIGHUP);
   CHECK(poll_until(5000, [&] { return has(first.log(), "line 1 has 5 characters"); }));

@@ -1,4 +1,4 @@
-// Settings as a client meets them: what a new bucket has when its creator left it open.
+// Tests settings on real binaries: the defaults of new buckets, and diagnostics for bad settings.
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
@@ -10,7 +10,7 @@ namespace {
 
 using nlohmann::json;
 
-// The bucket as the node shows it.
+// Returns the bucket's configuration as reported by the node.
 json bucket(NodeProcess& node, const std::string& name) {
   const io::HttpAnswer answer = node.http("GET", "/buckets/" + name);
   REQUIRE_MESSAGE(answer.status == 200, answer.body);
@@ -36,7 +36,7 @@ void create_by_cli(NodeProcess& node, std::vector<std::string> arguments) {
   REQUIRE_MESSAGE(result.exit_status == 0, result.err);
 }
 
-TEST_CASE("a bucket has the node's default time to live when none was given, and 0 when that was") {
+TEST_CASE("a bucket uses the node's default TTL if none is given, and keeps an explicit 0") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start({"--default_ttl_seconds", "60"});
@@ -50,7 +50,7 @@ TEST_CASE("a bucket has the node's default time to live when none was given, and
   create_by_cli(node, {"cli"});
   create_by_cli(node, {"cli0", "--ttl", "0"});
   create_by_cli(node, {"cli5", "--ttl", "5"});
-  // Also after a restart: what counts is what was set when the bucket was made.
+  // The default is fixed at creation, so a restart with another default has no effect.
   for (const char* later : {"60", "7"}) {
     for (const std::string door : {"http", "tcp", "cli"}) {
       CAPTURE(door);
@@ -64,7 +64,7 @@ TEST_CASE("a bucket has the node's default time to live when none was given, and
   }
 }
 
-TEST_CASE("a bucket has the node's default replicas and quorums when none were given") {
+TEST_CASE("a bucket uses the node's default replication factor and quorums if none are given") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data", {"--replication_n", "5", "--default_write_quorum", "3",
                                           "--default_read_quorum", "2"});

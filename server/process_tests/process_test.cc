@@ -1,4 +1,4 @@
-// The node as a process: what it keeps over restarts, and how it starts, refuses and stops.
+// Tests a single node process: startup, startup errors, shutdown and persistence across restarts.
 #include <fmt/format.h>
 
 #include <unistd.h>
@@ -40,7 +40,7 @@ std::string get(io::FrameClient& client, const std::string& key) {
                               : "no value: " + response.ShortDebugString();
 }
 
-TEST_CASE("a node keeps what was written over TCP and HTTP when it stops and starts again") {
+TEST_CASE("data written over TCP and HTTP survives a restart") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -70,12 +70,12 @@ TEST_CASE("a node keeps what was written over TCP and HTTP when it stops and sta
 }
 
 TEST_CASE(
-    "several shards serve one key space, also with another number of shards after a restart") {
+    "several shards serve one key space, also after a restart with a different shard count") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start({"--shards", "4"});
   {
-    // Connections go to the shards in turn.
+    // Connections are assigned to shards round-robin.
     for (int c = 0; c < 8; ++c) {
       io::FrameClient client = node.client();
       for (int i = 0; i < 50; ++i)
@@ -95,7 +95,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a second process on the same data directory is refused with status 1") {
+TEST_CASE("a second process on the same data directory exits with status 1") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -110,7 +110,7 @@ TEST_CASE("a second process on the same data directory is refused with status 1"
   CHECK(node.is_ready());
 }
 
-TEST_CASE("a port that is taken is named with status 1") {
+TEST_CASE("a port that is already in use is reported with exit status 1") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -123,7 +123,7 @@ TEST_CASE("a port that is taken is named with status 1") {
   CHECK(contains(second.err, std::to_string(node.http_port())));
 }
 
-TEST_CASE("wrong settings are all named with status 2 and nothing is touched") {
+TEST_CASE("all invalid settings are reported with exit status 2, and no data directory is created") {
   TempDir dir;
   const ProgramResult result =
       run_program("vordb", {"--shards", "0", "--no_such"},
@@ -136,8 +136,8 @@ TEST_CASE("wrong settings are all named with status 2 and nothing is touched") {
   CHECK(access((dir.path() + "/data").c_str(), F_OK) != 0);
 }
 
-// Two requests for one key, written at once: the second sees what the first did.
-TEST_CASE("requests of one connection on one key are in order") {
+// Pipelines two requests for the same key. The second must observe the first.
+TEST_CASE("requests for one key on one connection execute in order") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start({"--shards", "2"});
@@ -189,7 +189,7 @@ TEST_CASE("requests of one connection on one key are in order") {
   CHECK(client.read_to_end() == "");
 }
 
-TEST_CASE("SIGTERM answers the requests that were read and what is answered is kept") {
+TEST_CASE("on SIGTERM a node completes the requests it has read, and acknowledged writes persist") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -228,7 +228,7 @@ TEST_CASE("SIGINT stops a node with idle and stuck connections with status 0") {
   CHECK(node.wait(5000) == 0);
 }
 
-TEST_CASE("fresh_start deletes the data and says so") {
+TEST_CASE("fresh_start deletes the data and logs the deletion") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();
@@ -244,7 +244,7 @@ TEST_CASE("fresh_start deletes the data and says so") {
   CHECK(contains(node.log(), "fresh_start: deleted all data in " + node.data_dir()));
 }
 
-TEST_CASE("SIGHUP reads the settings again, and ends nothing") {
+TEST_CASE("SIGHUP reloads the settings without stopping the node") {
   TempDir dir;
   const std::string file = dir.path() + "/vordb.toml";
   const auto write = [&](const std::string& text) { std::ofstream(file) << text; };
@@ -265,10 +265,10 @@ TEST_CASE("SIGHUP reads the settings again, and ends nothing") {
   CHECK(contains(node.log(), "vordb.toml:1:13: log_level = \"loud\" must be one of debug, "));
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
-  CHECK_FALSE(contains(node.log(), "SIGTERM"));  // of level info
+  CHECK_FALSE(contains(node.log(), "SIGTERM"));  // logged at level info
 }
 
-TEST_CASE("a node says when it listens, and in JSON when asked to") {
+TEST_CASE("a node logs its listen addresses, in JSON if configured") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data", {"--log_format", "json"});
   node.start();
@@ -282,8 +282,8 @@ TEST_CASE("a node says when it listens, and in JSON when asked to") {
   CHECK(contains(log, R"("message":"stopped")"));
 }
 
-// With the settings that everybody starts with.
-TEST_CASE("a web page of another program on this machine cannot write, and curl can") {
+// Uses the default settings.
+TEST_CASE("a cross-origin request from a local web page cannot write, but curl can") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start();

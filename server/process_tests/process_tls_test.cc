@@ -1,4 +1,5 @@
-// TLS between a real node and its clients: other programs, bad certificates, renewal under load.
+// Tests TLS between a real node and its clients: third-party clients, invalid certificates, and
+// certificate renewal under load.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <sys/resource.h>
@@ -35,7 +36,7 @@ struct TlsNode {
 
 }  // namespace
 
-TEST_CASE("tls: curl, openssl and vordb-cli are clients, and web pages are kept out as ever") {
+TEST_CASE("tls: curl, openssl and vordb-cli can connect, and cross-site requests are still rejected") {
   TlsNode t;
   CHECK(t.node.cli({"--ca-file", t.ca, "put", "k", "v"}).exit_status == 0);
   const std::string curl =
@@ -53,7 +54,7 @@ TEST_CASE("tls: curl, openssl and vordb-cli are clients, and web pages are kept 
   CHECK(!has(openssl.out, "Session Ticket"));
 }
 
-TEST_CASE("tls: a refusal names what the node shows and what the client asked for") {
+TEST_CASE("tls: a verification error names the certificate's hosts and the requested host") {
   TlsNode t;
   NodeProcess& plain = t.cluster.add_node();
   plain.start();
@@ -71,7 +72,7 @@ TEST_CASE("tls: a refusal names what the node shows and what the client asked fo
   CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 10.0.0.2; you asked for 127.0.0.1"));
 }
 
-TEST_CASE("tls: a certificate is replaced under load, and half of a new pair is not taken") {
+TEST_CASE("tls: a certificate is replaced under load, and a mismatched certificate and key are rejected") {
   TlsNode t;
   Load load(t.cluster, {1}, "l", t.node.client_options());
   REQUIRE(poll_until(30000, [&] { return load.acknowledged() > 10; }));
@@ -87,10 +88,10 @@ TEST_CASE("tls: a certificate is replaced under load, and half of a new pair is 
   const uint64_t before = load.acknowledged();
   CHECK(poll_until(30000, [&] { return load.acknowledged() > before + 10; }));
   load.stop();
-  CHECK_MESSAGE(load.ledger().unknown == 0, "the load's connection has lived on");
+  CHECK_MESSAGE(load.ledger().unknown == 0, "the reload interrupted a client connection");
 }
 
-TEST_CASE("tls: a node starts with an expired certificate, and says so") {
+TEST_CASE("tls: a node starts with an expired certificate and reports the expiry") {
   TlsNode t;
   CHECK(has(t.node.http("GET", "/metrics").body, "\nvordb_certificate_expires_seconds 1576"));
   t.node.kill_hard();
@@ -108,7 +109,7 @@ TEST_CASE("tls: a node starts with an expired certificate, and says so") {
   CHECK(has(t.shown(), "EXPIRED"));
 }
 
-TEST_CASE("tls: a thousand clients that connect at once all get in, beside a hundred that stall") {
+TEST_CASE("tls: 1000 concurrent handshakes succeed while 100 other connections stall") {
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);
   limit.rlim_cur = limit.rlim_max;
@@ -127,7 +128,7 @@ TEST_CASE("tls: a thousand clients that connect at once all get in, beside a hun
     io::Socket& client = connect();
     client.encrypt(context, io::TlsRole::kClient);
     client.async_handshake([](io::Socket::Error error, size_t) { CHECK(!error); });
-    // Now and then the clients answer, as those of many machines would.
+    // Let pending handshakes progress periodically, as independent clients would.
     if (i % 250 == 0) loop.poll();
     loop.restart();
   }

@@ -1,5 +1,5 @@
-// A rolling upgrade of real nodes: each is stopped and started with this version, in turn. Until
-// the last one runs it nothing is sent that the former version does not read.
+// Tests a rolling upgrade of real nodes. Until the last node runs the current version, no node may
+// send messages that the old version cannot parse.
 #include <doctest/doctest.h>
 
 #include <csignal>
@@ -15,7 +15,7 @@ constexpr int kAgreeMs = 30000;
 const char* const kOff = R"("features":["calls","short-replicas"]})";
 const char* const kOn = R"("features":["calls","short-replicas","users"]})";
 
-// While it lives, programs that are started run as the former version.
+// Processes started during the lifetime of this object emulate the old version.
 class FormerVersion {
  public:
   FormerVersion() { setenv("TEST_FORMER_VORDB_VERSION", "1", 1); }
@@ -35,7 +35,7 @@ void await_more(const Load& load, uint64_t operations) {
   REQUIRE(poll_until(30000, [&] { return load.acknowledged() >= from + operations; }));
 }
 
-// Starts it as the former version and waits for its end.
+// Starts the node as the old version, expects it to fail, and returns its log.
 std::string refused_start(NodeProcess& node) {
   const FormerVersion former;
   node.launch();
@@ -43,7 +43,7 @@ std::string refused_start(NodeProcess& node) {
   return node.log();
 }
 
-TEST_CASE("three nodes are upgraded one by one under load, and nothing acknowledged is lost") {
+TEST_CASE("a rolling upgrade of three nodes under load loses no acknowledged write") {
   auto former = std::make_unique<FormerVersion>();
   Cluster cluster(3);
   former.reset();
@@ -63,7 +63,7 @@ TEST_CASE("three nodes are upgraded one by one under load, and nothing acknowled
   cluster.settle({1, 2, 3});
   check_ledger(cluster, {1, 2, 3}, load.ledger());
 
-  // There is no way back, and the node says why.
+  // A downgrade is rejected, and the node logs the reason.
   cluster.node(3).signal(SIGTERM);
   CHECK(cluster.node(3).wait() == 0);
   CHECK(has(refused_start(cluster.node(3)),
@@ -72,7 +72,7 @@ TEST_CASE("three nodes are upgraded one by one under load, and nothing acknowled
   cluster.settle({1, 2, 3});
 }
 
-TEST_CASE("a node of the former version cannot join a cluster that has gone on, and is told why") {
+TEST_CASE("a node of the old version cannot join an upgraded cluster and reports the reason") {
   Cluster cluster(1);
   await_ring(cluster.node(1), kOn);
   cluster.add_node();

@@ -1,4 +1,4 @@
-// Users on real nodes, from the shell.
+// Tests authentication and authorization on real nodes, mostly through vordb-cli.
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
@@ -23,7 +23,7 @@ namespace {
 
 using nlohmann::json;
 
-// Nodes that ask for credentials. The secret of each user lies in a file with its name.
+// A cluster that requires authentication. Each user's secret is in a file named after the user.
 struct Site {
   explicit Site(size_t nodes, std::vector<std::string> flags = {}) {
     REQUIRE(io::create_file(file("admin"), io::new_secret(), 0600).ok());
@@ -62,7 +62,7 @@ bool gets_closed(io::FrameClient& client) {
 }
 
 struct CommandRight {
-  std::string right;  // empty: none
+  std::string right;  // empty if no right is required
   std::string arguments;
 };
 
@@ -111,12 +111,12 @@ void check_listed(const CLI::App& command, const std::string& before) {
   for (const CLI::App* below : command.get_subcommands({})) check_listed(*below, name + " ");
   const bool listed =
       kCommands.contains(name) || (before == "cluster " && kCommands.contains(command.get_name()));
-  CHECK_MESSAGE((listed || !command.get_subcommands({}).empty()), name << " names no right");
+  CHECK_MESSAGE((listed || !command.get_subcommands({}).empty()), name << " is missing from kCommands");
 }
 
 }  // namespace
 
-TEST_CASE("users: every command of vordb-cli names its right, and no other right will do") {
+TEST_CASE("users: each vordb-cli command requires exactly its listed right") {
   CLI::App app;
   Cli cli{std::cin, std::cout, std::cerr};
   declare_commands(app, cli);
@@ -137,7 +137,7 @@ TEST_CASE("users: every command of vordb-cli names its right, and no other right
   }
 }
 
-TEST_CASE("users: one is created, changed and deleted in a cluster, of which a node is cut off") {
+TEST_CASE("users: a user is created, changed and deleted in a cluster with an unreachable node") {
   Site site(3, {"--ring_gossip_interval_ms", "1000"});
   site.cluster.settle({1, 2, 3});
   REQUIRE(site.run("admin", "bucket create carts").exit_status == 0);
@@ -166,7 +166,7 @@ TEST_CASE("users: one is created, changed and deleted in a cluster, of which a n
   CHECK(gets_closed(far));
 }
 
-TEST_CASE("users: admin's secret changes with its file, and the audit log holds no secret or key") {
+TEST_CASE("users: the admin secret is reloaded from its file, and the audit log contains no secret or key") {
   Site site(1, {"--log_format", "json", "--log_level", "error"});
   NodeProcess& node = site.cluster.node(1);
   site.create("shop", " --grant buckets:b");
@@ -195,7 +195,7 @@ TEST_CASE("users: admin's secret changes with its file, and the audit log holds 
   CHECK(!has(log, site.options("shop").credentials->secret));
 }
 
-TEST_CASE("users: strangers cannot fill the log, and a web page leaves a line in it") {
+TEST_CASE("users: unauthenticated clients cannot flood the log, and cross-site requests are logged") {
   using namespace io::testing;
   Site site(1);
   NodeProcess& node = site.cluster.node(1);
@@ -220,7 +220,7 @@ TEST_CASE("users: strangers cannot fill the log, and a web page leaves a line in
   CHECK_MESSAGE(std::count(log.begin(), log.end(), '\n') < 150, log.substr(0, 2000));
 }
 
-TEST_CASE("users: vordb-cli takes the admin secret from a node's settings, for this machine only") {
+TEST_CASE("users: vordb-cli uses the admin secret from a node's settings only for the local host") {
   Site site(1);
   const std::string settings = site.file("vordb.toml");
   std::ofstream(settings) << fmt::format("admin_secret_file = '{}'\nhttp_port = {}\n",
@@ -228,7 +228,7 @@ TEST_CASE("users: vordb-cli takes the admin secret from a node's settings, for t
   CHECK(run_program("vordb-cli", {"status"}, {{"VORDB_CONFIG", settings}}).exit_status == 0);
   CHECK(run_program("vordb-cli", {"--user", "", "status"}, {{"VORDB_CONFIG", settings}})
             .exit_status == kCliUsage);
-  // 127.1 leads to the same node, and stands for any other host here.
+  // 127.1 reaches the same node but is not recognized as local, so it represents a remote host.
   const ProgramResult elsewhere = run_program(
       "vordb-cli", {"status", "--http-port", std::to_string(site.cluster.node(1).http_port())},
       {{"VORDB_CONFIG", settings}, {"VORDB_HOST", "127.1"}});
