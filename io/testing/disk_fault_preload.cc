@@ -1,5 +1,5 @@
 // An LD_PRELOAD library that injects faults into the file I/O of a node's store and records which
-// bytes and directory entries are durable. See disk_fault_control.h. Never part of a program.
+// bytes and directory entries are durable. See disk_fault_control.h. Never linked into a binary.
 #include <dirent.h>
 #include <dlfcn.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
-// For tests: a backend that answers at once from a map of keys, or holds requests until the test
-// answers them. Used on the loop's thread only.
+// A Backend for tests that responds immediately from an in-memory map or, if `hold` is set, holds
+// requests until the test releases them. Use it only on the event loop's thread.
 #pragma once
 
 #include <functional>
@@ -16,7 +16,7 @@ class FakeBackend : public Backend {
  public:
   std::function<bool(ClientId, ClientReply)> deliver;
   bool hold = false;
-  std::vector<ClientRequest> seen;  // in the order of submit()
+  std::vector<ClientRequest> seen;  // in submission order
   std::map<std::string, std::string> values;
 
   void submit(ClientRequest&& request) override {
@@ -28,9 +28,9 @@ class FakeBackend : public Backend {
   bool saturated() const override { return is_saturated; }
 
   void violated(std::string_view constraint) override { broken.emplace_back(constraint); }
-  std::vector<std::string> broken;  // constraints
+  std::vector<std::string> broken;
 
-  // Of what was held: the request at `index` of `seen`.
+  // Responds to the held request `seen[index]`.
   bool answer_held(size_t index) { return deliver(seen[index].client, answer(seen[index])); }
 
   ClientReply answer(const ClientRequest& request) {

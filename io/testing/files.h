@@ -1,4 +1,4 @@
-// Files of tests: a folder of a test's own, what a file holds, and damage to it.
+// File helpers for tests: temporary directories, reading a file, and injecting corruption.
 #pragma once
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 
 namespace vordb::io {
 
-// Gone with the object.
+// A temporary directory that is deleted with its contents on destruction.
 class TempDir {
  public:
   TempDir() {
@@ -33,14 +33,14 @@ class TempDir {
   std::string path_;
 };
 
-// All bytes of the file; none when there is no such file.
+// Returns the file's contents, or an empty string if it does not exist.
 inline std::string read_file(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
   return std::string(std::istreambuf_iterator<char>(in), {});
 }
 
-// Flips bit `bit` of the byte at `at`; false when there is no such file, as when a running node has
-// just compacted it away.
+// Flips bit `bit` of the byte at `offset`. Returns false if the file does not exist, for example
+// because a running node has just compacted it.
 inline bool try_flip_bit(const std::string& path, uint64_t at, uint32_t bit) {
   std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
   file.seekg(std::streamoff(at));
@@ -50,7 +50,7 @@ inline bool try_flip_bit(const std::string& path, uint64_t at, uint32_t bit) {
   return file.good();
 }
 
-// Flips bit `bit` of the byte at `at` of a file that must exist.
+// Like try_flip_bit(), but fails the test if the file does not exist.
 inline void flip_bit(const std::string& path, uint64_t at, uint32_t bit) {
   REQUIRE(try_flip_bit(path, at, bit));
 }

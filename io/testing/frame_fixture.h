@@ -1,5 +1,5 @@
-// For tests of the frame protocol: a server on a loopback port before a fake backend, and frames
-// made by hand.
+// Fixture for tests of the binary protocol: a FrameServer on a loopback port with a fake backend,
+// and helpers that build and read frames.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -45,7 +45,7 @@ class FrameFixture {
     thread.stop();
   }
 
-  // Runs the loop until `condition` holds there.
+  // Blocks until `condition`, evaluated on the loop's thread, is true.
   void wait_for(const std::function<bool()>& condition) {
     while (!thread.get<bool>(condition)) std::this_thread::yield();
   }

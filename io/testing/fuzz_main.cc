@@ -1,10 +1,12 @@
-// vordb-fuzz: libFuzzer as a stranger at one of a node's ports. `make nightly STEP=fuzz` runs it.
+// vordb-fuzz: a libFuzzer target that acts as an unauthenticated client on one of a node's ports.
+// `make nightly STEP=fuzz` runs it.
 //
-//   vordb-fuzz --http|--frames|--peer CORPUS [flags of libFuzzer]
+//   vordb-fuzz --http|--frames|--peer CORPUS [libFuzzer flags]
 //
-// An input goes through a socket to the real server. Its first byte chooses how the node is set up,
-// its second where the rest is cut in two. Beside what the sanitizers see, it is a finding if a
-// stranger is taken for a user or for a node, or if its connection stays after it has gone.
+// Each input is sent through a socket to the real server. Its first byte selects the node's
+// configuration, and its second is the offset at which the rest is split into two writes. In
+// addition to sanitizer errors, a run fails if the client is authenticated as a user or as a peer,
+// or if its connection stays open after it disconnects.
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -28,7 +30,7 @@ using boost::asio::ip::tcp;
 // Bits of an input's first byte.
 constexpr uint8_t kWithTls = 1;
 constexpr uint8_t kWithAnonymous = 2;
-constexpr uint8_t kInBatches = 4;  // the parts get the checksums that a fuzzer cannot guess
+constexpr uint8_t kInBatches = 4;  // add batch headers, since a fuzzer cannot guess checksums
 
 constexpr UserId kAnonymousId = 20;
 
@@ -41,7 +43,7 @@ struct SocketPair {
   SocketPair() {
     int ends[2];
     const int failed = socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends);
-    VORDB_ASSERT(failed == 0, "no descriptor is leaked");
+    VORDB_ASSERT(failed == 0, "socketpair() failed, probably because descriptors are leaked");
     stranger = ends[0];
     node.assign(tcp::v4(), ends[1]);
   }
@@ -70,7 +72,7 @@ void converse(Server& server, const std::vector<std::string>& parts) {
   }
   shutdown(pair.stranger, SHUT_WR);
   settle();
-  VORDB_ASSERT(server.connections() == 0, "a connection ends with its client");
+  VORDB_ASSERT(server.connections() == 0, "a connection must close when its client disconnects");
 }
 
 struct ClientPorts {
@@ -91,11 +93,11 @@ struct ClientPorts {
     node.last_change.request = 1;
     if (port_name == "--http") converse(http, parts);
     if (port_name == "--frames") converse(frames, parts);
-    VORDB_ASSERT(node.last_change.request == 1, "a stranger commands nothing");
+    VORDB_ASSERT(node.last_change.request == 1, "an unauthenticated client must not run admin commands");
     for (const ClientRequest& request : std::exchange(backend.seen, {})) {
       VORDB_ASSERT(request.user == kAnonymousId ||
                        (request.user == kNoUser && request.operation == Operation::kPing),
-                   "a stranger is no user");
+                   "an unauthenticated client must not act as a user");
     }
     backend.values.clear();
     backend.broken.clear();
@@ -115,7 +117,7 @@ struct PeerPort {
   explicit PeerPort(bool with_secret) {
     if (with_secret) shared->security.use({new_secret()});
   }
-  void on_message() const { VORDB_ASSERT(!shared->security.is_on(), "a stranger is no node"); }
+  void on_message() const { VORDB_ASSERT(!shared->security.is_on(), "a secured node must not accept messages from a non-member"); }
 
   std::shared_ptr<PeerShared> shared = std::make_shared<PeerShared>(PeerOptions{}, "n", kSilentLog);
   PeerReceiver receiver{
@@ -123,7 +125,7 @@ struct PeerPort {
 };
 
 void run_input(uint8_t setup, std::vector<std::string> parts) {
-  // Never destroyed: OpenSSL is cleaned up before the loop gives up what it holds of them.
+  // Never destroyed, because OpenSSL is cleaned up at exit before the loop releases its references.
   static ClientPorts& clients = *new ClientPorts;
   static PeerPort &open = *new PeerPort(false), &secured = *new PeerPort(true);
   if (port_name != "--peer") return clients.run(setup, parts);
@@ -133,7 +135,7 @@ void run_input(uint8_t setup, std::vector<std::string> parts) {
   converse((setup & kWithTls ? secured : open).receiver, parts);
 }
 
-// The first bytes of a node that holds some other secret.
+// Returns the TLS ClientHello of a node with a different cluster secret.
 std::string client_hello() {
   SocketPair pair;
   Socket socket(std::move(pair.node));
@@ -174,7 +176,7 @@ std::vector<std::pair<std::string, std::string>> seeds() {
 extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   port_name = *argc >= 3 ? (*argv)[1] : "";
   if (port_name != "--http" && port_name != "--frames" && port_name != "--peer") {
-    std::fputs("usage: vordb-fuzz --http|--frames|--peer CORPUS|INPUT [flags of libFuzzer]\n",
+    std::fputs("usage: vordb-fuzz --http|--frames|--peer CORPUS|INPUT [libFuzzer flags]\n",
                stderr);
     std::exit(2);
   }

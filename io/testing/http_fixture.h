@@ -1,5 +1,5 @@
-// For tests of HTTP: a server on a loopback port before a fake backend and a fake node, and a
-// client that reads answers one by one.
+// Fixture for HTTP tests: an HttpServer on a loopback port with a fake backend and a fake node, and
+// helpers that build requests and read responses.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -19,7 +19,7 @@
 
 namespace vordb::io::testing {
 
-// Answers at once, on the caller's thread; what commands end with is the test's.
+// A NodeAdmin that responds immediately on the caller's thread. Commands complete with `outcome`.
 class FakeNode : public NodeAdmin {
  public:
   NodeStatus state;
@@ -52,7 +52,7 @@ class FakeNode : public NodeAdmin {
     done(outcome);
   }
   void full_sync(Answer<AdminOutcome> done) override { done(outcome); }
-  // From another thread, as a scrape of several shards ends.
+  // Responds from another thread, as a real scrape of several shards does.
   void metrics(Answer<std::string> done) override {
     std::thread([done = std::move(done)] { done("# HELP x y\n# TYPE x counter\nx 1\n"); }).join();
   }
@@ -84,7 +84,7 @@ class HttpFixture {
     thread.stop();
   }
 
-  // Runs the loop until `condition` holds there.
+  // Blocks until `condition`, evaluated on the loop's thread, is true.
   void wait_for(const std::function<bool()>& condition) {
     while (!thread.get<bool>(condition)) std::this_thread::yield();
   }
@@ -109,7 +109,7 @@ class HttpFixture {
 
 struct HttpAnswerText {
   int status = 0;
-  std::string head;  // with the status line, without the empty line
+  std::string head;  // status line and headers, without the final blank line
   std::string body;
 
   bool has(const std::string& header_line) const {
@@ -117,7 +117,7 @@ struct HttpAnswerText {
   }
 };
 
-// `with_body`: false for the answer to a HEAD.
+// Reads one response. Pass `with_body` = false for the response to a HEAD request.
 inline HttpAnswerText read_answer(RawClient& client, bool with_body = true) {
   HttpAnswerText answer;
   answer.head = client.read_through("\r\n\r\n");

@@ -1,5 +1,5 @@
-// For tests: a loop on a thread of its own, and a blocking client of it over real sockets. A client
-// that waits for bytes that never come fails after a generous time instead of hanging.
+// Test helpers: an event loop on its own thread, and a blocking TCP client. The client's reads time
+// out after 20 s instead of hanging.
 #pragma once
 
 #include <poll.h>
@@ -68,7 +68,7 @@ class RawClient {
 
   void send(std::string_view bytes) { boost::asio::write(socket_, boost::asio::buffer(bytes)); }
 
-  // As send(), for a server that may have closed already.
+  // Like send(), but returns false if the server has already closed the connection.
   bool try_send(std::string_view bytes) {
     boost::system::error_code error;
     boost::asio::write(socket_, boost::asio::buffer(bytes), error);
@@ -89,24 +89,24 @@ class RawClient {
   void shut_sending() { socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_send); }
   void close() { socket_.close(); }
 
-  // Exactly `count` bytes.
+  // Reads exactly `count` bytes. Throws if the connection closes first.
   std::string read(size_t count) {
     while (received_.size() < count) {
-      if (!read_more()) throw std::runtime_error("the server closed after: " + received_);
+      if (!read_more()) throw std::runtime_error("the server closed the connection after sending: " + received_);
     }
     return take(count);
   }
 
-  // Through `end`.
+  // Reads up to and including `end`. Throws if the connection closes first.
   std::string read_through(std::string_view end) {
     size_t found;
     while ((found = received_.find(end)) == std::string::npos) {
-      if (!read_more()) throw std::runtime_error("the server closed after: " + received_);
+      if (!read_more()) throw std::runtime_error("the server closed the connection after sending: " + received_);
     }
     return take(found + end.size());
   }
 
-  // All that comes until the server closes.
+  // Reads until the server closes the connection.
   std::string read_to_end() {
     while (read_more()) {
     }
@@ -117,7 +117,7 @@ class RawClient {
   bool read_more() {
     char bytes[65536];
     const ssize_t count = ::recv(socket_.native_handle(), bytes, sizeof bytes, 0);
-    if (count < 0 && errno != ECONNRESET) throw std::runtime_error("nothing came from the server");
+    if (count < 0 && errno != ECONNRESET) throw std::runtime_error("reading from the server failed or timed out");
     if (count <= 0) return false;
     received_.append(bytes, size_t(count));
     return true;

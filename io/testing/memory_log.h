@@ -1,4 +1,4 @@
-// For tests: a log that keeps its last lines. Thread-safe.
+// A thread-safe logger for tests that keeps its last 100 lines in memory.
 #pragma once
 
 #include <spdlog/logger.h>
@@ -12,7 +12,7 @@
 namespace vordb::io::testing {
 
 struct MemoryLog {
-  // How many lines hold this text.
+  // Returns the number of lines that contain `part`.
   size_t count(const std::string& part) const {
     const std::vector<std::string> lines = sink->last_formatted();
     return size_t(std::count_if(lines.begin(), lines.end(), [&](const std::string& line) {

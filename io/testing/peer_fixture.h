@@ -1,5 +1,5 @@
-// For tests of the transport between nodes: a listening side that keeps what arrives, a sending
-// side, and greetings made by hand.
+// Fixtures for tests of the peer transport: a receiver that records all messages, a sender, and
+// helpers that build peer messages.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -35,7 +35,7 @@ inline std::shared_ptr<PeerShared> peer_shared(const std::string& node_id, NodeN
   return shared;
 }
 
-// Member 2, of three shards, that listens.
+// A listening node with member number 2 and three shards.
 class ReceivingSide {
  public:
   struct Arrived {
@@ -98,7 +98,7 @@ class ReceivingSide {
   std::unique_ptr<Listener> listener;
 };
 
-// Member 1, that sends.
+// A sending node with member number 1.
 class SendingSide {
  public:
   explicit SendingSide(PeerOptions options = {}) : shared(peer_shared("node1", 1, options)) {

@@ -1,4 +1,5 @@
-// A store of tests: small enough that little data reaches its table files.
+// RocksStore options for tests, with buffers so small that even a little data is flushed to table
+// files.
 #pragma once
 
 #include <doctest/doctest.h>
