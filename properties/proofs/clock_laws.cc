@@ -1,5 +1,5 @@
-// The clocks: hybrid times (core/crdt/hlc.h), the order of a register's values, and what a vnode
-// has seen (core/crdt/vnode_clock.h).
+// Laws of the hybrid logical clock (core/crdt/hlc.h), the order of register values, and the vnode
+// clock (core/crdt/vnode_clock.h).
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -16,7 +16,7 @@ using crdt::Dot;
 using crdt::LiveDot;
 using crdt::VnodeClock;
 
-// The monotonic clock of a machine that has run for less than 36,000 years.
+// The monotonic clock is limited to 60 bits, an uptime of about 36,000 years.
 Instant any_instant() { return {any(), Number(any_number(60))}; }
 
 Instant later_than(const Instant& then) {
@@ -27,11 +27,11 @@ Instant later_than(const Instant& then) {
   return now;
 }
 
-// A clock that was started somewhere and has observed a time just now.
+// Returns a clock with an arbitrary initial value that observed an arbitrary timestamp at `now`.
 HlcClock any_clock(const Instant& now) {
   HlcClock clock{Hlc{any()}};
   clock.observe(Hlc{any()}, now);
-  show("the clock's last time", clock.last().word);
+  show("last timestamp", clock.last().word);
   return clock;
 }
 
@@ -56,8 +56,8 @@ bool tick_is_not_behind_wall_clock() {
   return tick >= Hlc::from_ms(now.wall_ms);
 }
 
-// While both clocks of the machine move at one pace, a lead over the wall clock does not grow: by
-// at most the one that a tick adds, and the millisecond that is under way.
+// While the wall clock and the monotonic clock advance at the same rate, the HLC's lead over the
+// wall clock does not grow, apart from a tick's increment and rounding to milliseconds.
 bool lead_does_not_grow() {
   const Instant then{Any::up_to(Hlc::kMsMax), Number(any_number(60))};
   const HlcClock clock = any_clock(then);
@@ -65,7 +65,7 @@ bool lead_does_not_grow() {
   const Instant now{then.wall_ms + passed_ms, then.monotonic_us + passed_ms * 1000};
   const Hlc last = clock.last();
   const Hlc time = clock.at(now);
-  show("passed, ms", passed_ms);
+  show("elapsed, ms", passed_ms);
   show("time", time.word);
   return time <= Hlc::from_ms(now.wall_ms) || time.ms() <= last.ms() + passed_ms;
 }
@@ -78,7 +78,7 @@ bool time_flows_one_way() {
   return reached <= clock.at(later_than(first));
 }
 
-// 7/8 of the machine's pace, less what is lost to rounding.
+// The HLC advances at 7/8 of the monotonic clock's rate or more, apart from rounding.
 bool time_never_stands_still() {
   const Instant then = any_instant();
   HlcClock clock{Hlc{Any::up_to(Hlc::kWordMax)}};
@@ -87,13 +87,13 @@ bool time_never_stands_still() {
   const Hlc start = clock.last();
   const Hlc time = clock.at({0, then.monotonic_us + passed_ms * 1000});
   show("start", start.word);
-  show("passed, ms", passed_ms);
+  show("elapsed, ms", passed_ms);
   show("time", time.word);
   return time.word == Hlc::kWordMax || time.ms() + 1 >= start.ms() + passed_ms / 8 * 7;
 }
 
-// Of two values that did not know of each other a merge keeps one, always the same, and the better
-// of two that beat a third beats it too.
+// Merging two concurrent register values keeps the same winner in either order, and the winner
+// relation is transitive.
 bool values_are_ordered() {
   crdt::Entry values[3];
   for (crdt::Entry& value : values) {
@@ -117,7 +117,7 @@ Number any_counter() {
   return counter;
 }
 
-// A clock of one replica: everything up to a base, and some dots anywhere.
+// A vnode clock for one replica, with its model: a base and `count` arbitrary dots.
 struct Seen {
   Number base = Any::up_to(crdt::kDotCounterMax);
   std::vector<Number> dots;
@@ -140,7 +140,7 @@ struct Seen {
 bool clock_holds_what_was_added() {
   const Seen seen(2);
   const Number other = any_counter();
-  show("asked for", other);
+  show("queried counter", other);
   return seen.clock.contains({kReplica, other}) == seen.has(other);
 }
 
@@ -150,35 +150,35 @@ bool joined_clock_holds_both() {
   VnodeClock both = a.clock;
   both.join(b.clock);
   const Number other = any_counter();
-  show("asked for", other);
+  show("queried counter", other);
   return both.contains({kReplica, other}) == (a.has(other) || b.has(other));
 }
 
 }  // namespace
 
 std::vector<Law> clock_laws() {
-  const std::string observed = "a clock that was started and has observed one time";
+  const std::string observed = "a clock with any initial value that has observed one timestamp";
   return {
       {"clock-tick-above-all", "timestamps_rise",
-       "a tick is above every time that was ticked or observed", observed,
+       "a tick is greater than every timestamp issued or observed before", observed,
        tick_is_above_all_before},
       {"clock-not-behind", "timestamps_bounded", "a tick is not behind the wall clock", observed,
        tick_is_not_behind_wall_clock},
       {"clock-lead-does-not-grow", "timestamps_bounded",
-       "a lead over the wall clock does not grow by itself", observed, lead_does_not_grow},
-      {"clock-flows-one-way", "timestamps_rise", "the time never runs backwards", observed,
+       "the HLC's lead over the wall clock does not grow on its own", observed, lead_does_not_grow},
+      {"clock-flows-one-way", "timestamps_rise", "the HLC never decreases", observed,
        time_flows_one_way},
       {"clock-never-stands-still", "timestamps_bounded",
-       "without a wall clock, time flows at 7/8 of the machine's pace", "a clock that was started",
+       "without a wall clock, the HLC advances at 7/8 of the monotonic clock's rate", "a clock with any initial value",
        time_never_stands_still},
       {"register-order-total", "converged", "of two values of a register, the same one always wins",
        "3 values", values_are_ordered},
       {"seen-holds-what-was-added", "converged",
-       "a vnode's clock holds the dots that were added, no others", "a base and 2 dots",
+       "a vnode clock contains exactly the dots that were added", "a base and 2 dots",
        clock_holds_what_was_added},
       {"seen-joined-holds-both", "converged",
-       "a join of two clocks holds the dots of either, no others",
-       "2 clocks with a base, and 2 dots or 1", joined_clock_holds_both},
+       "the join of two vnode clocks contains exactly the dots of either",
+       "2 clocks, each with a base, and with 2 dots and 1 dot", joined_clock_holds_both},
   };
 }
 

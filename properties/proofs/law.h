@@ -1,5 +1,5 @@
-// What vordb-proofs proves: laws over the sources of core/crdt, each an ordinary function that
-// draws its numbers and says whether the law holds for them.
+// The laws that vordb-proofs proves about the sources of core/crdt. Each law is an ordinary
+// function that draws symbolic numbers and returns whether the law holds for them.
 #pragma once
 
 #include <functional>
@@ -17,23 +17,24 @@ namespace vordb::proofs {
 struct Law {
   std::string name;  // for the command line
   std::string
-      property;        // that it is a part of, as the simulator names it (sim/checkers/findings.h)
-  std::string text;    // what holds
-  std::string bounds;  // how many mutations there are; the numbers are any
+      property;  // the simulator property that the law supports (sim/checkers/findings.h)
+  std::string text;  // the statement of the law
+  std::string bounds;  // bounds on the number of mutations; numeric values are unbounded
   std::function<bool()> holds;
-  bool slow = false;  // left out unless it is named or --all is given
+  bool slow = false;  // skipped unless named explicitly or --all is given
 };
 
-// The merge: commutative, associative, idempotent.
+// Commutativity, associativity and idempotence of merge.
 std::vector<Law> merge_laws();
-// What reads show after puts, deletions, additions, removals, increments and resets.
+// The results of reads after puts, deletions, adds, removals, increments and resets.
 std::vector<Law> value_laws();
-// The hybrid logical clock, and what a vnode has seen.
+// The hybrid logical clock and the vnode clock.
 std::vector<Law> clock_laws();
 
+// Returns an unconstrained symbolic 64-bit number.
 inline Number any() { return Number(any_number(64)); }
 
-// Draws a Universe (properties/crdt_states.h) whose numbers are any.
+// The `Draw` policy that gives a Universe (properties/crdt_states.h) symbolic numbers.
 struct Any {
   static bool coin() { return any_answer(); }
   static size_t index(size_t end) {
@@ -60,13 +61,13 @@ struct Any {
 
 using Universe = properties::Universe<Any>;
 
-// Merges two entries that have all they have seen in their context.
+// Merges two entries whose contexts cover all merged mutations.
 inline crdt::Entry merged(crdt::EntryKind kind, const crdt::Entry& a, const crdt::Entry& b) {
   static const crdt::VersionVector kNothing;
   return crdt::merge(kind, {a, kNothing}, {b, kNothing});
 }
 
-// Shows a value in the counterexample, should there be one.
+// Adds a named value to the counterexample, if one is being reported.
 template <typename Value>
 void show(const char* name, const Value& value) {
   if (!telling()) return;

@@ -1,4 +1,4 @@
-// vordb-proofs as a whole: its laws hold, and it is about the sources that ship.
+// End-to-end tests of vordb-proofs: its laws hold, and it compiles core/crdt with symbolic numbers.
 #include <doctest/doctest.h>
 
 #include <nlohmann/json.hpp>
@@ -22,7 +22,7 @@ bool is_property(const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("proofs: the laws of the merge, of reads and of clocks hold for all values") {
+TEST_CASE("proofs: the merge, read and clock laws hold for all values") {
   const auto laws = nlohmann::json::parse(output_of(kProofs + " --json || true"));
   CHECK(laws.size() >= 35);
   for (const auto& law : laws) {
@@ -32,10 +32,10 @@ TEST_CASE("proofs: the laws of the merge, of reads and of clocks hold for all va
   }
 }
 
-TEST_CASE("proofs: the merge is compiled with unknown numbers, and with no others") {
+TEST_CASE("proofs: the merge is compiled with symbolic numbers only") {
   const std::string symbols = output_of("nm -C " + kProofs + " | grep ' vordb::crdt::'");
   const std::string raise = "VersionVector::raise(vordb::crdt::ReplicaId const&, ";
-  CHECK(contains(symbols, raise + "vordb::proofs::Unknown<64>)"));
+  CHECK(contains(symbols, raise + "vordb::proofs::Symbolic<64>)"));
   CHECK(!contains(symbols, raise + "unsigned long)"));
 }
 

@@ -9,7 +9,7 @@ using crdt::EntryKind;
 
 struct Size {
   size_t replicas;
-  size_t mutations;  // a replica
+  size_t mutations;  // per replica
 };
 
 std::string text(EntryKind kind, const Size& size) {
@@ -28,8 +28,8 @@ bool is_commutative(EntryKind kind, const Size& size) {
   const Entry ba = merged(kind, b, a);
   show("a", a);
   show("b", b);
-  show("a merged with b", ab);
-  show("b merged with a", ba);
+  show("merge(a, b)", ab);
+  show("merge(b, a)", ba);
   return ab == ba;
 }
 
@@ -43,8 +43,8 @@ bool is_associative(EntryKind kind, const Size& size) {
   show("a", a);
   show("b", b);
   show("c", c);
-  show("(a with b) with c", left);
-  show("a with (b with c)", right);
+  show("merge(merge(a, b), c)", left);
+  show("merge(a, merge(b, c))", right);
   return left == right;
 }
 
@@ -53,11 +53,11 @@ bool is_idempotent(EntryKind kind, const Size& size) {
   const Entry a = universe.entry();
   const Entry aa = merged(kind, a, a);
   show("a", a);
-  show("a merged with a", aa);
+  show("merge(a, a)", aa);
   return aa == a;
 }
 
-// A vnode's clock has seen what its entries need not repeat.
+// Splitting the context between the vnode clock's base and the entry does not change the result.
 bool is_split_anyhow(EntryKind kind, const Size& size) {
   const Universe universe(kind, size.replicas, size.mutations);
   const properties::State a = universe.state();
@@ -67,7 +67,7 @@ bool is_split_anyhow(EntryKind kind, const Size& size) {
   show("a", meaning(a));
   show("b", meaning(b));
   show("joined", joined);
-  show("merged whole", whole);
+  show("merged with full contexts", whole);
   return joined == whole;
 }
 
@@ -79,7 +79,7 @@ std::vector<Law> merge_laws() {
     std::string name;
     Size commutative;
     Size associative;
-    // For the slow laws.
+    // Larger bounds, mostly for the slow laws.
     Size more_commutative;
     Size more_associative;
   };
@@ -96,13 +96,13 @@ std::vector<Law> merge_laws() {
       laws.push_back({of.name + "-" + name, "converged", says, text(of.kind, size),
                       [kind = of.kind, size, holds] { return holds(kind, size); }, slow});
     };
-    const char* const commutative = "a merged with b is b merged with a";
-    const char* const associative = "(a with b) with c is a with (b with c)";
+    const char* const commutative = "merge(a, b) == merge(b, a)";
+    const char* const associative = "merge(merge(a, b), c) == merge(a, merge(b, c))";
     add("commutative", commutative, of.commutative, is_commutative);
     add("associative", associative, of.associative, is_associative);
-    add("split", "it is the same whether the clock or the entry knows what was seen",
+    add("split", "merge does not depend on how the context is split between clock and entry",
         of.kind == EntryKind::kCounter ? of.commutative : Size{1, 1}, is_split_anyhow);
-    add("idempotent", "a merged with a is a", of.more_commutative, is_idempotent);
+    add("idempotent", "merge(a, a) == a", of.more_commutative, is_idempotent);
     add("commutative-more", commutative, of.more_commutative, is_commutative, true);
     add("associative-more", associative, of.more_associative, is_associative, true);
   }

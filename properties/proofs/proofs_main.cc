@@ -1,4 +1,4 @@
-// vordb-proofs: proves the laws of the merge and of its clocks for all values of their numbers.
+// vordb-proofs: proves the laws of the CRDT merge and of the clocks by symbolic execution.
 #include <algorithm>
 #include <cstdio>
 #include <string>
@@ -28,7 +28,7 @@ void list(const std::vector<Law>& laws) {
   }
 }
 
-// How many of the laws are broken.
+// Proves each law, prints the results, and returns the number of violated laws.
 size_t prove_all(const std::vector<Law>& laws) {
   size_t broken = 0;
   for (const Law& law : laws) {
@@ -39,7 +39,7 @@ size_t prove_all(const std::vector<Law>& laws) {
     std::fflush(stdout);
     broken += !verdict.holds;
   }
-  std::printf("%zu laws hold for all values, %zu are broken\n", laws.size() - broken, broken);
+  std::printf("%zu laws hold for all values, %zu are violated\n", laws.size() - broken, broken);
   return broken;
 }
 
@@ -53,7 +53,7 @@ nlohmann::json json_of(const Law& law, const Verdict& verdict) {
           {"counterexample", verdict.counterexample}};
 }
 
-// The same as a list for other programs.
+// Like prove_all(), but prints a JSON array.
 size_t prove_as_json(const std::vector<Law>& laws) {
   nlohmann::json list = nlohmann::json::array();
   for (const Law& law : laws) list.push_back(json_of(law, prove(law.holds)));
@@ -68,15 +68,13 @@ int run(int argc, char** argv) {
   bool slow = false;
   bool as_json = false;
   CLI::App app(
-      "Proves laws of the merge, of what reads show and of the clocks, on the sources that ship, "
-      "for all values of their numbers. A broken law is told with an example.\n\n"
-      "Exit status: 0 all hold, 1 one is broken, 2 wrong usage.",
+      "Prove laws about CRDT merges, reads and clocks for all numeric values, by symbolic execution of the production sources. A violated law is reported with a counterexample.\n\n" "Exit status: 0 if all laws hold, 1 if a law is violated, 2 for a usage error.",
       "vordb-proofs");
   app.set_version_flag("--version", std::string("vordb-proofs ") + vordb::server::version());
-  app.add_option("LAW", names, "Laws to prove, by name; without any, all but the slow ones");
-  app.add_flag("--list", listed, "Print the laws");
+  app.add_option("LAW", names, "Prove only these laws (default: all except the slow ones)");
+  app.add_flag("--list", listed, "List the laws without proving them");
   app.add_flag("--all", slow, "Prove the slow laws too");
-  app.add_flag("--json", as_json, "Print what was proved as JSON")->excludes("--list");
+  app.add_flag("--json", as_json, "Print the results as JSON")->excludes("--list");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -87,7 +85,7 @@ int run(int argc, char** argv) {
   for (const std::string& name : names) {
     const auto is_named = [&](const Law& law) { return law.name == name; };
     if (std::none_of(laws.begin(), laws.end(), is_named)) {
-      std::fprintf(stderr, "vordb-proofs: no law is called '%s'; --list names them\n",
+      std::fprintf(stderr, "vordb-proofs: unknown law '%s'; use --list to see the available laws\n",
                    name.c_str());
       return 2;
     }
@@ -111,6 +109,6 @@ int run(int argc, char** argv) {
 int main(int argc, char** argv) {
   const int status = vordb::proofs::run(argc, argv);
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return status;
-  std::fprintf(stderr, "vordb-proofs: standard output could not be written\n");
+  std::fprintf(stderr, "vordb-proofs: cannot write to standard output\n");
   return 2;
 }

@@ -14,7 +14,7 @@ namespace vordb::proofs {
 namespace {
 
 struct RunLeftOut {};  // an assumption does not hold
-struct NoResult {};    // of arithmetic that does not fit into its integer
+struct NoResult {};  // overflow or division by zero
 
 std::string digits(Wide value) {
   std::string text;
@@ -25,9 +25,9 @@ std::string digits(Wide value) {
   return text;
 }
 
-// Goes through all runs of one law, depth first: each run follows the answers in `answers_` and
-// adds its own; then the last answer that has an alternative is turned. The solver holds what the
-// answers say, one scope each.
+// Explores all paths of one law depth-first. Each run replays the branch decisions in `decisions_`
+// and appends new ones; then the last decision with an unexplored alternative is flipped. The
+// solver holds the path condition, with one scope per decision.
 class Search {
  public:
   Search() : solver_(context_) {}
@@ -56,7 +56,7 @@ class Search {
   }
 
   bool any_answer() {
-    return decide(context_.bool_const(("answer" + std::to_string(drawn_++)).c_str()));
+    return decide(context_.bool_const(("choice" + std::to_string(drawn_++)).c_str()));
   }
 
   Term calculate(Operation operation, const Term& a, const Term& b, int bits) {
@@ -93,10 +93,10 @@ class Search {
   struct Answer {
     z3::expr question;
     bool yes;
-    bool alternative;  // the opposite is possible too, and no run has taken it yet
+    bool alternative;  // the opposite outcome is feasible and unexplored
   };
 
-  // False: the law is broken.
+  // Returns false if the law is violated on this path.
   bool run(const std::function<bool()>& law) {
     next_ = drawn_ = 0;
     numbers_.clear();
@@ -108,14 +108,13 @@ class Search {
       ++verdict_.runs;
     } catch (const RunLeftOut&) {
     } catch (const NoResult&) {
-      if (telling_) tell("  a result that does not fit into its integer, or a division by zero\n");
+      if (telling_) tell("  integer overflow or division by zero\n");
       return false;
     }
     return true;
   }
 
-  // Runs the law once more, the same way, to hear what it shows; with small numbers where such
-  // break the law too.
+  // Replays the failing path to collect the counterexample, preferring small values.
   Verdict broken(const std::function<bool()>& law) {
     for (const z3::expr& number : numbers_) {
       for (const int high : {1, 3, 9}) {
@@ -136,7 +135,7 @@ class Search {
     if (next_ < answers_.size() && answers_[next_].question.id() == id)
       return answers_[next_++].yes;
     if (const auto known = known_.find(id); known != known_.end()) return known->second;
-    // The model shows one answer to be possible; the solver is asked about the other.
+    // The current model proves one outcome feasible, so only the other needs a solver query.
     find_model();
     const bool yes = model_->eval(question, true).is_true();
     const bool alternative = possible(yes ? !question : question);
@@ -189,7 +188,7 @@ class Search {
     ++verdict_.questions;
     const z3::check_result result = solver_.check();
     if (result == z3::unknown) {
-      std::fprintf(stderr, "vordb-proofs: Z3 gives up on a question: %s\n",
+      std::fprintf(stderr, "vordb-proofs: Z3 could not decide a query: %s\n",
                    solver_.reason_unknown().c_str());
       std::abort();
     }
@@ -198,7 +197,7 @@ class Search {
 
   void find_model() {
     if (model_) return;
-    if (!check()) std::abort();  // each answer was possible when it was given
+    if (!check()) std::abort();  // every decision was feasible when it was made
     model_.emplace(solver_.get_model());
   }
 
@@ -213,16 +212,16 @@ class Search {
 
   z3::context context_;
   z3::solver solver_;
-  std::optional<z3::model> model_;  // of all answers, while it is known
+  std::optional<z3::model> model_;  // cached model of the path condition
   std::vector<Answer> answers_;
   Verdict verdict_;
   bool telling_ = false;
 
-  // Of the present run.
-  std::vector<z3::expr> numbers_;  // that were drawn
+  // State of the current run.
+  std::vector<z3::expr> numbers_;  // drawn so far
   std::vector<z3::expr> terms_;
-  std::map<unsigned, bool> known_;  // by the question's id
-  size_t next_ = 0;                 // answer
+  std::map<unsigned, bool> known_;  // decided conditions, by Z3 expression ID
+  size_t next_ = 0;  // index into decisions_
   size_t drawn_ = 0;
 };
 
@@ -255,7 +254,7 @@ bool is_unknown_less(const Term& a, const Term& b) { return search->less(a, b); 
 bool is_unknown_equal(const Term& a, const Term& b) { return search->equal(a, b); }
 
 void refuse_unknown() {
-  std::fprintf(stderr, "vordb-proofs: the code needs the value of an unknown number here\n");
+  std::fprintf(stderr, "vordb-proofs: this operation does not support symbolic numbers\n");
   std::abort();
 }
 

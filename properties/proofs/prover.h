@@ -1,10 +1,12 @@
-// Proves a law for all values of its numbers: the law is an ordinary function that draws numbers
-// and answers whether it holds. Where it compares numbers whose value is unknown, Z3 is asked which
-// answers are possible; if both are, the law runs once for each. So `if`, loops and the standard
-// algorithms work unchanged, and the law is proved once every run has held.
-// (King: "Symbolic execution and program testing", CACM 1976.)
+// A symbolic execution engine that proves a law for all values of its numbers.
 //
-// One law is proved at a time, on one thread. The functions below prove() are called by laws.
+// A law is an ordinary function that draws symbolic numbers and returns whether it holds. When it
+// compares symbolic numbers, Z3 determines which outcomes are feasible; if both are, the law is run
+// once for each. Branches, loops and standard algorithms therefore work unchanged, and the law is
+// proved when it holds on every path. (King: "Symbolic execution and program testing", CACM 1976.)
+//
+// Not thread-safe: only one law can be proved at a time. The functions declared after prove() may
+// only be called from a law.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +17,7 @@ namespace vordb::proofs {
 
 using Wide = unsigned __int128;
 
-// A number of the present run: its value, or an index into what the solver knows of it.
+// A number in the current run: a concrete value, or the index of a solver expression.
 struct Term {
   static constexpr int32_t kKnown = -1;
 
@@ -27,38 +29,38 @@ struct Term {
 
 struct Verdict {
   bool holds = false;
-  std::string counterexample;  // what the law has shown of the run that breaks it
-  uint64_t runs = 0;           // in which the law held
-  uint64_t questions = 0;      // to the solver
+  std::string counterexample;  // the law's report() output on the failing path
+  uint64_t runs = 0;  // paths on which the law held
+  uint64_t questions = 0;
 };
 Verdict prove(const std::function<bool()>& law);
 
-// Any number of `bits` bits.
+// Returns an unconstrained symbolic number of `bits` bits.
 Term any_number(int bits);
-// Either answer: a choice that is no comparison.
+// Returns a nondeterministic bool. Both values are explored.
 bool any_answer();
-// Leaves the run out unless `condition` holds.
+// Discards the current path unless `condition` holds.
 void assume(bool condition);
-// The same as assume(a < b) and assume(a <= b), but no run begins with the opposite.
+// Equivalent to assume(a < b) and assume(a <= b), but without starting a run for the opposite case.
 void assume_less(const Term& a, const Term& b);
 void assume_at_most(const Term& a, const Term& b);
 
-// Whether the present run breaks the law and is told; what show() writes is the counterexample.
+// Whether the current run replays a failing path. If so, report() appends to the counterexample.
 bool telling();
 void tell(const std::string& text);
 
-// In decimal digits.
+// Returns the decimal value of `term` in the counterexample.
 std::string value_in_counterexample(const Term& term);
 
-// ---- what the operators of Unknown are made of ----
+// ---- primitives for the operators of Symbolic ----
 
 enum class Operation : uint8_t { kAdd, kSubtract, kMultiply, kDivide };
 
-// At least one of both is unknown; or the result of known ones does not fit.
+// Called if an operand is symbolic, or if the result for concrete operands overflows.
 Term calculate_unknown(Operation operation, const Term& a, const Term& b, int bits);
 bool is_unknown_less(const Term& a, const Term& b);
 bool is_unknown_equal(const Term& a, const Term& b);
-// Stops the program: the code asks for something that only known numbers can do.
+// Aborts because the code applied an operation to a symbolic number that needs a concrete value.
 [[noreturn]] void refuse_unknown();
 
 constexpr Wide known_value(const Term& term) {
@@ -74,7 +76,7 @@ constexpr bool is_equal(const Term& a, const Term& b) {
   return a.known() && b.known() ? a.value == b.value : is_unknown_equal(a, b);
 }
 
-// The law is broken if `bits` bits do not hold the result.
+// A result that does not fit in `bits` bits, or a division by zero, violates the law.
 constexpr Term calculate(Operation operation, const Term& a, const Term& b, int bits) {
   if (!a.known() || !b.known()) return calculate_unknown(operation, a, b, bits);
   const Wide most = ~Wide{0} >> (128 - bits);

@@ -1,5 +1,4 @@
-// The prover: it takes every way through a function, knows which of them are possible, and names
-// numbers that break a law.
+// Tests that the prover explores every feasible path of a function and finds counterexamples.
 #include "properties/proofs/prover.h"
 
 #include <doctest/doctest.h>
@@ -28,7 +27,7 @@ void show(const Number& number) {
 
 }  // namespace
 
-TEST_CASE("prover: a law that holds is run once for each way through it") {
+TEST_CASE("prover: a law that holds is run once per path") {
   const Verdict verdict = proofs::prove([] {
     const Number a = any();
     const Number b = any();
@@ -39,7 +38,7 @@ TEST_CASE("prover: a law that holds is run once for each way through it") {
   CHECK(verdict.counterexample.empty());
 }
 
-TEST_CASE("prover: the one number of 2^64 that breaks a law is found") {
+TEST_CASE("prover: finds the only 64-bit value that violates a law") {
   const Verdict verdict = proofs::prove([] {
     const Number a = any();
     show(a);
@@ -49,7 +48,7 @@ TEST_CASE("prover: the one number of 2^64 that breaks a law is found") {
   CHECK(verdict.counterexample == "1311768467463790320\n");
 }
 
-TEST_CASE("prover: standard algorithms go through numbers that are unknown") {
+TEST_CASE("prover: standard algorithms work on symbolic numbers") {
   const auto sorted = [](size_t count) {
     return proofs::prove([count] {
       std::vector<Number> numbers(count);
@@ -59,12 +58,12 @@ TEST_CASE("prover: standard algorithms go through numbers that are unknown") {
     });
   };
   CHECK(sorted(3).holds);
-  // Three numbers are below, equal to or above one another in 13 ways; a sort tells fewer apart.
+  // Three numbers have 13 orderings, counting ties. A sort may distinguish fewer.
   CHECK(sorted(3).runs >= 6);
   CHECK(sorted(3).runs <= 13);
 }
 
-TEST_CASE("prover: a result that 64 bits do not hold breaks the law, of known numbers too") {
+TEST_CASE("prover: a 64-bit overflow violates the law, also with concrete operands") {
   const std::function<bool()> broken[] = {
       [] { return any() + 1 > 0; },
       [] { return any() - 1 >= 0; },
@@ -78,7 +77,7 @@ TEST_CASE("prover: a result that 64 bits do not hold breaks the law, of known nu
     const Verdict verdict = proofs::prove(law);
     CHECK_FALSE(verdict.holds);
     CHECK(verdict.counterexample ==
-          "  a result that does not fit into its integer, or a division by zero\n");
+          "  integer overflow or division by zero\n");
   }
   CHECK(proofs::prove([] {
           const Number a = any();
@@ -86,7 +85,7 @@ TEST_CASE("prover: a result that 64 bits do not hold breaks the law, of known nu
         }).holds);
 }
 
-TEST_CASE("prover: runs against an assumption are left out") {
+TEST_CASE("prover: paths that contradict an assumption are discarded") {
   const Verdict verdict = proofs::prove([] {
     const Number a = any();
     const Number b = any();
@@ -107,7 +106,7 @@ TEST_CASE("prover: runs against an assumption are left out") {
   CHECK(nothing.runs == 0);
 }
 
-TEST_CASE("prover: both answers to a choice are tried") {
+TEST_CASE("prover: both values of a nondeterministic bool are explored") {
   int yes = 0;
   int no = 0;
   CHECK(proofs::prove([&] {

@@ -1,6 +1,6 @@
-// An unsigned integer that a proof has not given a value. It is used like uint64_t; a comparison
-// asks the solver which answers are possible, and the law runs once for each of them
-// (properties/proofs/prover.h). A result that does not fit into the integer breaks the law.
+// A symbolic unsigned integer, used in place of uint64_t in proofs. A comparison queries the solver
+// for the feasible outcomes, and the law runs once for each (properties/proofs/prover.h). An
+// overflow violates the law.
 #pragma once
 
 #include <compare>
@@ -26,7 +26,7 @@ class Unknown {
 
   constexpr const Term& term() const { return term_; }
 
-  // Of a number that is known.
+  // Aborts unless the number is concrete.
   template <typename Integer>
   explicit operator Integer() const {
     return Integer(known_value(term_));
@@ -64,7 +64,7 @@ class Unknown {
   friend constexpr Unknown operator>>(const Unknown& a, int bits) {
     return a / Unknown(Wide{1} << bits);
   }
-  // Bits of known numbers only.
+  // Bitwise operations abort unless both operands are concrete.
   friend constexpr Unknown operator&(const Unknown& a, const Unknown& b) {
     return Unknown(known_value(a.term_) & known_value(b.term_));
   }
@@ -76,7 +76,7 @@ class Unknown {
   constexpr Unknown& operator-=(const Unknown& other) { return *this = *this - other; }
   constexpr Unknown& operator++() { return *this += 1; }
 
-  // Its value in the counterexample that is being told.
+  // Prints the number's value in the counterexample that is being reported.
   friend std::ostream& operator<<(std::ostream& out, const Unknown& number) {
     return out << value_in_counterexample(number.term_);
   }

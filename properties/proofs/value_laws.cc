@@ -1,5 +1,5 @@
-// Laws about what a read shows. A merge that always takes the lower value is as commutative,
-// associative and idempotent as the right one; only these tell them apart.
+// Laws about the results of reads. A merge that always picked the older value would still be
+// commutative, associative and idempotent; only these laws rule it out.
 #include <algorithm>
 #include <utility>
 
@@ -18,7 +18,7 @@ using crdt::Dot;
 using crdt::Entry;
 using crdt::EntryKind;
 
-// The entry after a mutation by its own vnode, which has then seen the mutation's dot.
+// Returns the entry after its own vnode has applied a mutation and recorded the mutation's dot.
 Entry applied(EntryKind kind, const Entry& before, const Entry& delta, const Dot& dot) {
   Entry after = merged(kind, before, delta);
   after.context.raise(dot);
@@ -119,12 +119,12 @@ bool deadline_is_never_shortened() {
       applied(EntryKind::kMeta, before, crdt::meta_renew(before, dot, wanted), dot);
   const Number deadline = crdt::meta_deadline(renewed);
   show("before", before);
-  show("wanted", wanted);
+  show("requested", wanted);
   show("deadline", deadline);
   return deadline == std::max(wanted, crdt::meta_deadline(before));
 }
 
-// An increment by p and n of the replica that writes the counter entry.
+// An increment by (p, n) on the replica that owns the counter entry.
 struct Increment {
   Number p = any();
   Number n = any();
@@ -162,7 +162,7 @@ bool reset_takes_what_it_saw() {
   return left.p == increment.p && left.n == increment.n;
 }
 
-// Each mutation's result has its predecessor inside: an old copy that arrives late changes nothing.
+// Mutations are inflationary: merging a delayed copy of the previous state has no effect.
 bool includes(EntryKind kind, const Entry& after, const Entry& before) {
   show("before", before);
   show("after", after);
@@ -203,36 +203,36 @@ std::vector<Law> value_laws() {
   const std::string one_each = "2 replicas with 1 mutation each, and ";
   return {
       {"register-later-shown", "register_not_stale",
-       "of two puts or deletions, the later one decides what is read", one_each + "these two",
+       "a read returns the result of the later of two puts or deletions", one_each + "2 writes",
        later_write_is_shown},
       {"register-expired-hidden", "register_expired_hidden",
-       "a value is read until its deadline, and not from then on", "1 mutation and a put",
+       "a value is readable before its deadline and not afterwards", "1 mutation and a put",
        expired_value_is_hidden},
       {"set-unseen-addition-survives", "set_add_not_lost",
-       "an element stays if a removal has not seen its addition", one_each + "these two",
+       "an element survives a removal that did not observe its addition", one_each + "an addition and a removal",
        unseen_addition_survives},
       {"set-seen-addition-removed", "set_removed_stays",
-       "an element that a removal has seen does not come back", one_each + "a removal",
+       "an element does not reappear after a removal that observed it", one_each + "a removal",
        seen_addition_is_removed},
       {"set-removal-takes-what-was-read", "set_context_removes",
-       "a client's removal takes the additions it has read",
+       "a client's removal deletes exactly the additions that it has read",
        "1 replica with 2 mutations, and a removal", removal_takes_what_was_read},
       {"set-deadline-never-shortened", "set_add_not_lost",
-       "a renewal keeps the later deadline of the two", one_each + "a renewal",
+       "a renewal keeps the later of the two deadlines", one_each + "a renewal",
        deadline_is_never_shortened},
-      {"counter-increment-counted", "counter_explained", "a counter shows each increment once",
+      {"counter-increment-counted", "counter_explained", "a counter includes each increment exactly once",
        "2 mutations and an increment", increment_counts},
       {"counter-reset-takes-what-it-saw", "counter_reset_stays",
-       "an increment that a reset has not seen is all that stays",
+       "only increments that a reset did not observe survive it",
        "2 mutations, an increment and a reset", reset_takes_what_it_saw},
       {"register-includes-past", "converged",
-       "an old copy of a register changes nothing in a newer state", one_each + "a put or deletion",
+       "merging an older state of a register has no effect", one_each + "a put or deletion",
        write_includes_what_was},
       {"set-includes-past", "converged",
-       "an old copy of an element changes nothing in a newer state",
+       "merging an older state of a set element has no effect",
        one_each + "an addition or removal", addition_includes_what_was},
       {"counter-includes-past", "converged",
-       "an old copy of a counter changes nothing in a newer state",
+       "merging an older state of a counter has no effect",
        "2 mutations, and an increment or reset", increment_includes_what_was},
   };
 }

@@ -1,5 +1,5 @@
-// Stands in for core/crdt/number.h where vordb-proofs compiles the sources of core/crdt: the same
-// names, for numbers whose value is unknown.
+// Replaces core/crdt/number.h when vordb-proofs compiles the sources of core/crdt. It defines the
+// same type names as symbolic numbers.
 #pragma once
 
 #include "properties/proofs/unknown.h"
