@@ -1,4 +1,4 @@
-// What the program vordb-request-cost and its test agree on.
+// Constants shared by vordb-request-cost and its test.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,8 @@
-// Serves requests on one thread, so that a profiler can count the instructions of one request: from
-// its bytes through the codec, the shard and a disk in memory to the bytes of its answer, and from
-// node to node. No sockets, threads or clocks, so the count is the same on every run.
+// vordb-request-cost: serves requests on one thread so that a profiler can count the instructions
+// per request. It covers decoding, the shard, an in-memory disk, peer messages and encoding the
+// response. There are no sockets, threads or real clocks, so the count is deterministic.
 //
-//   valgrind --tool=callgrind --toggle-collect=on_first_node build/release/bin/vordb-request-cost
-//   put
+//   valgrind --tool=callgrind --toggle-collect=on_first_node vordb-request-cost put
 #include <algorithm>
 #include <cstdio>
 #include <functional>
@@ -25,8 +24,8 @@
 #include "proto/client.pb.h"
 #include "proto/peer.pb.h"
 
-// What a profiler is told to count, by these names: the work of the node that clients speak with,
-// and of all others.
+// The profiler selects these functions by name. They wrap the work of the node that serves the
+// clients, and the work of all other nodes.
 extern "C" {
 [[gnu::noinline]] void on_first_node(const std::function<void()>& work) { work(); }
 [[gnu::noinline]] void on_other_nodes(const std::function<void()>& work) { work(); }
@@ -35,11 +34,11 @@ extern "C" {
 namespace vordb {
 namespace {
 
-// Requests that arrive in one turn; their mutations share a commit.
+// The number of requests per turn. Their mutations share a commit.
 constexpr uint32_t kGroup = 32;
 constexpr uint32_t kKeys = 1000;
 constexpr size_t kValueBytes = 100;
-// Nodes found their cluster and get to know one another in this time.
+// Simulated time for the nodes to bootstrap the cluster and exchange their initial state.
 constexpr uint64_t kRestMs = 60'000;
 
 class Cluster;
@@ -53,14 +52,14 @@ class Node : Clock, Network, Random, Telemetry {
         shard_(0, options_),
         random_(uint64_t(options_.address.back())) {
     const absl::Status started = shard_.start(env_);
-    VORDB_ASSERT(started.ok(), "a node starts on an empty disk");
+    VORDB_ASSERT(started.ok(), "a node must start on an empty disk");
   }
 
   void submit(const std::string& bytes) {
     ClientRequest request;
     uint32_t request_id = 0;
     const auto error = codec_.decode(bytes, &request_id, &request);
-    VORDB_ASSERT(!error, "the request is well-formed");
+    VORDB_ASSERT(!error, "a generated request must decode");
     request.client = ++submitted_;
     request.connection = 1 + submitted_ % kGroup;
     shard_.submit(std::move(request), env_);
@@ -69,11 +68,11 @@ class Node : Clock, Network, Random, Telemetry {
   void take(const Delivery& by, const std::string& bytes) {
     auto* message = arena_.make<pb::PeerMessage>(bytes.size());
     const absl::Status read = read_peer_message(bytes, message);
-    VORDB_ASSERT(read.ok(), "nodes understand one another");
+    VORDB_ASSERT(read.ok(), "a peer message must decode");
     shard_.on_peer_message(by, *message, env_);
   }
 
-  // False: there is nothing to do before a message or a request comes.
+  // Returns false if the node is idle until the next message or request.
   bool step() {
     if (shard_.turn_has_work()) shard_.end_turn(env_);
     if (disk_.pending() > 0) {
@@ -102,7 +101,7 @@ class Node : Clock, Network, Random, Telemetry {
   void reply(ClientId client, ClientReply&& reply) override {
     VORDB_ASSERT(
         reply.kind != ClientReply::Kind::kError && reply.kind != ClientReply::Kind::kNotFound,
-        "the request is served");
+        "every request must succeed");
     codec_.encode(uint32_t(client), "key-0000", std::move(reply), &out_);
     ++answered_;
   }
@@ -111,7 +110,7 @@ class Node : Clock, Network, Random, Telemetry {
   void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
   void set_peers(const Peers& peers) override { peers_ = peers; }
-  void send_local(Envelope&&) override { VORDB_ASSERT(false, "there is one shard"); }
+  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a node with one shard must not send local messages"); }
 
   void received(ActorKind, uint8_t) override {}
   void sent(ActorKind, uint8_t) override {}
@@ -125,15 +124,15 @@ class Node : Clock, Network, Random, Telemetry {
   const NodeOptions options_;
   Shard shard_;
   ClientCodec codec_;
-  MessageArena arena_{4096};  // as a connection has it
+  MessageArena arena_{4096};  // as in a real peer connection
   Peers peers_;
   std::string out_;
-  uint64_t random_;  // nodes draw different numbers
+  uint64_t random_;  // seeded differently on each node
   uint64_t submitted_ = 0;
   uint64_t answered_ = 0;
 };
 
-// Nodes that hear one another at once. Clients speak with the first.
+// Nodes connected by a network without latency. Clients send their requests to the first node.
 class Cluster {
  public:
   Cluster(uint32_t nodes, uint8_t write_quorum) {
@@ -153,7 +152,7 @@ class Cluster {
     settle();
     if (nodes > 1) pass_time(kRestMs);
     for (const auto& node : nodes_)
-      VORDB_ASSERT(node->has_all_members(nodes), "the cluster serves");
+      VORDB_ASSERT(node->has_all_members(nodes), "the cluster must be fully serving after warm-up");
   }
 
   void serve(const std::vector<std::string>& requests, uint32_t count) {
@@ -167,7 +166,7 @@ class Cluster {
     settle();
   }
 
-  // From now on the profiler sees what nodes do.
+  // Makes all later work of the nodes visible to the profiler.
   void begin_measurement() { measured_ = true; }
   uint64_t answered() const { return nodes_.front()->answered(); }
   uint64_t now_us() const { return now_us_; }
@@ -175,7 +174,7 @@ class Cluster {
   void send(std::string_view address, const Delivery& by, std::string bytes) {
     const auto is_there = [&](const auto& node) { return node->address() == address; };
     const auto found = std::find_if(nodes_.begin(), nodes_.end(), is_there);
-    if (found == nodes_.end()) return;  // it starts later
+    if (found == nodes_.end()) return;  // not started yet
     messages_.push_back({found->get(), by, std::move(bytes)});
   }
 
@@ -197,7 +196,8 @@ class Cluster {
     }
   }
 
-  // All that has begun ends. Messages of one turn arrive together, as they do over a connection.
+  // Runs until no work remains. The messages of one turn are delivered together, as over a
+  // connection.
   void settle() {
     bool moved = true;
     while (moved) {
@@ -282,9 +282,9 @@ int main(int count, char** arguments) {
   }
   const std::vector<std::string> requests = vordb::requests_of(operation);
   vordb::Cluster cluster(nodes == "3" ? 3 : 1, write_quorum == "2" ? 2 : 1);
-  // The first use of a key costs more than the later ones.
+  // Warm up, because the first access to a key costs more than later ones.
   cluster.serve(vordb::requests_of(operation == "get" ? "put" : operation), 2 * vordb::kKeys);
   cluster.begin_measurement();
   cluster.serve(requests, vordb::kMeasuredRequests);
-  std::printf("%llu requests answered\n", static_cast<unsigned long long>(cluster.answered()));
+  std::printf("%llu requests served\n", static_cast<unsigned long long>(cluster.answered()));
 }

@@ -1,6 +1,5 @@
-// The instructions that a request takes do not depend on the machine's load, so a test can hold
-// them. Counted by callgrind, which sees what vordb-request-cost does between its codec and its
-// disk.
+// Guards against regressions in instructions per request, which, unlike time, do not depend on the
+// machine's load. The counts come from running vordb-request-cost under callgrind.
 
 #include <doctest/doctest.h>
 
@@ -26,7 +25,7 @@ constexpr bool kIsRecorded = true;
 constexpr bool kIsRecorded = false;
 #endif
 
-// `where`: the function of vordb-request-cost that is counted.
+// Returns the instructions per request that vordb-request-cost executes inside `function`.
 double instructions_of(const std::string& arguments, const std::string& where) {
   const io::TempDir folder;
   const std::string profile = folder.path() + "/profile";
@@ -40,8 +39,8 @@ double instructions_of(const std::string& arguments, const std::string& where) {
 
 }  // namespace
 
-// A row is: instructions a request, the counted function, the program's arguments.
-TEST_CASE("request cost: no request takes over 3 % more instructions than recorded" *
+// Each row holds the instructions per request, the measured function and the program's arguments.
+TEST_CASE("request cost: no request exceeds its recorded instruction count by more than 3%" *
           doctest::skip(!kIsRecorded)) {
   std::istringstream recorded(read_checkout("properties/request_cost/recorded.txt"));
   double most = 0;
@@ -50,7 +49,7 @@ TEST_CASE("request cost: no request takes over 3 % more instructions than record
   while (recorded >> most >> where && std::getline(recorded >> std::ws, arguments)) {
     const double now = instructions_of(arguments, where);
     const std::string what = arguments + " (" + where + ")";
-    CHECK_MESSAGE(now <= most * kTolerance, what << " takes " << now << " instructions, and "
+    CHECK_MESSAGE(now <= most * kTolerance, what << " takes " << now << " instructions, but "
                                                  << most << " are recorded in "
                                                  << "properties/request_cost/recorded.txt");
     MESSAGE(what << " " << uint64_t(now));
