@@ -36,13 +36,12 @@ bool below(const SourceFile& file, std::string_view folder) {
          file.path[folder.size()] == '/';
 }
 
-// "core/x.h:12: what is wrong", the form that editors jump to.
 std::string complaint(const SourceFile& file, size_t line_index, const std::string& what) {
   return file.path + ":" + std::to_string(line_index + 1) + ": " + what;
 }
 
-// A line without its // comment and without the contents of its string literals, so that rules
-// about code do not trip over words in prose. Raw strings and /* */ are not understood.
+// Removes the // comment and the contents of literals from a line, so that the rules do not match
+// prose. Does not handle raw strings or block comments.
 std::string code_of(std::string_view line) {
   std::string code;
   char quote = 0;
@@ -83,8 +82,8 @@ std::vector<std::string> names_in(std::string_view code) {
 // ---------------------------------------------------------------------------------------------
 // Includes
 
-// Threads, clocks, files, chance, and containers whose order is nobody's promise: what would let a
-// run depend on anything but its seed. Names that end in '/' forbid a whole folder.
+// Headers that would make a run depend on more than its seed: threads, clocks, files, randomness
+// and containers with unspecified order. A name that ends in '/' matches a whole directory.
 constexpr std::array kImpure = {"boost/",
                                 "rocksdb/",
                                 "spdlog/",
@@ -117,8 +116,8 @@ bool matches(std::string_view included, std::string_view rule) {
   return rule.ends_with('/') ? included.starts_with(rule) : included == rule;
 }
 
-// Scenarios and traces are files, and the simulator's library reads and writes them; its source
-// files with one of these words in their names may, nothing else in it may.
+// The simulator reads scenario files and writes trace files. Only its sources with "scenario" or
+// "trace" in their names may use file I/O.
 bool is_file_code(const SourceFile& file) {
   const std::string name = file_name(file);
   return below(file, "sim") && (contains(name, "trace") || contains(name, "scenario"));
@@ -129,7 +128,7 @@ bool must_be_pure(const SourceFile& file) {
   return below(file, "core") || below(file, "sim") || below(file, "properties");
 }
 
-// The folders that a file must not look into, by where it is (CMake: cmake/targets.cmake).
+// The directories that `file` must not include from. See also cmake/targets.cmake.
 std::vector<std::string> closed_folders(const SourceFile& file) {
   const std::string name = file_name(file);
   if (below(file, "proto")) return {"core/", "io/", "sim/", "server/", "properties/"};
@@ -151,11 +150,11 @@ Complaints include_complaints(const SourceFile& file) {
     const std::string included = included_by(file.lines[i]);
     if (included.empty()) continue;
     if (contains(included, "..")) {
-      found.push_back(complaint(file, i, "include from the top of the checkout, not " + included));
+      found.push_back(complaint(file, i, "include path must be relative to the repository root: " + included));
     }
     for (const std::string& folder : closed_folders(file)) {
       if (matches(included, folder)) {
-        found.push_back(complaint(file, i, "must not look into " + folder + ": " + included));
+        found.push_back(complaint(file, i, "must not include from " + folder + ": " + included));
       }
     }
     for (const std::string_view rule : kImpure) {
@@ -172,8 +171,8 @@ Complaints include_complaints(const SourceFile& file) {
 
 namespace {
 
-// Hash containers of Abseil are seeded by where the program was loaded: their order differs from
-// run to run. A file may have one that it looks up in and never walks over; it is listed here.
+// Abseil's hash containers are seeded by the load address, so their iteration order differs between
+// runs. These files may use them because they only look up keys and never iterate.
 const std::vector<std::string> kLooksUpOnly = {"core/vnode/state/key_cache.h",
                                                "core/schema/constraint_rules.h",
                                                "core/coordinator/lock_table.h"};
@@ -184,19 +183,18 @@ std::string objection_to(const std::string& path, const std::string& name) {
       "std::async",  "std::thread", "random_device", "absl::Hash", "std::random_device",
       "absl::HashOf"};
   if (std::find(kBanned.begin(), kBanned.end(), name) != kBanned.end()) {
-    return name + " differs between libraries or runs";
+    return name + " differs between standard libraries or between runs";
   }
   if (name.ends_with("_distribution") && name.starts_with("std::")) {
-    return name + " draws differently in each standard library; core/env/random.h has our own";
+    return name + " differs between standard libraries; use core/env/random.h";
   }
   if (name == "double" || name == "float") {
-    return name + ": no floating point (its results depend on compiler and flags)";
+    return name + ": floating point is not allowed, because results depend on the compiler and its flags";
   }
   if ((name.starts_with("absl::flat_hash_") || name.starts_with("absl::node_hash_")) &&
       std::find(kLooksUpOnly.begin(), kLooksUpOnly.end(), path) == kLooksUpOnly.end()) {
     return name +
-           " has another order in each run: absl::btree_*, or list the file in "
-           "kLooksUpOnly if it never walks over it";
+           " has a nondeterministic iteration order; use absl::btree_*, or add the file to kLookupOnlyFiles if it never iterates over the container";
   }
   return "";
 }
@@ -221,8 +219,8 @@ Complaints name_complaints(const SourceFile& file) {
 
 namespace {
 
-// Symbols of libvordb_core.a that reach the system past core/env. Matched anywhere in a demangled
-// name when they have a ::, else as a whole name (the C library's).
+// Symbols that libvordb_core.a must not use, because they bypass core/env. C++ names match any part
+// of a demangled name; C library names must match exactly.
 constexpr std::array kForeignSymbols = {"rocksdb::",
                                         "boost::",
                                         "spdlog::",
@@ -252,7 +250,7 @@ constexpr std::array kForeignSymbols = {"rocksdb::",
 Complaints symbol_complaints(const std::string& library, std::istream& nm_output) {
   Complaints found;
   for (std::string line; std::getline(nm_output, line);) {
-    // "0000000000000000 T name" or "                 U name"; other lines name the object.
+    // Symbol lines are "0000000000000000 T name" or have a blank address. Skip all other lines.
     if (line.size() < 20 || line[17] == ' ' || line[18] != ' ') continue;
     const std::string name = line.substr(19);
     for (const std::string_view foreign : kForeignSymbols) {

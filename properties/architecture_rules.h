@@ -1,5 +1,6 @@
-// The rules of architecture_test.cc, each a pure function from a file to complaints, so that a test
-// can show each of them a bad sample. They read text, not C++: raw strings and /* */ fool them.
+// The rules that architecture_test.cc enforces. Each is a pure function from a file to a list of
+// violations, so it can be tested on samples. The rules match text and do not parse C++: raw
+// strings and block comments can cause wrong results.
 #pragma once
 
 #include <cstddef>
@@ -16,20 +17,22 @@ struct SourceFile {
   std::vector<std::string> lines;
 };
 
-// Each one "core/x.h:12: what is wrong", the form that editors jump to.
+// Messages in the compiler's format: "core/x.h:12: description".
 using Complaints = std::vector<std::string>;
 
-// Who may include whom, and that core, sim and the helpers of properties include nothing that would
-// let a run depend on anything but its seed.
+// Checks the layering of includes, and that non-test files in core, sim and properties include no
+// source of nondeterminism.
 Complaints include_complaints(const SourceFile& file);
 
-// The same by name, for what slips in through innocent headers: rand, std::hash, double, ...
+// Finds nondeterministic names (rand, std::hash, double, ...) in non-test files of core and sim.
+// These can be reached through headers that are allowed.
 Complaints name_complaints(const SourceFile& file);
 
-// Symbols in the output of `nm -C library` that reach the system past core/env.
+// Finds symbols in the output of `nm -C library` that access the system without using core/env.
 Complaints symbol_complaints(const std::string& library, std::istream& nm_output);
 
-// What an #include or a .proto import names: "core/x.h", "thread"; empty for other lines.
+// Returns the target of an #include or .proto import ("core/x.h", "thread"), or an empty string for
+// any other line.
 std::string included_by(std::string_view line);
 
 bool contains(std::string_view text, std::string_view part);

@@ -1,7 +1,6 @@
-// The rules that keep this code base what docs/architecture.md says it is: who may include whom,
-// what keeps core and sim deterministic, and how files look. Each rule first meets a bad sample, so
-// that it is known to go red, and then the source tree. The linked objects are asked too: an
-// include may hide, a symbol may not.
+// Enforces the layering and determinism rules of docs/architecture.md. Each rule is first tested on
+// samples that violate it and then applied to the source tree. The built libraries and binaries are
+// checked too, because their symbols reveal dependencies that indirect includes hide.
 
 #include <doctest/doctest.h>
 
@@ -36,7 +35,7 @@ bool is_source(const fs::path& path) {
   return path.extension() == ".h" || path.extension() == ".cc" || path.extension() == ".proto";
 }
 
-// All sources below one folder. None at all is a mistake in here, not a clean bill.
+// Returns all sources under `directory`. Fails if there are none, so that no rule passes vacuously.
 std::vector<SourceFile> sources_below(const std::string& folder) {
   std::vector<SourceFile> files;
   for (const auto& entry : fs::recursive_directory_iterator(fs::path(VORDB_SOURCE_DIR) / folder)) {
@@ -56,7 +55,7 @@ void check_tree(const std::function<Complaints(const SourceFile&)>& rule) {
   }
 }
 
-// How many complaints a rule has about a file of the given name and lines.
+// Returns the number of violations that `rule` finds in a file with this path and these lines.
 size_t complaints_about(Complaints (*rule)(const SourceFile&), const std::string& path,
                         std::vector<std::string> lines) {
   return rule(SourceFile{path, std::move(lines)}).size();
@@ -64,7 +63,7 @@ size_t complaints_about(Complaints (*rule)(const SourceFile&), const std::string
 
 }  // namespace
 
-TEST_CASE("architecture: the include rules see what they forbid") {
+TEST_CASE("architecture: the include rules detect violations") {
   const auto about = [](const std::string& path, const std::string& line) {
     return complaints_about(include_complaints, path, {line});
   };
@@ -93,11 +92,11 @@ TEST_CASE("architecture: the include rules see what they forbid") {
   CHECK(about("coreish/a.cc", "#include <thread>") == 0);
 }
 
-TEST_CASE("architecture: dependencies point one way and core is pure") {
+TEST_CASE("architecture: includes follow the layering and bring in no nondeterminism") {
   check_tree(include_complaints);
 }
 
-TEST_CASE("architecture: the name rules see what they forbid") {
+TEST_CASE("architecture: the name rules detect violations") {
   const auto about = [](const std::string& path, const std::string& line) {
     return complaints_about(name_complaints, path, {line});
   };
@@ -115,11 +114,11 @@ TEST_CASE("architecture: the name rules see what they forbid") {
   CHECK(about("io/a.cc", "double seconds = 1;") == 0);
 }
 
-TEST_CASE("architecture: nothing in core or sim depends on library, address or chance") {
+TEST_CASE("architecture: core and sim use no nondeterministic names") {
   check_tree(name_complaints);
 }
 
-TEST_CASE("architecture: the rules on folders see what they forbid") {
+TEST_CASE("architecture: the include cycle rules detect violations") {
   const auto file = [](const std::string& path, const std::string& includes) {
     return SourceFile{path, {"#include \"" + includes + "\""}};
   };
@@ -149,7 +148,7 @@ TEST_CASE("architecture: directories have no include cycles") {
   for (const std::string& text : part_circle_complaints(files)) FAIL_CHECK(text);
 }
 
-TEST_CASE("architecture: the symbol rule sees what it forbids") {
+TEST_CASE("architecture: the symbol rule detects violations") {
   std::istringstream bad(
       "a.cc.o:\n"
       "                 U rocksdb::DB::Open(rocksdb::Options const&)\n"
@@ -166,18 +165,18 @@ TEST_CASE("architecture: the symbol rule sees what it forbids") {
   CHECK(symbol_complaints("core", good).empty());
 }
 
-// Slim LTO objects carry no symbols of their own; the other builds ask the same sources.
+// Slim LTO objects have no symbol table. The other build types check the same sources.
 #ifndef VORDB_LTO
-TEST_CASE("architecture: libvordb_core.a reaches the system through env.h alone") {
+TEST_CASE("architecture: libvordb_core.a accesses the system only through env.h") {
   std::istringstream symbols(output_of("nm -C '" VORDB_LIB_DIR "/libvordb_core.a' 2>/dev/null"));
-  REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"), "nm showed none of our functions");
+  REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"), "the output of nm contains no vordb function");
   for (const std::string& text : symbol_complaints("libvordb_core.a", symbols)) FAIL_CHECK(text);
 }
 #endif
 
-TEST_CASE("architecture: vordb-sim links the simulated world only") {
+TEST_CASE("architecture: vordb-sim links no real I/O libraries") {
   const std::string needed = output_of("readelf -d '" VORDB_BIN_DIR "/vordb-sim' 2>/dev/null");
-  REQUIRE(contains(needed, "libsqlite3"));  // or readelf prints something else than we think
+  REQUIRE(contains(needed, "libsqlite3"));  // checks that the output has the expected format
   for (const std::string_view library : {"librocksdb", "libspdlog", "libssl", "libprometheus"}) {
     CHECK_MESSAGE(!contains(needed, library), "vordb-sim needs " << library);
   }

@@ -1,4 +1,4 @@
-// The files of the checkout that the tests were built from.
+// Reads files from the source tree that the tests were built from.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace vordb::properties {
 
-// `path` is relative to the checkout. Nothing when there is no such file.
+// `path` is relative to the repository root. Returns an empty string if the file does not exist.
 inline std::string read_checkout(const std::string& path) {
   return io::read_file(std::string(VORDB_SOURCE_DIR) + "/" + path);
 }

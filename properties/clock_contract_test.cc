@@ -1,4 +1,4 @@
-// What core relies on in a Clock, checked on the simulated and on the machine's.
+// Contract tests for the Clock interface, run on both the simulated clock and the system clock.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -12,9 +12,9 @@ namespace {
 constexpr uint64_t kYear2020Ms = 1'577'836'800'000;
 constexpr uint64_t kYear3000Ms = 32'503'680'000'000;
 
-// `pass` lets some time go by.
+// `advance` lets some time pass.
 void check_contract(Clock& clock, const std::function<void()>& pass) {
-  // Wall time is in milliseconds of the Unix epoch: another unit would be out of these bounds.
+  // Wall time is in milliseconds since the Unix epoch. Any other unit would be out of these bounds.
   CHECK(clock.wall_ms() > kYear2020Ms);
   CHECK(clock.wall_ms() < kYear3000Ms);
   uint64_t last_us = clock.monotonic_us();
@@ -28,7 +28,7 @@ void check_contract(Clock& clock, const std::function<void()>& pass) {
   CHECK(last_us > first_us);
 }
 
-// Both clocks run at the same pace: microseconds against milliseconds.
+// Checks that the wall clock (ms) keeps up with the monotonic clock (us).
 void check_pace(Clock& clock, const std::function<void()>& pass, uint64_t tolerance_ms) {
   const uint64_t wall_ms = clock.wall_ms();
   const uint64_t start_us = clock.monotonic_us();
@@ -66,7 +66,7 @@ TEST_CASE("clock contract: the simulated clock") {
   check_contract(clock, [&] { now_us += 100; });
 }
 
-TEST_CASE("clock contract: the simulated clock drifts by as much as it is told") {
+TEST_CASE("clock contract: the simulated clock drifts at the configured rate") {
   uint64_t now_us = 0;
   sim::NodeTime time(now_us);
   time.drift(500);
@@ -77,11 +77,10 @@ TEST_CASE("clock contract: the simulated clock drifts by as much as it is told")
   CHECK(time.monotonic_us() == 2'000'000'000);
 }
 
-TEST_CASE("clock contract: the machine's clock") {
+TEST_CASE("clock contract: the system clock") {
   io::SystemClock clock;
   check_contract(clock, [&] { clock.look(); });
-  // The machine's wall clock may be stepped meanwhile; a run of 20 ms is short enough for that not
-  // to matter.
+  // The system's wall clock could be stepped during the check, but that is unlikely within 20 ms.
   check_pace(
       clock, [&] { clock.look(); }, 15);
 }

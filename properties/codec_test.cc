@@ -1,5 +1,5 @@
-// The codecs on arbitrary values and on garbage: what is written comes back, and nothing that was
-// not written is taken for it.
+// Property tests for the storage codecs: arbitrary values round-trip, and corrupt input is rejected
+// or decodes to a well-formed value.
 #include "core/storage/codec.h"
 
 #include <map>
@@ -75,7 +75,7 @@ bool opens(const std::string& key, const std::string& bytes) {
   return decode_entry(key, bytes, &entry).ok();
 }
 
-TEST_CASE("any entry comes back from its record, and to the same bytes") {
+TEST_CASE("any entry round-trips through its record and re-encodes to the same bytes") {
   check_property("entry round trip", [] {
     const Entry entry = any_entry();
     const std::string key = any_bytes(30);
@@ -90,8 +90,8 @@ TEST_CASE("any entry comes back from its record, and to the same bytes") {
   });
 }
 
-TEST_CASE("a record is refused when it is damaged, cut off, lengthened or another key's") {
-  check_property("entry damage", [] {
+TEST_CASE("a record is rejected if it is corrupt, truncated, extended or stored under another key") {
+  check_property("entry corruption", [] {
     const Entry entry = any_entry();
     const std::string key = any_bytes(30);
     const std::string good = encode_entry(key, entry);
@@ -106,7 +106,7 @@ TEST_CASE("a record is refused when it is damaged, cut off, lengthened or anothe
   });
 }
 
-TEST_CASE("clocks and contexts come back") {
+TEST_CASE("vnode clocks and causal tokens round-trip") {
   check_property("clock round trip", [] {
     const crdt::VnodeClock clock = any_clock();
     ReplicaClocks message;
@@ -128,7 +128,7 @@ TEST_CASE("clocks and contexts come back") {
   });
 }
 
-// Bytes that parse as some message often enough to get behind the parser.
+// Applies a few byte edits: few enough that the result often still parses as a message.
 void damage(std::string& bytes) {
   for (uint64_t steps = between(1, 6); steps > 0 && !bytes.empty(); --steps) {
     const size_t at = below(bytes.size());
@@ -145,7 +145,7 @@ void damage(std::string& bytes) {
   }
 }
 
-TEST_CASE("a damaged message that still parses makes a well-formed value or none") {
+TEST_CASE("a corrupt message that still parses is rejected or yields a well-formed entry") {
   uint64_t behind_the_parser = 0;
   uint64_t refused = 0;
   check_property("entry garbage", [&] {
@@ -178,7 +178,7 @@ TEST_CASE("a damaged message that still parses makes a well-formed value or none
   CHECK(refused > 0);
 }
 
-TEST_CASE("contexts from garbage are refused or canonical") {
+TEST_CASE("a corrupt causal token is rejected or decodes to a canonical clock") {
   check_property("context garbage", [] {
     std::string bytes = encode_token({{3, 7}, Hlc{any_word()}, crdt::CausalPast(any_clock())});
     damage(bytes);
@@ -191,7 +191,7 @@ TEST_CASE("contexts from garbage are refused or canonical") {
   });
 }
 
-TEST_CASE("names of records sort as what they name, and come back") {
+TEST_CASE("entry names round-trip and sort by bucket, key and subkey") {
   check_property("entry names", [] {
     const BucketId a_bucket = below(3) * 0xff;
     const BucketId b_bucket = below(3) * 0xff;
@@ -201,7 +201,7 @@ TEST_CASE("names of records sort as what they name, and come back") {
     const std::string b_subkey = any_bytes(5);
     const std::string a = vnode::entry_name(a_bucket, a_key, a_subkey);
     const std::string b = vnode::entry_name(b_bucket, b_key, b_subkey);
-    // Shorter keys come first: a key's length stands before it.
+    // Shorter keys sort first, because keys are length-prefixed.
     const auto order = [](BucketId bucket, const std::string& key, const std::string& subkey) {
       return std::tuple(bucket, key.size(), key, subkey);
     };

@@ -1,4 +1,4 @@
-// What a command prints, for tests that ask the tools of the machine.
+// Captures the output of a shell command, for tests that run tools such as nm.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -8,7 +8,7 @@
 
 namespace vordb::properties {
 
-// The standard output of a shell command; the test case fails when the command does.
+// Returns the standard output of a shell command. Fails the test if the command fails.
 inline std::string output_of(const std::string& command) {
   FILE* pipe = popen(command.c_str(), "r");
   REQUIRE(pipe != nullptr);

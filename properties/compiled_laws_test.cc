@@ -1,5 +1,5 @@
-// Rules that the compiler checks: each is broken in a copy of its header, which must then be
-// refused.
+// Tests the invariants that are enforced by static_assert. Each one is broken in a copy of its
+// header, which must then fail to compile.
 #include <doctest/doctest.h>
 
 #include <filesystem>
@@ -14,12 +14,12 @@
 namespace vordb::properties::compiled_laws_test {
 namespace {
 
-// What the compiler says of `source` while `header` reads `wrong` instead of `right`.
+// Compiles `source` with `original` replaced by `mutated` in `header`. Returns the diagnostics.
 std::string compile(const std::string& source, const std::string& header, const std::string& right,
                     const std::string& wrong) {
   std::string text = read_checkout(header);
   const size_t at = text.find(right);
-  REQUIRE_MESSAGE(at != std::string::npos, header << " no longer reads " << right);
+  REQUIRE_MESSAGE(at != std::string::npos, header << " no longer contains " << right);
   text.replace(at, right.size(), wrong);
   io::TempDir folder;
   const std::filesystem::path copy = folder.path() + "/" + header;
@@ -31,12 +31,12 @@ std::string compile(const std::string& source, const std::string& header, const 
 
 }  // namespace
 
-TEST_CASE("compiled laws: what ships is accepted") {
+TEST_CASE("compiled laws: the unmodified sources compile") {
   for (const std::string source : {"core/cluster/quorum.h", "core/crdt/dot.h", "core/crdt/hlc.cc"})
     CHECK(compile(source, source, "#include", "#include") == "");
 }
 
-TEST_CASE("compiled laws: a rule that is broken does not compile") {
+TEST_CASE("compiled laws: a source that violates a law does not compile") {
   struct Case {
     const char* source;
     const char* header;

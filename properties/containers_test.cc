@@ -1,4 +1,4 @@
-// Clocks, batches and the key cache against models that are too simple to be wrong.
+// Property tests that compare clocks, batches and the key cache with simple reference models.
 #include <map>
 #include <set>
 
@@ -96,12 +96,12 @@ TEST_CASE("a join of vnode clocks is the union of their dots") {
 
 // ---- time
 
-TEST_CASE("an hlc rises under any wall clock, never falls behind it and never stands still") {
+TEST_CASE("an hlc strictly increases, never lags the wall clock and keeps advancing under any wall clock") {
   check_property("hlc", [] {
     HlcClock clock;
     Hlc last;
     Instant now;
-    uint64_t limit_ms = 0;  // what was ahead flows no faster than time passes
+    uint64_t limit_ms = 0;  // upper bound; advances only with elapsed time or the wall clock
     uint64_t ticks = 0;
     for (uint64_t steps = below(60); steps > 0; --steps) {
       const uint64_t passed_ms = below(3) == 0 ? below(100'000) : 0;
@@ -193,12 +193,12 @@ bool same(const KeyState& a, const std::map<std::string, SharedEntry>& b) {
   return true;
 }
 
-TEST_CASE("the key cache shows a key as it is or not at all, within its capacity") {
+TEST_CASE("the key cache returns a key's current state or misses, and stays within its capacity") {
   uint64_t hits = 0;
   check_property("cache against a map", [&] {
     constexpr uint64_t kCapacity = 6000;
     KeyCache cache(kCapacity);
-    std::map<uint64_t, std::map<std::string, SharedEntry>> model;  // what is durable
+    std::map<uint64_t, std::map<std::string, SharedEntry>> model;  // the durable state
     std::vector<std::pair<std::shared_ptr<const KeyState>, std::map<std::string, SharedEntry>>>
         given;
     uint64_t serial = 0;
@@ -207,7 +207,7 @@ TEST_CASE("the key cache shows a key as it is or not at all, within its capacity
       const uint64_t hash = key / 2;  // two keys share each hash
       const std::string name = "k" + std::to_string(key);
       switch (below(4)) {
-        case 0: {  // a read that missed brings the whole state
+        case 0: {  // a cache miss loads the whole state
           auto state = std::make_shared<KeyState>();
           for (const auto& [subkey, e] : model[key]) state->set(subkey, e);
           cache.put(hash, 1, name, state);
@@ -252,7 +252,8 @@ TEST_CASE("keys spread evenly over the partitions, whatever their pattern") {
       const uint64_t hash = cluster::ring_hash(17, prefix + std::to_string(i));
       ++load[cluster::partition_of(hash, kRing)];
     }
-    // The deviation of one load is 20; six of them would be chance once in a million rings.
+    // The standard deviation of a partition's load is 20. A random hash would exceed six deviations
+    // in about one ring in a million.
     for (const uint64_t keys : load) {
       CHECK(keys > 400 - 120);
       CHECK(keys < 400 + 120);

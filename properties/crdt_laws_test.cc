@@ -1,6 +1,6 @@
-// The laws of the merge, on arbitrary well-formed states of every kind of entry: commutative,
-// associative, idempotent; a state never goes down; and it does not matter how much of what was
-// seen lies in the clock and how much in the entry.
+// Property tests of the merge laws on arbitrary well-formed states of every entry kind. Merge is
+// commutative, associative and idempotent, and its result does not depend on how the causal context
+// is split between the vnode clock and the entry.
 #include "properties/crdt_states.h"
 #include "properties/property.h"
 
@@ -10,7 +10,7 @@ namespace {
 using crdt::Entry;
 using crdt::EntryKind;
 
-// Small numbers, so that many of them are equal or next to each other.
+// Draws small numbers, so that equal and adjacent values are frequent.
 struct Random {
   static bool coin() { return properties::coin(); }
   static size_t index(size_t end) { return below(end); }
@@ -25,7 +25,7 @@ constexpr std::pair<EntryKind, const char*> kKinds[] = {{EntryKind::kRegister, "
                                                         {EntryKind::kCounter, "counter"},
                                                         {EntryKind::kMeta, "meta"}};
 
-// Merges meanings, where both sides hold all that they have seen.
+// Merges two entries in canonical form, whose contexts cover all merged mutations.
 Entry merged(EntryKind kind, const Entry& a, const Entry& b) {
   static const crdt::VersionVector kNothing;
   return crdt::merge(kind, {a, kNothing}, {b, kNothing});
@@ -59,7 +59,7 @@ TEST_CASE("merge is associative") {
   });
 }
 
-TEST_CASE("merge is idempotent, and what was merged before changes nothing again") {
+TEST_CASE("merge is idempotent, and merging an input again has no effect") {
   for_each_kind("idempotent", [](EntryKind kind, const Universe& universe) {
     const Entry a = universe.entry();
     const Entry b = universe.entry();
@@ -70,7 +70,7 @@ TEST_CASE("merge is idempotent, and what was merged before changes nothing again
   });
 }
 
-TEST_CASE("a join says the same whether what was seen lies in the clock or in the entry") {
+TEST_CASE("a join does not depend on how the context is split between the clock and the entry") {
   for_each_kind("strip and fill", [](EntryKind kind, const Universe& universe) {
     const State a = universe.state();
     const State b = universe.state();
@@ -81,15 +81,15 @@ TEST_CASE("a join says the same whether what was seen lies in the clock or in th
     const State b_filled{meaning(b), {}};
     RC_ASSERT(meaning(join(kind, a, b_filled)) == expected);
     RC_ASSERT(meaning(join(kind, a_filled, b)) == expected);
-    // Filled twice is filled once.
+    // Filling is idempotent.
     const State b_twice{meaning(b), b.base};
     RC_ASSERT(meaning(join(kind, a, b_twice)) == expected);
   });
 }
 
-TEST_CASE("a stripped context and a base that has taken it in are the same bytes") {
+TEST_CASE("owners that merged the same states store identical entries after stripping") {
   for_each_kind("settled", [](EntryKind kind, const Universe& universe) {
-    // Two owners that have merged the same and whose clocks have caught up.
+    // Two owners that have merged the same states and whose clocks have caught up.
     const State a = universe.state();
     const State b = universe.state();
     State ours = join(kind, a, b);
@@ -104,7 +104,7 @@ TEST_CASE("a stripped context and a base that has taken it in are the same bytes
   });
 }
 
-TEST_CASE("the generated states are not all alike") {
+TEST_CASE("the generator produces live, unstripped, emptied and reset states") {
   int live = 0;
   int unstripped_contexts = 0;
   int emptied = 0;

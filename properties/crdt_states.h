@@ -1,21 +1,22 @@
-// Arbitrary well-formed states of one entry, as some vnode may hold it, for the laws of the merge.
+// Generates arbitrary well-formed states of one CRDT entry, for testing the merge laws.
 //
-// What well-formed means. A universe first fixes the mutations of the entry: one dot, one payload,
-// and each replica's HLCs rise with its counters. A state is what a vnode holds after it has merged
-// some of them: per replica a prefix, told by its clock's base and by the context left over.
-//   element, meta: each dot of the prefix may be live or have been removed, without more ado: a
-//     removal takes away any dots that it has observed.
-//   register: live is the highest (hlc, dot) of the prefix. Only a tombstone or an expired value
-//     may be gone, and only from a vnode that has merged every mutation with a lower HLC: that is
-//     what the stable time promises (D10 and D11). Without this, a purged tombstone and
-//     a value that it beat make the merge depend on the order.
-//   counter: one writer. Live is its newest dot of the prefix, with cumulative totals of its birth;
-//     the baseline is what some reset saw at an earlier dot of the same birth. The entry may be
-//     gone only when its last totals of a birth are reset, and a new birth begins only after that
-//     (D13): the totals of two births are never compared.
+// A Universe first fixes all mutations of the entry: each dot has one payload, and each replica's
+// HLC timestamps increase with its counters. A state is the result of merging a prefix of each
+// replica's mutations. The prefixes are recorded in the base of the vnode clock and in the entry's
+// context. In addition, a well-formed state satisfies:
+// - Element or metadata entry: any dot of the prefix may be live or removed, because a removal
+//   deletes whichever dots it observed.
+// - Register: the live dot is the highest (hlc, dot) of the prefix. Only a tombstone or an expired
+//   value may be dropped, and only by a vnode that has merged every mutation with a lower HLC,
+//   which the stable time guarantees (D10, D11). Otherwise merging a dropped tombstone with a value
+//   that it superseded would depend on the order.
+// - Counter: there is one writer. Its newest dot in the prefix is live and carries the cumulative
+//   totals of its counter epoch. The baseline is the totals that a reset observed at an earlier dot
+//   of the same epoch. The entry may be dropped only after the final totals of an epoch were reset,
+//   and only then can a new epoch begin (D13). Totals of different epochs are never compared.
 //
-// RapidCheck tries the laws on random numbers (properties/property.h); vordb-proofs compiles this
-// header too and proves them for all numbers (properties/proofs).
+// RapidCheck tests the laws on random values (properties/property.h). vordb-proofs compiles the
+// same header and proves them for all values (properties/proofs).
 #pragma once
 
 #include <ostream>
@@ -27,15 +28,15 @@
 
 namespace vordb::crdt {
 
-// A stream takes no integer of 128 bits; the totals of a counterexample are small.
+// Streams cannot print 128-bit integers. The totals in a counterexample are small.
 inline uint64_t shown(unsigned __int128 total) { return uint64_t(total); }
 
-// How a counterexample prints an entry.
+// RapidCheck's hook for printing an entry in a counterexample.
 inline void showValue(const Entry& entry, std::ostream& out) {
   out << "{";
   for (const LiveDot& l : entry.live) {
     out << "(" << l.dot.replica.node << "," << l.dot.counter << " hlc " << l.payload.hlc.word
-        << " birth " << l.payload.birth << " p " << shown(l.payload.p) << " n "
+        << " epoch " << l.payload.birth << " p " << shown(l.payload.p) << " n "
         << shown(l.payload.n) << (l.payload.tombstone ? " tombstone" : "") << ")";
   }
   out << "|";
@@ -49,6 +50,7 @@ inline void showValue(const Entry& entry, std::ostream& out) {
 
 namespace vordb::properties {
 
+// An entry together with the base of the vnode clock that it is stored under.
 struct State {
   crdt::Entry entry;
   crdt::VersionVector base;
@@ -56,30 +58,31 @@ struct State {
   crdt::Filled filled() const { return {entry, base}; }
 };
 
-// What a state says: its entry with everything that it has seen in the context.
+// Returns the canonical form of a state: its entry with the base joined into the context.
 inline crdt::Entry meaning(const State& state) {
   crdt::Entry entry = state.entry;
   entry.context.join(state.base);
   return entry;
 }
 
-// The join as a vnode computes it: merged, then stripped by a base that has not changed.
+// Joins two states as a vnode does: merges them, then strips the context by our unchanged base.
 inline State join(crdt::EntryKind kind, const State& ours, const State& theirs) {
   State joined{crdt::merge(kind, ours.filled(), theirs.filled()), ours.base};
   joined.entry.context.strip(joined.base);
   return joined;
 }
 
-// `Draw` is where choices and numbers come from, as static functions:
-//   coin()          either answer
-//   index(end)      a size_t below `end`
-//   above(low)      a Number above `low`
-//   up_to(high)     a Number that is at most `high`
-//   at_least(low)   a CounterTotal that is not below `low`
+// A fixed set of mutations of one entry, from which states are drawn. `Draw` supplies the choices
+// through static functions:
+//   coin()          a bool
+//   index(end)      a size_t less than `end`
+//   above(low)      a Number greater than `low`
+//   up_to(high)     a Number of at most `high`
+//   at_least(low)   a CounterTotal of at least `low`
 template <typename Draw>
 class Universe {
  public:
-  // Of a counter entry there is one replica, whatever `replicas` says.
+  // A counter entry always has one replica; `replicas` is then ignored.
   explicit Universe(crdt::EntryKind kind, size_t replicas = 3, size_t dots_a_replica = 4)
       : kind_(kind),
         replicas_(kind == crdt::EntryKind::kCounter ? 1 : replicas),
@@ -91,23 +94,23 @@ class Universe {
     }
   }
 
-  // Any state of this universe, with all that it has seen in its context.
+  // Returns an arbitrary state in canonical form: the context covers all merged mutations.
   crdt::Entry entry() const { return entry_of(kNobody); }
 
-  // Any state of the vnode whose mutations are those of `replica`: it has merged all of them.
+  // Like entry(), but the state includes all mutations of `replica`, as on that replica itself.
   crdt::Entry entry_of(size_t replica) const {
     return kind_ == crdt::EntryKind::kCounter    ? counter_entry(replica)
            : kind_ == crdt::EntryKind::kRegister ? register_entry(replica)
                                                  : element_entry(replica);
   }
 
-  // The name of a further mutation of `replica`.
+  // Returns a dot for a new mutation by `replica`.
   crdt::Dot next_dot(size_t replica) const {
     const crdt::Dot& last = last_dot(replica);
     return {last.replica, Draw::above(last.counter)};
   }
 
-  // The same with what it has seen split anyhow between the clock's base and the context.
+  // Like entry(), but the merged mutations are split arbitrarily between the base and the context.
   State state() const {
     State state{entry(), {}};
     const crdt::VersionVector seen = std::exchange(state.entry.context, {});
@@ -176,7 +179,7 @@ class Universe {
     return entry;
   }
 
-  // The latest of the mutations that `seen` covers, null if it covers none.
+  // Returns the mutation with the highest (hlc, dot) that `seen` covers, or null if there is none.
   const crdt::LiveDot* latest(const crdt::VersionVector& seen) const {
     const crdt::LiveDot* latest = nullptr;
     for (const crdt::LiveDot& dot : dots_) {
@@ -193,7 +196,7 @@ class Universe {
     entry.context = any_prefix(owner);
     const crdt::LiveDot* live = latest(entry.context);
     if (live && live->payload.tombstone && Draw::coin()) {
-      // The stable time has passed it, so everything that is not later is merged here.
+      // The stable time has passed the tombstone, so all earlier mutations have been merged.
       const Hlc stable = live->payload.hlc;
       for (const crdt::LiveDot& dot : dots_) {
         if (dot.payload.hlc <= stable) entry.context.raise(dot.dot);
@@ -214,7 +217,7 @@ class Universe {
     const auto of_this_birth = [&](size_t index) {
       return dots_[index].payload.birth == live.payload.birth;
     };
-    const size_t reset = Draw::index(merged + 1);  // so many mutations were observed by one
+    const size_t reset = Draw::index(merged + 1);  // mutations observed by a reset
     const bool observed = reset > 0 && of_this_birth(reset - 1);
     if (observed) {
       const crdt::Payload& totals = dots_[reset - 1].payload;

@@ -1,6 +1,5 @@
-// The contract of the Disk interface (core/env/disk.h, core/env/batch.h), held against both of its
-// sides: each case runs on the simulated disk with several seeds, and on RocksDB with both
-// durabilities.
+// Contract tests for the Disk interface (core/env/disk.h, core/env/batch.h). Each test runs on the
+// simulated disk with several seeds, and on RocksDB in both durability modes.
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -21,7 +20,7 @@ constexpr Family kB = 2;
 
 void on_each_side(const std::function<void(DiskSide&)>& check) {
   for (const auto& side : make_all_sides()) {
-    INFO("side: " << side->name());
+    INFO("disk: " << side->name());
     check(*side);
   }
 }
@@ -39,7 +38,7 @@ std::vector<Record> point(DiskSide& side, Family family, std::string key, Snapsh
   return result.records;
 }
 
-TEST_CASE("disk: what was committed is read back after its event") {
+TEST_CASE("disk: a committed batch is readable after its event") {
   on_each_side([](DiskSide& side) {
     side.commit_and_wait(0, puts(kA, {{"k", "v"}}));
     CHECK(point(side, kA, "k") == std::vector<Record>{{"k", "v"}});
@@ -55,7 +54,7 @@ TEST_CASE("disk: an absent key has no record, an empty value has one") {
   });
 }
 
-TEST_CASE("disk: a turn that has not ended is not written") {
+TEST_CASE("disk: a batch is not written before its turn ends") {
   on_each_side([](DiskSide& side) {
     side.disk(0).commit(ActorId{}, 1, puts(kA, {{"held", "x"}}));
     side.commit_and_wait(1, puts(kA, {{"other", "y"}}));
@@ -66,7 +65,7 @@ TEST_CASE("disk: a turn that has not ended is not written") {
   });
 }
 
-TEST_CASE("disk: an event names its shard, actor and operation") {
+TEST_CASE("disk: an event identifies its shard, actor and operation") {
   on_each_side([](DiskSide& side) {
     const ActorId vnode{ActorKind::kVnode, 0, {3, 77}};
     side.disk(1).commit(vnode, 42, puts(kA, {{"k", "v"}}));
@@ -88,14 +87,14 @@ TEST_CASE("disk: the batches of a shard become durable in order, with one event 
     }
     for (OpId op = 1; op <= 60; ++op) {
       CHECK(side.next_event().event.op == op);
-      // Later ones may be there already, this one must be.
+      // This batch must be visible. Later ones may be too.
       CHECK(std::stoull(point(side, kA, "last").at(0).value) >= op);
     }
     CHECK(point(side, kA, "last").at(0).value == "60");
   });
 }
 
-TEST_CASE("disk: the writes of a batch take effect in their order") {
+TEST_CASE("disk: the writes of a batch take effect in order") {
   on_each_side([](DiskSide& side) {
     Batch batch;
     batch.put(kA, "k", "first");
@@ -109,7 +108,7 @@ TEST_CASE("disk: the writes of a batch take effect in their order") {
   });
 }
 
-TEST_CASE("disk: a batch is shown as a whole, over families") {
+TEST_CASE("disk: a batch is atomic across column families") {
   on_each_side([](DiskSide& side) {
     for (OpId op = 1; op <= 40; ++op) {
       Batch batch;
@@ -131,7 +130,7 @@ TEST_CASE("disk: a batch is shown as a whole, over families") {
   });
 }
 
-TEST_CASE("disk: families do not see each other's keys") {
+TEST_CASE("disk: column families have separate key spaces") {
   on_each_side([](DiskSide& side) {
     for (Family family = 0; family < DiskSide::kFamilies; ++family) {
       side.commit_and_wait(0, puts(family, {{"k", std::to_string(family)}}));
@@ -145,14 +144,14 @@ TEST_CASE("disk: families do not see each other's keys") {
   });
 }
 
-TEST_CASE("disk: a shard reads what another one committed") {
+TEST_CASE("disk: a shard reads the commits of another shard") {
   on_each_side([](DiskSide& side) {
     side.commit_and_wait(1, puts(kA, {{"k", "of 1"}}));
     CHECK(side.read(0, DiskSide::point(kA, "k")).records.at(0).value == "of 1");
   });
 }
 
-TEST_CASE("disk: an empty batch gets its event") {
+TEST_CASE("disk: an empty batch produces an event") {
   on_each_side([](DiskSide& side) {
     side.commit(0, 1, Batch());
     side.commit(0, 2, puts(kA, {{"k", "v"}}));
@@ -162,7 +161,7 @@ TEST_CASE("disk: an empty batch gets its event") {
   });
 }
 
-TEST_CASE("disk: a range is in byte order, from its begin to before its end") {
+TEST_CASE("disk: a range read returns [begin, end) in byte order") {
   on_each_side([](DiskSide& side) {
     using namespace std::string_literals;
     const std::vector<Record> records = {{"", "e"},   {"\0"s, "0"},  {"a", "1"},    {"a\0"s, "2"},
@@ -186,7 +185,7 @@ TEST_CASE("disk: a range is in byte order, from its begin to before its end") {
   });
 }
 
-TEST_CASE("disk: a limit of records ends a range, and `more` says whether it had to") {
+TEST_CASE("disk: a record limit truncates a range read and sets `more` only if records remain") {
   on_each_side([](DiskSide& side) {
     side.commit_and_wait(0, puts(kA, {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}}));
     const auto read = [&](uint32_t limit) {
@@ -203,9 +202,9 @@ TEST_CASE("disk: a limit of records ends a range, and `more` says whether it had
   });
 }
 
-TEST_CASE("disk: a limit of bytes ends a range after the record that reaches it") {
+TEST_CASE("disk: a byte limit ends a range read after the record that reaches it") {
   on_each_side([](DiskSide& side) {
-    const std::string value(9, 'v');  // with a key of one byte: 10 a record
+    const std::string value(9, 'v');  // 10 bytes per record with a one-byte key
     side.commit_and_wait(0, puts(kA, {{"a", value}, {"b", value}, {"c", value}}));
     const auto read = [&](uint64_t limit) {
       ReadRequest request = DiskSide::range(kA, "a", "z");
@@ -220,7 +219,7 @@ TEST_CASE("disk: a limit of bytes ends a range after the record that reaches it"
   });
 }
 
-TEST_CASE("disk: an erased range ends before its end, and an inverted one erases nothing") {
+TEST_CASE("disk: a range erase excludes its end, and an inverted range erases nothing") {
   on_each_side([](DiskSide& side) {
     side.commit_and_wait(0, puts(kA, {{"a", ""}, {"b", ""}, {"c", ""}, {"d", ""}}));
     Batch batch;
@@ -235,7 +234,7 @@ TEST_CASE("disk: an erased range ends before its end, and an inverted one erases
   });
 }
 
-TEST_CASE("disk: a snapshot stays as it was, others and now move on") {
+TEST_CASE("disk: a snapshot is unaffected by later commits") {
   on_each_side([](DiskSide& side) {
     side.commit_and_wait(0, puts(kA, {{"k", "1"}, {"x", "1"}}));
     const SnapshotId first = side.disk(0).open_snapshot();
@@ -256,7 +255,7 @@ TEST_CASE("disk: a snapshot stays as it was, others and now move on") {
   });
 }
 
-TEST_CASE("disk: a snapshot shows nothing of what was not durable when it was opened") {
+TEST_CASE("disk: a snapshot excludes batches that were not durable when it was opened") {
   on_each_side([](DiskSide& side) {
     side.disk(0).commit(ActorId{}, 1, puts(kA, {{"k", "held"}}));
     const SnapshotId view = side.disk(0).open_snapshot();
@@ -268,7 +267,7 @@ TEST_CASE("disk: a snapshot shows nothing of what was not durable when it was op
   });
 }
 
-TEST_CASE("disk: what is durable is there after reopening, again and again") {
+TEST_CASE("disk: durable data survives repeated reopening") {
   on_each_side([](DiskSide& side) {
     sim::Chooser chooser(5);
     DiskModel model(DiskSide::kFamilies);
@@ -286,7 +285,7 @@ TEST_CASE("disk: what is durable is there after reopening, again and again") {
   });
 }
 
-TEST_CASE("disk: its position grows with what is durable and never falls") {
+TEST_CASE("disk: the position grows with durable batches and never decreases") {
   on_each_side([](DiskSide& side) {
     for (int round = 0; round < 5; ++round) {
       const uint64_t begin = side.disk(0).position();
@@ -297,13 +296,13 @@ TEST_CASE("disk: its position grows with what is durable and never falls") {
         position = side.disk(1).position();
       }
       side.reopen();
-      // At the latest a clean end has made all of it durable.
+      // A clean shutdown makes all batches durable.
       CHECK(side.disk(0).position() >= std::max(position, begin + 20));
     }
   });
 }
 
-TEST_CASE("disk: what is committed at the start is durable at once") {
+TEST_CASE("disk: commit_at_start is durable when it returns") {
   on_each_side([](DiskSide& side) {
     CHECK(side.disk(0).commit_at_start(puts(kA, {{"boot", "1"}})).ok());
     CHECK(side.disk(0).read_at_start(DiskSide::point(kA, "boot")).records.size() == 1);
@@ -332,7 +331,7 @@ TEST_CASE("disk: large values and large batches") {
   });
 }
 
-TEST_CASE("disk: a read that must wait comes later, and both ways occur") {
+TEST_CASE("disk: reads complete both synchronously and asynchronously") {
   on_each_side([](DiskSide& side) {
     side.commit_and_wait(0, puts(kA, {{"k", "v"}}));
     uint64_t at_once = 0;
@@ -348,7 +347,7 @@ TEST_CASE("disk: a read that must wait comes later, and both ways occur") {
   });
 }
 
-TEST_CASE("disk: there is space on a device that has space") {
+TEST_CASE("disk: a device with free space reports enough space") {
   on_each_side([](DiskSide& side) { CHECK(side.disk(0).free_space() == FreeSpace::kEnough); });
 }
 

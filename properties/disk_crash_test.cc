@@ -1,7 +1,6 @@
-// What a crash leaves on both sides of the Disk interface: exactly the first k of the committed
-// groups, for a k that covers all that was acknowledged or shown. The real side is a process killed
-// with -9 in the middle of its writes, and logs cut off at any byte, which is what a power loss
-// makes of an unsynced tail.
+// Crash tests for both Disk implementations. A crash must leave exactly the first k commit groups,
+// where k covers every batch that was acknowledged or read. RocksDB is tested by killing a writer
+// process with SIGKILL, and by truncating the WAL at arbitrary offsets to emulate a power loss.
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -23,7 +22,7 @@ uint64_t check_prefix(DiskSide& side, uint64_t seed) {
   return *n;
 }
 
-TEST_CASE("disk, rocks: kill -9 leaves a prefix with all that was acknowledged or shown") {
+TEST_CASE("disk, rocks: kill -9 leaves a prefix that includes every acknowledged or read batch") {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const bool buffered = seed % 2 == 0;
     INFO("seed " << seed << (buffered ? ", buffered" : ", fsync"));
@@ -51,8 +50,7 @@ TEST_CASE("disk, rocks: kill -9 leaves a prefix with all that was acknowledged o
   }
 }
 
-// Commits numbered batches in bursts; the numbers at which a group ended, which the side tells by
-// its events.
+// Commits numbered batches in groups. Returns 0 and the number of the last batch of each group.
 std::set<uint64_t> commit_numbered(DiskSide& side, uint64_t seed, uint64_t count) {
   std::set<uint64_t> ends{0};
   sim::Chooser chooser(seed);
@@ -62,7 +60,7 @@ std::set<uint64_t> commit_numbered(DiskSide& side, uint64_t seed, uint64_t count
       ++n;
       side.disk(0).commit(ActorId{}, n, numbered_batch(seed, n, DiskSide::kFamilies));
     }
-    // A turn that is alone is a group.
+    // With no other turn in flight, this turn forms exactly one group.
     side.disk(0).end_turn();
     for (uint64_t i = 0; i < burst; ++i) side.next_event();
     ends.insert(n);
@@ -70,7 +68,7 @@ std::set<uint64_t> commit_numbered(DiskSide& side, uint64_t seed, uint64_t count
   return ends;
 }
 
-TEST_CASE("disk, rocks: a log cut off anywhere leaves whole groups from the front") {
+TEST_CASE("disk, rocks: a WAL truncated at any offset leaves a prefix of whole groups") {
   bool lost_some = false;
   bool kept_some = false;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
@@ -82,7 +80,7 @@ TEST_CASE("disk, rocks: a log cut off anywhere leaves whole groups from the fron
       const auto side = make_rocks_side(options);
       ends = commit_numbered(*side, seed, 60);
     }
-    // The store was closed, which notes that all of its log is synced: a crash does not.
+    // A clean close records that the whole WAL is synced. A crash would not, so undo that.
     REQUIRE(std::filesystem::remove(temp.store() + "/SYNCED"));
     const std::string log = temp.files(".log").back();
     sim::Chooser chooser(seed);
@@ -97,7 +95,7 @@ TEST_CASE("disk, rocks: a log cut off anywhere leaves whole groups from the fron
   CHECK(kept_some);
 }
 
-TEST_CASE("disk, rocks: a flipped byte in a log is reported, and accepted ends the log there") {
+TEST_CASE("disk, rocks: a flipped WAL byte is reported, and accepting the loss truncates the WAL there") {
   bool lost_some = false;
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     INFO("seed " << seed);
@@ -106,7 +104,7 @@ TEST_CASE("disk, rocks: a flipped byte in a log is reported, and accepted ends t
     std::set<uint64_t> ends;
     {
       const auto side = make_rocks_side(options);
-      // Several of the log's 32 KiB blocks: recovery could go on at the next one, and must not.
+      // Spans several 32 KiB WAL blocks, to check that recovery does not resume at the next one.
       ends = commit_numbered(*side, seed, 600);
     }
     const std::string log = temp.files(".log").back();
@@ -122,14 +120,14 @@ TEST_CASE("disk, rocks: a flipped byte in a log is reported, and accepted ends t
   CHECK(lost_some);
 }
 
-// A simulated disk on which numbered batches are under way when it crashes.
+// A simulated disk that has numbered batches in flight when it crashes.
 struct SimCrash {
   SimCrash(uint64_t seed, bool buffered)
       : seed(seed),
         chooser(seed),
         image({DiskSide::kFamilies - 1, buffered, 3'000}, chooser, now_us) {}
 
-  // Writes, and reads what is shown, until `enough` are acknowledged.
+  // Commits batches and reads the latest batch number until `target` batches are acknowledged.
   void run(uint64_t enough) {
     sim::SimDisk disk(image, 0);
     for (uint64_t n = 0; acknowledged < enough || image.writing();) {
@@ -174,12 +172,12 @@ struct SimCrash {
   uint64_t shown = 0;
 };
 
-TEST_CASE("disk, sim: a crash leaves a prefix with all that was acknowledged or shown") {
+TEST_CASE("disk, sim: a crash leaves a prefix that includes every acknowledged or read batch") {
   sim::DiskFaultCounts counts;
   uint64_t beyond = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     INFO("seed " << seed);
-    // A kill keeps what the kernel has, a power loss what was synced.
+    // A kill preserves the page cache. A power loss preserves only synced data.
     const Crash kind = seed % 2 == 0 ? Crash::kKill : Crash::kPowerLoss;
     SimCrash run(seed, kind == Crash::kKill && seed % 4 == 0);
     run.run(1 + seed % 40);
@@ -201,7 +199,7 @@ TEST_CASE("disk, sim: a crash leaves a prefix with all that was acknowledged or 
   }
 }
 
-TEST_CASE("disk, sim: a power loss of a buffered disk takes a suffix, acknowledged or not") {
+TEST_CASE("disk, sim: a power loss on a buffered disk loses a suffix, which may be acknowledged") {
   sim::DiskFaultCounts counts;
   uint64_t broken_promises = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {

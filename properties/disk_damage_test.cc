@@ -1,5 +1,5 @@
-// Damage and want of space on the real disk: a flipped byte is reported and never served, and a
-// full device ends the process without losing what it acknowledged.
+// Tests corruption and disk-full handling on RocksDB. A flipped byte is reported and never served,
+// and a full device terminates the process without losing acknowledged writes.
 #include <sys/mount.h>
 #include <sys/statvfs.h>
 
@@ -14,7 +14,7 @@
 #include "properties/disk_model.h"
 #include "properties/disk_rocks_side.h"
 
-namespace vordb::properties::disk_damage_test {
+namespace vordb::properties::disk_corruption_test {
 namespace {
 
 constexpr Family kA = 1;
@@ -23,7 +23,7 @@ constexpr int kKeys = 300;
 std::string key(int i) { return "key" + std::to_string(1000 + i); }
 std::string value(int i) { return "value " + std::to_string(i) + std::string(60, '.'); }
 
-// What reading every key of a store shows, when the store opens at all.
+// The result of opening a store and reading every key.
 struct Outcome {
   bool opened = true;
   int right = 0;
@@ -45,7 +45,7 @@ Outcome read_all(const io::RocksStoreOptions& options) {
       CHECK(absl::IsDataLoss(read.status));
       CHECK(read.records.empty());
       CHECK(read.status.message().find("family 1") != std::string::npos);
-      // It names the file, and nothing of the user's.
+      // The message must not contain user data.
       CHECK(read.status.message().find("key1") == std::string::npos);
       ++outcome.reported;
       continue;
@@ -71,7 +71,7 @@ TEST_CASE("disk, rocks: a flipped byte in a table is reported as data loss and n
     Batch batch;
     for (int i = 0; i < kKeys; ++i) batch.put(kA, key(i), value(i));
     side->commit_and_wait(0, batch);
-    // Recovery writes what it found in the log into tables.
+    // Recovery flushes the WAL to table files.
     side->reopen();
   }
   std::vector<std::string> tables = temp.files(".sst");
@@ -94,13 +94,13 @@ TEST_CASE("disk, rocks: a flipped byte in a table is reported as data loss and n
     right += outcome.right;
     io::flip_bit(table, at, bit);
   }
-  // Most bytes are in data blocks, whose neighbours stay readable.
+  // Most bytes are in data blocks, and one corrupt block leaves the others readable.
   CHECK(reported > 0);
   CHECK(right > 0);
   CHECK(read_all(options).right == kKeys);
 }
 
-TEST_CASE("disk, rocks: a damaged manifest is reported when the store opens") {
+TEST_CASE("disk, rocks: a corrupt manifest is reported when the store opens") {
   TempDirectory temp;
   const io::RocksStoreOptions options = small_store(temp.store(), false);
   make_rocks_side(options);
@@ -114,7 +114,7 @@ TEST_CASE("disk, rocks: a damaged manifest is reported when the store opens") {
   CHECK(store.status().message().find(temp.store()) != absl::string_view::npos);
 }
 
-// A file system of its own, small enough to fill.
+// A tmpfs that is small enough to fill.
 class SmallFileSystem {
  public:
   SmallFileSystem() {
@@ -127,7 +127,7 @@ class SmallFileSystem {
   bool mounted() const { return mounted_; }
   std::string directory() const { return temp_.store() + "/db"; }
 
-  // Leaves at most `free_mb` to others.
+  // Writes a filler file until at most `free_mb` MiB are free.
   void fill(uint64_t free_mb) {
     std::ofstream file(filler(), std::ios::binary | std::ios::app);
     const std::string chunk(64 << 10, 'f');
@@ -150,7 +150,7 @@ class SmallFileSystem {
   bool mounted_ = false;
 };
 
-TEST_CASE("disk, rocks: below the reserve there is no space, and it comes back") {
+TEST_CASE("disk, rocks: free space is reported as low below the reserve, and recovers") {
   SmallFileSystem device;
   if (!device.mounted()) {
     MESSAGE("SKIPPED: mounting a tmpfs needs root");
@@ -160,7 +160,7 @@ TEST_CASE("disk, rocks: below the reserve there is no space, and it comes back")
   CHECK(side->disk(0).free_space() == FreeSpace::kEnough);
   device.fill(6);
   while (side->disk(0).free_space() == FreeSpace::kEnough) continue;
-  // Reads and what is under way go on.
+  // Reads and commits still succeed.
   Batch batch;
   batch.put(kA, "k", "v");
   side->commit_and_wait(0, batch);
@@ -171,7 +171,7 @@ TEST_CASE("disk, rocks: below the reserve there is no space, and it comes back")
   CHECK(side->read(0, DiskSide::point(kA, "k")).records.size() == 1);
 }
 
-TEST_CASE("disk, rocks: a full device ends the process and takes nothing acknowledged") {
+TEST_CASE("disk, rocks: a full device terminates the process and loses no acknowledged batch") {
   SmallFileSystem device;
   if (!device.mounted()) {
     MESSAGE("SKIPPED: mounting a tmpfs needs root");
@@ -198,4 +198,4 @@ TEST_CASE("disk, rocks: a full device ends the process and takes nothing acknowl
 }
 
 }  // namespace
-}  // namespace vordb::properties::disk_damage_test
+}  // namespace vordb::properties::disk_corruption_test

@@ -9,7 +9,7 @@ namespace {
 std::string random_key(sim::Chooser& chooser, const std::string& prefix) {
   std::string key = prefix;
   const uint64_t length = chooser.below(3);
-  // Bytes at both ends of the order: they are compared without sign.
+  // Includes bytes above 0x7f to check that keys are compared as unsigned.
   for (uint64_t i = 0; i < length; ++i)
     key +=
         "\x01"
@@ -108,7 +108,7 @@ Batch numbered_batch(uint64_t seed, uint64_t n, uint16_t families) {
   sim::Chooser chooser(seed * 1'000'003 + n);
   Batch batch = random_batch(chooser, families, "k");
   batch.put(kMetaFamily, "n", std::to_string(n));
-  // A key that no near neighbour writes, so that a batch missing in the middle shows.
+  // A key that nearby batches do not overwrite, so that a gap in the sequence is detected.
   batch.put(1, "u" + std::to_string(n % 1000), std::to_string(n));
   batch.append(random_batch(chooser, families, "k"));
   return batch;

@@ -1,5 +1,5 @@
-// What a disk must hold: a plain reading of core/env/batch.h and core/env/disk.h, and random
-// batches to hold a real disk to it.
+// An in-memory reference model of core/env/batch.h and core/env/disk.h, and generators of random
+// batches and reads for comparing a Disk implementation with it.
 #pragma once
 
 #include <cstdint>
@@ -26,21 +26,21 @@ class DiskModel {
   std::vector<std::map<std::string, std::string>> families_;
 };
 
-// Same status, records and `more`.
+// Compares the status, the records and `more`.
 bool equal(const ReadResult& one, const ReadResult& other);
 
-// A few puts, erases and erased ranges over few keys, all of which start with `prefix`.
+// Returns 1 to 6 puts, erases and range erases over a small set of keys that start with `prefix`.
 Batch random_batch(sim::Chooser& chooser, uint16_t families, const std::string& prefix);
-// A point or a range, with or without limits, of the keys that start with `prefix`.
+// Returns a point or range read, possibly with limits, over keys that start with `prefix`.
 ReadRequest random_read(sim::Chooser& chooser, uint16_t families, const std::string& prefix);
 
-// The batches of the crash cases: numbered from 1, made from the seed alone, so that the process
-// that dies and the one that looks at what is left agree on them. Batch n puts n under the key "n"
-// of the meta family.
+// Returns batch `n` (from 1) of the sequence used by the crash tests. It depends only on the
+// arguments, so the crashing process and the verifying process generate the same batches. Batch n
+// stores n under the key "n" of the meta family.
 Batch numbered_batch(uint64_t seed, uint64_t n, uint16_t families);
-// How many of these batches a meta record "n" tells of; 0 for none.
+// Returns the batch number stored under the key "n" in `records`, or 0 if there is none.
 uint64_t number_in(const std::vector<Record>& records);
-// The disk after the first `count` of them.
+// Returns the expected state after the first `count` numbered batches.
 DiskModel after_numbered(uint64_t seed, uint64_t count, uint16_t families);
 
 }  // namespace vordb::properties

@@ -1,5 +1,5 @@
-// Random sequences of everything that the Disk interface offers, on both of its sides: whatever is
-// read is explained by a plain model of what was committed and what can be durable.
+// Runs random sequences of all Disk operations on both implementations, and checks every read
+// against a reference model of the committed and possibly durable batches.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -14,14 +14,14 @@
 namespace vordb::properties::disk_random_test {
 namespace {
 
-// One shard's share of the random case: it alone writes its keys, so what may be read of them is
-// one of the states that its batches lead through, between what was durable when the read began and
-// what could be when it ended.
+// The model of one shard. Only this shard writes its keys, so a read of them must match one of its
+// successive states: no older than the state known to be durable when the read began, and no newer
+// than the last one submitted when it ended.
 struct Lane {
   std::vector<DiskModel> states{DiskModel(DiskSide::kFamilies)};
   size_t handed_over = 0;                            // batches whose turn has ended
-  size_t durable = 0;                                // batches that a read or an event has shown
-  std::vector<std::pair<SnapshotId, size_t>> views;  // with what was durable at least
+  size_t durable = 0;  // batches known to be durable
+  std::vector<std::pair<SnapshotId, size_t>> views;  // with `durable` at the time of opening
 };
 
 struct RandomRun {
@@ -69,7 +69,7 @@ struct RandomRun {
     lanes[shard].views.emplace_back(side.disk(shard).open_snapshot(), lanes[shard].durable);
   }
 
-  // The same view, read twice in different ways, shows one state.
+  // Before closing, checks that several reads of the snapshot all match a single state.
   void close_view(uint16_t shard) {
     Lane& lane = lanes[shard];
     if (lane.views.empty()) return;
@@ -125,11 +125,11 @@ struct RandomRun {
   }
 };
 
-TEST_CASE("disk: random sequences of everything agree with a plain model") {
+TEST_CASE("disk: random sequences of operations agree with the reference model") {
   uint64_t seed = 0;
   for (const auto& each : make_all_sides()) {
     DiskSide& side = *each;
-    INFO("side: " << side.name());
+    INFO("disk: " << side.name());
     RandomRun run{side, sim::Chooser(++seed), {}, 0};
     for (int i = 0; i < 1500; ++i) run.step();
     run.settle();

@@ -1,5 +1,5 @@
-// The real side of the Disk contract: a RocksStore in a directory of its own, and a way to be a
-// process that dies.
+// The RocksDB fixture for the Disk contract tests, and a child process that writes to a store until
+// it is killed.
 #pragma once
 
 #include <cstdint>
@@ -13,38 +13,38 @@
 
 namespace vordb::properties {
 
-// With a store in it.
+// A temporary directory that contains a store.
 class TempDirectory : public io::TempDir {
  public:
   std::string store() const { return path() + "/store"; }
-  // The store's files whose names end so, oldest first.
+  // Returns the store's files whose names end in `suffix`, oldest first.
   std::vector<std::string> files(const std::string& ending) const;
 };
 
 io::RocksStoreOptions small_store(const std::string& directory, bool buffered);
 
-// Over a directory that outlives it. The store must open.
+// Opens the store in a directory that outlives the fixture. Opening must succeed.
 std::unique_ptr<DiskSide> make_rocks_side(const io::RocksStoreOptions& options);
 
-// A second process that commits numbered_batch(seed, 1..) into `directory` as fast as it can, some
-// at a time, until it is killed or its disk fails. It tells each group that became durable, and
-// each number that it read back.
+// A child process that commits numbered_batch(seed, 1..) to `directory` in groups, as fast as it
+// can, until it is killed or its disk fails. It reports each group that became durable and each
+// batch number that it read back.
 class Writer {
  public:
   Writer(const std::string& directory, uint64_t seed, bool buffered);
-  // Kills it when it still runs.
+  // Kills the process if it is still running.
   ~Writer();
   Writer(const Writer&) = delete;
   Writer& operator=(const Writer&) = delete;
 
-  // The number of the last batch of the next group that is durable, or that a read showed; 0 when
-  // the process is gone.
+  // Returns the next reported batch number: the last batch of a durable group, or the result of a
+  // read. Returns 0 once the process has exited and all reports are consumed.
   uint64_t next_told();
-  // The highest Disk::position() that came with these.
+  // The highest Disk::position() in the reports consumed so far.
   uint64_t position() const { return position_; }
-  // kill -9. Then next_told() gives the rest of what it told.
+  // Sends SIGKILL. next_report() then returns the remaining reports.
   void kill();
-  // Of a process that ended by itself; waits for it.
+  // Waits for the process to exit by itself and returns its exit code.
   int exit_code();
 
  private:
@@ -53,7 +53,7 @@ class Writer {
   uint64_t position_ = 0;
 };
 
-// What another process hears that opens `directory`: the status's text.
+// Opens `directory` from another process and returns the text of the resulting status.
 std::string open_elsewhere(const std::string& directory);
 
 }  // namespace vordb::properties

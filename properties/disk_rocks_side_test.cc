@@ -1,5 +1,5 @@
-// The real side of the Disk contract (disk_rocks_side.h), and that a second process is kept out of
-// a directory.
+// Implements the RocksDB fixture (rocks_disk_fixture.h), and tests that a second process cannot
+// open a store that is in use.
 #include "properties/disk_rocks_side.h"
 
 #include <fcntl.h>
@@ -25,7 +25,7 @@ namespace vordb::properties {
 
 namespace {
 
-// Set for a process that a Writer or open_elsewhere() started: what it has to do.
+// Environment variable that passes the command to a child process.
 constexpr char kOrders[] = "VORDB_DISK_CHILD";
 constexpr int kToldFd = 3;
 
@@ -74,7 +74,7 @@ class RocksSide : public DiskSide {
   io::RocksStoreOptions options_;
   std::mutex mutex_;
   std::condition_variable posted_;
-  std::vector<Event> inbox_;  // under mutex_
+  std::vector<Event> inbox_;  // guarded by mutex_
   std::unique_ptr<io::RocksStore> store_;
   std::vector<std::unique_ptr<io::RocksDisk>> disks_;
 };
@@ -95,8 +95,8 @@ class RocksSideInTemp : public DiskSide {
   std::unique_ptr<RocksSide> side_;
 };
 
-// This program again, to run the case below with `orders`; not a bare fork, because RocksDB's
-// threads would be missing.
+// Re-executes this binary to run the skipped test case below with `command`. A plain fork is not
+// enough, because the child would lack RocksDB's background threads.
 int start_child(const std::string& orders, int told_fd) {
   const int pid = ::fork();
   REQUIRE(pid >= 0);
@@ -107,17 +107,17 @@ int start_child(const std::string& orders, int told_fd) {
     ::dup2(told_fd, kToldFd);
   }
   ::setenv(kOrders, orders.c_str(), 1);
-  ::execl("/proc/self/exe", "disk-child", "--no-skip", "--test-case=be the disk's other process",
+  ::execl("/proc/self/exe", "disk-child", "--no-skip", "--test-case=disk test child process",
           nullptr);
   ::_exit(127);
 }
 
 void tell(const void* bytes, size_t size) {
-  // A pipe takes that little whole; when nobody listens any more there is nobody to tell.
+  // Pipe writes this small are atomic. A failure means that the parent has gone.
   if (::write(kToldFd, bytes, size) != ssize_t(size)) ::_exit(1);
 }
 
-// What a writer tells: a batch's number, and how far its disk has got.
+// A writer's report to its parent: a batch number and the current Disk::position().
 struct Told {
   uint64_t number = 0;
   uint64_t position = 0;
@@ -144,7 +144,7 @@ struct Told {
       disk.commit(ActorId{}, n, numbered_batch(seed, n, DiskSide::kFamilies));
     }
     disk.end_turn();
-    // What a read shows must be there after a crash just as what was acknowledged.
+    // A batch that was read must survive a crash, just like an acknowledged one.
     const uint64_t seen = number_in(disk.read_at_start(DiskSide::point(kMetaFamily, "n")).records);
     const Told told{seen, disk.position()};
     if (seen != 0) tell(&told, sizeof told);
@@ -153,7 +153,7 @@ struct Told {
   }
 }
 
-TEST_CASE("be the disk's other process" * doctest::skip()) {
+TEST_CASE("disk test child process" * doctest::skip()) {
   const char* orders = std::getenv(kOrders);
   REQUIRE(orders != nullptr);
   const std::vector<std::string> words = absl::StrSplit(orders, '|');
@@ -164,7 +164,7 @@ TEST_CASE("be the disk's other process" * doctest::skip()) {
   ::_exit(0);
 }
 
-TEST_CASE("disk, rocks: a second process is kept out of the directory, with a clear error") {
+TEST_CASE("disk, rocks: a second process cannot open the store, and gets a clear error") {
   TempDirectory temp;
   {
     const auto side = make_rocks_side(small_store(temp.store(), false));

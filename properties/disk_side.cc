@@ -33,9 +33,9 @@ class SimSide : public DiskSide {
   void wait() override {
     std::vector<sim::SimDiskEvent> events;
     while (events.empty()) {
-      VORDB_ASSERT(image_.writing() || image_.reading(), "something is under way");
+      VORDB_ASSERT(image_.writing() || image_.reading(), "waiting for a disk event, but no operation is in flight");
       now_us_ = image_.next_due_us();
-      VORDB_ASSERT(image_.advance(events), "no fault is on");
+      VORDB_ASSERT(image_.advance(events), "the simulated disk failed although no fault is enabled");
     }
     for (sim::SimDiskEvent& event : events) {
       arrived_.push_back({event.shard, std::move(event.event)});
@@ -77,7 +77,7 @@ void DiskSide::commit_and_wait(uint16_t shard, Batch batch) {
   const OpId op = ++last_op_;
   commit(shard, op, std::move(batch));
   const Event event = next_event();
-  VORDB_ASSERT(event.shard == shard && event.event.op == op, "nothing else was under way");
+  VORDB_ASSERT(event.shard == shard && event.event.op == op, "another operation was in flight");
 }
 
 ReadResult DiskSide::read(uint16_t shard, const ReadRequest& request) {
@@ -91,7 +91,7 @@ ReadResult DiskSide::read(uint16_t shard, const ReadRequest& request) {
       wait();
       continue;
     }
-    VORDB_ASSERT(at->shard == shard && at->event.kind == DiskEvent::Kind::kRead, "it was a read");
+    VORDB_ASSERT(at->shard == shard && at->event.kind == DiskEvent::Kind::kRead, "the event does not belong to this read");
     ReadResult result = std::move(at->event.result);
     arrived_.erase(at);
     return result;

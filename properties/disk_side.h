@@ -1,5 +1,5 @@
-// One node's disk of either side, simulated or real, as the contract suite drives it: from one
-// thread, two shards.
+// A test fixture that drives one node's disk, simulated or RocksDB, with two shards from a single
+// thread. The Disk contract tests run against both implementations through it.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace vordb::properties {
 class DiskSide {
  public:
   static constexpr uint16_t kShards = 2;
-  static constexpr uint16_t kFamilies = 4;  // with the meta family
+  static constexpr uint16_t kFamilies = 4;  // including the meta family
 
   struct Event {
     uint16_t shard;
@@ -26,46 +26,46 @@ class DiskSide {
   virtual ~DiskSide() = default;
   virtual std::string name() const = 0;
   virtual Disk& disk(uint16_t shard) = 0;
-  // The process stops in good order and starts again. Nothing may be under way.
+  // Simulates a clean restart. No operation may be in flight.
   virtual void reopen() = 0;
 
-  // The oldest event not taken yet; waits for it. Something must be under way.
+  // Returns the oldest unconsumed event, waiting if necessary. An operation must be in flight.
   Event next_event();
 
   // Commits and ends the turn.
   void commit(uint16_t shard, OpId op, Batch batch);
-  // The same, and waits for its event, which must be the next one.
+  // Like commit(), and waits for the batch's event, which must be the next one.
   void commit_and_wait(uint16_t shard, Batch batch);
-  // At once or late; events of other operations stay for next_event().
+  // Waits for the result if the read is asynchronous. Other events remain queued for next_event().
   ReadResult read(uint16_t shard, const ReadRequest& request);
   uint64_t late_reads() const { return late_reads_; }
 
   static ReadRequest point(Family family, std::string key, SnapshotId snapshot = 0);
   static ReadRequest range(Family family, std::string begin, std::string end,
                            SnapshotId snapshot = 0);
-  // Every record of the family whose key starts below "\xff\xff".
+  // Returns all records of the family with keys less than "\xff\xff".
   std::vector<Record> all(uint16_t shard, Family family);
 
  protected:
-  // Waits until something happens and appends it to `arrived_`.
+  // Waits for at least one event and appends it to `arrived_`.
   virtual void wait() = 0;
 
   std::deque<Event> arrived_;
 
  private:
-  OpId last_op_ = 1'000'000;  // of the helpers; the cases number their own from 1
+  OpId last_op_ = 1'000'000;  // for the helpers; tests number their operations from 1
   uint64_t late_reads_ = 0;
 };
 
-// How many numbered batches (disk_model.h) the disk holds, by its own account; nothing when it
-// holds anything else than exactly what these make.
+// Returns n if the disk contains exactly the result of the first n numbered batches (disk_model.h),
+// where n is read from the disk. Otherwise returns nullopt.
 std::optional<uint64_t> numbered_prefix(DiskSide& side, uint64_t seed);
 
 std::unique_ptr<DiskSide> make_sim_side(uint64_t seed);
-// In a temporary directory of its own.
+// Uses a new temporary directory.
 std::unique_ptr<DiskSide> make_rocks_side(bool buffered);
-// What each case of the contract runs on: the simulated disk with several seeds, RocksDB with both
-// durabilities.
+// Returns the fixtures that each contract test runs on: the simulated disk with several seeds, and
+// RocksDB in both durability modes.
 std::vector<std::unique_ptr<DiskSide>> make_all_sides();
 
 }  // namespace vordb::properties

@@ -13,15 +13,15 @@ bool is_for_tests(const std::string& path) {
   return contains(path, "_test.") || contains(path, "/testing/");
 }
 
-// A source and its header are one part. Empty: the file is no part of a vnode.
+// Returns the path without its extension, or an empty string if the file is not a vnode component.
 std::string part_of(const std::string& path) {
   return folder_of(path) == "core/vnode" ? path.substr(0, path.rfind('.')) : "";
 }
 
-// From each group of files to those that its files include, with one such file.
+// Maps each group of files to the groups that it includes, with one including file as an example.
 using Includes = std::map<std::string, std::map<std::string, std::string>>;
 
-// `group_of` gives the group of a path; empty: the file does not count.
+// `group_of` maps a path to its group, or to an empty string to ignore the file.
 template <typename GroupOf>
 Includes includes_of(const std::vector<SourceFile>& files, const GroupOf& group_of) {
   std::set<std::string> groups;
@@ -41,8 +41,8 @@ Includes includes_of(const std::vector<SourceFile>& files, const GroupOf& group_
   return includes;
 }
 
-// The shortest way of includes from one group to another, as "a/x.h includes b, b/y.h includes c";
-// empty if there is none.
+// Returns the shortest include path between two groups, such as "a/x.h includes b, b/y.h includes
+// c", or an empty string if there is none.
 std::string way(const Includes& includes, const std::string& from, const std::string& to) {
   std::map<std::string, std::string> reached = {{from, ""}};
   std::vector<std::string> next = {from};
@@ -65,7 +65,7 @@ Complaints circles(const Includes& includes) {
     for (const auto& [other, file] : others) {
       const std::string back = way(includes, other, group);
       if (back.empty()) continue;
-      // A circle of two is told once.
+      // Report a cycle of two groups only once.
       if (group > other && includes.at(other).contains(group)) continue;
       found.push_back(file + " includes " + other + ", " + back);
     }

@@ -1,5 +1,4 @@
-// Rules about folders of sources: none is too large to be taken in, and they include one another
-// without circles, so that each can be read after those that it includes.
+// Detects include cycles between directories and between the components of a vnode.
 #pragma once
 
 #include <string>
@@ -9,12 +8,12 @@
 
 namespace vordb::properties {
 
-// One complaint for each pair of folders in a circle of includes, with a file for each step of that
-// circle. Tests and folders named testing/ are left out: they may look at everything.
+// Returns one violation for each include edge between directories that is part of a cycle, naming a
+// file for each step. Tests and testing/ directories are exempt.
 Complaints folder_circle_complaints(const std::vector<SourceFile>& files);
 
-// The same for the parts of a vnode, which are the sources in core/vnode with their headers. Each
-// step of a vnode goes down from part to part.
+// The same check for the components of a vnode. A component is a source file directly in core/vnode
+// together with its header.
 Complaints part_circle_complaints(const std::vector<SourceFile>& files);
 
 }  // namespace vordb::properties

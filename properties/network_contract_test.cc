@@ -1,6 +1,6 @@
-// What core relies on in a Network within one node: messages between shards arrive once, whole and
-// in the order of sending, never inside the call that sends them; each reply reaches its client
-// once. Both sides run the same cases.
+// Contract tests for the Network interface within one node, run on both the production and the
+// simulated implementation. Messages between shards are delivered exactly once, intact, in order,
+// and never inside the call that sends them. Each reply reaches its client exactly once.
 #include <doctest/doctest.h>
 
 #include <map>
@@ -24,13 +24,13 @@ struct Arrived {
   KeyMutation message;
 };
 
-// A node of three shards, of which shard 0 sends.
+// A node with three shards. Shard 0 is the sender.
 class NetworkSide {
  public:
   static constexpr uint16_t kShards = 3;
   virtual ~NetworkSide() = default;
   virtual Network& network() = 0;
-  // The turn ends and everything that is under way arrives.
+  // Ends the turn and delivers all messages in flight.
   virtual void settle() = 0;
   std::map<uint16_t, std::vector<Arrived>> arrived;
   std::vector<std::pair<ClientId, ClientReply>> replies;
@@ -147,7 +147,7 @@ void check_not_inside_the_call(NetworkSide& side) {
   CHECK(side.arrived.empty());
   side.settle();
   CHECK(side.arrived[1].size() == 1);
-  // Nothing comes twice.
+  // No duplicates.
   side.settle();
   CHECK(side.arrived[1].size() == 1);
 }
@@ -178,11 +178,11 @@ void on_both_sides(Check check) {
   }
 }
 
-TEST_CASE("network contract: messages to a shard arrive once, whole and in order") {
+TEST_CASE("network contract: messages to a shard are delivered once, intact and in order") {
   on_both_sides(check_order);
 }
 
-TEST_CASE("network contract: nothing arrives inside the call that sends it, and nothing twice") {
+TEST_CASE("network contract: a message is not delivered inside the send call, and never twice") {
   on_both_sides(check_not_inside_the_call);
 }
 
@@ -190,13 +190,13 @@ TEST_CASE("network contract: each reply reaches its client once, in order") {
   on_both_sides(check_replies);
 }
 
-TEST_CASE("network contract: what goes to another node goes as the bytes of its schema") {
+TEST_CASE("network contract: a message to another node is sent as serialized protobuf") {
   SimSide side(1);
   pb::PeerMessage message;
   message.set_partition(7);
   message.mutable_announcement()->set_hlc(5);
   side.network().send(2, message);
-  CHECK(side.remote_.empty());  // no address of it is known
+  CHECK(side.remote_.empty());  // node 2 has no known address yet
   Peers peers;
   peers.addresses[2] = "b:7001";
   side.network().set_peers(peers);

@@ -1,7 +1,7 @@
-// What core relies on in a Network between nodes: a message to a member reaches the address that
-// the configuration gives it, as the bytes of its schema, never inside the call that sends it; one
-// to an address reaches whoever is there; one to nobody known is dropped. The production side sends
-// over real sockets; both sides run the same cases.
+// Contract tests for the Network interface between nodes, run on both the production implementation
+// (over real sockets) and the simulated one. A message to a member is serialized and delivered to
+// its configured address, never inside the call that sends it. A message to an address reaches the
+// node that listens there. A message to an unknown member is dropped.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -20,15 +20,15 @@
 namespace vordb::network_peer_contract_test {
 namespace {
 
-// Node 1, which sends, and a place where node 2 listens.
+// A sender (node 1) and the address of a receiver (node 2).
 class PeerSide {
  public:
   virtual ~PeerSide() = default;
   virtual Network& network() = 0;
   virtual std::string address() const = 0;
-  // Bytes of the messages that have arrived at the address, in order.
+  // The serialized messages received at the address so far, in order.
   virtual std::vector<std::string> arrived() = 0;
-  // The turn ends; false unless so many have arrived after a while.
+  // Ends the turn and waits until `count` messages have arrived. Returns false on timeout.
   virtual bool settle(size_t count) = 0;
   std::vector<ClusterChangeReply> operator_replies;
 
@@ -118,7 +118,7 @@ void on_both_sides(const std::function<void(PeerSide&)>& check) {
   }
 }
 
-TEST_CASE("network contract: a member's messages reach its address whole and in order") {
+TEST_CASE("network contract: messages to a member reach its address intact and in order") {
   on_both_sides([](PeerSide& side) {
     side.network().set_peers(side.peers());
     for (uint32_t i = 0; i < 200; ++i) side.network().send(2, message(i));
@@ -130,7 +130,7 @@ TEST_CASE("network contract: a member's messages reach its address whole and in 
   });
 }
 
-TEST_CASE("network contract: an address is reached without a configuration") {
+TEST_CASE("network contract: sending to an address needs no configuration") {
   on_both_sides([](PeerSide& side) {
     side.network().send_to(side.address(), message(7));
     REQUIRE(side.settle(1));
@@ -138,7 +138,7 @@ TEST_CASE("network contract: an address is reached without a configuration") {
   });
 }
 
-TEST_CASE("network contract: what goes to nobody known, or to a member of before, is dropped") {
+TEST_CASE("network contract: a message to an unknown or removed member is dropped") {
   on_both_sides([](PeerSide& side) {
     side.network().send(2, message(1));
     side.network().set_peers(side.peers());
@@ -156,7 +156,7 @@ TEST_CASE("network contract: what goes to nobody known, or to a member of before
   });
 }
 
-TEST_CASE("network contract: an operator is answered once") {
+TEST_CASE("network contract: an operator receives exactly one reply") {
   on_both_sides([](PeerSide& side) {
     side.network().reply_to_operator({7, std::nullopt});
     REQUIRE(side.operator_replies.size() == 1);

@@ -1,10 +1,10 @@
-// Properties over generated inputs inside doctest cases (RapidCheck has no doctest adapter).
+// Runs RapidCheck properties inside doctest test cases (RapidCheck has no doctest adapter).
 //
-// check_property() runs a body on many inputs; a failing one is shrunk and fails the test case with
-// the smallest counterexample found. A failure prints the command that reproduces it.
+// check_property() runs a body on many generated inputs. On failure it shrinks the input, fails the
+// test with the smallest counterexample found, and prints a command that reproduces it.
 //   VORDB_PROPERTY_CASES   inputs per property; default 1,000
 //   VORDB_PROPERTY_SEED    selects the inputs; default: derived from the commit
-// Inside a body, below() and between() draw, and RC_ASSERT judges.
+// In a body, generate values with below() and between(), and check them with RC_ASSERT.
 #pragma once
 
 #include <cstdint>
@@ -66,7 +66,7 @@ void check_property(const std::string& name, Body&& body) {
   CHECK_MESSAGE(holds, name << ": " << text.str());
   if (!holds) return;
   const int cases = result.template get<rc::detail::SuccessResult>().numSuccess;
-  CHECK(cases >= params.maxSuccess);  // a check that engaged with nothing fails
+  CHECK(cases >= params.maxSuccess);  // guards against a vacuous pass
 }
 
 // A number in [0, end).
@@ -75,7 +75,7 @@ inline uint64_t below(uint64_t end) { return *rc::gen::inRange<uint64_t>(0, end)
 inline uint64_t between(uint64_t first, uint64_t last) { return first + below(last - first + 1); }
 inline bool coin() { return below(2) == 1; }
 
-// Any 64 bits, small and extreme ones often.
+// Returns an arbitrary 64-bit value, biased toward small and boundary values.
 inline uint64_t any_word() {
   static constexpr uint64_t kEdges[] = {
       0, 1, 127, 128, 255, 256, 65535, UINT32_MAX, INT64_MAX, UINT64_MAX, UINT64_MAX - 1};

@@ -1,5 +1,5 @@
-// What core relies on in a Random: 64 uniform bits, a new word each time. Checked on the simulated
-// and on the machine's.
+// Contract tests for the Random interface, run on both the simulated and the system generator: each
+// call returns 64 new, uniformly distributed bits.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ void check_contract(Random& random) {
     words.push_back(random.next());
     for (int bit = 0; bit < 64; ++bit) ones[size_t(bit)] += int(words.back() >> bit & 1);
   }
-  // 8 standard deviations (32 each) on either side: false once in 10^13 runs.
+  // Allows 8 standard deviations (of 32) either way: a false alarm about once in 10^13 runs.
   for (const int count : ones) {
     CHECK(count > kWords / 2 - 8 * 32);
     CHECK(count < kWords / 2 + 8 * 32);
@@ -29,7 +29,7 @@ void check_contract(Random& random) {
   CHECK(std::unique(words.begin(), words.end()) == words.end());
 }
 
-TEST_CASE("random contract: the simulated side, which repeats with its seed") {
+TEST_CASE("random contract: the simulated generator is reproducible from its seed") {
   sim::Chooser chooser(5), again(5), other(6);
   sim::SimRandom random(chooser), same(again), different(other);
   check_contract(random);
@@ -39,7 +39,7 @@ TEST_CASE("random contract: the simulated side, which repeats with its seed") {
   CHECK(random.next() != different.next());
 }
 
-TEST_CASE("random contract: the machine's side, which does not repeat") {
+TEST_CASE("random contract: two system generators produce different values") {
   io::SystemRandom random, other;
   check_contract(random);
   CHECK(random.next() != other.next());

@@ -1,10 +1,11 @@
-// One key on three replicas, its messages lost, doubled and late, against a model that remembers
-// every operation: what a replica shows is what the operations that it knows of say, by the plain
-// definition of each type. The replicas use the real entries, deltas, merge and clocks.
+// Replicates one key on three replicas with lost, duplicated and delayed messages, and compares
+// each replica with a model that records every operation. A replica's value must equal the data
+// type's specification applied to the operations that it has received. The replicas use the
+// production entries, deltas, merge and clocks.
 //
-// A message carries the sender's entries, filled by its base; so its receiver knows afterwards all
-// that the sender knew. A delta settles its own dot only, gossip all dots that the sender has
-// settled or learnt (D3, D5 and D6).
+// A message carries the sender's entries and base, so it conveys all operations that the sender has
+// received. A delta adds only its own dot to the receiver's clock; gossip adds the dots of all
+// those operations (D3, D5, D6).
 #include <array>
 #include <map>
 #include <set>
@@ -28,17 +29,16 @@ constexpr uint32_t kReplicas = 3;
 
 ReplicaId replica(uint32_t index) { return {index + 1, 16, 1}; }
 
-// An operation as the model remembers it: its dot, what it says, and which operations its replica
-// knew of.
+// An operation in the model: its dot, its effect, and the operations that its replica had received.
 struct Operation {
   Dot dot;
   Hlc hlc;
-  bool takes_away = false;  // a removal, a deletion, a reset
-  int64_t by = 0;           // counters
+  bool takes_away = false;  // a set removal, register deletion or counter reset
+  int64_t by = 0;  // counters only
   std::set<size_t> knew;
 };
 
-using Entries = std::map<uint32_t, Entry>;  // counters have one a replica, the others one in all
+using Entries = std::map<uint32_t, Entry>;  // one per replica for a counter, otherwise one
 
 struct Packet {
   uint32_t to = 0;
@@ -78,7 +78,8 @@ class Cluster {
     }
   }
 
-  // Everybody tells everybody, twice; then all are equal and nothing is left over.
+  // Runs two rounds of all-to-all gossip, then checks that the replicas have converged and that all
+  // contexts are stripped.
   void heal() {
     packets_.clear();
     for (int round = 0; round < 2; ++round) {
@@ -169,7 +170,7 @@ class Cluster {
         packets_.erase(packets_.begin() + std::ptrdiff_t(index));  // lost
         break;
       case 1:
-        take(index, true);  // and will come again
+        take(index, true);  // duplicated
         break;
       default:
         take(index, false);
@@ -196,7 +197,7 @@ class Cluster {
     return std::to_string(dot.replica.node) + "." + std::to_string(dot.counter);
   }
 
-  // ---- what the known operations say, by definition
+  // ---- the specification of each data type
   void check(uint32_t at) {
     switch (kind_) {
       case EntryKind::kRegister:
@@ -220,7 +221,7 @@ class Cluster {
     if (expected) RC_ASSERT(shown->value == value_of(winner->dot));
   }
 
-  // An addition stands until an operation that knew of it replaces it or takes it away.
+  // An add is live until an operation that observed it replaces or removes it.
   void check_element(uint32_t at) {
     std::set<Dot> live;
     for (const size_t known : replicas_[at].known) {
@@ -234,7 +235,7 @@ class Cluster {
     RC_ASSERT(shown == live);
   }
 
-  // An increment counts unless a reset knew of it.
+  // An increment is included unless a reset observed it.
   void check_counter(uint32_t at) {
     std::set<size_t> forgotten;
     for (const size_t known : replicas_[at].known) {
@@ -268,18 +269,18 @@ void check_model(EntryKind kind, const std::string& name) {
     unstripped_contexts += cluster.unstripped_contexts();
   });
   CHECK(operations > uint64_t(property_cases()));
-  CHECK(unstripped_contexts > uint64_t(property_cases()) / 10);  // deltas did overtake one another
+  CHECK(unstripped_contexts > uint64_t(property_cases()) / 10);  // some deltas were reordered
 }
 
-TEST_CASE("registers show the highest write that is known") {
+TEST_CASE("a register reads as the received write with the highest timestamp") {
   check_model(EntryKind::kRegister, "register against a model");
 }
 
-TEST_CASE("set elements stand until an operation that saw them takes them away") {
+TEST_CASE("a set element is present until an operation that observed it removes it") {
   check_model(EntryKind::kElement, "element against a model");
 }
 
-TEST_CASE("counters show every increment that no known reset has seen") {
+TEST_CASE("a counter sums the increments that no received reset has observed") {
   check_model(EntryKind::kCounter, "counter against a model");
 }
 

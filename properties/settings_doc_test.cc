@@ -1,4 +1,4 @@
-// docs/scenario_settings.md is what the program prints.
+// Checks that the generated page docs/scenario_settings.md is up to date.
 
 #include <doctest/doctest.h>
 
@@ -9,7 +9,7 @@
 
 namespace vordb::properties::settings_doc_test {
 
-TEST_CASE("docs/scenario_settings.md is the page that is made of the schema") {
+TEST_CASE("docs/scenario_settings.md matches the page generated from the schema") {
   CHECK_MESSAGE(read_checkout("docs/scenario_settings.md") == sim::settings_page(),
                 "run `vordb-sim settings > docs/scenario_settings.md`");
 }
