@@ -85,7 +85,7 @@ if(BUILD_TESTING)
   vordb_tests(server PRIVATE vordb_server vordb_server_sim
     RUNS vordb vordb-cli vordb-bench vordb-sim vordb_disk_faults)
   # Contract tests run the same cases against the real and the simulated side of each interface.
-  vordb_tests(properties PRIVATE vordb_properties_support vordb_prover rapidcheck
+  vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_server_sim rapidcheck
     RUNS vordb-sim vordb-proofs vordb-request-cost)
 
   vordb_check_headers(core vordb_core_testing)

@@ -2,23 +2,20 @@
 #pragma once
 
 #include <doctest/doctest.h>
-#include <array>
-#include <cstdio>
 #include <string>
+
+#include "io/testing/files.h"
+#include "server/sim/common/process.h"
 
 namespace vordb::properties {
 
 // Returns the standard output of a shell command. Fails the test if the command fails.
 inline std::string output_of(const std::string& command) {
-  FILE* pipe = popen(command.c_str(), "r");
-  REQUIRE(pipe != nullptr);
-  std::string output;
-  std::array<char, 4096> buffer;
-  for (size_t n = 0; (n = fread(buffer.data(), 1, buffer.size(), pipe)) > 0;) {
-    output.append(buffer.data(), n);
-  }
-  REQUIRE_MESSAGE(pclose(pipe) == 0, command << " failed");
-  return output;
+  const io::TempDir dir;
+  const std::string out = dir.path() + "/out", err = dir.path() + "/err";
+  const server::CommandEnd end = server::execute({{"sh", "-c", command}, out, err});
+  REQUIRE_MESSAGE(end.code == 0, command << " failed: " << end.why << io::read_file(err));
+  return io::read_file(out);
 }
 
 }  // namespace vordb::properties

@@ -42,7 +42,8 @@ ProgramResult run_program(const std::string& name, const std::vector<std::string
 ProgramResult run_in_shell(const std::string& name, const std::string& script,
                            const std::map<std::string, std::string>& environment = {});
 
-// Runs a shell command to completion. There is no timeout other than ctest's.
+// Runs a shell command without a timeout; ctest limits the duration of the test. The exit status is
+// -1 if the command was not found or the shell was killed by a signal.
 ProgramResult run_command(const std::string& command);
 
 // A named pipe that is full and never read, so writes to it block.

@@ -20,6 +20,7 @@
 #include "core/base/host_port.h"
 #include "core/wire/sanitized_test.h"
 #include "proto/client.pb.h"
+#include "server/sim/common/process.h"
 
 namespace vordb::server {
 namespace {
@@ -43,6 +44,9 @@ std::vector<char*> pointers(std::vector<std::string>& strings) {
 
 // Starts a binary with these files as its standard input, output and error. `wrapper` is an
 // optional command prefix.
+//
+// Does not use fork_bound(): its child is killed when the calling thread exits, and some tests
+// start nodes from short-lived threads.
 pid_t spawn(const std::string& name, const std::vector<std::string>& arguments,
             const std::map<std::string, std::string>& environment, const std::string& in,
             const std::string& out, const std::string& err,
@@ -93,8 +97,8 @@ ProgramResult run_behind(const std::vector<std::string>& before, const std::stri
 ProgramResult run_command(const std::string& command) {
   TempDir dir;
   const std::string out = dir.path() + "/out", err = dir.path() + "/err";
-  const int status = std::system((command + " >" + out + " 2>" + err).c_str());
-  return {status_of(status), read_file(out), read_file(err)};
+  const CommandEnd end = execute({{"sh", "-c", command}, out, err});
+  return {end.code, read_file(out), read_file(err) + end.why};
 }
 
 bool poll_until(int timeout_ms, const std::function<bool()>& done) {

@@ -4,8 +4,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <cstdlib>
-
 #include "server/process_tests/cluster_harness.h"
 
 namespace vordb::server::process_partition_test {
@@ -13,9 +11,7 @@ namespace {
 
 constexpr int kAgreeMs = 30000;
 
-bool shell(const std::string& command) {
-  return std::system((command + " >/dev/null 2>&1").c_str()) == 0;
-}
+bool shell(const std::string& command) { return run_command(command).exit_status == 0; }
 
 // One network namespace per node, with a veth pair between every two nodes and between each node
 // and the test. A Linux bridge is avoided because bridged traffic passes the host's firewall, where

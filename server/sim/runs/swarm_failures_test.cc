@@ -4,7 +4,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <regex>
@@ -135,21 +134,15 @@ TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one
   const std::string whole = without_times(swarm(seeds).out);
   // Start a much larger swarm and interrupt it once it has stored some runs.
   const std::string err = folder.path() + "/err";
-  FILE* cut =
-      popen(("exec " + kSim + " swarm " + kScenarios + "one-node-crashes.json" + kTiny +
-             "--seeds 1..100000 --keep '' --state " + state + " >/dev/null 2>" + err + " & echo $!")
-                .c_str(),
-            "r");
-  REQUIRE(cut != nullptr);
-  int process = 0;
-  REQUIRE(fscanf(cut, "%d", &process) == 1);
+  const int process = std::stoi(
+      swarm("--seeds 1..100000 --keep '' --state " + state + " >/dev/null 2>" + err + " & echo $!")
+          .out);
   std::error_code none_yet;
   CHECK(poll_until(20'000, [&] {
     const auto size = std::filesystem::file_size(state + "-wal", none_yet);
     return !none_yet && size > 500'000;
   }));
   kill(process, SIGINT);
-  pclose(cut);
   CHECK(poll_until(20'000, [&] { return has(read_file(err), "interrupted by signal 2"); }));
   CHECK(poll_until(20'000, [&] { return kill(process, 0) != 0; }));
   std::smatch made;
