@@ -7,6 +7,7 @@
 option(VORDB_PRECOMPILE "Precompile the headers that most sources need" ON)
 option(VORDB_UNITY "Compile groups of sources as one unit" ON)
 set(VORDB_UNITY_SOURCES 28 CACHE STRING "Approximate maximum number of sources per unit")
+set(VORDB_UNITY_EXCLUDE "" CACHE STRING "Targets whose sources are always compiled separately")
 if(VORDB_CCACHE OR NOT VORDB_PRECOMPILE)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -19,6 +20,10 @@ endif()
 
 # Assigns sources to unity groups by a hash of their paths, so that adding a file rebuilds one group.
 function(vordb_group_sources target)
+  if(target IN_LIST VORDB_UNITY_EXCLUDE)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
+    return()
+  endif()
   get_target_property(sources ${target} SOURCES)
   list(LENGTH sources count)
   set(groups 1)

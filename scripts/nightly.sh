@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # What takes too long for every change: the tests under both sanitizers, the LTO build, many seeds,
-# the rules of a vnode taken out one by one, known bugs that the simulator must find, pages in a
-# browser, the same seeds on four compilations of the simulator, which must print the same bytes,
-# and the README's commands on a bare Debian machine.
+# mutation testing, pages in a browser, the same seeds on four compilations of the simulator, which
+# must print the same bytes, and the README's commands on a bare Debian machine.
 #
 #   scripts/nightly.sh JOBS SEEDS SEEDS_CROSS SCENARIO [STEP]
 #
@@ -12,7 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.."
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers lto proofs properties explore canary seeds histories many
-  mutants bugs page compilers bench soak fresh)
+  mutants page compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -148,13 +147,11 @@ step_many() {
     VORDB_NODES=100 limited 3600 build/release/bin/sim_test --test-case='many nodes*'
 }
 
-# Each rule that is taken out of a vnode turns the test red that is named for it.
-step_mutants() { limited 14400 cmake/mutants.sh "$jobs"; }
-
-# Each known bug is found by the simulator, within its seeds and minutes.
-step_bugs() {
+# Every patch must apply, and every check in its header must kill it. An interrupted step resumes.
+step_mutants() {
   build release vordb-sim &&
-    limited 28800 build/release/bin/vordb-sim mutants --jobs "$jobs" -o "$out/mutants.json"
+    limited 28800 build/release/bin/vordb-sim mutants --all-checks --jobs "$jobs" \
+      -o "$out/mutants.json"
 }
 
 # The page of a run, opened in a browser.

@@ -1,256 +1,286 @@
-// `vordb-sim mutants`: whether the simulator finds each bug of scenarios/mutants/.
+// `vordb-sim mutants`: builds each mutant of scenarios/mutants/ and runs the checks that must kill
+// it. Results are saved after each mutant, and a later run on the same source resumes from them.
 
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
 #include <memory>
-#include <set>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <system_error>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "server/common/read_bytes.h"
 #include "server/sim/commands/commands.h"
 #include "server/sim/common/arguments.h"
 #include "server/sim/common/commit.h"
 #include "server/sim/common/output.h"
+#include "server/sim/common/stopwatch.h"
 #include "server/sim/common/write_file.h"
-#include "server/sim/evidence/mutants_build.h"
-#include "server/sim/evidence/mutants_hunt.h"
-#include "server/sim/evidence/mutants_report.h"
+#include "server/sim/evidence/mutant_build.h"
+#include "server/sim/evidence/mutant_report.h"
+#include "server/sim/evidence/mutant_search.h"
 
 namespace vordb::server {
 
 namespace {
 
-constexpr const char* kBugs = "scenarios/mutants";  // below the source
-constexpr size_t kPatchBytesMax = 1 << 20;
-constexpr size_t kReportBytesMax = 64 << 20;
+// A complete run fails if the scenarios need more seeds than this to kill the median mutant.
+constexpr uint64_t kMedianSeedsMax = 100;
 
 struct MutantsArguments {
   std::vector<std::string> names;
   std::string source = ".";
   std::string jobs = "2";
+  std::string minutes;  // empty: no limit
   std::string seconds = "300";
   std::string shrink_seconds = "60";
-  std::string first_seed;  // empty: what the commit says
-  std::string out;
+  std::string first_seed;  // empty: derived from the commit
+  std::string out;         // empty: results.json in the work directory
   std::string keep;
-  bool go_on = false;
-  bool json = false;
+  bool all_checks = false;
+  bool rerun = false;
+  bool check_patches = false;
 };
 
-struct Numbers {
-  uint64_t jobs = 0;
-  uint64_t seconds = 0;
-  uint64_t shrink_seconds = 0;
-  uint64_t first_seed = 0;
-};
-
-// False: it was told why they are none.
-bool read_numbers(const MutantsArguments& arguments, Numbers& numbers) {
-  // With room for the seeds that follow.
-  constexpr uint64_t kFirstSeedMax = UINT64_MAX / 2;
-  return parse_option("--jobs", arguments.jobs, 1, kJobsMax, numbers.jobs) &&
-         parse_option("--seconds", arguments.seconds, 1, kSecondsMax, numbers.seconds) &&
-         parse_option("--shrink-seconds", arguments.shrink_seconds, 1, kSecondsMax,
-                      numbers.shrink_seconds) &&
-         (arguments.first_seed.empty() ||
-          parse_option("--first-seed", arguments.first_seed, 0, kFirstSeedMax, numbers.first_seed));
-}
-
-std::string patch_of(const std::string& folder, const std::string& name) {
-  return absl::StrCat(folder, "/", name, ".patch");
-}
-
-absl::StatusOr<std::vector<KnownBug>> read_bugs(const std::string& folder,
-                                                std::vector<std::string> names) {
-  std::error_code error;
-  std::set<std::string> there;
-  for (std::filesystem::directory_iterator entry(folder, error), end; !error && entry != end;
-       entry.increment(error)) {
-    if (entry->path().extension() == ".patch") there.insert(entry->path().stem().string());
-  }
-  if (error || there.empty())
-    return absl::NotFoundError(folder +
-                               " holds no patches: run it in a checkout of VorDB, or name "
-                               "one with --source");
-  if (names.empty()) names.assign(there.begin(), there.end());
-  std::vector<KnownBug> bugs;
-  for (const std::string& name : names) {
-    if (!there.contains(name))
-      return absl::NotFoundError(absl::StrCat("no bug is called ", name, ": ", folder,
-                                              " holds those that are known, without \".patch\""));
-    std::string patch;
-    if (read_bytes(patch_of(folder, name), kPatchBytesMax, &patch) != 0)
-      return absl::NotFoundError(patch_of(folder, name) + ": cannot be read");
-    absl::StatusOr<KnownBug> bug = read_known_bug(name, patch);
-    if (!bug.ok())
-      return absl::InvalidArgumentError(
-          absl::StrCat(patch_of(folder, name), ": ", bug.status().message()));
-    bugs.push_back(*std::move(bug));
-  }
-  return bugs;
-}
-
-class Mutants {
+class MutantRunner {
  public:
-  Mutants(const Numbers& numbers, std::string source, std::string keep, std::string out)
-      : numbers_(numbers),
-        keep_(std::move(keep)),
-        out_(std::move(out)),
-        build_(std::move(source), uint32_t(numbers.jobs)) {}
+  // `selected` contains indexes into `mutants`.
+  MutantRunner(const MutantsArguments& arguments, MutantSearch search, MutantBuild& build,
+               std::vector<Mutant> mutants, std::vector<size_t> selected)
+      : arguments_(arguments),
+        search_(std::move(search)),
+        build_(build),
+        mutants_(std::move(mutants)),
+        selected_(std::move(selected)),
+        results_path_(arguments.out.empty() ? build.work_directory() + "/results.json"
+                                            : arguments.out) {
+    search_.source = build.source_copy();
+    search_.work_directory = build.work_directory();
+  }
 
-  // Looks for those that have no row yet. Not ok: nothing could be looked for.
-  absl::Status run(const std::vector<KnownBug>& bugs, MutantsReport& report) {
-    std::vector<KnownBug> ours;
-    for (const KnownBug& bug : bugs) {
-      if (!bug.for_simulator()) {
-        ++report.unit_test_only;
-        tell(bug.name + ": unit test only");
-      } else if (!report.has(bug.name)) {
-        ours.push_back(bug);
-      }
+  // These return the exit code.
+  int check_patches() {
+    std::string text;
+    size_t failed = 0;
+    for (const size_t index : selected_) {
+      const absl::Status status = build_.check_patch(mutants_[index]);
+      if (status.ok()) continue;
+      ++failed;
+      absl::StrAppend(&text, mutants_[index].name, ": ", status.message(), "\n");
     }
-    if (ours.empty()) return absl::OkStatus();
-    tell("building without a bug");
-    if (const absl::Status status = build_.prepare(); !status.ok()) return status;
-    if (const absl::Status status = try_whole(ours); !status.ok()) return status;
-    for (size_t i = 0; i < ours.size(); ++i) {
-      const MutantsReport::Row row{ours[i], find(ours[i]), report.commit};
-      tell(absl::StrCat(i + 1, "/", ours.size(), " ", told(row)));
-      report.add(row);
-      if (const absl::Status status = build_.revert(); !status.ok()) return status;
-      // A hunt for all takes hours: who ends it keeps what it has found.
-      if (const std::string why = write(report); !why.empty()) return absl::InternalError(why);
+    absl::StrAppend(&text, selected_.size() - failed, " of ", selected_.size(), " patches apply\n");
+    return print(text, failed == 0 ? kExitPass : kExitNotRun);
+  }
+
+  int run(const std::string& commit, uint64_t minutes) {
+    const Stopwatch stopwatch;
+    absl::Status status = load_results(commit);
+    if (status.ok()) status = save_results();
+    if (!status.ok()) return not_run(std::string(status.message()));
+    const std::vector<size_t> queue = schedule();
+    for (size_t i = 0; i < queue.size(); ++i) {
+      if (i > 0 && stopwatch.seconds() / 60 >= double(minutes)) break;
+      MutantResult& result = report_.mutants[queue[i]];
+      status = run_mutant(mutants_[queue[i]], result);
+      if (status.ok()) status = save_results();
+      if (!status.ok()) return not_run(std::string(status.message()));
+      log(absl::StrFormat("%u/%u %s: %s (%.1f s)", i + 1, queue.size(), result.name,
+                          to_string(result.verdict()), result.seconds));
     }
-    return absl::OkStatus();
+    return print_results();
   }
 
  private:
-  static void tell(const std::string& what) { std::cerr << "mutants: " << what << std::endl; }
+  static void log(const std::string& text) { std::cerr << "mutants: " << text << std::endl; }
 
-  static std::string told(const MutantsReport::Row& row) {
-    const Found& found = row.found;
-    if (found.outcome != Found::Outcome::kFound)
-      return absl::StrCat(row.bug.name, ": ", to_string(found.outcome), ": ", found.why);
-    return absl::StrFormat("%s: found by %s in %u seeds, after %.1f s; seed %u: %s", row.bug.name,
-                           found.property, found.seeds, found.seconds, found.seed,
-                           found.no_story.empty()
-                               ? absl::StrCat("a story of ", found.lines, " lines")
-                               : found.no_story) +
-           (found.kept.empty() ? "" : "; " + found.kept);
-  }
-
-  // Empty: written, or nobody asked for it.
-  std::string write(const MutantsReport& report) const {
-    return out_.empty() ? "" : write_whole(out_, json_of(report) + "\n");
-  }
-
-  Hunt hunt_of(const KnownBug& bug) const {
-    Hunt hunt;
-    hunt.program = build_.mutant();
-    hunt.whole = build_.whole();
-    hunt.scenario = build_.scenario(bug.scenario);
-    hunt.folder = build_.folder();
-    hunt.first_seed = numbers_.first_seed;
-    hunt.jobs = uint32_t(numbers_.jobs);
-    hunt.seconds = double(numbers_.seconds);
-    hunt.shrink_seconds = double(numbers_.shrink_seconds);
-    hunt.keep = keep_;
-    return hunt;
-  }
-
-  // Else everything would be found.
-  absl::Status try_whole(const std::vector<KnownBug>& bugs) const {
-    std::set<std::pair<std::string, std::vector<std::string>>> tried;
-    for (const KnownBug& bug : bugs) {
-      if (!tried.emplace(bug.scenario, bug.sets).second) continue;
-      const std::string why = objection_to_whole(bug, hunt_of(bug), numbers_.first_seed);
-      if (!why.empty()) return absl::FailedPreconditionError(why);
+  // Reuses a saved result only if both the source and the patch are unchanged.
+  absl::Status load_results(const std::string& commit) {
+    report_ = {commit, build_.source_hash()};
+    for (const Mutant& mutant : mutants_) report_.mutants.push_back(MutantResult::not_run(mutant));
+    if (!std::filesystem::exists(results_path_)) return absl::OkStatus();
+    const absl::StatusOr<MutantReport> saved = read_mutant_report(results_path_);
+    if (!saved.ok()) return saved.status();
+    if (saved->source_hash != report_.source_hash) {
+      log("the source has changed; discarding the results in " + results_path_);
+      return absl::OkStatus();
     }
-    tell(absl::StrCat("without a bug ", tried.size(), " scenarios pass"));
+    for (MutantResult& result : report_.mutants) {
+      for (const MutantResult& old : saved->mutants) {
+        if (old.name == result.name && old.patch_hash == result.patch_hash &&
+            old.checks.size() == result.checks.size())
+          result = old;
+      }
+    }
+    if (arguments_.rerun || !arguments_.keep.empty()) {
+      for (const size_t i : selected_) report_.mutants[i] = MutantResult::not_run(mutants_[i]);
+    }
     return absl::OkStatus();
   }
 
-  Found find(const KnownBug& bug) {
-    Found found;
-    found.outcome = Found::Outcome::kNotBuilt;
-    absl::Status status = build_.apply(patch_of(kBugs, bug.name));
-    if (!status.ok()) {
-      found.why = absl::StrCat("the patch does not apply, make it anew: ", status.message());
-      return found;
-    }
-    status = build_.build();
-    if (status.ok()) return hunt(bug, hunt_of(bug));
-    found.why = std::string(status.message());
-    return found;
+  absl::Status save_results() const {
+    const std::string json =
+        json_of(report_).dump(1, ' ', false, nlohmann::json::error_handler_t::replace);
+    const std::string error = write_whole(results_path_, json + "\n");
+    return error.empty() ? absl::OkStatus() : absl::InternalError(error);
   }
 
-  Numbers numbers_;
-  std::string keep_;
-  std::string out_;
-  MutantBuild build_;
+  bool has_remaining_checks(const MutantResult& result) const {
+    const bool all_checks = arguments_.all_checks || !arguments_.keep.empty();
+    return result.has_check(MutantVerdict::kNotRun) && !result.has_check(MutantVerdict::kError) &&
+           (all_checks || !result.has_check(MutantVerdict::kKilled));
+  }
+
+  // Returns the unfinished mutants in an order that minimizes recompilation. Mutants of the same
+  // file are adjacent, and mutants of headers, which invalidate most objects, follow the others.
+  // Errors are retried last so that they cannot use up the time limit of every run.
+  std::vector<size_t> schedule() const {
+    const auto had_error = [&](size_t i) {
+      return report_.mutants[i].verdict() == MutantVerdict::kError;
+    };
+    const auto key = [&](size_t i) {
+      const std::vector<std::string>& files = mutants_[i].files;
+      const bool header = std::any_of(files.begin(), files.end(),
+                                      [](const std::string& file) { return file.ends_with(".h"); });
+      return std::tuple(had_error(i), header, files, i);
+    };
+    std::vector<size_t> queue;
+    for (const size_t i : selected_) {
+      if (had_error(i) || has_remaining_checks(report_.mutants[i])) queue.push_back(i);
+    }
+    std::sort(queue.begin(), queue.end(), [&](size_t a, size_t b) { return key(a) < key(b); });
+    return queue;
+  }
+
+  // A check that has killed a mutant of this source is known to pass in the baseline.
+  bool has_killed(const MutantCheck& check) const {
+    for (const MutantResult& mutant : report_.mutants) {
+      for (const CheckResult& result : mutant.checks) {
+        if (result.check == check.name && result.verdict == MutantVerdict::kKilled) return true;
+      }
+    }
+    return false;
+  }
+
+  // Fails only if the baseline does not build. Other errors are recorded in `result`.
+  absl::Status run_mutant(const Mutant& mutant, MutantResult& result) {
+    for (CheckResult& check : result.checks) {
+      if (check.verdict == MutantVerdict::kError) check = {check.check};
+    }
+    absl::Status status = build_.check_patch(mutant);
+    for (size_t i = 0; i < mutant.checks.size() && has_remaining_checks(result); ++i) {
+      if (result.checks[i].verdict != MutantVerdict::kNotRun) continue;
+      const MutantCheck& check = mutant.checks[i];
+      if (status.ok()) {
+        if (const absl::Status baseline = build_.build_baseline(check.target); !baseline.ok())
+          return absl::InternalError(absl::StrCat("without any mutant: ", baseline.message()));
+      }
+      const Stopwatch stopwatch;
+      if (status.ok()) status = build_.build_mutant(mutant, check.target);
+      result.checks[i] = status.ok() ? run_built_check(mutant, check)
+                                     : CheckResult{check.name, MutantVerdict::kError,
+                                                   std::string(status.message())};
+      result.seconds += stopwatch.seconds();
+    }
+    return absl::OkStatus();
+  }
+
+  CheckResult run_built_check(const Mutant& mutant, const MutantCheck& check) {
+    search_.mutant_program = build_.mutant_program(check.target);
+    search_.baseline_program = build_.baseline_program(check.target);
+    search_.baseline_passed = has_killed(check);
+    CheckResult result = run_check(mutant, check, search_);
+    if (!arguments_.keep.empty() && !result.property.empty()) {
+      const std::string path = absl::StrCat(arguments_.keep, "/", mutant.name, ".txt");
+      const absl::Status status = save_golden_script(mutant, check, result, search_, path);
+      log(absl::StrCat(status.ok() ? "saved " : "cannot save ", path, status.ok() ? "" : ": ",
+                       status.message()));
+    }
+    return result;
+  }
+
+  int print_results() const {
+    MutantReport shown;
+    size_t remaining = 0;
+    bool missed = false;
+    std::string text;
+    for (const size_t index : selected_) {
+      const MutantResult& result = shown.mutants.emplace_back(report_.mutants[index]);
+      remaining += has_remaining_checks(result);
+      missed = missed || result.has_check(MutantVerdict::kSurvived);
+      const std::string checks = result.describe();
+      absl::StrAppendFormat(&text, "%-8s  %s%s%s\n", to_string(result.verdict()), result.name,
+                            checks.empty() ? "" : ": ", checks);
+    }
+    absl::StrAppend(&text, shown.summary(), "\n");
+    if (missed) text += "FAILED: a check did not kill a mutant that names it\n";
+    const bool slow =
+        arguments_.names.empty() && remaining == 0 && shown.median_seeds() > kMedianSeedsMax;
+    if (slow)
+      absl::StrAppend(&text, "FAILED: scenarios needed a median of ", shown.median_seeds(),
+                      " seeds; the limit is ", kMedianSeedsMax, "\n");
+    if (remaining > 0)
+      absl::StrAppend(&text, "Time limit reached with ", remaining,
+                      " remaining; run again to resume\n");
+    absl::StrAppend(&text, "Results: ", results_path_, "\n");
+    if (shown.count(MutantVerdict::kError) > 0) return print(text, kExitNotRun);
+    if (missed || slow) return print(text, kExitViolation);
+    return print(text, remaining > 0 ? kExitUnderTested : kExitPass);
+  }
+
+  const MutantsArguments& arguments_;
+  MutantSearch search_;
+  MutantBuild& build_;
+  const std::vector<Mutant> mutants_;
+  const std::vector<size_t> selected_;
+  const std::string results_path_;
+  MutantReport report_;  // one result for each element of mutants_, in the same order
 };
 
-// What the file of --out says was found, if --go-on asks for it and the file is there.
-absl::StatusOr<std::vector<MutantsReport::Row>> found_before(const MutantsArguments& arguments,
-                                                             const std::vector<KnownBug>& bugs) {
-  if (!arguments.go_on) return std::vector<MutantsReport::Row>();
-  if (arguments.out.empty())
-    return absl::InvalidArgumentError("--go-on wants -o FILE, which says what was found before");
-  // The file would forget the others.
-  if (!arguments.names.empty())
-    return absl::InvalidArgumentError("--go-on looks for all that were not found: name none");
-  if (!std::filesystem::exists(arguments.out)) return std::vector<MutantsReport::Row>();
-  std::string json;
-  if (read_bytes(arguments.out, kReportBytesMax, &json) != 0)
-    return absl::InvalidArgumentError(arguments.out + ": cannot be read");
-  auto rows = rows_found(json, bugs);
-  if (rows.ok()) return rows;
-  return absl::InvalidArgumentError(absl::StrCat(
-      arguments.out, " is not what `vordb-sim mutants -o` writes: ", rows.status().message(),
-      "; without --go-on it is written anew"));
-}
+int run_mutants(const MutantsArguments& arguments) {
+  constexpr uint64_t kFirstSeedMax = UINT64_MAX / 2;  // leaves room for the following seeds
+  MutantSearch search;
+  uint64_t minutes = UINT64_MAX;
+  if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, search.jobs) ||
+      !parse_option("--seconds", arguments.seconds, 1, kSecondsMax, search.seconds) ||
+      !parse_option("--shrink-seconds", arguments.shrink_seconds, 1, kSecondsMax,
+                    search.shrink_seconds) ||
+      (!arguments.minutes.empty() &&
+       !parse_option("--minutes", arguments.minutes, 0, kSecondsMax, minutes)) ||
+      (!arguments.first_seed.empty() &&
+       !parse_option("--first-seed", arguments.first_seed, 0, kFirstSeedMax, search.first_seed)))
+    return kExitUsage;
 
-int exit_code_of(const MutantsReport& report) {
-  if (report.complaints().empty()) return kExitPass;
-  const bool broken = std::any_of(report.rows.begin(), report.rows.end(), [](const auto& row) {
-    return row.found.outcome == Found::Outcome::kNotBuilt;
-  });
-  return broken ? kExitNotRun : kExitViolation;
-}
-
-int mutants(const MutantsArguments& arguments) {
-  Numbers numbers;
-  if (!read_numbers(arguments, numbers)) return kExitUsage;
   std::error_code error;
-  const std::string source = std::filesystem::absolute(arguments.source, error).lexically_normal();
-  const std::string keep =
-      arguments.keep.empty() ? "" : std::filesystem::absolute(arguments.keep, error).string();
-  const auto bugs = read_bugs(source + "/" + kBugs, arguments.names);
-  if (!bugs.ok()) return usage(std::string(bugs.status().message()));
-  auto before = found_before(arguments, *bugs);
-  if (!before.ok()) return usage(std::string(before.status().message()));
-  if (!keep.empty()) std::filesystem::create_directories(keep, error);
-  if (error) return usage(absl::StrCat("--keep ", keep, ": ", error.message()));
-  MutantsReport report;
-  report.rows = *std::move(before);
-  report.commit = commit_of(source, source + "/build/known-bugs");
-  if (arguments.first_seed.empty()) numbers.first_seed = seed_of_commit(report.commit);
-  report.first_seed = numbers.first_seed;
-  report.seconds_max = double(numbers.seconds);
-  const absl::Status status = Mutants(numbers, source, keep, arguments.out).run(*bugs, report);
-  if (!status.ok()) return not_run(std::string(status.message()));
-  report.all = arguments.names.empty();
-  const std::string json = json_of(report) + "\n";
-  if (!arguments.out.empty()) {
-    if (const std::string why = write_whole(arguments.out, json); !why.empty()) return not_run(why);
+  const std::string source =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(arguments.source, error), error);
+  absl::StatusOr<std::vector<Mutant>> mutants = load_mutants(source);
+  if (!mutants.ok()) return usage(std::string(mutants.status().message()));
+  const std::vector<std::string>& names = arguments.names;
+  for (const std::string& name : names) {
+    if (std::none_of(mutants->begin(), mutants->end(),
+                     [&](const Mutant& mutant) { return mutant.name == name; }))
+      return usage(absl::StrCat("unknown mutant \"", name, "\"; use a file name from ",
+                                kMutantsDirectory, " without \".patch\""));
   }
-  return print(arguments.json ? json : text_of(report), exit_code_of(report));
+  std::vector<size_t> selected;
+  for (size_t i = 0; i < mutants->size(); ++i) {
+    if (names.empty() || std::count(names.begin(), names.end(), (*mutants)[i].name) > 0)
+      selected.push_back(i);
+  }
+  if (!arguments.keep.empty()) std::filesystem::create_directories(arguments.keep, error);
+  if (error) return usage(absl::StrCat("--keep ", arguments.keep, ": ", error.message()));
+
+  MutantBuild build(source, uint32_t(search.jobs));
+  if (const absl::Status status = build.open(); !status.ok())
+    return not_run(std::string(status.message()));
+  const std::string commit = commit_of(source, build.work_directory());
+  if (arguments.first_seed.empty()) search.first_seed = seed_of_commit(commit);
+  MutantRunner runner(arguments, search, build, *std::move(mutants), std::move(selected));
+  return arguments.check_patches ? runner.check_patches() : runner.run(commit, minutes);
 }
 
 }  // namespace
@@ -258,24 +288,31 @@ int mutants(const MutantsArguments& arguments) {
 void add_mutants(CommandLine& line) {
   const auto arguments = std::make_shared<MutantsArguments>();
   Subcommand command =
-      line.add("mutants", "Whether the known bugs are found, each put in for a while",
-               [arguments] { return mutants(*arguments); });
+      line.add("mutants", "Verify that the tests detect deliberately introduced defects",
+               [arguments] { return run_mutants(*arguments); });
   command.option("name", arguments->names,
-                 "Files of scenarios/mutants/ without .patch; none: all");
-  command.option("--source", arguments->source, "A checkout of VorDB");
-  command.option("--jobs", arguments->jobs, "Processes");
-  command.option("--seconds", arguments->seconds, "That finding one may take");
-  command.option("--shrink-seconds", arguments->shrink_seconds,
-                 "That making its story shorter may take");
+                 "Select patches of scenarios/mutants/ by name, without .patch (default: all)");
+  command.option("--source", arguments->source, "Use this source tree (default: .)");
+  command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
+  command.option("--minutes", arguments->minutes,
+                 "Start no further mutant after this time; exit with code 3 if any remain");
+  command.option("-o,--out", arguments->out,
+                 "Save results to this file and resume from it (default: "
+                 "build/mutants/results.json)");
+  command.flag("--rerun", arguments->rerun, "Discard the saved results of the selected mutants");
+  command.flag("--all-checks", arguments->all_checks,
+               "Run every check of a mutant instead of stopping at the first kill");
+  command.flag("--check-patches", arguments->check_patches,
+               "Check only that the patches apply, without building");
+  command.option("--seconds", arguments->seconds,
+                 "Limit each scenario search to this time (default: 300)");
   command.option("--first-seed", arguments->first_seed,
-                 "Seeds begin here; without it where the commit's hash says");
-  command.option("-o,--out", arguments->out, "Writes the JSON document to this file as well");
+                 "Start scenario searches at this seed (default: derived from the commit)");
   command.option("--keep", arguments->keep,
-                 "A folder that gets the story of each, as a golden script");
-  command.flag("--go-on", arguments->go_on,
-               "Takes over the bugs that the file of --out says were found, and their headers "
-               "have not changed");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+                 "Save each scenario kill as a golden script in this directory; implies --rerun "
+                 "and --all-checks");
+  command.option("--shrink-seconds", arguments->shrink_seconds,
+                 "Limit the shrinking of each golden script to this time (default: 60)");
 }
 
 }  // namespace vordb::server

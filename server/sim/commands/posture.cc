@@ -23,7 +23,6 @@ namespace vordb::server {
 namespace {
 
 constexpr uint64_t kSeedsMax = 1'000'000;
-constexpr size_t kMutantsBytesMax = 16 << 20;
 constexpr size_t kLawsBytesMax = 1 << 20;
 constexpr uint64_t kExploreMemoryMb = 4096;
 
@@ -65,17 +64,6 @@ std::string explore_all(const ExploreLimits& limits, std::vector<SearchOutcome>&
   return "";
 }
 
-// False: it was told why not.
-bool read_mutants(const std::string& file, nlohmann::json& mutants) {
-  if (file.empty()) return true;
-  std::string text;
-  if (read_bytes(file, kMutantsBytesMax, &text) == 0)
-    mutants = nlohmann::json::parse(text, nullptr, false);
-  if (mutants.is_object() && mutants.contains("matrix") && mutants.contains("bugs")) return true;
-  usage("--mutants wants what `vordb-sim mutants -o FILE` wrote, not " + file);
-  return false;
-}
-
 // The scenarios that ship. False: it was told why they cannot be read.
 bool load_all(const PostureArguments& arguments, std::vector<SwarmReport>& reports) {
   for (const std::string& name : sim::registered_scenarios()) {
@@ -107,8 +95,12 @@ int posture(const PostureArguments& arguments) {
       objection_to_outputs({arguments.mutants}, {arguments.out, json.string()});
   if (!objection.empty()) return usage(objection);
   Evidence evidence;
-  if (!read_mutants(arguments.mutants, evidence.mutants) || !load_all(arguments, evidence.reports))
-    return kExitUsage;
+  if (!arguments.mutants.empty()) {
+    absl::StatusOr<MutantReport> mutants = read_mutant_report(arguments.mutants);
+    if (!mutants.ok()) return usage(absl::StrCat("--mutants: ", mutants.status().message()));
+    evidence.mutants = *std::move(mutants);
+  }
+  if (!load_all(arguments, evidence.reports)) return kExitUsage;
   evidence.commit = commit_of(arguments.source, arguments.source + "/build");
   evidence.command = absl::StrCat("vordb-sim posture --seeds ", seeds);
   for (const std::string& set : arguments.sets) absl::StrAppend(&evidence.command, " --set ", set);
@@ -161,7 +153,8 @@ void add_posture(CommandLine& line) {
                  "Of each scenario, from where the commit's hash says (20)");
   command.option("--jobs", arguments->jobs, "Processes");
   command.option("--states", arguments->states, "Each exploration is cut after so many (1000000)");
-  command.option("--mutants", arguments->mutants, "What `vordb-sim mutants -o` wrote");
+  command.option("--mutants", arguments->mutants,
+                 "Include this results file of `vordb-sim mutants`");
   add_sets(command, arguments->sets);
 }
 

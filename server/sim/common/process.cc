@@ -136,7 +136,7 @@ CommandEnd execute(const Command& command) {
       status = wait_for(process);
     }
   }
-  if (!WIFEXITED(status)) return {-1, end_of(status).text};
+  if (!WIFEXITED(status)) return {-1, end_of(status).text, end_of(status).own_fault};
   if (WEXITSTATUS(status) == kNoProgram)
     return {-1, absl::StrCat(command.words[0], " could not be started")};
   return {WEXITSTATUS(status), ""};

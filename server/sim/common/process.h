@@ -42,8 +42,9 @@ struct Command {
   double seconds = 0;  // time limit before SIGTERM, then SIGKILL; 0: none
 };
 struct CommandEnd {
-  int code = -1;  // -1: not started, or ended by a signal
-  std::string why;  // set if `code` is -1
+  int code = -1;         // -1: not started, or ended by a signal
+  std::string why;       // set if `code` is -1
+  bool crashed = false;  // terminated by a signal that it caused, such as SIGABRT or SIGSEGV
 };
 CommandEnd execute(const Command& command);
 

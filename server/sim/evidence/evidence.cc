@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <functional>
 #include <numeric>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "server/sim/runs/messages.h"
 #include "server/sim/runs/report_tables.h"
 #include "sim/checkers/promise_text.h"
@@ -66,10 +65,8 @@ std::string names_of(const std::vector<SwarmReport>& reports,
   return absl::StrJoin(names, ", ");
 }
 
-// The known bugs that it has found.
-std::vector<std::string> killers_of(const Json& mutants, const std::string& property) {
-  if (!mutants.is_object() || !mutants.contains("matrix")) return {};
-  return mutants["matrix"].value(property, std::vector<std::string>{});
+std::vector<std::string> mutants_killed_by(const Evidence& evidence, const std::string& property) {
+  return evidence.mutants ? evidence.mutants->killed_by(property) : std::vector<std::string>();
 }
 
 // It fails on purpose, where a scenario asks for it.
@@ -93,7 +90,7 @@ void add_properties(std::string& out, const Evidence& evidence, const Sums& sums
   out +=
       "\n## Properties\n\nEach is checked whenever its subject may have changed; *relevant* are "
       "the checks in which it was really there, so that a wrong would have shown.\n\n"
-      "| property | promises | evaluated | relevant | where relevant | known bugs it found |\n"
+      "| property | promises | evaluated | relevant | where relevant | mutants killed |\n"
       "|---|---|---:|---:|---|---|\n";
   for (int i = 0; i < sim::kProperties; ++i) {
     const auto property = sim::Property(i);
@@ -105,7 +102,7 @@ void add_properties(std::string& out, const Evidence& evidence, const Sums& sums
         names_of(
             evidence.reports,
             [i](const SwarmResult& swarm) { return swarm.properties[size_t(i)].relevant > 0; }),
-        " | ", absl::StrJoin(killers_of(evidence.mutants, to_string(property)), ", "), " |\n");
+        " | ", absl::StrJoin(mutants_killed_by(evidence, to_string(property)), ", "), " |\n");
   }
 }
 
@@ -135,41 +132,25 @@ void add_faults(std::string& out, const Evidence& evidence, const Sums& sums) {
                   " times in all.\n");
 }
 
-// More than one where a hunt took over what an earlier one had found.
-std::set<std::string> commits_of(const Json& mutants) {
-  std::set<std::string> commits;
-  for (const Json& bug : mutants["bugs"]) commits.insert(bug["commit"].get<std::string>());
-  return commits;
-}
-
-void add_bugs(std::string& out, const Json& mutants) {
-  out += "\n## Known bugs\n\n";
-  if (!mutants.is_object()) {
+void add_mutant_results(std::string& out, const std::optional<MutantReport>& report) {
+  out += "\n## Mutants\n\n";
+  if (!report) {
     out +=
-        "They were not searched for: `vordb-sim mutants -o FILE` does it, and `posture --mutants "
-        "FILE` tells of it.\n";
+        "Mutation testing was not run. Run `vordb-sim mutants -o FILE`, then `vordb-sim posture "
+        "--mutants FILE`.\n";
     return;
   }
-  absl::StrAppend(
-      &out, "Each is put into a copy of the source, which must then be found out. At commit `",
-      absl::StrJoin(commits_of(mutants), "`, `"), "`: ", mutants["bugs"].size(),
-      " bugs, the median after ", absl::StrFormat("%.1f", mutants["median_seeds"].get<double>()),
-      " seeds, the slowest after ", absl::StrFormat("%.1f", mutants["worst_seconds"].get<double>()),
-      " s, the median story ", absl::StrFormat("%.1f", mutants["median_story_lines"].get<double>()),
-      " lines; ", mutants["unit_test_only"].get<uint64_t>(),
-      " others are held by unit tests.\n\n"
-      "| bug | found by | scenario | seeds | seconds | lines of its story |\n"
-      "|---|---|---|---:|---:|---:|\n");
-  for (const Json& bug : mutants["bugs"]) {
-    const bool told = bug.contains("story");
-    const bool minimal = told && bug["story"]["minimal"].get<bool>();
-    const std::string finder = bug["found_by"].get<std::string>();
-    absl::StrAppend(
-        &out, "| ", bug["bug"].get<std::string>(), " | ", finder.empty() ? "**nothing**" : finder,
-        " | ", bug["scenario"].get<std::string>(), " | ", bug["seeds"].get<uint64_t>(), " | ",
-        absl::StrFormat("%.1f", bug["seconds"].get<double>()), " | ",
-        told ? absl::StrCat(bug["story"]["lines"].get<uint64_t>(), minimal ? "" : "+") : "-",
-        " |\n");
+  absl::StrAppend(&out, "At commit `", report->commit, "`, ", report->summary(),
+                  ". A check kills a mutant if it fails with the mutant and passes without it. "
+                  "Checks that were not run are omitted.");
+  if (report->median_seeds() > 0)
+    absl::StrAppend(&out, " Median number of seeds for a scenario kill: ", report->median_seeds(),
+                    ".");
+  out += "\n\n| mutant | result | checks |\n|---|---|---|\n";
+  for (const MutantResult& mutant : report->mutants) {
+    const std::string checks = absl::StrReplaceAll(mutant.describe(), {{"|", "\\|"}, {"*", "\\*"}});
+    absl::StrAppend(&out, "| ", mutant.name, " | ", to_string(mutant.verdict()), " | ", checks,
+                    " |\n");
   }
 }
 
@@ -183,8 +164,8 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
     if (is_of_canary(sim::Property(i))) continue;
     if (sums.properties[size_t(i)].relevant == 0)
       gaps.push_back("property " + name + ": its subject never came up");
-    if (evidence.mutants.is_object() && killers_of(evidence.mutants, name).empty())
-      gaps.push_back("property " + name + ": no known bug has violated it");
+    if (evidence.mutants && mutants_killed_by(evidence, name).empty())
+      gaps.push_back("property " + name + ": no mutant has violated it");
   }
   for (size_t i = 0; i < sums.hits.size(); ++i) {
     if (sums.hits[i] == 0)
@@ -205,7 +186,14 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
       gaps.push_back(absl::StrCat("rare site ", sim::site_name(i), " never struck"));
   }
   for (const std::string& unmet : unmet_messages(sums.messages)) gaps.push_back(unmet);
-  if (!evidence.mutants.is_object()) gaps.push_back("known bugs were not searched for");
+  if (evidence.mutants) {
+    for (const MutantResult& mutant : evidence.mutants->mutants) {
+      if (mutant.verdict() != MutantVerdict::kKilled)
+        gaps.push_back("mutant " + mutant.name + ": " + to_string(mutant.verdict()));
+    }
+  } else {
+    gaps.push_back("mutation testing was not run");
+  }
   if (!evidence.laws.is_array()) gaps.push_back("no law was proved: `vordb-proofs` was not run");
   for (const SearchOutcome& search : evidence.searches) {
     const sim::explore::Exploration& exploration = search.exploration;
@@ -230,7 +218,7 @@ std::string markdown_of(const Evidence& evidence) {
   add_properties(out, evidence, sums);
   out += markdown_of(strengths_of(evidence.laws, evidence.searches, evidence.reports));
   add_faults(out, evidence, sums);
-  add_bugs(out, evidence.mutants);
+  add_mutant_results(out, evidence.mutants);
   out +=
       "\n## Not reached\n\nWhat the simulator does not model stands in "
       "[fault_model.md](fault_model.md). Of what it does, these runs have not reached:\n\n";
@@ -247,7 +235,7 @@ std::string json_of(const Evidence& evidence) {
       {"swarms", Json::array()},
       {"gaps", gaps_of(evidence)},
       {"strengths", json_of(strengths_of(evidence.laws, evidence.searches, evidence.reports))},
-      {"mutants", evidence.mutants}};
+      {"mutants", evidence.mutants ? json_of(*evidence.mutants) : Json()}};
   for (const SwarmReport& report : evidence.reports) {
     Json swarm = json_of(report);
     swarm.erase("seeds");

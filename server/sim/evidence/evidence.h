@@ -1,13 +1,15 @@
 // What there is to say for the node, in one page: what was run, what each property saw, which
-// faults came, which known bugs were found, and what none of it has reached.
+// faults came, which mutants were killed, and what none of it has reached.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
+#include "server/sim/evidence/mutant_report.h"
 #include "server/sim/evidence/strengths.h"
 #include "server/sim/runs/swarm_report.h"
 
@@ -18,11 +20,11 @@ struct Evidence {
   std::string command;  // by which it was made
   std::vector<SwarmReport> reports;
   std::vector<SearchOutcome> searches;
-  nlohmann::json laws;     // what `vordb-proofs --json` printed; null: it was not run
-  nlohmann::json mutants;  // what `mutants -o` wrote; null: known bugs were not searched for
+  nlohmann::json laws;                  // what `vordb-proofs --json` printed; null: it was not run
+  std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 
-// What was not reached: properties whose subject never came up, or that no known bug has violated;
+// What was not reached: properties whose subject never came up, or that no mutant has violated;
 // faults and moments that never came; messages and states that never met.
 std::vector<std::string> gaps_of(const Evidence& evidence);
 

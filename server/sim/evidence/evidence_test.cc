@@ -1,4 +1,4 @@
-// The page of evidence, of swarms and known bugs that are made by hand.
+// The page of evidence, of swarms and mutants that are made by hand.
 #include "server/sim/evidence/evidence.h"
 
 #include <doctest/doctest.h>
@@ -35,25 +35,14 @@ Evidence some_evidence() {
   evidence.command = "vordb-sim posture --seeds 2";
   evidence.reports = {report_of("one", Property::kAckedDurable),
                       report_of("two", Property::kConverged)};
-  evidence.mutants = {{"median_seeds", 1.5},
-                      {"worst_seconds", 20.0},
-                      {"median_story_lines", 9.0},
-                      {"unit_test_only", 3},
-                      {"matrix", {{"acked_durable", {"early_ack"}}}},
-                      {"bugs",
-                       {{{"bug", "early_ack"},
-                         {"commit", "def"},
-                         {"found_by", "acked_durable"},
-                         {"scenario", "one"},
-                         {"seeds", 1},
-                         {"seconds", 0.25},
-                         {"story", {{"lines", 9}, {"minimal", true}}}},
-                        {{"bug", "hidden"},
-                         {"commit", "abc"},
-                         {"found_by", ""},
-                         {"scenario", "two"},
-                         {"seeds", 50},
-                         {"seconds", 20.0}}}}};
+  const CheckResult kill = {
+      "scenario one", MutantVerdict::kKilled, "seed 9", "acked_durable", 9, 3};
+  evidence.mutants = MutantReport{
+      .commit = "def",
+      .mutants = {{.name = "early_ack", .checks = {kill, {"explore one"}}},
+                  {.name = "hidden", .checks = {{"core_test x*", MutantVerdict::kSurvived}}},
+                  {.name = "pending", .checks = {{"explore one"}}},
+                  {.name = "stale", .checks = {{"explore one", MutantVerdict::kError, "a|b"}}}}};
   return evidence;
 }
 
@@ -61,7 +50,7 @@ bool has(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-TEST_CASE("evidence: the page tells of runs, properties, faults and known bugs") {
+TEST_CASE("evidence: the page tells of runs, properties, faults and mutants") {
   const std::string page = markdown_of(some_evidence());
   CHECK(has(page, "Written by `vordb-sim posture --seeds 2` at commit `abc`"));
   CHECK(has(page, "Seeds 7 and on"));
@@ -71,13 +60,12 @@ TEST_CASE("evidence: the page tells of runs, properties, faults and known bugs")
   CHECK(has(page, "| crash | 8 | all |\n"));
   CHECK(has(page, "| pause | 0 | none |\n"));
   CHECK(has(page, "it did at 1, 10 times in all.\n"));
-  CHECK(has(
-      page,
-      "At commit `abc`, `def`: 2 bugs, the median after 1.5 seeds, the slowest after 20.0 s, the "
-      "median story 9.0 "
-      "lines; 3 others"));
-  CHECK(has(page, "| early_ack | acked_durable | one | 1 | 0.2 | 9 |\n"));
-  CHECK(has(page, "| hidden | **nothing** | two | 50 | 20.0 | - |\n"));
+  CHECK(has(page, "At commit `def`, 4 mutants: 1 killed, 1 survived, 1 not run, 1 with errors."));
+  CHECK(has(page, "seeds for a scenario kill: 3."));
+  CHECK(has(page, "| early_ack | killed | scenario one: killed (seed 9) |\n"));
+  CHECK(has(page, "| hidden | survived | core_test x\\*: survived |\n"));
+  CHECK(has(page, "| pending | not run |  |\n"));
+  CHECK(has(page, "| stale | error | explore one: error (a\\|b) |\n"));
 }
 
 TEST_CASE("evidence: what was not reached is listed, each by its name") {
@@ -88,18 +76,22 @@ TEST_CASE("evidence: what was not reached is listed, each by its name") {
   };
   CHECK(gap("property restarts: its subject never came up"));
   CHECK(!gap("property converged: its subject never came up"));
-  CHECK(gap("property converged: no known bug has violated it"));
-  CHECK(!gap("property acked_durable: no known bug has violated it"));
+  CHECK(gap("property converged: no mutant has violated it"));
+  CHECK(!gap("property acked_durable: no mutant has violated it"));
   CHECK(gap("fault pause never struck"));
   CHECK(!gap("fault crash never struck"));
   CHECK(gap("moment starting: no crash was aimed at it"));
   CHECK(!gap("moment durable: no crash was aimed at it"));
   CHECK(gap("rare site reads_twice never struck"));
   CHECK(!gap("rare site acks_twice never struck"));
-  CHECK(!gap("known bugs were not searched for"));
-  evidence.mutants = nullptr;
-  CHECK(gap("known bugs were not searched for"));
-  CHECK(!gap("property converged: no known bug has violated it"));
+  CHECK(!gap("mutant early_ack: killed"));
+  CHECK(gap("mutant hidden: survived"));
+  CHECK(gap("mutant pending: not run"));
+  CHECK(gap("mutant stale: error"));
+  CHECK(!gap("mutation testing was not run"));
+  evidence.mutants.reset();
+  CHECK(gap("mutation testing was not run"));
+  CHECK(!gap("property converged: no mutant has violated it"));
   CHECK(has(markdown_of(evidence), "- fault pause never struck\n"));
   const auto json = nlohmann::json::parse(json_of(evidence));
   CHECK(json["gaps"].size() == gaps_of(evidence).size());

@@ -1,0 +1,88 @@
+// Checks that the tests, laws, models and history profiles named in mutant headers exist, so that a
+// rename is noticed before the nightly run.
+#include <doctest/doctest.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <string>
+
+#include "io/testing/files.h"
+#include "properties/command_output.h"
+#include "properties/doc_links.h"
+#include "server/sim/evidence/mutant.h"
+#include "sim/explore/explorations.h"
+#include "sim/histories/vnode_history.h"
+
+namespace vordb::properties::mutants_test {
+namespace {
+
+using server::MutantCheck;
+
+// Returns the test cases of `program`, which is built from the directory with the same prefix.
+const std::set<std::string>& test_cases_in(const std::string& program) {
+  static std::map<std::string, std::set<std::string>> cache;
+  std::set<std::string>& names = cache[program];
+  if (!names.empty()) return names;
+  const std::string directory = VORDB_SOURCE_DIR "/" + program.substr(0, program.find('_'));
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
+    const std::string path = entry.path().string();
+    if (path.ends_with("_test.cc") || path.ends_with("_test.h"))
+      names.merge(test_cases_of(io::read_file(path)));
+  }
+  return names;
+}
+
+bool matches_test_case(const MutantCheck& check) {
+  const std::set<std::string>& names = test_cases_in(check.target);
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+    return fnmatch(check.test_filter.c_str(), name.c_str(), FNM_CASEFOLD) == 0;
+  });
+}
+
+template <typename Named>
+bool has_name(const std::vector<Named>& all, const std::string& name) {
+  return std::any_of(all.begin(), all.end(), [&](const Named& each) { return each.name == name; });
+}
+
+bool exists(const MutantCheck& check) {
+  static const std::string laws = "\n" + output_of("'" VORDB_BIN_DIR "/vordb-proofs' --list");
+  switch (check.kind) {
+    case MutantCheck::Kind::kUnitTest:
+    case MutantCheck::Kind::kRandomWalks:
+      return matches_test_case(check);
+    case MutantCheck::Kind::kHistories:
+      return matches_test_case(check) && has_name(sim::history_profiles(), check.subject);
+    case MutantCheck::Kind::kProof:
+      return laws.find("\n" + check.subject + " ") != std::string::npos;
+    case MutantCheck::Kind::kExploration:
+      return has_name(sim::explore::explorations(), check.subject);
+    case MutantCheck::Kind::kScenario:
+      return true;  // validated by the parser
+  }
+  return false;
+}
+
+}  // namespace
+
+TEST_CASE("mutants: a check that does not exist is detected") {
+  for (const std::string header :
+       {"Red: core_test mutants: every check*", "Red: explore read", "Red: walks write-read 100",
+        "Red: proofs counter", "Histories: unknown"}) {
+    const auto mutant = server::parse_mutant("x", "Rule: x\n" + header + "\ndiff \n+++ b/x.cc\n");
+    CHECK_MESSAGE(!exists(mutant.value().checks[0]), header);
+  }
+}
+
+TEST_CASE("mutants: every check named in a header exists") {
+  const auto mutants = server::load_mutants(VORDB_SOURCE_DIR);
+  REQUIRE_MESSAGE(mutants.ok(), mutants.status().ToString());
+  for (const server::Mutant& mutant : *mutants) {
+    for (const MutantCheck& check : mutant.checks)
+      CHECK_MESSAGE(exists(check), mutant.name << ": " << check.name << " " << check.test_filter);
+  }
+}
+
+}  // namespace vordb::properties::mutants_test

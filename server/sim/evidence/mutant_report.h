@@ -1,0 +1,55 @@
+// The results of mutation testing. The JSON form is both the checkpoint from which `vordb-sim
+// mutants` resumes and the input of the verification report. It lists every mutant and every check,
+// including those that have not run.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "absl/status/statusor.h"
+#include "server/sim/evidence/mutant.h"
+
+namespace vordb::server {
+
+struct MutantResult {
+  // Returns a result in which no check has run.
+  static MutantResult not_run(const Mutant& mutant);
+
+  // kError if any check had an error; otherwise kKilled if any check killed the mutant; otherwise
+  // kNotRun if a check has not run; otherwise kSurvived.
+  MutantVerdict verdict() const;
+  bool has_check(MutantVerdict verdict) const;
+  // Describes the checks that have run, in one line.
+  std::string describe() const;
+
+  std::string name;
+  uint64_t patch_hash = 0;
+  double seconds = 0;               // real time of the mutant builds and the checks
+  std::vector<CheckResult> checks;  // in the order of Mutant::checks
+};
+
+struct MutantReport {
+  size_t count(MutantVerdict verdict) const;
+  // Such as "3 mutants: 1 killed, 0 survived, 1 not run, 1 with errors".
+  std::string summary() const;
+  // Returns the mutants that a scenario killed through a violation of `property`.
+  std::vector<std::string> killed_by(const std::string& property) const;
+  // Returns the median number of seeds that the scenario kills needed, or 0 if there are none.
+  uint64_t median_seeds() const;
+
+  std::string commit;  // empty outside a Git repository
+  uint64_t source_hash = 0;
+  std::vector<MutantResult> mutants;
+};
+
+std::string to_string(MutantVerdict verdict);
+
+nlohmann::json json_of(const MutantReport& report);
+
+// Returns NotFound if the file is unreadable, and InvalidArgument if it is not a results file.
+absl::StatusOr<MutantReport> read_mutant_report(const std::string& path);
+
+}  // namespace vordb::server

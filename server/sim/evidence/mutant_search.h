@@ -1,0 +1,44 @@
+// Runs one check against a program that contains a mutant. A failure counts as a kill only if the
+// same check, or the same seed, passes in the baseline program, which has no mutant.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "server/sim/evidence/mutant.h"
+
+namespace vordb::server {
+
+// Paths are absolute.
+struct MutantSearch {
+  std::string mutant_program;
+  std::string baseline_program;
+  std::string source;          // the source tree that contains the scenarios
+  std::string work_directory;  // for logs and temporary files
+  uint64_t jobs = 1;
+  // The check has already passed in the baseline. Ignored by checks that search for a seed.
+  bool baseline_passed = false;
+  // Scenario checks only:
+  uint64_t first_seed = 1;
+  uint64_t seconds = 300;        // time limit for finding a violation
+  uint64_t shrink_seconds = 60;  // time limit for shrinking in save_golden_script()
+};
+
+// A scenario check runs consecutive seeds until the first violation of a run is one of
+// `mutant.properties`.
+CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearch& search);
+
+// Shrinks the run in which a scenario check killed the mutant and saves it as a golden script with
+// the behavior of the baseline. Returns Internal if a step fails; a run that aborts cannot be
+// saved.
+absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
+                                const CheckResult& kill, const MutantSearch& search,
+                                const std::string& path);
+
+// Returns the property in the "why" field of a failed swarm seed, kAbort if the process crashed, or
+// an empty string for any other failure.
+std::string violated_property(std::string_view why);
+
+}  // namespace vordb::server
