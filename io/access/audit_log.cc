@@ -13,8 +13,8 @@ AuditLog::AuditLog(spdlog::logger& logger) : logger_(logger.clone(kAuditLogger))
 }
 
 void AuditLog::record(const AuditEntry& entry) const {
-  // The object is a client's text, and may be as long as its request.
-  // It is never truncated for a change that may have taken effect.
+  // The object comes from the client and can be as long as the request. It is truncated unless the
+  // change may have taken effect.
   const bool may_have_effect = entry.outcome == "ok" || entry.outcome == "unknown";
   const size_t object_bytes = may_have_effect ? entry.object.size() : 4096;
   nlohmann::ordered_json line = {{"audit", true},

@@ -1,5 +1,6 @@
-// The lines of a node's log that say which user has changed what, and which clients were refused.
-// They are written at every log level and never hold a key, a value or a secret. Thread-safe.
+// The audit log: records which user changed what, and which clients were rejected. Entries are
+// written to the node's log at every log level and never contain keys, values or secrets.
+// Thread-safe.
 #pragma once
 
 #include <memory>
@@ -19,22 +20,23 @@ namespace vordb::io {
 inline constexpr const char* kAuditLogger = "audit";
 
 struct AuditEntry {
-  std::string user;     // empty: none that is known
-  std::string address;  // of the client; empty: the node acts by itself
+  std::string user;  // empty: unknown or unauthenticated
+  std::string address;  // client IP address; empty for the node's own actions
   std::string action;
-  std::string object;   // a bucket, a user, a member, a file
-  std::string outcome;  // "ok", or what went wrong
+  std::string object;  // the affected bucket, user, member or file
+  std::string outcome;  // "ok", or the error
   // After a successful change of a user: all of that user's grants.
   std::optional<std::vector<std::string>> grants = {};
 };
 
 class AuditLog {
  public:
-  // Writes where `logger` does.
+  // Writes to the same sinks as `logger`.
   explicit AuditLog(spdlog::logger& logger);
 
   void record(const AuditEntry& entry) const;
-  // For what anybody can cause: one line a second and address, the others are left out.
+  // Like record(), but limited to one entry per second and address, because any client can cause
+  // rejections. Excess entries are dropped.
   void record_refusal(const AuditEntry& entry);
 
  private:

@@ -12,14 +12,14 @@ namespace {
 
 ClientError unauthenticated(std::string message) {
   return {ErrorCode::kUnauthenticated, Outcome::kRejected, std::move(message),
-          "show a user's name and secret: curl -u NAME:SECRET, vordb-cli --user NAME --secret-file "
-          "FILE, or an AuthRequest"};
+          "provide a user name and secret: curl -u NAME:SECRET, vordb-cli --user NAME --secret-file FILE, or an AuthRequest"};
 }
 
-// A client must not conclude from a node that returns with an empty disk that its secret is wrong.
+// A node that restarts with an empty disk has no users yet. Clients must not conclude that their
+// secret is wrong.
 ClientError no_users_yet() {
   return {ErrorCode::kNotReady, Outcome::kRejected,
-          "this node is in no cluster yet, and knows no user but admin", "retry at another node"};
+          "this node has not joined a cluster yet, so admin is its only user", "retry on another node"};
 }
 
 }  // namespace
@@ -64,22 +64,22 @@ std::optional<ClientError> Login::log_in(const Credentials& credentials) {
   ++failures_;
   const bool known = name == kAdminName || users_.configuration().user(name);
   if (!known && users_.configuration().epoch == 0) return no_users_yet();
-  // An unknown name may be a secret in the wrong place.
+  // Unknown names are not logged: they may be a secret entered in the wrong field.
   audit_.record_refusal(
       {known ? name : "", address_, "login", "", known ? "wrong secret" : "unknown user"});
-  return unauthenticated("the user is unknown here, or the secret is wrong");
+  return unauthenticated("invalid user name or secret");
 }
 
 bool Login::revoke_if_withdrawn() {
   if (!user_ || user_ == kNoUser || user_ == users_.find(name_, secret_hash_)) return false;
-  audit_.record_refusal({name_, address_, "login", "", "the secret is withdrawn"});
+  audit_.record_refusal({name_, address_, "login", "", "secret revoked"});
   user_ = kNoUser;
   return true;
 }
 
 ClientError Login::refuse_stranger(const std::string& action) {
   if (users_.configuration().epoch == 0) return no_users_yet();
-  return refuse(kNoUser, action, "", unauthenticated("this node serves only its users"));
+  return refuse(kNoUser, action, "", unauthenticated("authentication required"));
 }
 
 std::optional<ClientError> Login::check(Right right, const std::string& action) {
@@ -105,7 +105,7 @@ void Login::review_now(UserId user, Operation operation, const std::string& buck
 ClientError Login::refuse(UserId user, const std::string& action, const std::string& object,
                           ClientError error) {
   record_refusal(user, action, object, audit_outcome(error));
-  // Browsers and many libraries send their credentials only when they are asked for them.
+  // Browsers and many libraries send credentials only after a 401 challenge.
   if (user != kNoUser && user == users_.anonymous())
     return unauthenticated("anonymous: " + error.message);
   return error;

@@ -1,5 +1,5 @@
-// Finds the user that a client's credentials name. What a user may do is decided by
-// core/cluster/access.h. Used by one shard's thread only.
+// Client authentication: maps credentials to users and tracks the login state of each connection.
+// Authorization rules are in core/cluster/access.h. Used only by the owning shard's thread.
 #pragma once
 
 #include <cstdint>
@@ -13,24 +13,26 @@
 
 namespace vordb::io {
 
-// The most that a client without a user may send as one request: enough for any credentials.
+// The maximum request size before authentication. Large enough for any credentials.
 inline constexpr uint32_t kUnauthenticatedBytesMax = 8192;
 
-// The users that a shard knows.
+// A shard's view of the cluster's users.
 class Authenticator {
  public:
-  // The secrets of the built-in user. None: authentication is off, and every client is that user.
+  // Sets the secrets of the built-in admin user. An empty list disables authentication, and every
+  // client then acts as admin.
   void use_admin_secrets(const std::vector<std::string>& secrets);
-  // True: the users are not as before.
+  // Returns true if the users changed.
   bool use(std::shared_ptr<const Configuration> configuration);
 
   bool is_on() const { return !admin_hashes_.empty(); }
   const Configuration& configuration() const { return *configuration_; }
-  // The user of a client without credentials.
+  // The user for clients without credentials; kNoUser if anonymous access is not configured.
   UserId anonymous() const { return is_on() ? anonymous_ : kAdminUser; }
   // Whether clients without credentials have a right other than `monitor`.
   bool anonymous_has_data_access() const { return !is_on() || anonymous_has_data_access_; }
-  // kNoUser unless the user with this name has a secret with this hash.
+  // Returns the user with this name and secret hash, or kNoUser. Returns kAdminUser if
+  // authentication is disabled.
   UserId find(const std::string& name, const std::string& secret_hash) const;
 
  private:
@@ -40,10 +42,10 @@ class Authenticator {
   bool anonymous_has_data_access_ = false;
 };
 
-// The user of one connection, and the connection's lines in the audit log.
+// The login state of one connection. Also writes the connection's audit log entries.
 class Login {
  public:
-  // Both references outlive the object.
+  // `users` and `audit` must outlive this object.
   Login(const Authenticator& users, AuditLog& audit, std::string address)
       : users_(users), audit_(audit), address_(std::move(address)) {}
 
@@ -55,28 +57,32 @@ class Login {
   // Whether a request may exceed kUnauthenticatedBytesMax.
   bool allows_large_requests() const { return user() != kNoUser && !is_restricted(); }
 
-  // After an error the connection has no user, not even the anonymous one.
+  // Returns kUnauthenticated for invalid credentials, or kNotReady if the user is unknown and the
+  // node has not joined a cluster yet. After an error the connection has no user, not even the
+  // anonymous one.
   std::optional<ClientError> log_in(const Credentials& credentials);
-  // The client is anonymous again.
+  // Reverts to the anonymous user.
   void log_out() { user_.reset(); }
-  // The connection is to be closed.
+  // Whether the connection should be closed because of failed logins.
   bool has_failed_too_often() const { return failures_ >= kFailuresMax; }
-  // After users or secrets have changed. True: the secret that let the client in is withdrawn, and
-  // the connection has no user any more.
+  // Call after users or secrets change. Returns true if the credentials used to log in are no
+  // longer valid; the connection then has no user.
   bool revoke_if_withdrawn();
 
-  // The error for a client without a user that asks for `action`.
+  // Returns the error for an unauthenticated client that attempts `action`, and audits the
+  // rejection.
   ClientError refuse_stranger(const std::string& action);
-  // For requests to the node itself; the coordinator checks all others.
+  // Returns an error if the user lacks `right`. Only for admin requests; the coordinator authorizes
+  // all others.
   std::optional<ClientError> check(Right right, const std::string& action);
-  // For each answer of the coordinator to a request of `user`: records refusals and changes of
-  // buckets. An anonymous client that lacks a right is asked for credentials.
+  // Call for each coordinator reply to a request by `user`. Audits permission errors and bucket
+  // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.
   void review(UserId user, Operation operation, const std::string& bucket, ClientReply* reply) {
     if (users_.is_on()) review_now(user, operation, bucket, reply);
   }
 
   void record_refusal(UserId user, std::string action, std::string object, std::string why);
-  // Without its outcome.
+  // Returns an audit entry with an empty outcome.
   AuditEntry entry(UserId user, std::string action, std::string object) const;
 
  private:
@@ -89,14 +95,14 @@ class Login {
   const Authenticator& users_;
   AuditLog& audit_;
   const std::string address_;
-  std::optional<UserId> user_;  // none: no credentials were shown
+  std::optional<UserId> user_;  // nullopt: no credentials were presented
   std::string name_;
   std::string secret_hash_;
   uint32_t failures_ = 0;
   bool has_logged_in_ = false;
 };
 
-// AuditEntry::outcome of a change that has failed, or may have.
+// Returns the AuditEntry::outcome for a change that failed or whose outcome is unknown.
 std::string audit_outcome(const ClientError& error);
 
 }  // namespace vordb::io

@@ -1,4 +1,5 @@
-// What the servers of both client protocols on one shard ask before they serve a client.
+// A shard's access control state, shared by the HTTP and binary protocol servers: TLS,
+// authentication and the audit log.
 #pragma once
 
 #include "io/access/audit_log.h"

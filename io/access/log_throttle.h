@@ -1,5 +1,5 @@
-// Keeps strangers from filling the log: of each address one line a second, and of at most 64
-// addresses. Thread-safe.
+// A rate limiter that keeps unauthenticated clients from flooding the log. Each second it allows
+// one line per address, for at most 64 addresses. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ namespace vordb::io {
 
 class LogThrottle {
  public:
-  // Whether a line about this address may be logged now. If so, it counts as logged.
+  // Returns true if a line about `address` may be logged now, and counts it against the limit.
   bool allows(const std::string& address, uint64_t now_us) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (now_us >= until_us_) {

@@ -29,9 +29,9 @@ absl::Status unreadable_file(const std::string& path, int error) {
       absl::StrCat(path, " cannot be read: ", std::generic_category().message(error)));
 }
 
-// `mode` gets the file's permissions.
+// Stores the file's permissions in `mode`.
 absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode) {
-  // Opening does not wait for the writer of a pipe; reading waits for one that is there.
+  // O_NONBLOCK keeps open() from blocking on a pipe without a writer. It is cleared before reading.
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (fd < 0) return unreadable_file(path, errno);
   struct stat status {};
@@ -54,7 +54,7 @@ absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode
 std::string new_secret() {
   std::string bytes(32, '\0');
   const int done = RAND_bytes(reinterpret_cast<uint8_t*>(bytes.data()), int(bytes.size()));
-  VORDB_ASSERT(done == 1, "the system gives random bytes");
+  VORDB_ASSERT(done == 1, "RAND_bytes() failed");
   return absl::BytesToHexString(bytes);
 }
 
@@ -62,7 +62,7 @@ std::string sha256(std::string_view bytes) {
   std::string hash(32, '\0');
   const int done = EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<uint8_t*>(hash.data()),
                               nullptr, EVP_sha256(), nullptr);
-  VORDB_ASSERT(done == 1, "OpenSSL has SHA-256");
+  VORDB_ASSERT(done == 1, "OpenSSL failed to compute SHA-256");
   return hash;
 }
 
@@ -80,7 +80,7 @@ absl::StatusOr<std::string> read_private_file(const std::string& path) {
   absl::StatusOr<std::string> bytes = read_with_mode(path, &mode);
   if ((mode & (S_IROTH | S_IWOTH)) == 0) return bytes;
   return absl::PermissionDeniedError(
-      absl::StrCat(path, " is open to every user of this machine: chmod o-rwx ", path));
+      absl::StrCat(path, " is world-readable or world-writable; run chmod o-rwx ", path));
 }
 
 absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
@@ -92,30 +92,30 @@ absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
     ++number;
     const absl::string_view secret = absl::StripAsciiWhitespace(line);
     if (secret.empty() || secret.front() == '#') continue;
-    // Words that a person or a failed command has put there must not let anybody in.
+    // Prose or the output of a failed command must not become a valid secret.
     if (secret.find_first_of(" \t") != absl::string_view::npos) {
       return absl::InvalidArgumentError(absl::StrCat(
-          path, ": line ", number, " has a space; a secret has none, and a comment begins with #"));
+          path, ": line ", number, " contains white space, which is not allowed in a secret; comments must begin with #"));
     }
     if (secret.size() < kSecretCharactersMin || secret.size() > kSecretCharactersMax) {
       return absl::InvalidArgumentError(
           absl::StrCat(path, ": line ", number, " has ", secret.size(),
-                       " characters; a secret has ", kSecretCharactersMin, " to ",
-                       kSecretCharactersMax, ", and `vordb-cli secret` makes one"));
+                       " characters; a secret must have ", kSecretCharactersMin, " to ",
+                       kSecretCharactersMax, "; generate one with `vordb-cli secret`"));
     }
     secrets.emplace_back(secret);
   }
   if (secrets.empty() || secrets.size() > kSecretsMax) {
-    return absl::InvalidArgumentError(absl::StrCat(path, " holds ", secrets.size(),
-                                                   " secrets; it must hold 1 to ", kSecretsMax,
-                                                   ", one a line"));
+    return absl::InvalidArgumentError(absl::StrCat(path, " contains ", secrets.size(),
+                                                   " secrets; expected 1 to ", kSecretsMax,
+                                                   ", one per line"));
   }
   return secrets;
 }
 
 absl::Status create_file(const std::string& path, std::string_view bytes, mode_t mode) {
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-  if (fd < 0 && errno == EEXIST) return absl::AlreadyExistsError(path + " exists");
+  if (fd < 0 && errno == EEXIST) return absl::AlreadyExistsError(path + " already exists");
   const bool written = fd >= 0 &&
                        ::write(fd, bytes.data(), bytes.size()) == ssize_t(bytes.size()) &&
                        ::fsync(fd) == 0;

@@ -1,5 +1,5 @@
-// Secrets, and the files that hold them. A machine makes each secret of 256 random bits, so a fast
-// hash protects it as well as a slow one would.
+// Generation, hashing and file storage of secrets. Secrets are 256 random bits rather than
+// passwords, so a fast hash protects them as well as a slow one.
 #pragma once
 
 #include <sys/types.h>
@@ -12,26 +12,28 @@
 
 namespace vordb::io {
 
-// 64 hex digits.
+// Returns a random secret of 64 hex digits.
 std::string new_secret();
 
-// 32 bytes.
+// Returns the raw 32-byte digest.
 std::string sha256(std::string_view bytes);
 
-// Takes as long wherever two texts of one length differ.
+// Compares in time that depends only on the lengths of the inputs.
 bool equal_in_constant_time(std::string_view a, std::string_view b);
 
-// The bytes of a file of at most 1 MiB. Errors name the file.
+// Reads a file of at most 1 MiB. Returns NotFound, with the path and the cause, on any failure.
 absl::StatusOr<std::string> read_small_file(const std::string& path);
-// The same, but refused if every user of the machine may read or write the file. Its group may:
-// Kubernetes hands secrets to a container that way.
+// Like read_small_file(), but returns PermissionDenied if the file is world-readable or
+// world-writable. Group access is allowed because Kubernetes mounts secrets that way.
 absl::StatusOr<std::string> read_private_file(const std::string& path);
 
-// The 1 to 4 secrets of a private file: one a line, 32 to 1,024 characters without a space. Lines
-// that begin with # are comments. An error never says what a line holds.
+// Reads 1 to 4 secrets from a private file, one per line. Each has 32 to 1,024 characters and no
+// white space. Lines that begin with # are comments. Returns InvalidArgument for malformed
+// contents; errors never quote the contents.
 absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path);
 
-// Writes and syncs a new file. AlreadyExists: there is one, and it is left as it is.
+// Creates, writes and syncs a file. Returns AlreadyExists, leaving the file untouched, if `path`
+// exists, and Internal on any other failure.
 absl::Status create_file(const std::string& path, std::string_view bytes, mode_t mode);
 
 }  // namespace vordb::io

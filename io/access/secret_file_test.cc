@@ -18,32 +18,32 @@ std::string problem(const std::string& path) {
 
 }  // namespace
 
-TEST_CASE("secret file: it holds one to four secrets, and an error says what is wrong with it") {
+TEST_CASE("secret file: one to four secrets are accepted, and errors describe the problem") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
   REQUIRE(create_file(path, "\n \n", 0600).ok());
-  CHECK(problem(path) == " holds 0 secrets; it must hold 1 to 4, one a line");
+  CHECK(problem(path) == " contains 0 secrets; expected 1 to 4, one per line");
   for (size_t count = 1; count <= 4; ++count) {
     std::ofstream(path, std::ios::app) << "  " << kSecret << "\r\n";
     CHECK(read_secrets(path).value() == std::vector(count, kSecret));
   }
   std::ofstream(path, std::ios::app) << new_secret();
-  CHECK(problem(path).starts_with(" holds 5 secrets"));
+  CHECK(problem(path).starts_with(" contains 5 secrets"));
   std::ofstream(path) << kSecret << "\nshort\n";
-  CHECK(problem(path).starts_with(": line 2 has 5 characters; a secret has 32 to 1024"));
+  CHECK(problem(path).starts_with(": line 2 has 5 characters; a secret must have 32 to 1024"));
   CHECK(absl::IsAlreadyExists(create_file(path, kSecret, 0600)));
 }
 
-TEST_CASE("secret file: neither a comment nor a sentence is a secret") {
+TEST_CASE("secret file: comments are skipped and lines with white space are rejected") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
   REQUIRE(create_file(path, "#" + new_secret() + "\n" + kSecret + "\n", 0600).ok());
   CHECK(read_secrets(path).value() == std::vector{kSecret});
   std::ofstream(path) << "bash: vordb-cli: command not found\n";
-  CHECK(problem(path).starts_with(": line 1 has a space"));
+  CHECK(problem(path).starts_with(": line 1 contains white space"));
 }
 
-TEST_CASE("secret file: one that every user may read or write is refused") {
+TEST_CASE("secret file: an unreadable, world-readable or world-writable file is rejected") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
   CHECK(problem(path) == " cannot be read: No such file or directory");
@@ -51,7 +51,7 @@ TEST_CASE("secret file: one that every user may read or write is refused") {
   CHECK(read_secrets(path).ok());
   for (const mode_t mode : {0644, 0602}) {
     REQUIRE(chmod(path.c_str(), mode) == 0);
-    CHECK(problem(path) == " is open to every user of this machine: chmod o-rwx " + path);
+    CHECK(problem(path) == " is world-readable or world-writable; run chmod o-rwx " + path);
   }
   CHECK(problem(dir.path()) == " cannot be read: Is a directory");
   CHECK(problem("/dev/zero") == " cannot be read: File too large");

@@ -11,9 +11,9 @@ struct TlsAcceptor::Client {
 
   Socket socket;
   boost::asio::steady_timer deadline;
-  Done done;            // empty once it was called
-  std::string address;  // empty until the first byte: a probe of the port is not worth a line
-  std::chrono::steady_clock::time_point begun;  // its handshake
+  Done done;  // empty after it has been called
+  std::string address;  // empty until the first byte, so that port probes are not logged
+  std::chrono::steady_clock::time_point begun;  // start of the handshake
   UnauthenticatedPool* pool = nullptr;
   UnauthenticatedPool::Id pool_id = 0;
 };
@@ -42,7 +42,7 @@ void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::millise
   client->deadline.expires_after(after);
   client->deadline.async_wait([this, client](Socket::Error cancelled) {
     if (cancelled || !client->done) return;
-    drop(client, "it took too long");
+    drop(client, "handshake timed out");
     begin_handshakes();
   });
 }
@@ -74,12 +74,13 @@ TlsAcceptor::ClientPointer TlsAcceptor::take_next_waiting() {
   return client;
 }
 
-// False: there is none now, and begin_handshakes() is called again when there may be.
+// Returns true if another handshake can start, aborting a slow one if necessary. Otherwise
+// schedules a retry of begin_handshakes().
 bool TlsAcceptor::make_room() {
   if (running_.size() < options_.handshakes_max) return true;
   const auto slow_at = running_.front()->begun + options_.slow;
   if (slow_at <= std::chrono::steady_clock::now()) {
-    drop(running_.front(), "it was slow while other clients waited");
+    drop(running_.front(), "slow handshake aborted for a queued client");
     return true;
   }
   retry_.expires_at(slow_at);
@@ -91,11 +92,11 @@ bool TlsAcceptor::make_room() {
 
 void TlsAcceptor::hand_on(const ClientPointer& client) {
   if (refuses(client->socket))
-    audit_.record_refusal({"", client->address, "handshake", "", "the client does not speak TLS"});
+    audit_.record_refusal({"", client->address, "handshake", "", "client did not use TLS"});
   forget(client)(std::move(client->socket));
 }
 
-// `client` is a copy, since forget() erases the list entry that a reference might name.
+// `client` is passed by value because detach() erases the list entry a reference could point to.
 // NOLINTNEXTLINE(performance-unnecessary-value-param)
 void TlsAcceptor::drop(ClientPointer client, const std::string& why) {
   if (!client->address.empty()) audit_.record_refusal({"", client->address, "handshake", "", why});

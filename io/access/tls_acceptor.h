@@ -1,10 +1,11 @@
-// Makes the TLS handshakes of one shard's new clients, before a protocol's server gets them.
+// Performs the TLS handshakes of a shard's new client connections before they are passed to a
+// protocol server.
 //
-// An unfinished handshake holds several times the memory of an idle connection, so only a few are
-// under way at once. Further clients wait and are not refused: all of them reconnect together after
-// a restart. Stalled clients cannot keep others out: a slow handshake gives way to a waiting
-// client, and the newest one from the address with the fewest connections is first. Used by the
-// loop's thread only.
+// A handshake in progress uses several times the memory of an idle connection, so their number is
+// limited. Additional clients are queued rather than rejected, because all clients reconnect at
+// once after a restart. Stalled clients cannot lock others out: a slow handshake is aborted in
+// favor of a queued client, and the newest client from the address with the fewest connections goes
+// first. Used only by the event loop's thread.
 #pragma once
 
 #include <chrono>
@@ -23,26 +24,27 @@ namespace vordb::io {
 struct TlsAcceptorOptions {
   bool accept_plaintext = false;
   size_t handshakes_max = 64;
-  std::chrono::milliseconds silence{10000};  // until a client's first byte
-  std::chrono::milliseconds timeout{10000};  // from then until the handshake is done
-  std::chrono::milliseconds slow{2000};      // a handshake that has run so long gives way
+  std::chrono::milliseconds silence{10000};  // from accept to the first byte
+  std::chrono::milliseconds timeout{10000};  // from the first byte to completion
+  std::chrono::milliseconds slow{2000};  // older handshakes yield to queued clients
 };
 
 class TlsAcceptor {
  public:
-  // Destroyed after the loop has stopped.
+  // Must be destroyed after `loop` has stopped.
   TlsAcceptor(boost::asio::io_context& loop, TlsAcceptorOptions options, AuditLog& audit)
       : options_(options), audit_(audit), retry_(loop) {}
 
-  // Handshakes that begin from now on show this certificate. Without a call there is no TLS.
+  // Sets the certificate for subsequent handshakes. TLS is disabled until the first call.
   void use(TlsContext context) { context_ = std::move(context); }
   bool is_on() const { return context_ != nullptr; }
 
-  // `done` is called once, maybe from here, and with nothing if the client is gone. A client that
-  // speaks plain is handed on too, to be served or to be told that it is refused.
-  // Until then the client is in `pool`, which must live as long as `done`.
+  // Calls `done` once, possibly before returning, with the socket or with nullopt if the connection
+  // was dropped. Plaintext connections are passed on too; see should_reject(). Until then the
+  // connection is tracked in `pool`, which must live as long as `done`.
   using Done = std::function<void(std::optional<Socket>)>;
   void accept(Socket socket, UnauthenticatedPool& pool, Done done);
+  // Whether `socket` is a plaintext connection although TLS is required.
   bool refuses(const Socket& socket) const {
     return is_on() && !socket.is_encrypted() && !options_.accept_plaintext;
   }
@@ -62,7 +64,7 @@ class TlsAcceptor {
   const TlsAcceptorOptions options_;
   AuditLog& audit_;
   TlsContext context_;
-  std::vector<ClientPointer> waiting_;  // oldest first, as is
+  std::vector<ClientPointer> waiting_;  // both lists are ordered oldest first
   std::vector<ClientPointer> running_;
   boost::asio::steady_timer retry_;
 };

@@ -1,4 +1,4 @@
-// The unauthenticated connections of one listener on one shard.
+// Tracks the unauthenticated connections of one listener on one shard.
 //
 // Anyone who can reach the port can create them, so they are evicted when connection slots or their
 // own memory budget run out. Rejecting new connections instead would lock out legitimate clients.

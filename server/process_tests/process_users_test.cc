@@ -232,7 +232,7 @@ TEST_CASE("users: vordb-cli uses the admin secret from a node's settings only fo
   const ProgramResult elsewhere = run_program(
       "vordb-cli", {"status", "--http-port", std::to_string(site.cluster.node(1).http_port())},
       {{"VORDB_CONFIG", settings}, {"VORDB_HOST", "127.1"}});
-  CHECK(has(elsewhere.err, "this node serves only its users"));
+  CHECK(has(elsewhere.err, "authentication required"));
 }
 
 TEST_CASE("users: the audit log shows the resulting grants") {
@@ -286,7 +286,7 @@ TEST_CASE("users: a vordb.toml that another user controls is not read implicitly
   }
   const ProgramResult ignored = run_in_shell("vordb-cli", status);
   CHECK(has(ignored.err, "vordb.toml was not loaded"));
-  CHECK(has(ignored.err, "this node serves only its users"));
+  CHECK(has(ignored.err, "authentication required"));
   CHECK(run_in_shell("vordb", run_there + "--print-config").exit_status == 2);
   CHECK(run_in_shell("vordb-cli", status, {{"VORDB_CONFIG", settings}}).exit_status == 0);
 }
