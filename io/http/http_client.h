@@ -1,5 +1,5 @@
-// One HTTP request and its answer, blocking: what vordb-cli asks a node's admin routes with. A
-// connection a call.
+// A minimal blocking HTTP client, used by vordb-cli for a node's admin routes. Each call opens a
+// new connection.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,12 @@ struct HttpAnswer {
   std::string body;
 };
 
-// `method` is GET, POST, PUT or DELETE; `target` begins with / and is already percent-encoded. Any
-// status is an answer. Aborted: the connection broke; DeadlineExceeded: the server was silent for
-// timeout_ms. Other errors are those of ClientStream::connect(): nothing was sent.
+// Sends one request and returns the response, whatever its HTTP status. `method` is GET, POST, PUT
+// or DELETE. `target` begins with / and is already percent-encoded.
+//
+// Returns Aborted if the connection failed or the response is malformed, and DeadlineExceeded if
+// nothing arrived for `timeout_ms`. Other errors come from ClientStream::connect() and mean that
+// nothing was sent.
 absl::StatusOr<HttpAnswer> http_call(const std::string& host, uint16_t port,
                                      const std::string& method, const std::string& target,
                                      const std::string& body, int timeout_ms,

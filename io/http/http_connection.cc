@@ -32,8 +32,8 @@ bool is_loopback(const boost::asio::ip::tcp::socket& socket) {
 struct HttpConnection::Parser {
   explicit Parser(const HttpServerOptions& options) {
     request.header_limit(options.max_head_bytes);
-    // Stops after the head, which is checked before the body is believed; the body's limit comes
-    // with accepting it.
+    // Stop after the headers so that they are validated before the body is read. accept_head() sets
+    // the body limit.
     request.eager(false);
     request.body_limit(std::numeric_limits<uint64_t>::max());
   }
@@ -84,7 +84,7 @@ void HttpConnection::handle_input() {
   out_ += "HTTP/1.1 100 Continue\r\n\r\n";
 }
 
-// False: nothing more can be done with what has been received.
+// Returns false if no further progress is possible with the buffered input.
 bool HttpConnection::parse_some() {
   if (parser_ == nullptr) {
     // Empty lines between requests are allowed (RFC 9112, 2.2).
@@ -111,7 +111,7 @@ bool HttpConnection::parse_some() {
   if (error == http::error::need_more) {
     if (in_.unused().size() >= http_.options.max_head_bytes) {
       refuse(http_error(431, "too_large",
-                        "the request's head, a chunk's head or the trailers are too long"));
+                        "the request headers, a chunk header or the trailers are too large"));
     }
     return false;
   }
@@ -136,10 +136,10 @@ bool HttpConnection::accept_head() {
   context_.clear();
   if (!problem && context &&
       (context->size() > 4096 || !absl::WebSafeBase64Unescape(*context, &context_))) {
-    problem = HeadProblem{400, "X-Vordb-Context must be the one of an earlier answer"};
+    problem = HeadProblem{400, "invalid X-Vordb-Context; send the value from an earlier response unchanged"};
   }
   if (!problem && key && (key->empty() || key->size() > 64)) {
-    problem = HeadProblem{400, "Idempotency-Key must have 1..64 bytes"};
+    problem = HeadProblem{400, "Idempotency-Key must be 1 to 64 bytes long"};
   }
   if (problem) {
     if (problem->status == 403) login_.record_refusal(kNoUser, "request", "", problem->word);
@@ -154,7 +154,7 @@ bool HttpConnection::accept_head() {
   }
   parser.request.body_limit(max_body_bytes);
   idempotency_key_ = key ? std::move(*key) : std::string();
-  // Now, and not when the body has come: trailers must not change it.
+  // Decided before the body is parsed, so that trailers cannot change it.
   keep_alive_ =
       head.version() >= 11 && parser.request.keep_alive() && !login_.has_failed_too_often();
   parser.head_accepted = true;
@@ -163,7 +163,8 @@ bool HttpConnection::accept_head() {
   return true;
 }
 
-// Finds the user of the request whose head has come. False: the request was refused.
+// Authenticates the request whose headers were just parsed. Returns false if it was rejected and
+// the connection is closing. For small requests, a failure is kept in login_error_ instead.
 bool HttpConnection::authenticate() {
   const HttpHead& head = parser_->request.get();
   const auto field = head[http::field::authorization];
@@ -186,15 +187,15 @@ bool HttpConnection::authenticate() {
 
 void HttpConnection::on_parse_error(error_code error) {
   if (error == http::error::header_limit)
-    return refuse(http_error(431, "too_large", "the request's head is too long"));
+    return refuse(http_error(431, "too_large", "the request line and headers are too large"));
   if (error == http::error::body_limit) {
     return refuse(http_error(
         413, "too_large",
-        "the body is longer than " + std::to_string(http_.options.max_body_bytes) + " bytes"));
+        "the request body exceeds the limit of " + std::to_string(http_.options.max_body_bytes) + " bytes"));
   }
   if (error == http::error::bad_version)
-    return refuse(http_error(505, "bad_request", "only versions 1.0 and 1.1 are known"));
-  refuse(http_error(400, "bad_request", "the request is no valid HTTP"));
+    return refuse(http_error(505, "bad_request", "only HTTP/1.0 and HTTP/1.1 are supported"));
+  refuse(http_error(400, "bad_request", "malformed HTTP request"));
 }
 
 // ---- requests ----
@@ -218,12 +219,12 @@ void HttpConnection::handle_request() {
   request.body = std::move(message.body());
   request.context = std::move(context_);
   request.idempotency_key = std::move(idempotency_key_);
-  // OPTIONS asks about the whole server by "*" or by "/".
+  // "OPTIONS *" addresses the whole server and is treated like "OPTIONS /".
   const bool whole = request.method == "OPTIONS" && message.target() == "*";
   std::optional<HttpTarget> target = parse_target(
       whole ? "/" : std::string_view(message.target().data(), message.target().size()));
   if (!target) {
-    return respond(number, http_error(400, "bad_request", "the request's path is malformed"));
+    return respond(number, http_error(400, "bad_request", "malformed request path or query string"));
   }
   request.target = std::move(*target);
 
@@ -271,7 +272,8 @@ void HttpConnection::respond(uint32_t number, const HttpResponse& response) {
   });
 }
 
-// The end of a connection whose next bytes cannot be told apart from the request refused.
+// Responds and closes the connection, because the end of the rejected request cannot be located in
+// the input.
 void HttpConnection::refuse(const HttpResponse& response) {
   close_after_ = true;
   owes_continue_ = false;
@@ -283,7 +285,7 @@ void HttpConnection::refuse(const HttpResponse& response) {
   respond(number, response);
 }
 
-// ---- end ----
+// ---- shutdown ----
 
 void HttpConnection::finish() {
   close_after_ = true;
@@ -294,7 +296,7 @@ void HttpConnection::finish() {
 
 void HttpConnection::on_closed() {
   if (!to_node_) return;
-  // The node's answer may never come.
+  // The admin call may never complete.
   to_node_.reset();
   respond(ring_.newest(), {});
 }
@@ -304,7 +306,7 @@ bool HttpConnection::check_request_time(uint64_t now_us) {
   if (has_expired(start_us_, shared_->limits.request_timeout_ms, now_us)) {
     refuse(http_error(408, "timeout", "the request took too long to arrive"));
     flush();
-    // Its read under way ends with the connection, after the answer was written.
+    // Ends the pending read. The connection closes once the response has been written.
     no_more_input_ = true;
     socket_.end_receiving();
   }

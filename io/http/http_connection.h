@@ -1,7 +1,9 @@
-// One HTTP connection: bytes in, requests to the backend or the node, answers out in order. Data
-// requests are in flight together; the backend carries out those of one connection in their order
-// where it matters. A question to the node is asked once all before it are answered, and what the
-// client has sent behind it waits, because the node may change what the requests around it see.
+// One server-side HTTP connection. It parses requests, submits them to the backend or to NodeAdmin,
+// and writes the responses in request order.
+//
+// Data requests are pipelined; the backend preserves their order where it matters. An admin request
+// is a barrier: it starts after all earlier requests have completed, and later requests wait for
+// it, because it can change their results.
 #pragma once
 
 #include <cstdint>
@@ -24,18 +26,19 @@ struct HttpShared : ServerShared {
   const HttpServerOptions options;
 };
 
-// Appends the bytes of an answer. `head_only`: the body is left out, its length is told.
+// Serializes `response` and appends it to `out`. With `head_only`, the body is omitted but
+// Content-Length still gives its size.
 void append_response(const HttpResponse& response, bool head_only, bool keep_alive,
                      std::string* out);
 
 struct HttpWaiting : WaitingRequest {
   HttpEcho echo;
   UserId user = kNoUser;
-  bool counted = false;  // in the metrics: what was asked is known
+  bool counted = false;  // whether to count it in the request metrics
   bool head_only = false;
   bool keep_alive = true;
-  uint32_t bytes = 0;     // of its body
-  uint64_t start_us = 0;  // its first byte
+  uint32_t bytes = 0;  // body size
+  uint64_t start_us = 0;  // arrival of the first byte
 
   void forget() {
     answered = counted = false;
@@ -78,20 +81,20 @@ class HttpConnection final : public PipelinedConnection<HttpWaiting> {
   Answer<AdminOutcome> audited_answer(const char* shown_action);
 
   const HttpShared& http_;          // *shared_
-  std::string authorization_;       // the header that login_ has accepted
-  const bool local_;                // it came to a loopback address
+  std::string authorization_;  // the last Authorization header that login_ accepted
+  const bool local_;  // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests
 
-  // Of the request that is being parsed.
+  // State of the request being parsed.
   bool head_only_ = false;
   bool keep_alive_ = true;
-  bool owes_continue_ = false;  // "100 Continue", once all before it are answered
+  bool owes_continue_ = false;  // send "100 Continue" after all earlier responses
   uint64_t start_us_ = 0;
   std::string context_;
   std::string idempotency_key_;
   std::optional<ClientError> login_error_;
 
-  std::optional<HttpRoute> to_node_;  // the newest request, if it is a question to the node
+  std::optional<HttpRoute> to_node_;  // the newest request, if it is an admin request
   bool node_asked_ = false;
 };
 

@@ -1,4 +1,4 @@
-// The questions and commands of an HTTP connection to the node itself.
+// HttpConnection's handling of admin requests.
 #include <map>
 #include <utility>
 
@@ -34,7 +34,8 @@ std::optional<std::vector<std::string>> grant_texts(const std::vector<User>& use
 
 }  // namespace
 
-// The node may answer from any thread; the answer is brought to ours.
+// Returns a callback for NodeAdmin. It may run on any thread, and dispatches the response to the
+// connection's event loop.
 template <typename T>
 std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(const T&)> make) {
   return [weak = weak_from_this(), shared = shared_, make = std::move(make)](T result) {
@@ -45,7 +46,8 @@ std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(cons
   };
 }
 
-// For the outcome of the command to_node_. It is recorded also if the client has gone by then.
+// Returns the callback for the command in admin_route_. The outcome is audited even if the client
+// has disconnected.
 Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
   Answer<AdminOutcome> answer =
       answer_as<AdminOutcome>([shown_action, change = to_node_->change.user,
@@ -65,7 +67,7 @@ Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
   };
 }
 
-// Asks to_node_, which nothing is before any more.
+// Executes admin_route_. All earlier requests must have completed.
 void HttpConnection::ask_node() {
   node_asked_ = true;
   HttpRoute& asked = *to_node_;
@@ -105,7 +107,7 @@ void HttpConnection::ask_node() {
       break;
   }
   if (!http_.options.metrics_enabled) {
-    return on_node_answer(http_error(404, "not_found", "metrics are switched off"));
+    return on_node_answer(http_error(404, "not_found", "metrics are disabled"));
   }
   admin.metrics(answer_as<std::string>([](const std::string& text) {
     HttpResponse response;
@@ -116,7 +118,7 @@ void HttpConnection::ask_node() {
 }
 
 void HttpConnection::on_node_answer(const HttpResponse& response) {
-  if (!to_node_) return;  // the connection was closed meanwhile
+  if (!to_node_) return;  // the connection has been closed
   to_node_.reset();
   node_asked_ = false;
   last_active_us_ = steady_us();

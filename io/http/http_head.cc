@@ -17,7 +17,7 @@ std::optional<HeadProblem> check_length(string_view text) {
   const bool digits =
       !text.empty() && text.size() <= 19 &&
       std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
-  if (!digits) return HeadProblem{400, "Content-Length must be one decimal number"};
+  if (!digits) return HeadProblem{400, "Content-Length must be a single decimal number"};
   uint64_t length = 0;
   for (const char c : text) length = length * 10 + uint64_t(c - '0');
   if (length > uint64_t(std::numeric_limits<int64_t>::max())) {
@@ -44,9 +44,9 @@ const char* unsupported_reason(const HttpHead::value_type& header, bool is_read)
       break;
   }
   const string_view name = header.name_string();
-  if (iequals(name, "X-HTTP-Method-Override")) return "use the method itself";
+  if (iequals(name, "X-HTTP-Method-Override")) return "send the request with the intended method";
   if (iequals(name.substr(0, 8), "X-Vordb-") && !iequals(name, "X-Vordb-Context"))
-    return "the only X-Vordb header is X-Vordb-Context";
+    return "the only supported X-Vordb header is X-Vordb-Context";
   return nullptr;
 }
 
@@ -66,15 +66,15 @@ std::optional<HeadProblem> check_supported(const HttpHead& head) {
 std::optional<HeadProblem> check_framing(const HttpHead& head) {
   const auto lengths = head.count(http::field::content_length);
   const auto codings = head.count(http::field::transfer_encoding);
-  if (lengths > 1) return HeadProblem{400, "Content-Length is given more than once"};
-  if (codings > 1) return HeadProblem{400, "Transfer-Encoding is given more than once"};
+  if (lengths > 1) return HeadProblem{400, "duplicate Content-Length header"};
+  if (codings > 1) return HeadProblem{400, "duplicate Transfer-Encoding header"};
   if (lengths == 1 && codings == 1)
-    return HeadProblem{400, "Content-Length and Transfer-Encoding exclude each other"};
+    return HeadProblem{400, "Content-Length and Transfer-Encoding are mutually exclusive"};
   if (lengths == 1) return check_length(head[http::field::content_length]);
   if (codings == 0) return std::nullopt;
-  if (head.version() < 11) return HeadProblem{400, "HTTP/1.0 has no Transfer-Encoding"};
+  if (head.version() < 11) return HeadProblem{400, "Transfer-Encoding is not allowed in HTTP/1.0"};
   if (!iequals(head[http::field::transfer_encoding], "chunked")) {
-    return HeadProblem{400, "the only Transfer-Encoding is chunked"};
+    return HeadProblem{400, "unsupported Transfer-Encoding; use chunked"};
   }
   return std::nullopt;
 }
@@ -82,7 +82,7 @@ std::optional<HeadProblem> check_framing(const HttpHead& head) {
 std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,
                                        std::optional<std::string>* value) {
   const auto count = head.count(name);
-  if (count > 1) return HeadProblem{400, std::string(name) + " is given more than once"};
+  if (count > 1) return HeadProblem{400, "duplicate " + std::string(name) + " header"};
   if (count == 1) *value = std::string(head[name]);
   return std::nullopt;
 }

@@ -1,7 +1,7 @@
-// What must hold of a request's head before its body is believed. The HTTP library accepts heads
-// whose body different readers would delimit differently; behind a proxy that lets one client's
-// body become another's request. Here a head either has one plain meaning or is refused and its
-// connection closed.
+// Validation of an HTTP request's head (request line and headers) before its body is read.
+//
+// Boost.Beast accepts heads with ambiguous framing, which allows request smuggling behind a proxy.
+// Such requests are rejected here, and their connection is closed.
 #pragma once
 
 #include <boost/beast/http/fields.hpp>
@@ -17,28 +17,29 @@ namespace vordb::io {
 struct HeadProblem {
   int status = 400;
   std::string message;
-  std::string word = "bad_request";  // as clients read it
+  std::string word = "bad_request";  // the "error" field of the response
 };
 
 using HttpHead = boost::beast::http::header<true, boost::beast::http::fields>;
 
-// Checks what delimits the body: at most one Content-Length, digits only; at most one
-// Transfer-Encoding, exactly "chunked" and not in HTTP/1.0; not both.
+// Checks the headers that delimit the body. Allows either one Content-Length (digits only) or one
+// Transfer-Encoding (exactly "chunked", and not in HTTP/1.0).
 std::optional<HeadProblem> check_framing(const HttpHead& head);
 
 // Rejects headers that change the meaning of a request but are not implemented: preconditions,
 // partial or encoded bodies, method overrides, and unknown X-Vordb-* headers.
 std::optional<HeadProblem> check_supported(const HttpHead& head);
 
-// The one value of a header of ours; nothing returned when it is absent or was read, a problem when
-// it is given twice.
+// Stores the value of header `name`, if present, in `value`. Returns a problem if the header is
+// repeated.
 std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,
                                        std::optional<std::string>* value);
 
-// Of an Authorization header (RFC 7617). Empty, and so of no user, if it is not of that form.
+// Parses a Basic Authorization header (RFC 7617). Returns empty credentials, which match no user,
+// if it is malformed.
 Credentials basic_credentials(std::string_view authorization);
 
-// The client waits for "100 Continue" before it sends the body.
+// Whether the client waits for "100 Continue" before sending the body.
 bool expects_continue(const HttpHead& head);
 
 }  // namespace vordb::io

@@ -1,4 +1,4 @@
-// An answer whose body is a JSON document.
+// Helpers that build HTTP responses with a JSON body.
 #pragma once
 
 #include <cstdint>
@@ -10,16 +10,16 @@
 
 namespace vordb::io {
 
-// Fields stay in the order in which they were given.
+// Preserves the insertion order of fields.
 using OrderedJson = nlohmann::ordered_json;
 
-// Bytes that are no UTF-8 come out as U+FFFD.
+// Serializes `json`, replacing invalid UTF-8 with U+FFFD.
 inline std::string to_text(const OrderedJson& json) {
   return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
 }
 
-// The text of an object, written field by field: for the answers to data requests, where a tree
-// would take half of the time. Field names must need no escapes.
+// Writes a JSON object field by field. Used for responses to data requests, where building a tree
+// would take half of the processing time. Field names must not need escaping.
 class JsonObjectText {
  public:
   void add(std::string_view name, std::string_view text) {
@@ -44,7 +44,7 @@ class JsonObjectText {
   std::string end() && { return std::move(text_) + '}'; }
 
  private:
-  // Also of bytes beyond ASCII. No early end: compilers make vector instructions of this.
+  // Also true for non-ASCII bytes. The loop has no early exit so that compilers can vectorize it.
   static bool needs_escapes(std::string_view text) {
     bool found = false;
     for (const char byte : text) {

@@ -1,5 +1,5 @@
-// HTTP under clients that are large, slow or deaf, and requests that try to be taken for something
-// else.
+// Tests of the HTTP server with oversized requests, slow or non-reading clients, and request
+// smuggling attempts.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -16,8 +16,8 @@ namespace {
 const std::string kBody = R"({"value":"v"})";
 const std::string kSmuggled = request("PUT", "/kv/smuggled", kBody);
 
-// Sends `head`, perhaps a body, and a whole request, which must never be reached: there is one
-// answer and then the end. Its status, 0 for none.
+// Sends `head` and `body`, followed by a valid request that must never be executed. Checks that at
+// most one response precedes the close, and returns its status (0 if there is none).
 int status_before_close(HttpFixture& fixture, const std::string& head,
                         const std::string& body = "") {
   RawClient client(fixture.port);
@@ -32,7 +32,7 @@ int status_before_close(HttpFixture& fixture, const std::string& head,
 }  // namespace
 
 TEST_CASE(
-    "http limits: heads whose body is not plain are refused, and nothing behind them is believed") {
+    "http limits: ambiguous framing is rejected, and later input is not executed") {
   HttpFixture fixture;
   for (const char* headers : {"Content-Length: 13\r\nContent-Length: 13\r\n",
                               "Content-Length: 13\r\nContent-Length: 14\r\n",
@@ -72,7 +72,7 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "http limits: garbage, bad chunks and unknown versions end the connection with a 4xx or 505") {
+    "http limits: garbage, bad chunks and unknown versions close the connection with a 4xx or 505") {
   HttpFixture fixture;
   const std::string chunked = "PUT /kv/k HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
   for (const std::string& text :
@@ -88,7 +88,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("http limits: long heads, chunk heads and trailers") {
+TEST_CASE("http limits: oversized headers, chunk headers and trailers get a 431") {
   HttpFixture fixture;
   const std::string chunked = "PUT /kv/k HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
   CHECK(status_before_close(fixture, "GET /kv/" + std::string(70000, 'k') + " HTTP/1.1\r\n\r\n") ==
@@ -102,7 +102,7 @@ TEST_CASE("http limits: long heads, chunk heads and trailers") {
   CHECK(read_answer(client).status == 404);
 }
 
-TEST_CASE("http limits: bodies up to the limit, and not a byte more") {
+TEST_CASE("http limits: a body at the limit is accepted, and a larger one gets a 413") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   const std::string value(900000, 'x');
@@ -113,7 +113,7 @@ TEST_CASE("http limits: bodies up to the limit, and not a byte more") {
   const std::string largest = body + std::string(1000000 - body.size(), ' ');
   client.send(request("PUT", "/kv/k", largest));
   CHECK(read_answer(client).status == 200);
-  // Refused on its length alone: the body is never sent.
+  // Rejected by its Content-Length alone; the body is never sent.
   client.send("PUT /kv/k HTTP/1.1\r\nContent-Length: 1000001\r\n\r\n");
   CHECK(read_answer(client).status == 413);
   CHECK(client.read_to_end() == "");
@@ -124,7 +124,7 @@ TEST_CASE("http limits: bodies up to the limit, and not a byte more") {
   CHECK(read_answer(chunks).status == 413);
 }
 
-TEST_CASE("http limits: a refused client sees the answer although it is still sending") {
+TEST_CASE("http limits: a rejected client receives the response while it is still sending") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send("PUT /kv/k HTTP/1.1\r\nContent-Length: 9000000\r\n\r\n");
@@ -132,7 +132,7 @@ TEST_CASE("http limits: a refused client sees the answer although it is still se
   CHECK(read_answer(client).status == 413);
 }
 
-TEST_CASE("http limits: unused bodies are read off") {
+TEST_CASE("http limits: unused bodies are consumed, not parsed as requests") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(request("GET", "/kv/k", kSmuggled) + request("POST", "/nothing", kSmuggled) +
@@ -148,7 +148,7 @@ TEST_CASE("http limits: unused bodies are read off") {
   });
 }
 
-TEST_CASE("http limits: clients stuck in mid-request delay nobody") {
+TEST_CASE("http limits: clients stuck in mid-request do not delay others") {
   HttpFixture fixture;
   std::vector<std::unique_ptr<RawClient>> stuck;
   const std::string put = request("PUT", "/kv/k", kBody);
@@ -162,7 +162,7 @@ TEST_CASE("http limits: clients stuck in mid-request delay nobody") {
   CHECK(fixture.requests() == 1);
 }
 
-TEST_CASE("http limits: a pipelining client that reads nothing is not served on and on") {
+TEST_CASE("http limits: a pipelining client that does not read gets backpressure") {
   HttpFixture fixture;
   RawClient deaf(fixture.port);
   deaf.send(request("PUT", "/kv/k", "{\"value\":\"" + std::string(500000, 'x') + "\"}"));
@@ -180,8 +180,7 @@ TEST_CASE("http limits: a pipelining client that reads nothing is not served on 
 }
 
 TEST_CASE(
-    "http limits: the slow are told so, the idle closed, and who waits for an answer keeps "
-    "waiting") {
+    "http limits: slow and idle clients time out, but a client awaiting a response does not") {
   HttpFixture fixture({.idle_timeout_ms = 40, .request_timeout_ms = 40});
   fixture.backend.hold = true;
   RawClient waiting(fixture.port);
@@ -208,7 +207,7 @@ TEST_CASE("http limits: connections over the limit get a 503") {
   CHECK(second.read_to_end() == "");
 }
 
-TEST_CASE("http limits: a saturated node takes one request of a pipeline at a time") {
+TEST_CASE("http limits: a saturated node accepts one pipelined request at a time") {
   HttpFixture fixture;
   fixture.thread.run([&] { fixture.backend.hold = fixture.backend.is_saturated = true; });
   RawClient client(fixture.port);
@@ -223,7 +222,7 @@ TEST_CASE("http limits: a saturated node takes one request of a pipeline at a ti
   }
 }
 
-TEST_CASE("http limits: a deep body is refused and harmless") {
+TEST_CASE("http limits: a deeply nested body is rejected, and the connection stays usable") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(request("PUT", "/kv/k",

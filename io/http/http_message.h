@@ -1,4 +1,4 @@
-// One HTTP request as the routes see it, and one answer as they give it. Free of the HTTP library.
+// HTTP request and response types used by the routing code, independent of the HTTP library.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 namespace vordb::io {
 
 struct HttpRequest {
-  std::string method;  // HEAD comes as GET
+  std::string method;  // HEAD is mapped to GET
   HttpTarget target;
   std::string body;
   std::string context;  // decoded X-Vordb-Context
@@ -19,11 +19,11 @@ struct HttpResponse {
   int status = 200;
   std::string body;
   std::string content_type = "application/json";
-  std::string context;  // to be encoded into X-Vordb-Context
-  std::string allow;    // of a 405 and to OPTIONS: the methods there are
+  std::string context;  // encoded into X-Vordb-Context
+  std::string allow;  // the Allow header, for 405 and OPTIONS responses
 };
 
-// {"error": word, "message": ..., "outcome": "rejected"}
+// Returns a response with the body {"error": code, "message": message, "outcome": "rejected"}.
 HttpResponse http_error(int status, const std::string& word, const std::string& message);
 
 }  // namespace vordb::io

@@ -50,7 +50,7 @@ HttpResponse error_answer(const HttpEcho& asked, const ClientError& error) {
   json["outcome"] = error.outcome == Outcome::kUnknown ? "unknown" : "rejected";
   if (!error.hint.empty()) json["hint"] = error.hint;
   int status = status_of(error.code, asked.operation);
-  // A client may take a 4xx for "has no effect"; what is unknown is never one.
+  // Clients may assume that a 4xx had no effect, so an unknown outcome is never reported as one.
   if (error.outcome == Outcome::kUnknown && status < 500) status = 503;
   return answer(status, json);
 }
@@ -114,7 +114,7 @@ HttpResponse buckets_answer(const HttpEcho& asked, const ClientReply& reply) {
   return answer(200, list);
 }
 
-// The place where the next page of keys begins is bytes, so it travels encoded.
+// The cursor for the next page is binary, so it is base64-encoded.
 HttpResponse keys_answer(const HttpEcho& asked, ClientReply reply) {
   OrderedJson json = {{"bucket", asked.bucket}, {"keys", OrderedJson::array()}};
   for (std::string& key : reply.items) json["keys"].push_back(std::move(key));

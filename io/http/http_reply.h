@@ -1,4 +1,4 @@
-// The answers of the node as HTTP sees them: status codes and JSON. Everything it makes is valid
+// Converts the node's replies to HTTP status codes and JSON bodies. The bodies are always valid
 // UTF-8.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 namespace vordb::io {
 
-// What an answer repeats of its request.
+// The parts of a request that are echoed in its response.
 struct HttpEcho {
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;
@@ -28,8 +28,9 @@ HttpResponse to_http(const RingInfo& ring);
 HttpResponse to_http(const HandoffInfo& handoff);
 HttpResponse to_http(const RepairInfo& repair);
 HttpResponse to_http(const PlanInfo& plan);
-// `action`, if any, is shown in the answer to a command that went well.
+// A nonempty `action` is included in the response if the command succeeded.
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action);
+// The response to /readyz: 200 if the node is serving, otherwise 503 with the reason.
 HttpResponse readiness(const NodeStatus& status);
 
 }  // namespace vordb::io

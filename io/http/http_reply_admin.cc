@@ -1,4 +1,4 @@
-// The answers about the node and its cluster (io/http/http_reply.h).
+// The responses to admin requests (declared in io/http/http_reply.h).
 
 #include "absl/strings/escaping.h"
 #include "io/http/http_json.h"

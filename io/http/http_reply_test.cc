@@ -23,7 +23,7 @@ nlohmann::json body_of(const HttpResponse& response) {
 
 }  // namespace
 
-TEST_CASE("http reply: the bodies of success") {
+TEST_CASE("http reply: bodies of successful operations") {
   ClientReply reply;
   reply.timestamp_ms = 123;
   CHECK(to_http({Operation::kPut, false, "k", ""}, reply).body ==
@@ -59,7 +59,7 @@ TEST_CASE("http reply: the bodies of success") {
   CHECK(to_http({Operation::kGet, true, "k", "b"}, reply).status == 404);
 }
 
-TEST_CASE("http reply: keys and values of any bytes make valid JSON") {
+TEST_CASE("http reply: arbitrary bytes in keys and values produce valid JSON") {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kValue;
   reply.value = std::string("a\0\"\\\n\xf4\x8f\xbf\xbf", 9);
@@ -72,7 +72,7 @@ TEST_CASE("http reply: keys and values of any bytes make valid JSON") {
   CHECK(body["value_base64"] == "b2v/");
 }
 
-TEST_CASE("http reply: each error has its status and word") {
+TEST_CASE("http reply: each error maps to its HTTP status and error code") {
   struct Row {
     ErrorCode code;
     Operation operation;
@@ -107,7 +107,7 @@ TEST_CASE("http reply: each error has its status and word") {
   }
 }
 
-TEST_CASE("http reply: a type mismatch names both sides, what is unknown is never a 4xx") {
+TEST_CASE("http reply: a type mismatch names both types, and an unknown outcome is never a 4xx") {
   const auto body = body_of(reply_with(ErrorCode::kTypeMismatch, Operation::kSetAdd));
   CHECK(body["error"] == "type_mismatch");
   CHECK(body["expected"] == "lww");
@@ -117,7 +117,7 @@ TEST_CASE("http reply: a type mismatch names both sides, what is unknown is neve
                            Outcome::kUnknown))["outcome"] == "unknown");
 }
 
-TEST_CASE("http reply: buckets and the node") {
+TEST_CASE("http reply: bucket, readiness and admin responses") {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kBuckets;
   reply.buckets = {{"b", BucketType::kPnCounter, 60, 3, 2, 1}};
@@ -126,10 +126,10 @@ TEST_CASE("http reply: buckets and the node") {
   CHECK(to_http(asked(Operation::kGetBucket), reply).body == bucket);
   CHECK(to_http(asked(Operation::kListBuckets), reply).body == "[" + bucket + "]");
   const HttpResponse waits =
-      readiness({.state = "starting", .serving = false, .reason = "it waits for n2"});
+      readiness({.state = "starting", .serving = false, .reason = "waiting for n2"});
   CHECK(waits.status == 503);
   CHECK(waits.body ==
-        R"({"ready":false,"status":"starting","alone":false,"reason":"it waits for n2"})");
+        R"({"ready":false,"status":"starting","alone":false,"reason":"waiting for n2"})");
   CHECK(readiness({.serving = true}).status == 200);
   const HttpResponse refused =
       to_http(AdminOutcome{ClientError{ErrorCode::kNotEmpty, Outcome::kRejected, "", ""}}, "");

@@ -1,4 +1,4 @@
-// The bytes of an answer (append_response of io/http/http_connection.h).
+// Serialization of HTTP responses (declared in io/http/http_connection.h).
 #include <boost/beast/http/status.hpp>
 #include <string>
 

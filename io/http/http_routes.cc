@@ -9,7 +9,7 @@
 namespace vordb::io {
 namespace {
 
-// What /kv/:key, /set/:key and /counter/:key name: keys of the type's default bucket.
+// /kv/:key, /set/:key and /counter/:key address keys in the default bucket of their type.
 struct DefaultBucket {
   const char* segment;
   BucketType type;
@@ -24,7 +24,7 @@ const DefaultBucket* find_default_bucket(std::string_view segment) {
   return nullptr;
 }
 
-// The verb of the path's last segment, for keys of that type; none: of any.
+// Routes by the verb in the last path segment. `type` restricts the verbs to one data type.
 HttpRoute route_verb(std::optional<BucketType> type, DataTarget target, HttpRequest& request,
                      ClientCodec& codec) {
   for (const OperationRow& row : kOperationTable) {
@@ -38,7 +38,7 @@ HttpRoute route_verb(std::optional<BucketType> type, DataTarget target, HttpRequ
   return no_such_route();
 }
 
-// A key of a default bucket, and what is below it.
+// Routes a key in a default bucket, and its subpaths.
 HttpRoute route_default(BucketType type, HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   const bool is_register = type == BucketType::kLww;
@@ -59,7 +59,7 @@ HttpRoute route_default(BucketType type, HttpRequest& request, ClientCodec& code
   return route_data(std::move(target), request, codec);
 }
 
-// /bucket/:bucket and what is below it.
+// Routes /bucket/:bucket and its subpaths.
 HttpRoute route_bucket(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   DataTarget target;
@@ -86,7 +86,7 @@ HttpRoute route_bucket(HttpRequest& request, ClientCodec& codec) {
   return route_data(std::move(target), request, codec);
 }
 
-// /buckets and /buckets/:name.
+// Routes /buckets and /buckets/:name.
 HttpRoute route_buckets(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   DataTarget target;
@@ -113,7 +113,8 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   HttpRoute made = route_admin(request);
   if (made.answer && made.answer->status != 200) return made;
   const bool is_command = request.method == "POST";
-  // Probes and scrapers add parameters of their own, so only those of commands are checked.
+  // Probes and scrapers add their own query parameters, so parameters are checked only for
+  // commands.
   std::string problem = is_command ? check_parameters(request.target, {}) : "";
   if (problem.empty() && is_command && made.admin != AdminCall::kPlan)
     problem = check_no_idempotency_key(request);
@@ -124,7 +125,7 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   return made;
 }
 
-// Every route refuses the method, and says which it takes.
+// No route accepts OPTIONS, so the allowed methods are taken from the route's 405 response.
 HttpRoute route_options(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   if (path.size() == 1 && (path[0].empty() || path[0] == "readyz")) {

@@ -1,5 +1,5 @@
-// What each HTTP request asks: a data operation for the backend, a question to the node, or an
-// answer at once (for what is wrong with it). Pure: no sockets here.
+// HTTP routing: maps a request to a data operation for the backend, an admin call, or an immediate
+// response such as a validation error. Performs no I/O.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ namespace vordb::io {
 enum class AdminCall : uint8_t {
   kStatus,
   kReadiness,
-  kProbe,  // the status of kReadiness alone
+  kProbe,  // like kReadiness, but without a body
   kMetrics,
   kMembers,
   kRing,
@@ -27,26 +27,25 @@ enum class AdminCall : uint8_t {
   kChange
 };
 
-// The right that a user needs for it.
+// Returns the right required for `call`.
 Right right_of(AdminCall call);
 
 struct HttpRoute {
   // Exactly one of the three is set.
   std::optional<HttpResponse> answer;
-  std::optional<ClientRequest> data;  // but for its client
+  std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;    // of admin, for the audit log: its path
-  ClusterChange change;  // of a kChange
-  PlanQuestion plan;     // of a kPlan
-  HttpEcho echo;         // of data
+  std::string action;  // for admin calls: the path, for the audit log
+  ClusterChange change;  // for kChange
+  PlanQuestion plan;  // for kPlan
+  HttpEcho echo;  // for data requests
   bool counted =
-      false;  // in the request metrics: echo.operation is what was asked, also of a refused request
+      false;  // count it in the request metrics under echo.operation, even if it was rejected
 };
 
-// Never throws. Takes the body and key from the request. OPTIONS is answered with the methods that
-// there are; to probes of health, and to "/", it is GET without a body, since load balancers ask
-// so.
+// Never throws. OPTIONS returns the allowed methods. On the health probes and on "/", it behaves
+// like GET without a body, because load balancers use it for health checks.
 HttpRoute route(HttpRequest request, ClientCodec& codec);
 
 }  // namespace vordb::io

@@ -29,7 +29,7 @@ HttpRoute change_of(Kind kind, std::string node) {
   return made;
 }
 
-// The text of a field, or nothing when it is absent or no text.
+// Returns the value of a string field, or null if it is absent or has another type.
 const std::string* text_of(JsonFields& fields, std::string_view name) {
   const JsonFields::Field* field = fields.find(name);
   return field && field->kind == JsonFields::Kind::kString ? &field->text : nullptr;
@@ -42,13 +42,13 @@ HttpRoute route_join(HttpRequest& request) {
   if (!seed) return bad_request("seed_node must be a string");
   if (!parse_seed(*seed)) {
     return bad_request(
-        "seed_node must be host:port or name@host[:port], an IPv6 address in brackets");
+        "seed_node must be host:port or name@host[:port], with IPv6 addresses in brackets");
   }
   return change_of(Kind::kJoin, *seed);
 }
 
-// A change of one member: of another it must be named; this node leaves, or goes on alone, without
-// a name.
+// Routes a membership change. node_id is required, except that leave and force default to this
+// node.
 HttpRoute route_change(Kind kind, HttpRequest& request) {
   JsonFields fields({"node_id", "accept_loss"});
   const bool of_this_node = kind == Kind::kLeave || kind == Kind::kForce;
@@ -57,7 +57,7 @@ HttpRoute route_change(Kind kind, HttpRequest& request) {
   }
   const std::string* node = text_of(fields, "node_id");
   const bool optional = of_this_node && fields.find("node_id") == nullptr;
-  if (!optional && (!node || node->empty())) return bad_request("node_id must name a member");
+  if (!optional && (!node || node->empty())) return bad_request("node_id must be the name of a member");
   HttpRoute made = change_of(kind, node ? *node : "");
   if (const JsonFields::Field* accept = fields.find("accept_loss")) {
     if (accept->kind != JsonFields::Kind::kFlag)
@@ -70,14 +70,14 @@ HttpRoute route_change(Kind kind, HttpRequest& request) {
 struct ChangeName {
   const char* name;
   Kind kind;
-  bool moves;  // partitions, at once: there is something to plan
+  bool moves;  // moves partitions immediately, so /admin/plan supports it
 };
 constexpr ChangeName kChangeNames[] = {
     {"join", Kind::kJoin, true},       {"leave", Kind::kLeave, true},
     {"down", Kind::kDown, false},      {"remove", Kind::kRemove, true},
     {"replace", Kind::kReplace, true}, {"force", Kind::kForce, false}};
 
-// What a change would do: {"change": "join", "node_id": name, "zone": name}.
+// A dry run of a membership change: {"change": "join", "node_id": name, "zone": name}.
 HttpRoute route_plan(HttpRequest& request) {
   JsonFields fields({"change", "node_id", "zone"});
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
@@ -87,7 +87,7 @@ HttpRoute route_plan(HttpRequest& request) {
   if (fields.find("zone") && !zone) return bad_request("zone must be a string");
   for (const ChangeName& each : kChangeNames) {
     if (!name || *name != each.name || !each.moves) continue;
-    if (!node || node->empty()) return bad_request("node_id must name a node");
+    if (!node || node->empty()) return bad_request("node_id must be the name of a node");
     HttpRoute made = ask(AdminCall::kPlan);
     made.plan = {each.kind, *node, zone ? *zone : ""};
     return made;
@@ -95,8 +95,8 @@ HttpRoute route_plan(HttpRequest& request) {
   return bad_request("change must be join, leave, remove or replace");
 }
 
-// {"name": name, "grants": [grant, ...], "secret_sha256": hex}; the chain knows which kind of
-// change needs which.
+// The body is {"name": name, "grants": [grant, ...], "secret_sha256": hex}. Required fields are
+// checked when the change is applied to the configuration.
 HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   using Change = UserChange::Kind;
   std::vector<std::string_view> names = {"name"};
@@ -128,7 +128,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   return made;
 }
 
-// /admin/users/:verb.
+// Routes /admin/users/:verb.
 HttpRoute route_users(HttpRequest& request) {
   using Change = UserChange::Kind;
   constexpr std::pair<const char*, Change> kVerbs[] = {{"create", Change::kCreate},
@@ -146,7 +146,7 @@ HttpRoute route_users(HttpRequest& request) {
 
 struct AdminPath {
   const char* first;
-  const char* second;  // null: a path of one segment
+  const char* second;  // null for a single-segment path
   const char* method;
   AdminCall call;
 };
@@ -162,7 +162,7 @@ constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStat
 
 }  // namespace
 
-// Without a default: a new call does not compile before it is named here.
+// The switch has no default, so the compiler flags a new call that has no right assigned.
 Right right_of(AdminCall call) {
   switch (call) {
     case AdminCall::kReadiness:
@@ -185,11 +185,11 @@ Right right_of(AdminCall call) {
 }
 
 HttpRoute no_such_route() {
-  return refused(http_error(404, "not_found", "there is no such route"));
+  return refused(http_error(404, "not_found", "no such route"));
 }
 
 HttpRoute wrong_method(const std::string& allow) {
-  HttpResponse response = http_error(405, "method_not_allowed", "this route takes " + allow);
+  HttpResponse response = http_error(405, "method_not_allowed", "method not allowed; use " + allow);
   response.allow = allow;
   return refused(std::move(response));
 }

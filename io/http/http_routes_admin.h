@@ -1,14 +1,14 @@
-// The part of io/http/http_routes.h about the node and its cluster.
+// Routing of admin, health and metrics requests. Internal to io/http/http_routes.h.
 #pragma once
 
 #include "io/http/http_routes.h"
 
 namespace vordb::io {
 
-// Whatever is no data route: a question to the node, or an answer at once.
+// Routes any request that does not match a data route.
 HttpRoute route_admin(HttpRequest& request);
 
-// An answer at once: no such route, or not with this method.
+// Immediate 404 and 405 responses. `allow` lists the methods that the route accepts.
 HttpRoute no_such_route();
 HttpRoute wrong_method(const std::string& allow);
 

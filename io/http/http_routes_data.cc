@@ -14,19 +14,19 @@
 namespace vordb::io {
 namespace {
 
-// What keeps a request from becoming a message; empty: nothing.
+// A validation error message; empty if there is no error.
 using Problem = std::string;
 
 constexpr size_t kMaxBucketNameBytes = 64;
 constexpr size_t kMaxTokenBytes = 64;
 
-// A whole number of [1, max] in decimal digits.
+// Parses a decimal integer in [1, max].
 bool parse_number(const std::string& text, uint32_t max, uint32_t* out) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *out);
   return error == std::errc() && end == text.data() + text.size() && *out >= 1 && *out <= max;
 }
 
-// The query parameters that are known, checked whether or not this operation uses them.
+// The common query parameters. They are validated even if the operation does not use them.
 struct Parameters {
   uint32_t w = 0;
   uint32_t r = 0;
@@ -36,13 +36,13 @@ struct Parameters {
   Problem read(const HttpTarget& target) {
     const std::string* text = target.parameter("w");
     if (text != nullptr && !parse_number(*text, 255, &w))
-      return "w must be a number of replicas, at least 1";
+      return "w must be an integer from 1 to 255";
     text = target.parameter("r");
     if (text != nullptr && !parse_number(*text, 255, &r))
-      return "r must be a number of replicas, at least 1";
+      return "r must be an integer from 1 to 255";
     text = target.parameter("limit");
     if (text != nullptr && !parse_number(*text, std::numeric_limits<uint32_t>::max(), &limit)) {
-      return "limit must be a whole number, at least 1";
+      return "limit must be an integer from 1 to 4294967295";
     }
     text = target.parameter("after");
     if (text != nullptr) after = *text;
@@ -70,7 +70,7 @@ Problem read_value(const HttpRequest& request, pb::PutRequest* put) {
   if (const JsonFields::Field* context = fields.find("context")) {
     if (!put->context().empty()) return "send either context or X-Vordb-Context, not both";
     if (!decode_base64(*context, put->mutable_context()))
-      return "context must be the one of an earlier response";
+      return "invalid context; send the value from an earlier response unchanged";
   }
   JsonFields::Field* value = fields.find("value");
   const JsonFields::Field* encoded = fields.find("value_base64");
@@ -95,14 +95,14 @@ Problem read_elements(const HttpRequest& request, Body* body) {
   if (auto problem = fields.parse_strict(request.body)) return *problem;
   JsonFields::Field* one = fields.find("element");
   JsonFields::Field* many = fields.find("elements");
-  if ((one == nullptr) == (many == nullptr)) return "element or elements must be given, not both";
+  if ((one == nullptr) == (many == nullptr)) return "exactly one of element and elements is required";
   if (one != nullptr) {
     if (one->kind != JsonFields::Kind::kString) return "element must be a string";
     body->set_element(std::move(one->text));
     return {};
   }
   if (many->kind != JsonFields::Kind::kStrings || many->strings.empty()) {
-    return "elements must be a list of strings, at least one";
+    return "elements must be a nonempty list of strings";
   }
   for (std::string& element : many->strings) body->add_elements(std::move(element));
   return {};
@@ -117,7 +117,7 @@ Problem read_amount(const HttpRequest& request, Body* body) {
   JsonFields::Field* amount = fields.find("amount");
   if (amount == nullptr) return {};
   if (amount->kind != JsonFields::Kind::kInteger || amount->integer < 1) {
-    return "amount must be an integer of 1..9223372036854775807";
+    return "amount must be an integer from 1 to 9223372036854775807";
   }
   body->set_amount(amount->integer);
   return {};
@@ -126,15 +126,14 @@ Problem read_amount(const HttpRequest& request, Body* body) {
 template <typename Body>
 std::vector<std::string_view> accepted_parameters(const Body* body) {
   std::vector<std::string_view> names;
-  // A client may send its pair of quorums with every request for a key.
+  // Both quorums are accepted on every key request, so that clients can always send the pair.
   if constexpr (requires { body->key(); }) names = {"w", "r"};
   if constexpr (requires { body->limit(); }) names.insert(names.end(), {"limit", "after"});
   if constexpr (std::is_same_v<Body, pb::SetContainsRequest>) names.emplace_back("element");
   return names;
 }
 
-// Puts into the operation's message what each of its fields takes from target, parameters, headers
-// and body.
+// Fills the operation's protobuf message from the path, query parameters, headers and body.
 template <typename Body>
 Problem fill(DataTarget& target, HttpRequest& request, const Parameters& parameters, Body* body) {
   if (!request.target.parameters.empty()) {
@@ -159,10 +158,10 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   if constexpr (requires { body->set_limit(0); }) body->set_limit(parameters.limit);
   if constexpr (requires { body->set_after(""); }) {
     if (parameters.after && kOfKey) body->set_after(*parameters.after);
-    // Where a page of keys ended is bytes, so it travels encoded.
+    // The cursor for listing keys is binary, so it is base64-encoded.
     if (parameters.after && !kOfKey &&
         !absl::WebSafeBase64Unescape(*parameters.after, body->mutable_after()))
-      return "after must be the next of an earlier page";
+      return "invalid after; send the next field of the previous page unchanged";
   }
   if constexpr (requires { body->set_value(""); }) {
     return read_value(request, body);
@@ -170,7 +169,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
     return read_elements(request, body);
   } else if constexpr (requires { body->set_element(""); }) {
     const std::string* element = request.target.parameter("element");
-    if (element == nullptr) return "the parameter element must be given";
+    if (element == nullptr) return "the query parameter element is required";
     body->set_element(*element);
   } else if constexpr (requires { body->set_amount(0); }) {
     return read_amount(request, body);
@@ -178,7 +177,8 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   return check_no_fields(request.body);
 }
 
-// The end of every data route: the schema's constraints, then the backend's request or the refusal.
+// The last step of every data route: validates `message` against the schema and returns the
+// ClientRequest or an error response.
 HttpRoute converted(HttpEcho echo, Problem problem, pb::Request* message, ClientCodec& codec) {
   HttpRoute made;
   made.counted = true;
@@ -197,13 +197,13 @@ HttpRoute converted(HttpEcho echo, Problem problem, pb::Request* message, Client
   return made;
 }
 
-// Moves a whole number into its field. Absent: left at zero.
+// Passes the integer field `name` to `set`. Does nothing if the field is absent.
 template <typename Setter>
 Problem set_integer(JsonFields& fields, const char* name, Setter set) {
   JsonFields::Field* field = fields.find(name);
   if (field == nullptr) return {};
   if (field->kind != JsonFields::Kind::kInteger)
-    return std::string(name) + " must be an integer in range";
+    return std::string(name) + " must be a 64-bit integer";
   set(field->integer);
   return {};
 }
@@ -221,12 +221,12 @@ Problem read_bucket(const HttpRequest& request, pb::BucketConfig* config) {
   JsonFields fields({"name", "type", "ttl_seconds", "replication_n", "consistency", "write_quorum",
                      "read_quorum"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
-  if (fields.find("name") == nullptr) return "name must be given";
+  if (fields.find("name") == nullptr) return "name is required";
   Problem problem =
       set_text(fields, "name", [&](std::string text) { config->set_name(std::move(text)); });
   if (problem.empty()) {
     problem = set_text(fields, "type", [&](std::string text) {
-      // Unset means lww; an empty string is no type.
+      // An absent type means lww, but an empty string must fail validation.
       config->set_type(text.empty() ? std::string("?") : std::move(text));
     });
   }
@@ -285,7 +285,7 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
     HttpRoute made =
         refused(to_http(echo, ClientReply::failed({.code = ErrorCode::kBucketNotFound,
                                                    .outcome = Outcome::kRejected,
-                                                   .message = "no bucket has so long a name",
+                                                   .message = "bucket not found: the name is longer than 64 bytes",
                                                    .hint = {}})));
     made.counted = true;
     made.echo = std::move(echo);
@@ -295,7 +295,7 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
   Parameters parameters;
   Problem problem = parameters.read(request.target);
   if (problem.empty() && request.idempotency_key.size() > kMaxTokenBytes) {
-    problem = "Idempotency-Key must have 1..64 bytes";
+    problem = "Idempotency-Key must be 1 to 64 bytes long";
   }
   if (problem.empty()) {
     problem = with_body(target.operation, message,

@@ -1,4 +1,5 @@
-// The part of io/http/http_routes.h that turns requests about data and buckets into the backend's.
+// Converts HTTP requests for keys and buckets into ClientRequests. Internal to
+// io/http/http_routes.h.
 #pragma once
 
 #include <string>
@@ -7,7 +8,7 @@
 
 namespace vordb::io {
 
-// What is between the request's segments and its operation.
+// The operation, bucket and key that a request's method and path select.
 struct DataTarget {
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;
@@ -18,6 +19,7 @@ struct DataTarget {
 HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec);
 HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec);
 
+// Returns a route that sends `response` without contacting the backend or the node.
 HttpRoute refused(HttpResponse answer);
 
 // Returns an error message if the target has a query parameter that is repeated or not in

@@ -25,7 +25,7 @@ ClientRequest data(const HttpRoute& routed) {
   return *routed.data;
 }
 
-// The status of what is answered without asking anyone.
+// Returns the status of the immediate response, or 0 if there is none.
 int refusal(const std::string& method, const std::string& target, const std::string& body = "") {
   const HttpRoute routed = ask(method, target, body);
   return routed.answer ? routed.answer->status : 0;
@@ -73,7 +73,7 @@ TEST_CASE("http routes: data operations") {
   }
 }
 
-TEST_CASE("http routes: what a request carries") {
+TEST_CASE("http routes: path, query, body and headers populate the request") {
   CHECK(data(ask("PUT", "/kv/a%2Fb?w=2&_=1", R"({"value":"\u0000","key":"k"})", "tok")).key ==
         "a/b");
   CHECK(data(ask("PUT", "/kv/k?w=2", R"({"value":"v"})", "tok")).w == 2);
@@ -93,7 +93,7 @@ TEST_CASE("http routes: what a request carries") {
   CHECK(data(ask("GET", "/bucket/b?limit=5")).operation == Operation::kListKeys);
 }
 
-TEST_CASE("http routes: ill-formed data requests are refused") {
+TEST_CASE("http routes: malformed data requests are rejected") {
   for (const char* body : {"", "{", "[]", "null", "{}", R"({"value":1})", R"({"value":null})",
                            R"({"value":["a"]})", R"({"Value":"v"})", "{\"value\":\"\xff\"}"}) {
     CAPTURE(body);
@@ -123,7 +123,7 @@ TEST_CASE("http routes: ill-formed data requests are refused") {
   CHECK(refusal("POST", "/set/k/add", "{\"elements\":[" + std::string(2000, ' ') + "]}") == 400);
 }
 
-TEST_CASE("http routes: a bucket whose name cannot be is missing") {
+TEST_CASE("http routes: an overlong bucket name is reported as not found") {
   const std::string name(65, 'b');
   CHECK(refusal("GET", "/buckets/" + name) == 404);
   CHECK(refusal("GET", "/bucket/" + name + "/k") == 404);
@@ -189,7 +189,7 @@ TEST_CASE("http routes: unknown routes and wrong methods") {
   CHECK(ask("PUT", "/set/k").answer->allow == "GET, DELETE");
 }
 
-TEST_CASE("http routes: OPTIONS names the methods, and asks the probes") {
+TEST_CASE("http routes: OPTIONS lists the allowed methods or runs the health probe") {
   for (const auto& [path, allow] :
        std::vector<std::pair<std::string, std::string>>{{"/kv/k", "GET, PUT, DELETE"},
                                                         {"/set/k", "GET, DELETE"},
@@ -213,7 +213,7 @@ TEST_CASE("http routes: OPTIONS names the methods, and asks the probes") {
   const HttpRoute alive = ask("OPTIONS", "/healthz");
   CHECK(alive.answer->status == 200);
   CHECK(alive.answer->body.empty());
-  // What HAProxy asks when it is not told what.
+  // HAProxy's default health check is "OPTIONS /".
   for (const char* target : {"/readyz", "/"}) {
     CAPTURE(target);
     CHECK(ask("OPTIONS", target).admin == AdminCall::kProbe);
@@ -239,7 +239,7 @@ TEST_CASE("http routes: administration") {
   }
 }
 
-TEST_CASE("http routes: changes of members") {
+TEST_CASE("http routes: membership changes") {
   const HttpRoute remove =
       ask("POST", "/admin/remove", R"({"node_id":"node2","accept_loss":true})");
   CHECK(remove.admin == AdminCall::kChange);

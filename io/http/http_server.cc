@@ -39,7 +39,7 @@ std::string HttpServer::encode_rejection(Rejection reason) {
           ? http_error(503, "unavailable", "too many connections")
           : http_error(
                 400, "bad_request",
-                "this port speaks TLS only: use https://, or vordb-cli with --ca-file or --tls");
+                "this port requires TLS; use https://, or vordb-cli with --ca-file or --tls");
   std::string bytes;
   append_response(response, false, false, &bytes);
   return bytes;

@@ -1,10 +1,10 @@
-// HTTP/1.1 on one shard: data operations, buckets, administration, health and metrics, as docs/
-// describes them.
+// A shard's HTTP/1.1 server for data operations, buckets, administration, health checks and
+// metrics. The API is documented in docs/.
 //
-// Promises: the requests of one connection take effect and are answered in their order; no client
-// input is taken for anything but what it is (io/http/http_head.h) or ends the process; slow and
-// stuck clients cost bounded memory and delay nobody. Everything but the constructor is called by
-// the loop's thread only.
+// Guarantees. The requests of a connection take effect, and receive responses, in order. Ambiguous
+// input is rejected (io/http/http_head.h), and no input can crash the process. Slow or stuck
+// clients use bounded memory and do not delay others. All methods except the constructor must be
+// called on the event loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct HttpServerOptions {
 
 class HttpServer final : public ProtocolServer {
  public:
-  // All references outlive the server.
+  // All references must outlive the server.
   HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
              const HttpServerOptions& options, ShardMetrics& metrics, ClientAccess& access);
 

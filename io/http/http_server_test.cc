@@ -18,7 +18,7 @@ const std::string kGet = request("GET", "/kv/key");
 
 }  // namespace
 
-TEST_CASE("http: requests on one connection, one after the other") {
+TEST_CASE("http: sequential requests on one connection") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(kPut);
@@ -35,7 +35,7 @@ TEST_CASE("http: requests on one connection, one after the other") {
   }) == 1);
 }
 
-TEST_CASE("http: pipelined requests take effect and are answered in order") {
+TEST_CASE("http: pipelined requests take effect and receive responses in order") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   std::string stream;
@@ -51,7 +51,7 @@ TEST_CASE("http: pipelined requests take effect and are answered in order") {
   CHECK(read_answer(client).status == 200);
 }
 
-TEST_CASE("http: requests are in flight together, and their answers leave in order") {
+TEST_CASE("http: requests run concurrently, and responses are sent in request order") {
   HttpFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -66,10 +66,10 @@ TEST_CASE("http: requests are in flight together, and their answers leave in ord
     CHECK(fixture.backend.answer_held(0));
   });
   CHECK(read_answer(client).body.find("timestamp") != std::string::npos);
-  CHECK(read_answer(client).status == 404);  // as the backend found it before the put
+  CHECK(read_answer(client).status == 404);  // the backend completed the GET before the PUT
 }
 
-TEST_CASE("http: a question to the node waits for all before it and holds back all behind it") {
+TEST_CASE("http: an admin request waits for earlier requests and blocks later ones") {
   HttpFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -91,7 +91,7 @@ TEST_CASE("http: a question to the node waits for all before it and holds back a
   CHECK(read_answer(client).body == R"({"key":"key","value":"v"})");
 }
 
-TEST_CASE("http: a stream split at every byte means the same") {
+TEST_CASE("http: input split at any byte is parsed identically") {
   HttpFixture fixture;
   const std::string stream =
       "PUT /kv/key HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
@@ -101,7 +101,7 @@ TEST_CASE("http: a stream split at every byte means the same") {
     CAPTURE(split);
     RawClient client(fixture.port);
     client.send(stream.substr(0, split));
-    // Twice through the loop: the first part has been read.
+    // After two loop iterations, the server has read the first part.
     fixture.thread.run([] {});
     fixture.thread.run([] {});
     client.send(stream.substr(split));
@@ -110,14 +110,14 @@ TEST_CASE("http: a stream split at every byte means the same") {
   }
 }
 
-TEST_CASE("http: byte by byte") {
+TEST_CASE("http: a request sent byte by byte is parsed") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   for (const char byte : kPut) client.send(std::string_view(&byte, 1));
   CHECK(read_answer(client).status == 200);
 }
 
-TEST_CASE("http: trailers change nothing") {
+TEST_CASE("http: trailers are ignored") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(
@@ -152,7 +152,7 @@ TEST_CASE("http: expect 100-continue") {
   CHECK(client.read_through("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
   client.send(R"({"value":"v"})");
   CHECK(read_answer(client).status == 200);
-  // "100 Continue" must not come before the answer to an earlier request.
+  // "100 Continue" must not precede the response to an earlier request.
   fixture.thread.run([&] { fixture.backend.hold = true; });
   client.send(kGet + "PUT /kv/key HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 13\r\n\r\n");
   fixture.wait_for_requests(2);
@@ -169,7 +169,7 @@ TEST_CASE("http: expect 100-continue") {
   CHECK(client.read_to_end() == "");
 }
 
-TEST_CASE("http: HEAD has the head of GET and no body") {
+TEST_CASE("http: HEAD returns the headers of GET without a body") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(kPut + request("HEAD", "/kv/key") + kGet);
@@ -207,7 +207,7 @@ TEST_CASE("http: context and idempotency headers") {
   CHECK(fixture.requests() == 1);
 }
 
-TEST_CASE("http: a client that shuts its side gets its answers, half a request does nothing") {
+TEST_CASE("http: a half-closed client receives its responses, and a partial request is ignored") {
   HttpFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -220,7 +220,7 @@ TEST_CASE("http: a client that shuts its side gets its answers, half a request d
   CHECK(fixture.requests() == 1);
 }
 
-TEST_CASE("http: the answer to a client that is gone is taken and forgotten") {
+TEST_CASE("http: the reply for a disconnected client is discarded") {
   HttpFixture fixture;
   fixture.backend.hold = true;
   {
@@ -248,7 +248,7 @@ TEST_CASE("http: status, administration, health and metrics") {
   client.send(request("POST", "/admin/full-sync"));
   CHECK(read_answer(client).body == R"({"ok":true,"action":"full_sync_triggered"})");
   fixture.node.outcome.error =
-      ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "no answer", "is the seed up?"};
+      ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "no response", "is the seed up?"};
   client.send(request("POST", "/admin/join", R"({"seed_node":"node2@localhost"})"));
   CHECK(read_answer(client).status == 503);
   CHECK(fixture.node.last_change.node == "node2@localhost");
@@ -261,7 +261,7 @@ TEST_CASE("http: status, administration, health and metrics") {
   CHECK(metrics.body == "# HELP x y\n# TYPE x counter\nx 1\n");
 }
 
-TEST_CASE("http: OPTIONS of a probe has the status of GET and no body, as HAProxy asks") {
+TEST_CASE("http: OPTIONS on a probe returns the status of GET without a body, as HAProxy expects") {
   HttpFixture fixture;
   for (const bool serving : {true, false}) {
     fixture.node.state.serving = serving;
@@ -281,7 +281,7 @@ TEST_CASE("http: OPTIONS of a probe has the status of GET and no body, as HAProx
       CHECK(haproxy.read_to_end() == "");
     }
   }
-  // A browser asks so whether a page of another site may go on.
+  // A browser's CORS preflight request.
   RawClient browser(fixture.port);
   browser.send(request("OPTIONS", "/kv/k", "",
                        "Origin: http://evil.example\r\nAccess-Control-Request-Method: PUT\r\n"));
@@ -289,7 +289,7 @@ TEST_CASE("http: OPTIONS of a probe has the status of GET and no body, as HAProx
   CHECK(fixture.requests() == 0);
 }
 
-TEST_CASE("http: stop answers what was asked and then closes") {
+TEST_CASE("http: stop completes the requests in flight and then closes") {
   HttpFixture fixture;
   fixture.backend.hold = true;
   RawClient busy(fixture.port), idle(fixture.port);

@@ -1,6 +1,6 @@
-// What a request line points at: "/bucket/a%2Fb/k?w=2" is the segments "bucket", "a/b", "k" and the
-// parameter w. Segments are split at raw slashes and decoded after, so that a key may hold any
-// byte.
+// Parser for the target of an HTTP request line. For example, "/bucket/a%2Fb/k?w=2" has the
+// segments "bucket", "a/b" and "k", and the parameter w. Segments are split at literal slashes
+// before they are percent-decoded, so a key can contain any byte.
 #pragma once
 
 #include <optional>
@@ -15,12 +15,12 @@ struct HttpTarget {
   std::vector<std::string> segments;
   std::vector<std::pair<std::string, std::string>> parameters;
 
-  // Null when absent; of a name used twice, the last.
+  // Returns null if the parameter is absent, and the last value if it is repeated.
   const std::string* parameter(std::string_view name) const;
 };
 
-// Nothing when it is no path (or absolute URL), or an escape is not two hex digits. In parameters
-// `+` is a space, in segments a plus.
+// Returns nullopt if `target` is neither a path nor an absolute URL, or has an invalid percent
+// escape. `+` decodes to a space in parameters, but not in segments.
 std::optional<HttpTarget> parse_target(std::string_view target);
 
 }  // namespace vordb::io

@@ -20,7 +20,7 @@ Segments segments(const std::string& target) {
 
 }  // namespace
 
-TEST_CASE("http target: split at raw slashes, then decoded") {
+TEST_CASE("http target: segments are split at literal slashes and then decoded") {
   CHECK(segments("/") == Segments{""});
   CHECK(segments("/kv/a%2Fb") == Segments{"kv", "a/b"});
   CHECK(segments("/kv/a+b%2b") == Segments{"kv", "a+b+"});
@@ -32,7 +32,7 @@ TEST_CASE("http target: split at raw slashes, then decoded") {
   CHECK(segments("http://host") == Segments{""});
 }
 
-TEST_CASE("http target: bad escapes and what is no path") {
+TEST_CASE("http target: invalid escapes and non-path targets are rejected") {
   for (const char* target :
        {"/a%", "/a%1", "/a%zz", "/a%1g/b", "/a?x=%", "/a?%q=1", "*", "", "kv/a", "host:80"}) {
     CAPTURE(target);

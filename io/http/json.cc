@@ -11,7 +11,7 @@ namespace vordb::io {
 
 using Json = nlohmann::json;
 
-// What the parser calls for each token. Returning false ends the parse.
+// The SAX handler for nlohmann::json. Returning false stops the parse.
 struct FieldReader {
   explicit FieldReader(JsonFields* to) : out(to) {}
 
@@ -53,7 +53,7 @@ struct FieldReader {
   bool end_array() { return close(); }
 
   bool parse_error(size_t, const std::string&, const nlohmann::detail::exception& error) {
-    // The library's "out of range: number overflow".
+    // Error 406 is "number overflow".
     beyond_double = error.id == 406;
     if (problem.empty()) problem = "the body is not valid JSON";
     return false;
@@ -68,7 +68,8 @@ struct FieldReader {
     return true;
   }
 
-  // A value that is no string inside a list of strings makes the list something else.
+  // Called for each scalar except the strings of a list. A non-string element turns a list into
+  // kOther.
   bool value() {
     if (depth == 0) return not_an_object();
     if (depth == 2 && in_list && current != nullptr) current->kind = JsonFields::Kind::kOther;
@@ -118,7 +119,7 @@ struct FieldReader {
   }
 
   JsonFields* out;
-  JsonFields::Field* current = nullptr;  // null: a field of no interest
+  JsonFields::Field* current = nullptr;  // null: the field is not kept
   int depth = 0;
   bool in_list = false;
   bool beyond_double = false;
@@ -127,9 +128,9 @@ struct FieldReader {
 
 namespace {
 
-// The same text with its long numbers cut to what a double can hold. JSON has no largest number,
-// the library has. No number that is cut was an integer of 64 bits, and none becomes one; what is
-// no number stays none.
+// Returns `text` with long numbers truncated to fit a double. JSON allows numbers of any size, but
+// the library does not. Truncation changes neither whether a number is valid nor whether it is a
+// 64-bit integer.
 std::string with_short_numbers(std::string_view text) {
   constexpr size_t kDigitsMax = 30, kExponentDigitsMax = 2;
   std::string out;
@@ -158,9 +159,9 @@ std::string with_short_numbers(std::string_view text) {
 
 std::optional<std::string> JsonFields::parse(std::string_view text) {
   fields_.clear();
-  // The library takes a zero byte for the end of the text, whatever follows.
+  // The library treats a NUL byte as the end of the input and ignores the rest.
   if (text.find('\0') != std::string_view::npos) return "the body is not valid JSON";
-  fields_.reserve(names_.size());  // so that a reader's pointer stays good
+  fields_.reserve(names_.size());  // keeps FieldReader::current valid
   FieldReader reader(this);
   bool valid = Json::sax_parse(text.begin(), text.end(), &reader);
   if (reader.beyond_double) {
@@ -187,7 +188,7 @@ std::string unsupported_name(const char* kind, std::string_view name,
 }
 
 std::string repeated_name(const char* kind, std::string_view name) {
-  return fmt::format("the {} '{}' is given more than once; send it once", kind, name);
+  return fmt::format("duplicate {} '{}'; send it only once", kind, name);
 }
 
 JsonFields::Field* JsonFields::find(std::string_view name) {

@@ -1,7 +1,6 @@
-// The JSON bodies of requests. A request is an object with a few fields of simple types, so no tree
-// is built: the text is checked as a whole, strictly (RFC 8259, UTF-8 without lone surrogates), and
-// the fields of interest are kept. Whatever its nesting, size or number of fields, a text costs
-// time and memory in proportion to its length.
+// Parser for JSON request bodies. A body is an object with a few fields of simple types, so no tree
+// is built: the whole text is validated strictly (RFC 8259, UTF-8 without lone surrogates), and
+// only the requested fields are kept. Time and memory are linear in the length of the text.
 #pragma once
 
 #include <cstdint>
@@ -14,29 +13,30 @@ namespace vordb::io {
 
 class JsonFields {
  public:
-  // Deeper texts are refused.
+  // Deeper nesting is rejected.
   static constexpr int kMaxDepth = 128;
 
   enum class Kind : uint8_t { kString, kInteger, kFlag, kStrings, kOther };
 
   struct Field {
     std::string name;
-    Kind kind = Kind::kOther;  // kOther: any other type, or an integer beyond int64
+    Kind kind = Kind::kOther;  // kOther: any other type, or an integer outside int64
     std::string text;
-    int64_t integer = 0;  // of a kFlag: 0 or 1
+    int64_t integer = 0;  // for kBool: 0 or 1
     std::vector<std::string> strings;
   };
 
   // Keeps the fields with these names. Each may occur only once.
   explicit JsonFields(std::vector<std::string_view> names) : names_(std::move(names)) {}
 
-  // Nothing when `text` is an object; else what is wrong with it, without its contents.
+  // Returns nullopt if `text` is a valid JSON object, or else an error message that quotes no
+  // values.
   std::optional<std::string> parse(std::string_view text);
 
   // Like parse(), but a field with any other name is an error that names it.
   std::optional<std::string> parse_strict(std::string_view text);
 
-  // Null when the object has no such field.
+  // Returns null if the object has no such field.
   Field* find(std::string_view name);
 
  private:
@@ -49,7 +49,7 @@ class JsonFields {
 // The error message for a field or query parameter (`kind`) that is not among `accepted`.
 std::string unsupported_name(const char* kind, std::string_view name,
                              const std::vector<std::string_view>& accepted);
-// The error message for one that occurs more than once.
+// The error message for a repeated field or query parameter.
 std::string repeated_name(const char* kind, std::string_view name);
 
 }  // namespace vordb::io

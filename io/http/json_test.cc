@@ -10,7 +10,7 @@ namespace {
 
 using Kind = JsonFields::Kind;
 
-// The kind of field "a", or nothing when the text is refused or has no such field.
+// Returns the kind of field "a", or nullopt if the text is rejected or has no such field.
 std::optional<Kind> kind_of_a(const std::string& text) {
   JsonFields fields({"a", "b"});
   if (fields.parse(text)) return std::nullopt;
@@ -29,7 +29,7 @@ std::string text_of_a(const std::string& text) {
 
 }  // namespace
 
-TEST_CASE("json: kinds of fields") {
+TEST_CASE("json: field kinds") {
   CHECK(kind_of_a(R"({"a":"x"})") == Kind::kString);
   CHECK(kind_of_a(R"({"a":-9223372036854775808})") == Kind::kInteger);
   CHECK(kind_of_a(R"({"a":9223372036854775807})") == Kind::kInteger);
@@ -59,7 +59,7 @@ TEST_CASE("json: a repeated field is rejected") {
   CHECK(text_of_a(R"({"a":"outer","b":{"a":"inner"}})") == "outer");
 }
 
-TEST_CASE("json: what is no valid object is refused") {
+TEST_CASE("json: anything but a valid object is rejected") {
   for (const char* text : {"",
                            " ",
                            "{",
@@ -94,7 +94,7 @@ TEST_CASE("json: what is no valid object is refused") {
   CHECK(!refused("{}"));
 }
 
-TEST_CASE("json: numbers of any size are valid, and none of them an integer") {
+TEST_CASE("json: numbers outside the range of a double are valid, but are not integers") {
   const std::string digits(400, '9');
   for (const std::string& number :
        {std::string("1e400"), std::string("-1E+999999"), std::string("1e-400"), digits,
@@ -117,7 +117,7 @@ TEST_CASE("json: numbers of any size are valid, and none of them an integer") {
   CHECK(!refused(many + "]}"));
 }
 
-TEST_CASE("json: nesting is bounded and its depth costs nothing") {
+TEST_CASE("json: nesting depth is limited") {
   for (const std::string& open : {std::string("["), std::string("{\"a\":")}) {
     std::string deep = "{\"a\":";
     for (int i = 0; i < 200000; ++i) deep += open;
@@ -128,7 +128,7 @@ TEST_CASE("json: nesting is bounded and its depth costs nothing") {
   CHECK(!refused(fair));
 }
 
-TEST_CASE("json: many fields of no interest are not kept") {
+TEST_CASE("json: unrequested fields are not kept") {
   std::string text = "{";
   for (int i = 0; i < 100000; ++i) text += "\"f" + std::to_string(i) + "\":1,";
   JsonFields fields({"a"});

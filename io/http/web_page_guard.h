@@ -1,9 +1,9 @@
-// Keeps web pages from using a node through the browser that shows them. A browser sends what any
-// page asks for to any address, this machine's included: a page could command a developer's node,
-// and with a name that it resolves to 127.0.0.1 (DNS rebinding) also read its data.
+// Protection against cross-site request forgery (CSRF) and DNS rebinding. Any web page can make a
+// browser send requests to any address, including localhost. A page could thus send commands to a
+// developer's node and, by resolving its own host name to 127.0.0.1, read its data.
 //
-// Browsers say which page asks: Origin (RFC 6454) and Sec-Fetch-Site (W3C Fetch Metadata). Other
-// programs send neither, and pass.
+// Browsers identify the requesting page in Origin (RFC 6454) and Sec-Fetch-Site (W3C Fetch
+// Metadata). Other clients send neither header and pass the cross-site check.
 #pragma once
 
 #include <optional>
@@ -15,15 +15,16 @@
 namespace vordb::io {
 
 struct HostNames {
-  // By which this node is reached. Says nothing about pages: other programs of the same machine
-  // serve theirs under the same names.
+  // This node's own names, accepted in Host. They are not trusted as origins, because other
+  // programs on the same machine serve pages under the same names.
   std::vector<std::string> own;
-  // By which browsers reach this node, as name or name:port: its pages may use it.
+  // The allowed_hosts setting, as name or name:port. Accepted in Host and trusted as origins.
   std::vector<std::string> allowed;
 };
 
-// `local`: the request came to a loopback address, where DNS rebinding leads. Returned is why the
-// request is refused: 403 `cross_site` or `wrong_host`.
+// Returns 403 `cross_site` or `wrong_host` if the request must be rejected, and 400 for a repeated
+// Host header. `local` means that the request arrived on a loopback address, the target of DNS
+// rebinding; only then is the host name checked.
 std::optional<HeadProblem> check_web_page(const HttpHead& head, bool local, const HostNames& names);
 
 }  // namespace vordb::io

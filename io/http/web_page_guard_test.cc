@@ -12,7 +12,7 @@ namespace {
 
 using Headers = std::map<std::string, std::string>;
 
-// Why such a request is refused; empty: it is not.
+// Returns the error code for such a request, or an empty string if it is accepted.
 std::string refusal(const Headers& headers, bool local = true,
                     boost::beast::http::verb method = boost::beast::http::verb::get) {
   HttpHead head;
@@ -26,7 +26,7 @@ std::string refusal(const Headers& headers, bool local = true,
 
 }  // namespace
 
-TEST_CASE("web pages: programs, probes and what people type in a browser pass") {
+TEST_CASE("web pages: non-browser clients, probes and browser navigation are accepted") {
   CHECK(refusal({}) == "");
   for (const char* host :
        {"localhost:4001", "127.0.0.1:4001", "[::1]:4001", "::1", "10.0.0.3", "127.1", "vordb",
@@ -40,13 +40,13 @@ TEST_CASE("web pages: programs, probes and what people type in a browser pass") 
                  {"Sec-Fetch-Mode", "navigate"}}) == "");
 }
 
-TEST_CASE("web pages: a page may use the node that it came from, and no other") {
+TEST_CASE("web pages: only same-origin pages and allowed hosts may send requests") {
   const auto page = [](const char* origin, const char* host) {
     return refusal({{"Origin", origin}, {"Host", host}}, true, boost::beast::http::verb::post);
   };
   CHECK(page("http://localhost:4001", "localhost:4001") == "");
   CHECK(page("https://db.example.com", "db.example.com") == "");
-  // Behind a proxy that puts in a name of its own.
+  // Behind a proxy that rewrites Host.
   CHECK(page("https://db.example.com", "127.0.0.1:4001") == "");
   CHECK(page("https://proxy.example.com:8443", "127.0.0.1:4001") == "");
   CHECK(page("http://intranet", "intranet:80") == "");
@@ -55,7 +55,7 @@ TEST_CASE("web pages: a page may use the node that it came from, and no other") 
   CHECK(page("https://proxy.example.com", "127.0.0.1:4001") == "cross_site");
   CHECK(page("http://localhost:3000", "localhost:4001") == "cross_site");
   CHECK(page("https://evil.example", "localhost:4001") == "cross_site");
-  // Other programs of this machine, or of an allowed one.
+  // Other programs on this machine or on an allowed host.
   CHECK(page("http://127.0.0.1:3000", "localhost:4001") == "cross_site");
   CHECK(page("http://127.0.0.1", "localhost:4001") == "cross_site");
   CHECK(page("https://node.example.com", "localhost:4001") == "cross_site");
@@ -72,7 +72,7 @@ TEST_CASE("web pages: a page may use the node that it came from, and no other") 
                  {"Sec-Fetch-Site", "same-site"}}) == "");
 }
 
-TEST_CASE("web pages: a public name that leads to this machine is refused there") {
+TEST_CASE("web pages: an unknown public host name is rejected on loopback") {
   CHECK(refusal({{"Host", "rebound.example:4001"}}) == "wrong_host");
   CHECK(refusal({{"Host", "localhost.evil.example"}}) == "wrong_host");
   CHECK(refusal({{"Host", "127.0.0.1.evil.example"}}) == "wrong_host");
@@ -80,7 +80,7 @@ TEST_CASE("web pages: a public name that leads to this machine is refused there"
   CHECK(refusal({{"Host", "rebound.example:4001"}}, false) == "");
 }
 
-TEST_CASE("web pages: what is refused has no effect, and the answer says what would be right") {
+TEST_CASE("web pages: a rejected request has no effect, and the response names the cause") {
   HttpServerOptions options;
   options.names.allowed = {"db.example.com"};
   testing::HttpFixture fixture(options);
