@@ -49,14 +49,14 @@ absl::Status FrameClient::receive(pb::Response* response) {
       std::memcpy(&size, in_.data() + taken_, sizeof size);
       size = ntohl(size);
       if (size > kFrameBytesMax)
-        return absl::DataLossError("the answer is no frame of the protocol: wrong port?");
+        return absl::DataLossError("invalid frame length in the response; check that this is the node's TCP client port");
     }
     if (have >= sizeof size && have - sizeof size >= size) {
       const bool parsed = response->ParseFromArray(in_.data() + taken_ + sizeof size, int(size));
       taken_ += sizeof size + size;
       if (taken_ == in_.size()) in_.clear(), taken_ = 0;
       if (!parsed)
-        return absl::DataLossError("the answer is no message of the protocol: wrong port?");
+        return absl::DataLossError("cannot decode the response; check that this is the node's TCP client port");
       return absl::OkStatus();
     }
     in_.erase(0, std::exchange(taken_, 0));
@@ -66,7 +66,7 @@ absl::Status FrameClient::receive(pb::Response* response) {
 
 absl::Status FrameClient::call(const pb::Request& request, pb::Response* response) {
   queue(request);
-  // A server may refuse a long request, and close, before all of it is sent.
+  // The server may reject a large request and close before all of it has been sent.
   if (absl::Status status = flush(); !status.ok() && in_.empty()) return status;
   return receive(response);
 }

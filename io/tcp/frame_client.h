@@ -1,10 +1,9 @@
-// A blocking client of the binary protocol: one connection, requests written and answers read in
-// order.
+// A blocking client for the binary protocol, with pipelining on one connection.
 //
-// queue() any number of requests, flush() them in one go, then receive() as many answers. While it
-// writes, a client also reads, so a pipeline of any length cannot lock both sides up. After any
-// error the connection is of no more use, and the requests that were not answered have an unknown
-// outcome. Not for use by several threads at once.
+// Call queue() for any number of requests, flush() to send them, then receive() once per request.
+// The client reads while it writes, so a pipeline of any length cannot deadlock. After any error
+// the connection is unusable, and requests without a response have an unknown outcome. Not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -24,22 +23,23 @@ namespace vordb::io {
 
 class FrameClient {
  public:
-  // Arguments and errors are those of ClientStream::connect(). Unauthenticated: the node has
-  // refused the credentials; Aborted: it has refused the connection, and why.
+  // Connects, and logs in if `options` has credentials. Arguments and errors are as for
+  // ClientStream::connect(). Also returns Unauthenticated if the node rejected the credentials, and
+  // Aborted, with the node's reason, for any other error response.
   static absl::StatusOr<FrameClient> connect(const std::string& host, uint16_t port, int timeout_ms,
                                              const ClientOptions& options = {});
 
   void queue(const pb::Request& request);
   absl::Status flush();
 
-  // The next answer. DeadlineExceeded after timeout_ms without a byte; Unavailable when the server
-  // closed.
+  // Reads the next response. Returns DeadlineExceeded if nothing arrives for `timeout_ms`,
+  // Unavailable if the connection was closed, and DataLoss if the response is malformed.
   absl::Status receive(pb::Response* response);
 
-  // One request and its answer. Nothing may be outstanding.
+  // Sends one request and reads its response. No other request may be outstanding.
   absl::Status call(const pb::Request& request, pb::Response* response);
 
-  // Gives up the authenticated connection. Nothing may be outstanding.
+  // Releases the authenticated connection to the caller. No request may be outstanding.
   std::unique_ptr<ClientStream> release() && { return std::move(stream_); }
 
  private:

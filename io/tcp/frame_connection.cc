@@ -11,9 +11,9 @@ namespace vordb::io {
 
 namespace {
 
-// Finished answers that one connection may hold; reads beyond it are refused.
+// The response bytes that one connection may buffer. Beyond this, large read results are rejected.
 constexpr uint64_t kAnswerBytesHeld = 32u << 20;
-// What counts as large once memory is short; smaller requests are served whatever others do.
+// Under memory pressure, only requests and responses above this size are rejected.
 constexpr uint64_t kLargeBytes = 64u << 10;
 
 uint64_t bytes_of(const ClientReply& reply) {
@@ -43,7 +43,7 @@ bool FrameConnection::prepare_read() {
   hold(int64_t(over_small) - int64_t(buffer_held_));
   buffer_held_ = over_small;
   if (buffer_held_ == 0 || frames_.held_bytes <= frames_.options.max_held_bytes) return true;
-  refuse_and_close(ErrorCode::kUnavailable, "too much memory is in use for incomplete frames",
+  refuse_and_close(ErrorCode::kUnavailable, "the memory limit for incomplete frames is exceeded",
                    "try again later");
   return false;
 }
@@ -78,11 +78,11 @@ void FrameConnection::refuse_long_frame() {
     const ClientError error = login_.refuse_stranger("request");
     return refuse_and_close(error.code, error.message, error.hint);
   }
-  refuse_and_close(ErrorCode::kTooLarge, "a frame is longer than allowed",
-                   "at most " + std::to_string(frames_.options.max_frame_bytes) + " bytes");
+  refuse_and_close(ErrorCode::kTooLarge, "the frame is too large",
+                   "the limit is " + std::to_string(frames_.options.max_frame_bytes) + " bytes");
 }
 
-// False: the request was refused.
+// Returns false if the login was rejected.
 bool FrameConnection::log_in(uint32_t request_id, const Credentials& credentials) {
   std::optional<ClientError> error = login_.log_in(credentials);
   if (!error) return true;
@@ -110,7 +110,7 @@ void FrameConnection::handle_frame(std::string_view frame) {
   }
   if (frame.size() > kLargeBytes && frames_.held_bytes > frames_.options.max_held_bytes) {
     return refuse(request_id,
-                  short_of_memory("too much is in flight for a large request", "try again later"),
+                  short_of_memory("the memory limit for large requests is exceeded", "try again later"),
                   uint32_t(frame.size()), request.operation, true);
   }
   const uint32_t number = ring_.push();
@@ -175,8 +175,8 @@ void FrameConnection::write_answer(const FrameRequest& waiting, ClientReply&& re
   hold(-int64_t(waiting.bytes));
   if (closed_) return;
   if (!mutates(waiting.operation) && too_much_for_now(reply)) {
-    reply = ClientReply::failed(short_of_memory("too many large answers are in flight",
-                                                "read answers before asking for more"));
+    reply = ClientReply::failed(short_of_memory("too many large responses are buffered",
+                                                "read the pending responses before sending more requests"));
   }
   const size_t before = out->size();
   shared_->codec.encode(waiting.request_id, waiting.key, std::move(reply), out);
@@ -192,7 +192,7 @@ bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
   return true;
 }
 
-// ---- end ----
+// ---- shutdown ----
 
 void FrameConnection::finish() {
   // Only a connection that is already closing after an error lingers.
@@ -202,7 +202,7 @@ void FrameConnection::finish() {
 }
 
 void FrameConnection::on_closed() {
-  // The answers of what is still under way are counted when they come, and go nowhere.
+  // Requests in flight stay charged until their replies arrive and are discarded.
   hold(int64_t(requests_bytes_) - int64_t(held_bytes_));
 }
 

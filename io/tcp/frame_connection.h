@@ -1,6 +1,6 @@
-// One connection of the frame protocol: bytes in, requests to the backend, answers out in order
-// (io/tcp/frame_server.h says what it promises). It lives while a handler of its socket is under
-// way or a request of it waits for its answer.
+// One server-side connection of the binary protocol. It decodes frames, submits requests to the
+// backend and writes the responses in request order; see io/tcp/frame_server.h for the guarantees.
+// It stays alive while a socket operation or a request is in flight.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ struct FrameShared : ServerShared {
       : ServerShared(io, to, counts, checks, Protocol::kTcp, bounds), options(with) {}
 
   const FrameServerOptions options;
-  uint64_t held_bytes = 0;  // by all connections, towards options.max_held_bytes
+  uint64_t held_bytes = 0;  // total of all connections, limited by options.max_held_bytes
 };
 
 struct FrameRequest : WaitingRequest {
@@ -27,10 +27,10 @@ struct FrameRequest : WaitingRequest {
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;
   UserId user = kNoUser;
-  bool counted = true;  // in the metrics: what was asked is known
-  uint32_t bytes = 0;   // of the request
+  bool counted = true;  // whether to count it in the request metrics
+  uint32_t bytes = 0;  // request size
   uint64_t start_us = 0;
-  std::string key;     // echoed in the answer
+  std::string key;  // echoed in the response
   std::string bucket;  // for the audit log
 
   void forget() {
@@ -69,7 +69,7 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
 
   FrameShared& frames_;  // *shared_
   uint64_t held_bytes_ = 0;
-  uint64_t charged_bytes_ = 0;  // the part of held_bytes_ that counts in FrameShared
+  uint64_t charged_bytes_ = 0;  // the part of held_bytes_ counted in FrameShared
   uint64_t buffer_held_ = 0;
 };
 

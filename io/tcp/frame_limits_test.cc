@@ -1,4 +1,4 @@
-// The frame protocol under clients that claim, send and ask too much.
+// Tests of the binary protocol's size, memory and connection limits.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -10,18 +10,18 @@ namespace vordb::io::frame_limits_test {
 
 using namespace vordb::io::testing;
 
-TEST_CASE("frame limits: a frame over the limit is refused at once, on its length alone") {
+TEST_CASE("frame limits: an oversized frame is rejected by its length prefix alone") {
   FrameFixture fixture({.max_frame_bytes = 1000});
   RawClient client(fixture.port);
   client.send(put_frame(1, "k", std::string(900, 'v')) + std::string("\x00\x00\x03\xe9", 4));
   CHECK(read_response(client).has_ok());
   const pb::Response response = read_response(client);
   CHECK(response.error().code() == "TOO_LARGE");
-  CHECK(response.error().hint() == "at most 1000 bytes");
+  CHECK(response.error().hint() == "the limit is 1000 bytes");
   CHECK(client.read_to_end() == "");
 }
 
-TEST_CASE("frame limits: a request that breaks its schema is told to the backend") {
+TEST_CASE("frame limits: a schema violation is reported to the backend") {
   FrameFixture fixture;
   RawClient client(fixture.port);
   client.send(put_frame(1, "", "v"));
@@ -33,7 +33,7 @@ TEST_CASE("frame limits: a request that breaks its schema is told to the backend
   });
 }
 
-TEST_CASE("frame limits: the largest frame passes whole") {
+TEST_CASE("frame limits: a very large frame is transferred intact") {
   FrameFixture fixture;
   RawClient client(fixture.port);
   const std::string value(13u << 20, 'x');
@@ -42,11 +42,11 @@ TEST_CASE("frame limits: the largest frame passes whole") {
   CHECK((read_response(client).value().value() == value));
 }
 
-TEST_CASE("frame limits: a connection is not read from while too many of its requests wait") {
+TEST_CASE("frame limits: reading pauses while too many requests are in flight") {
   FrameFixture fixture({.max_unanswered = 10});
   fixture.backend.hold = true;
   size_t window = 10;
-  SUBCASE("up to max_unanswered") {}
+  SUBCASE("up to max_in_flight") {}
   SUBCASE("one while the node is saturated") {
     fixture.thread.run([&] { fixture.backend.is_saturated = true; });
     window = 1;
@@ -66,7 +66,7 @@ TEST_CASE("frame limits: a connection is not read from while too many of its req
   for (uint32_t id = 0; id < 100; ++id) CHECK(read_response(client).request_id() == id);
 }
 
-TEST_CASE("frame limits: who reads nothing is not served on and on, and others are") {
+TEST_CASE("frame limits: a client that does not read gets backpressure, and others are served") {
   FrameFixture fixture;
   RawClient deaf(fixture.port);
   const std::string value(100000, 'x');
@@ -80,12 +80,12 @@ TEST_CASE("frame limits: who reads nothing is not served on and on, and others a
     other.send(get_frame(id, "k"));
     CHECK(read_response(other).request_id() == id);
   }
-  // 2,000 answers are 200 MB; the sockets' buffers and the limit together hold far less.
+  // 2,000 responses are 200 MB, far more than the socket buffers plus the limit.
   CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) < 500);
   for (uint32_t id = 1; id <= 2000; ++id) CHECK(read_response(deaf).request_id() == id);
 }
 
-TEST_CASE("frame limits: few requests are in flight until answers have shown to be small") {
+TEST_CASE("frame limits: the request window stays small until responses prove to be small") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -106,7 +106,7 @@ TEST_CASE("frame limits: few requests are in flight until answers have shown to 
   for (uint32_t id = 0; id < 1000; ++id) CHECK(read_response(client).request_id() == id);
 }
 
-TEST_CASE("frame limits: large answers in flight beyond the limit are refused, not kept") {
+TEST_CASE("frame limits: large responses beyond the memory limit are rejected, not buffered") {
   FrameFixture fixture({.max_held_bytes = 4u << 20});
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -116,7 +116,7 @@ TEST_CASE("frame limits: large answers in flight beyond the limit are refused, n
   fixture.wait_for_requests(10);
   fixture.thread.run([&] {
     fixture.backend.values["k"] = std::string(1u << 20, 'x');
-    // The first is answered last: the others' answers must wait for it.
+    // The first request completes last, so the other responses must be buffered.
     for (size_t index = 10; index-- > 0;) fixture.backend.answer_held(index);
   });
   size_t values = 0, refused = 0;
@@ -131,7 +131,7 @@ TEST_CASE("frame limits: large answers in flight beyond the limit are refused, n
   CHECK(values + refused == 10);
 }
 
-TEST_CASE("frame limits: incomplete frames of all clients together are bounded") {
+TEST_CASE("frame limits: the total memory for incomplete frames is bounded") {
   FrameFixture fixture({.max_held_bytes = 1u << 20});
   RawClient client(fixture.port);
   const std::string large = put_frame(1, "k", std::string(4u << 20, 'v'));
@@ -143,7 +143,7 @@ TEST_CASE("frame limits: incomplete frames of all clients together are bounded")
   CHECK(read_response(other).has_ok());
 }
 
-TEST_CASE("frame limits: connections over the limit are told so") {
+TEST_CASE("frame limits: connections over the limit get an error response") {
   FrameFixture fixture({.max_connections = 2});
   RawClient first(fixture.port), second(fixture.port);
   for (RawClient* client : {&first, &second}) {
@@ -162,19 +162,19 @@ TEST_CASE("frame limits: connections over the limit are told so") {
             [&] { return fixture.metrics.connections(Protocol::kTcp).refused; }) == 1);
 }
 
-TEST_CASE("frame limits: the idle are closed, those who wait for an answer are not") {
+TEST_CASE("frame limits: idle connections are closed unless they await a response") {
   FrameFixture fixture({.idle_timeout_ms = 40});
   fixture.backend.hold = true;
   RawClient waiting(fixture.port);
   waiting.send(put_frame(1, "k", "v"));
   fixture.wait_for_requests(1);
   RawClient idle(fixture.port);
-  CHECK(idle.read_to_end() == "");  // later than the other would have been closed
+  CHECK(idle.read_to_end() == "");  // by now, the other connection would have timed out
   fixture.thread.run([&] { CHECK(fixture.backend.answer_held(0)); });
   CHECK(read_response(waiting).has_ok());
 }
 
-TEST_CASE("frame limits: connections leave nothing behind") {
+TEST_CASE("frame limits: closed connections are released") {
   FrameFixture fixture;
   for (int i = 0; i < 300; ++i) {
     RawClient client(fixture.port);

@@ -36,10 +36,9 @@ std::string FrameServer::encode_rejection(Rejection reason) {
   ClientError error =
       reason == Rejection::kTooManyConnections
           ? ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "too many connections",
-                        "close some, or raise tcp_max_connections, and the limit of open files "
-                        "with it"}
-          : ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "this port speaks TLS only",
-                        "connect with TLS; vordb-cli takes --ca-file or --tls"};
+                        "close unused connections, or raise tcp_max_connections and the open file limit"}
+          : ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "this port requires TLS",
+                        "connect with TLS; for vordb-cli, use --ca-file or --tls"};
   std::string frame;
   shared_->codec.encode(0, {}, ClientReply::failed(std::move(error)), &frame);
   return frame;

@@ -1,10 +1,10 @@
-// The client protocol of proto/client.proto on one shard: frames of a 4-byte big-endian length and
-// a Request, answered by frames of Response in the order of the requests.
+// A shard's server for the binary protocol (proto/client.proto). Each frame is a 4-byte big-endian
+// length followed by a Request or Response message.
 //
-// Promises: requests of one connection are submitted in their order and their answers written in
-// that order; a client that claims much, sends slowly or does not read costs bounded memory and
-// delays nobody; one that closes its sending side gets every answer first. Everything but the
-// constructor is called by the loop's thread only.
+// Guarantees. The requests of a connection are submitted, and their responses written, in order. A
+// client that declares huge frames, sends slowly or does not read uses bounded memory and does not
+// delay others. A client that half-closes its connection still receives all responses. All methods
+// except the constructor must be called on the event loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -18,16 +18,16 @@ struct FrameServerOptions {
   uint32_t max_connections = 1000;
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms =
-      60000;  // without a byte in either direction and nothing to wait for; 0 = never
-  uint32_t max_unanswered = 1000;  // requests of one connection; it is not read from meanwhile
-  uint64_t max_unsent_bytes = 1u << 20;  // answers of one connection; likewise
+      60000;  // with no traffic and no request in flight; 0 = never
+  uint32_t max_unanswered = 1000;  // per connection; reading pauses at this limit
+  uint64_t max_unsent_bytes = 1u << 20;  // per connection; reading pauses above this limit
   uint64_t max_held_bytes =
-      256ull << 20;  // of all connections: incomplete frames, and requests or answers in flight
+      256ull << 20;  // total for incomplete frames, requests in flight and unsent responses
 };
 
 class FrameServer final : public ProtocolServer {
  public:
-  // All references outlive the server.
+  // All references must outlive the server.
   FrameServer(boost::asio::io_context& loop, Backend& backend, FrameServerOptions options,
               ShardMetrics& metrics, ClientAccess& access);
 

@@ -11,7 +11,7 @@ namespace vordb::io::frame_server_test {
 
 using namespace vordb::io::testing;
 
-TEST_CASE("frames: answers echo ids, in order, values exactly") {
+TEST_CASE("frames: responses echo request ids in order and preserve binary values") {
   FrameFixture fixture;
   RawClient client(fixture.port);
   const std::string value("\x00\xff\x80zero", 7);
@@ -27,14 +27,14 @@ TEST_CASE("frames: answers echo ids, in order, values exactly") {
   }) == 1);
 }
 
-TEST_CASE("frames: a stream split at every byte means the same") {
+TEST_CASE("frames: input split at any byte is parsed identically") {
   FrameFixture fixture;
   const std::string stream =
       put_frame(1, "key", "value") + get_frame(2, "key") + frame("") + get_frame(3, "key");
   for (size_t split = 1; split < stream.size(); ++split) {
     RawClient client(fixture.port);
     client.send(stream.substr(0, split));
-    // Twice through the loop: the first part has been read.
+    // After two loop iterations, the server has read the first part.
     fixture.thread.run([] {});
     fixture.thread.run([] {});
     client.send(stream.substr(split));
@@ -45,7 +45,7 @@ TEST_CASE("frames: a stream split at every byte means the same") {
   }
 }
 
-TEST_CASE("frames: answers leave in the order of requests, however they come") {
+TEST_CASE("frames: responses are sent in request order, whatever the completion order") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -58,12 +58,12 @@ TEST_CASE("frames: answers leave in the order of requests, however they come") {
       CHECK(fixture.backend.seen[id].key == "k" + std::to_string(id));
     for (const size_t index : {7, 9, 1, 0, 8, 3, 2, 6, 5, 4})
       CHECK(fixture.backend.answer_held(index));
-    CHECK(!fixture.backend.answer_held(4));  // answered already
+    CHECK(!fixture.backend.answer_held(4));  // already completed
   });
   for (uint32_t id = 0; id < 10; ++id) CHECK(read_response(client).request_id() == id);
 }
 
-TEST_CASE("frames: a request names the connection that it came by") {
+TEST_CASE("frames: each request identifies its connection") {
   FrameFixture fixture;
   RawClient one(fixture.port);
   RawClient two(fixture.port);
@@ -79,7 +79,7 @@ TEST_CASE("frames: a request names the connection that it came by") {
   });
 }
 
-TEST_CASE("frames: an answer for nobody is refused") {
+TEST_CASE("frames: deliver() returns false for an unknown client id") {
   FrameFixture fixture;
   fixture.thread.run([&] {
     CHECK(!fixture.server->deliver(to_client_id({Protocol::kTcp, 0, 0, 0}), {}));
@@ -88,7 +88,7 @@ TEST_CASE("frames: an answer for nobody is refused") {
   });
 }
 
-TEST_CASE("frames: bad frames get an answer and the connection stays usable") {
+TEST_CASE("frames: an invalid frame gets an error response, and the connection stays usable") {
   FrameFixture fixture;
   RawClient client(fixture.port);
   pb::Request bad_amount;
@@ -116,7 +116,7 @@ TEST_CASE("frames: bad frames get an answer and the connection stays usable") {
   });
 }
 
-TEST_CASE("frames: a refusal waits for the answers before it") {
+TEST_CASE("frames: a rejection is sent after the responses to earlier requests") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -135,8 +135,7 @@ TEST_CASE("frames: a refusal waits for the answers before it") {
 }
 
 TEST_CASE(
-    "frames: a client that shuts its side gets all its answers, then the end, a part of a frame "
-    "does nothing") {
+    "frames: a half-closed client receives its responses, and a partial frame is ignored") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);
@@ -156,7 +155,7 @@ TEST_CASE(
   CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) == 2);
 }
 
-TEST_CASE("frames: answers to a client that is gone are taken and forgotten") {
+TEST_CASE("frames: replies for a disconnected client are discarded") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   {
@@ -174,14 +173,14 @@ TEST_CASE("frames: answers to a client that is gone are taken and forgotten") {
   });
   CHECK(read_response(other).request_id() == 3);
   fixture.wait_for([&] { return fixture.server->connections() == 1; });
-  // A late double finds nobody, also not whoever has the slot next.
+  // A late duplicate reply is not delivered, even to a connection that reuses the slot.
   RawClient next(fixture.port);
   next.send(put_frame(4, "next", "v"));
   fixture.wait_for_requests(4);
   fixture.thread.run([&] { CHECK(!fixture.backend.answer_held(0)); });
 }
 
-TEST_CASE("frames: stop answers what was asked and then closes") {
+TEST_CASE("frames: stop completes the requests in flight and then closes") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   RawClient busy(fixture.port), idle(fixture.port);

@@ -1,4 +1,4 @@
-// The binary protocol over TLS, and the limits of handshakes (io/access/tls_acceptor.h).
+// Tests of the binary protocol over TLS and of the handshake limits (io/access/tls_acceptor.h).
 #include <doctest/doctest.h>
 
 #include "io/tcp/frame_client.h"
@@ -27,7 +27,7 @@ struct TlsFixture : FrameFixture {
 
 }  // namespace
 
-TEST_CASE("tls: a pipeline of small and large frames arrives whole, in both directions") {
+TEST_CASE("tls: pipelined small and large frames arrive intact in both directions") {
   TlsFixture f;
   FrameClient client = f.connect().value();
   const auto value = [](uint32_t i) {
@@ -49,7 +49,7 @@ TEST_CASE("tls: a pipeline of small and large frames arrives whole, in both dire
   }
 }
 
-TEST_CASE("tls: a server that stops answers what is in flight") {
+TEST_CASE("tls: a stopping server completes the requests in flight") {
   TlsFixture f;
   f.thread.run([&] { f.backend.hold = true; });
   FrameClient client = f.connect().value();
@@ -66,29 +66,29 @@ TEST_CASE("tls: a server that stops answers what is in flight") {
   CHECK(absl::IsUnavailable(client.receive(&response)));
 }
 
-TEST_CASE("tls: a plain client is told to use it, or is served and counted during a change-over") {
+TEST_CASE("tls: a plaintext client is rejected, or is served and counted if plaintext is accepted") {
   for (const bool accept_plaintext : {false, true}) {
     TlsFixture f({.accept_plaintext = accept_plaintext});
     const FrameClient encrypted = f.connect().value();
     RawClient plain(f.port);
     plain.send(get_frame(1, "k"));
     CHECK(read_response(plain).error().message() ==
-          (accept_plaintext ? "" : "this port speaks TLS only"));
+          (accept_plaintext ? "" : "this port requires TLS"));
     f.thread.run(
         [&] { CHECK(f.metrics.connections(Protocol::kTcp).plain_open == accept_plaintext); });
   }
 }
 
-TEST_CASE("tls: a client that is silent, or stalls in its handshake, is closed") {
+TEST_CASE("tls: a client that sends nothing or stalls in its handshake is disconnected") {
   TlsFixture f({.silence = 500ms, .timeout = 50ms});
   RawClient silent(f.port), stalled(f.port);
   stalled.send(kStartOfHello);
   CHECK(stalled.read_to_end() == "");
   CHECK(silent.read_to_end() == "");
-  CHECK(f.log.count("it took too long") == 1);
+  CHECK(f.log.count("handshake timed out") == 1);
 }
 
-TEST_CASE("tls: a client waits for a free handshake, and a stalled one gives way to it") {
+TEST_CASE("tls: a client waits for a handshake slot and preempts a stalled handshake") {
   for (const bool gives_way : {false, true}) {
     TlsFixture f({.handshakes_max = 1, .timeout = 1h, .slow = gives_way ? 50ms : 1h});
     RawClient stalled(f.port);
@@ -99,7 +99,7 @@ TEST_CASE("tls: a client waits for a free handshake, and a stalled one gives way
   }
 }
 
-TEST_CASE("tls: at the connection limit, a client before its handshake makes room") {
+TEST_CASE("tls: at the connection limit, a client without a completed handshake is evicted") {
   TlsFixture f({.silence = 1h, .timeout = 1h}, {.max_connections = 1});
   RawClient attacker(f.port);
   SUBCASE("silent") {}
@@ -129,7 +129,7 @@ TEST_CASE("tls: the next handshake goes to the address with the fewest connectio
   CHECK_NOTHROW(other.read_to_end());
 }
 
-TEST_CASE("tls: a client that expects one certificate takes no other") {
+TEST_CASE("tls: a client with a pinned fingerprint rejects any other certificate") {
   TlsFixture f;
   f.trust.fingerprint = "00";
   CHECK(absl::IsFailedPrecondition(f.connect().status()));
