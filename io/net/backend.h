@@ -1,8 +1,9 @@
-// What the client protocols need of the node behind them, and how they name what they ask it.
+// The interface through which the protocol servers submit client requests to a shard, and the
+// layout of the ClientId that routes each reply back.
 //
-// A protocol server chooses request.client for each request it submits; the answer comes back by
-// the server's deliver() on the same thread, maybe before submit() returns, exactly once. The ids
-// of the two protocols differ in their top bit, so that whoever answers knows whom to tell.
+// A server sets request.client on every request it submits. The reply is passed to the server's
+// deliver() exactly once, on the same thread, possibly before submit() returns. The top bit of the
+// id identifies the protocol, and thus the server.
 #pragma once
 
 #include <string_view>
@@ -16,22 +17,22 @@ class Backend {
  public:
   virtual ~Backend() = default;
 
-  // Called by the loop's thread only. Requests of one connection arrive in the order in which the
-  // client sent them.
+  // Called only on the event loop's thread. The requests of a connection are submitted in the order
+  // in which the client sent them.
   virtual void submit(ClientRequest&& request) = 0;
 
   // True while connections that have a request in flight should not submit another one.
   virtual bool saturated() const { return false; }
 
-  // A request was refused for this constraint of its schema, before it was submitted.
+  // Reports the schema constraint for which a request was rejected before submission.
   virtual void violated(std::string_view) {}
 };
 
 enum class Protocol : uint8_t { kHttp, kTcp };
 inline constexpr int kProtocols = 2;
 
-// The layout of a ClientId: protocol, the connection's slot in its server, how often that slot was
-// used before, and the request's number on its connection.
+// The fields of a ClientId: the protocol, the connection's slot in its server, the slot's reuse
+// count, and the request's sequence number on the connection.
 struct ClientIdParts {
   Protocol protocol = Protocol::kTcp;
   uint32_t slot = 0;        // 20 bits
@@ -54,7 +55,7 @@ constexpr ClientIdParts parts_of(ClientId id) {
           uint32_t(id)};
 }
 
-// One connection of all that its shard has; never 0.
+// Returns an id for the request's connection that is unique within the shard and never 0.
 constexpr uint64_t connection_of(ClientId id) { return (id >> 32) + 1; }
 
 constexpr bool is_http(ClientId id) { return (id & kHttpBit) != 0; }

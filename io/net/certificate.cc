@@ -39,7 +39,7 @@ std::string written_by(Write write) {
   return std::string(bytes, bytes + size);
 }
 
-// OpenSSL would ask for one at the terminal.
+// Without this callback, OpenSSL would prompt for a password on the terminal.
 int no_password(char*, int, int, void*) { return -1; }
 
 absl::StatusOr<std::vector<X509Pointer>> parse_chain(const std::string& text) {
@@ -48,8 +48,8 @@ absl::StatusOr<std::vector<X509Pointer>> parse_chain(const std::string& text) {
   while (X509* const next = PEM_read_bio_X509(bio.get(), nullptr, no_password, nullptr))
     chain.emplace_back(next, X509_free);
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-    return absl::InvalidArgumentError("a certificate is damaged or cut off: " + last_tls_error());
-  if (chain.empty()) return absl::InvalidArgumentError("there is no certificate in PEM form");
+    return absl::InvalidArgumentError("corrupt or truncated certificate: " + last_tls_error());
+  if (chain.empty()) return absl::InvalidArgumentError("no PEM certificate found");
   return chain;
 }
 
@@ -64,9 +64,9 @@ absl::StatusOr<ParsedPair> parse_pair(const CertifiedKey& pair) {
   KeyPointer key(
       PEM_read_bio_PrivateKey(reading_from(pair.key).get(), nullptr, no_password, nullptr),
       EVP_PKEY_free);
-  if (!key) return absl::InvalidArgumentError("there is no key in PEM form and without a password");
+  if (!key) return absl::InvalidArgumentError("no unencrypted PEM private key found");
   if (X509_check_private_key(chain->front().get(), key.get()) != 1)
-    return absl::InvalidArgumentError("the certificate is for another key");
+    return absl::InvalidArgumentError("the private key does not match the certificate");
   return ParsedPair{*std::move(chain), std::move(key)};
 }
 
@@ -124,7 +124,7 @@ struct Extension {
   std::string value;  // as in x509v3_config(5)
 };
 
-// A new key and its certificate, which signs itself unless there is an authority.
+// Creates a key and its certificate, which is self-signed if `authority` is null.
 absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Extension> extensions,
                                      const ParsedPair* authority) {
   const KeyPointer key(EVP_EC_gen("P-256"), EVP_PKEY_free);
@@ -133,7 +133,7 @@ absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Ex
   X509* const issuer = authority ? authority->chain.front().get() : made;
   uint64_t serial = 0;
   bool done = key && made && RAND_bytes(reinterpret_cast<uint8_t*>(&serial), sizeof serial) == 1;
-  // The number tells the authorities of two clusters apart in error messages.
+  // The random suffix distinguishes the authorities of different clusters in error messages.
   const std::string name = absl::StrCat(title, " ", absl::Hex(uint32_t(serial), absl::kZeroPad8));
   done =
       done && X509_set_version(made, X509_VERSION_3) == 1 &&
@@ -142,7 +142,7 @@ absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Ex
                                  reinterpret_cast<const uint8_t*>(name.c_str()), -1, -1, 0) == 1 &&
       X509_set_issuer_name(made, X509_get_subject_name(issuer)) == 1 &&
       X509_set_pubkey(made, key.get()) == 1 &&
-      // Since yesterday, for clients whose clocks are behind.
+      // Backdated by one day, for clients whose clocks are behind.
       X509_time_adj_ex(X509_getm_notBefore(made), -1, 0, nullptr) &&
       X509_time_adj_ex(X509_getm_notAfter(made), days, 0, nullptr);
   if (done && ASN1_TIME_compare(X509_get0_notAfter(made), X509_get0_notAfter(issuer)) > 0)
@@ -157,7 +157,7 @@ absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Ex
     X509_EXTENSION_free(extension);
   }
   if (!done || X509_sign(made, authority ? authority->key.get() : key.get(), EVP_sha256()) <= 0)
-    return absl::InternalError("the certificate cannot be made: " + last_tls_error());
+    return absl::InternalError("cannot create the certificate: " + last_tls_error());
   const auto write_key = [&](BIO* out) {
     PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   };
@@ -181,7 +181,7 @@ CertifiedKey new_authority() {
               {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                {NID_key_usage, "critical,keyCertSign"}},
               nullptr);
-  VORDB_ASSERT(made.ok(), "OpenSSL has ECDSA");
+  VORDB_ASSERT(made.ok(), "OpenSSL failed to create an ECDSA certificate");
   return *std::move(made);
 }
 
@@ -198,7 +198,7 @@ absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
   }
   const absl::StatusOr<ParsedPair> signer = parse_pair(authority);
   if (!signer.ok())
-    return absl::InvalidArgumentError(absl::StrCat("the authority: ", signer.status().message()));
+    return absl::InvalidArgumentError(absl::StrCat("invalid certificate authority: ", signer.status().message()));
   return certify("VorDB node", days,
                  {{NID_basic_constraints, "critical,CA:FALSE"},
                   {NID_key_usage, "critical,digitalSignature"},
@@ -239,7 +239,7 @@ absl::Status check_usable(const std::string& text) {
 
 absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session) {
   const X509* const shown = SSL_get0_peer_certificate(session.native_handle());
-  if (shown == nullptr) return absl::FailedPreconditionError("the server shows no certificate");
+  if (shown == nullptr) return absl::FailedPreconditionError("the server did not present a certificate");
   CertificateInfo info = certificate_info(shown);
   const auto* const chain = SSL_get_peer_cert_chain(session.native_handle());
   for (int i = 0; i < sk_X509_num(chain); ++i) narrow_validity(sk_X509_value(chain, i), &info);
@@ -255,7 +255,7 @@ absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair) {
   for (size_t i = 1; i < parsed->chain.size(); ++i)
     taken = taken && SSL_CTX_add1_chain_cert(context.get(), parsed->chain[i].get()) == 1;
   if (!taken)
-    return absl::InvalidArgumentError("OpenSSL refuses the certificate: " + last_tls_error());
+    return absl::InvalidArgumentError("OpenSSL rejected the certificate: " + last_tls_error());
   return context;
 }
 

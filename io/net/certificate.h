@@ -1,5 +1,5 @@
-// The X.509 certificates that a node shows to its clients: made, read, and put to use. All texts
-// are PEM.
+// Creation, parsing and loading of the X.509 certificates that a node presents to clients. All
+// certificates and keys are in PEM format.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 namespace vordb::io {
 
 struct CertifiedKey {
-  std::string certificate;  // its chain may follow it
+  std::string certificate;  // optionally followed by its chain
   std::string key;
   bool operator==(const CertifiedKey&) const = default;
 };
@@ -20,35 +20,37 @@ struct CertifiedKey {
 struct CertificateInfo {
   std::vector<std::string> names;  // host names and IP addresses
   std::string issuer;
-  // The period in which all certificates of the chain are valid, in seconds since 1970.
+  // The period in which every certificate of the chain is valid, in Unix seconds.
   int64_t valid_from = 0;
   int64_t expires_at = 0;
   std::string fingerprint;  // SHA-256, in hex
 
-  // Negative once it has expired.
+  // Negative after expiry.
   int64_t seconds_left() const;
   std::string expiry_text() const;  // 2031-12-24T08:00:00Z
   std::string names_text() const;   // "node3, 10.0.0.2"
 };
 
-// A certificate authority of its own: ECDSA P-256, valid for ten years.
+// Creates a self-signed certificate authority: ECDSA P-256, valid for ten years.
 CertifiedKey new_authority();
-// A new key, certified for these host names and IP addresses until `days` from now, or until the
-// authority expires if that is earlier.
+// Creates a key and a certificate for these host names and IP addresses. It expires after `days`,
+// or with the authority if that is earlier. Returns InvalidArgument for an invalid name or
+// authority, and Internal if OpenSSL fails.
 absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
                                                const std::vector<std::string>& names, int days);
 
-// Of the first certificate in the text.
+// Describes the first certificate in `text`. Returns InvalidArgument if it cannot be parsed.
 absl::StatusOr<CertificateInfo> parse_certificate(const std::string& text);
-// Of the one that the server has shown in a completed handshake.
+// Describes the certificate that the server presented in a completed handshake. Returns
+// FailedPrecondition if there was none.
 absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session);
 
 // Returns FailedPrecondition, with the reason, if clients would reject this chain now even though
 // they trust its root. InvalidArgument: the text cannot be parsed.
 absl::Status check_usable(const std::string& text);
 
-// Refused unless certificate and key belong together. An expired certificate is taken: a node that
-// refused it could not start any more.
+// Returns InvalidArgument if the pair cannot be loaded or the key does not match the certificate.
+// An expired certificate is accepted, so that expiry does not prevent a node from starting.
 absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair);
 
 bool is_ip_address(const std::string& host);

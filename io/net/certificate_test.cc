@@ -4,7 +4,7 @@
 
 namespace vordb::io::certificate_test {
 
-TEST_CASE("certificate: it has the names that were asked for, and ends with its authority") {
+TEST_CASE("certificate: it has the requested names and expires no later than its authority") {
   const CertifiedKey authority = new_authority();
   const std::vector<std::string> names = {"node3", "*.db.example", "10.0.0.2", "::1"};
   const CertificateInfo info =
@@ -18,7 +18,7 @@ TEST_CASE("certificate: it has the names that were asked for, and ends with its 
     CHECK_MESSAGE(!issue_certificate(authority, {name}, 30).ok(), std::string(name));
 }
 
-TEST_CASE("certificate: a pair is taken whole, also when it has expired, or not at all") {
+TEST_CASE("certificate: a complete matching pair loads even if expired, and other pairs are rejected") {
   const CertifiedKey authority = new_authority();
   const CertifiedKey pair = issue_certificate(authority, {"a"}, -1).value();
   const auto problem = [](const std::string& certificate, const std::string& key) {
@@ -26,11 +26,11 @@ TEST_CASE("certificate: a pair is taken whole, also when it has expired, or not 
   };
   CHECK(problem(pair.certificate + authority.certificate, pair.key) == "");
   CHECK(problem(pair.key + pair.certificate, pair.certificate + pair.key) == "");
-  CHECK(problem(pair.certificate, authority.key) == "the certificate is for another key");
-  CHECK(problem("", pair.key) == "there is no certificate in PEM form");
-  CHECK(problem(pair.certificate, "").starts_with("there is no key"));
+  CHECK(problem(pair.certificate, authority.key) == "the private key does not match the certificate");
+  CHECK(problem("", pair.key) == "no PEM certificate found");
+  CHECK(problem(pair.certificate, "").starts_with("no unencrypted PEM private key"));
   CHECK(problem(pair.certificate + authority.certificate.substr(0, 200), pair.key)
-            .starts_with("a certificate is damaged or cut off"));
+            .starts_with("corrupt or truncated certificate"));
 }
 
 }  // namespace vordb::io::certificate_test

@@ -25,12 +25,12 @@ absl::Status wait_for(int fd, short events, int timeout_ms) {
     const int ready = poll(&poll_fd, 1, timeout_ms);
     if (ready > 0) return absl::OkStatus();
     if (ready == 0)
-      return absl::DeadlineExceededError("no answer within " + std::to_string(timeout_ms) + " ms");
+      return absl::DeadlineExceededError("no response within " + std::to_string(timeout_ms) + " ms");
     if (errno != EINTR) return absl::UnavailableError("poll: " + errno_text(errno));
   }
 }
 
-// A connected socket, or the errno of the failure in `error`.
+// Returns a connected socket, or -1 with the errno in `error`.
 int connect_one(const boost::asio::ip::tcp::endpoint& address, int timeout_ms, int* error) {
   const int fd = socket(address.protocol().family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) {
@@ -78,7 +78,7 @@ bool is_within(Destination destination, boost::asio::ip::address address) {
   return destination == Destination::kThisMachine && is_interface_address(address);
 }
 
-// Of the result of send() or recv().
+// Converts the result of send() or recv().
 TlsSession::Progress plain_progress(ssize_t result, TlsSession::Wait if_blocked) {
   if (result > 0) return {.bytes = size_t(result)};
   if (result == 0) return {.error = boost::asio::error::eof};
@@ -97,7 +97,7 @@ absl::StatusOr<TlsContext> client_context(const Trust& trust) {
     SSL_CTX_set_default_verify_paths(context.get());
   } else if (SSL_CTX_load_verify_file(context.get(), trust.ca_file.c_str()) != 1) {
     return absl::FailedPreconditionError(trust.ca_file +
-                                         " cannot be read, or holds no certificate in PEM form");
+                                         " cannot be read or contains no PEM certificate");
   }
   return context;
 }
@@ -148,25 +148,26 @@ absl::StatusOr<CertificateInfo> ClientStream::certificate_of(const std::string& 
 
 ClientStream::~ClientStream() { close(fd_); }
 
-// OpenSSL judges the certificate here but goes on, so that verify() can say what was shown.
+// A failed verification does not abort the handshake, so that verify() can describe the
+// certificate.
 absl::Status ClientStream::handshake(const std::string& host, const TlsContext& context) {
   SSL* const ssl = tls_.emplace(context, TlsRole::kClient, fd_).native_handle();
   if (SSL_set1_host(ssl, host.c_str()) != 1)
-    return absl::InvalidArgumentError(host + " is no name of a host");
+    return absl::InvalidArgumentError(host + " is not a valid host name");
   if (!is_ip_address(host)) SSL_set_tlsext_host_name(ssl, host.c_str());
   for (;;) {
     const TlsSession::Progress progress = tls_->handshake();
     if (progress.error && !tls_->has_received())
       return absl::UnavailableError(where_ +
-                                    " closed the connection: it may have too many, or be stopping");
+                                    " closed the connection; it may be at its connection limit or shutting down");
     if (progress.error) {
-      return absl::FailedPreconditionError(absl::StrCat(where_, " does not speak TLS to clients (",
+      return absl::FailedPreconditionError(absl::StrCat(where_, " does not accept TLS from clients (",
                                                         tls_->reason(progress.error),
-                                                        "): is tls_cert_file set there?"));
+                                                        "); check that tls_cert_file is set on that node"));
     }
     if (progress.wait == TlsSession::Wait::kNone) return absl::OkStatus();
     if (!wait_for(fd_, poll_events(progress.wait), timeout_ms_).ok())
-      return absl::UnavailableError(where_ + " does not answer the TLS handshake in time");
+      return absl::UnavailableError(where_ + " did not complete the TLS handshake in time");
   }
 }
 
@@ -175,20 +176,20 @@ absl::Status ClientStream::verify(const std::string& host, const Trust& trust) c
   if (!shown.ok()) return shown.status();
   const auto refuse = [&](const auto&... why) {
     return absl::FailedPreconditionError(
-        absl::StrCat(where_, " shows a certificate for ", shown->names_text(), why...));
+        absl::StrCat(where_, " presented a certificate for ", shown->names_text(), why...));
   };
   if (!trust.fingerprint.empty()) {
     if (shown->fingerprint == trust.fingerprint) return absl::OkStatus();
-    return refuse(" with the fingerprint ", shown->fingerprint, "; expected is ",
+    return refuse(" with fingerprint ", shown->fingerprint, "; expected ",
                   trust.fingerprint);
   }
   const long verdict = SSL_get_verify_result(tls_->native_handle());
   if (verdict == X509_V_OK) return absl::OkStatus();
   if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
-    return refuse("; you asked for ", host);
+    return refuse(", which does not match the host ", host);
   if (shown->seconds_left() <= 0) return refuse(" that expired at ", shown->expiry_text());
-  return refuse(" by ", shown->issuer, "; you trust ",
-                trust.ca_file.empty() ? "the system's authorities" : trust.ca_file, " (",
+  return refuse(" issued by ", shown->issuer, ", which cannot be verified against ",
+                trust.ca_file.empty() ? "the system trust store" : trust.ca_file, " (",
                 X509_verify_cert_error_string(verdict), ")");
 }
 
@@ -233,7 +234,7 @@ TlsSession::Progress ClientStream::write_some(std::string_view bytes) {
 absl::Status ClientStream::broken(const boost::system::error_code& error) const {
   if (error == boost::asio::error::eof)
     return absl::UnavailableError("the server closed the connection");
-  return absl::UnavailableError("the connection broke: " +
+  return absl::UnavailableError("connection lost: " +
                                 (tls_ ? tls_->reason(error) : error.message()));
 }
 

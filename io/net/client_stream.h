@@ -1,5 +1,5 @@
-// A blocking connection of a client to a node, plain or encrypted: what the clients of both
-// protocols stand on. Not for use by several threads at once.
+// A blocking plaintext or TLS connection from a client to a node. It is the transport for both the
+// HTTP client and the binary protocol client. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,33 +14,35 @@
 
 namespace vordb::io {
 
-// Which certificates a client accepts. By default: one for the name that the client has asked for,
-// by an authority that the system trusts.
+// Selects the server certificates that a client accepts. By default, the certificate must match the
+// host name and be issued by an authority in the system trust store.
 struct Trust {
-  std::string ca_file;      // these authorities, not the system's
-  std::string fingerprint;  // this very certificate, whatever its names and its dates
+  std::string ca_file;  // trust these authorities instead of the system's
+  std::string fingerprint;  // accept only this certificate, ignoring its names and dates
 };
 
 // Where a client may connect. Checked on the resolved addresses, since a name can point anywhere.
 enum class Destination : uint8_t { kAny, kThisMachine, kLoopback };
 
 struct ClientOptions {
-  std::optional<Trust> tls;                // none: plain
-  std::optional<Credentials> credentials;  // none: anonymous
+  std::optional<Trust> tls;  // nullopt: plaintext
+  std::optional<Credentials> credentials;  // nullopt: anonymous
   Destination destination = Destination::kAny;
 };
 
 class ClientStream {
  public:
-  // `host` is a name or an address; `timeout_ms` bounds each wait for the server, now and later.
-  // Unavailable: nothing listens there, or it cannot be reached in time. InvalidArgument: the name
-  // is unknown. FailedPrecondition: the server speaks no TLS or is not trusted, and why.
-  // PermissionDenied: the host has an address outside `destination`; nothing was sent.
+  // `host` is a name or an IP address. `timeout_ms` limits each wait for the server, here and in
+  // later calls. Errors:
+  // - Unavailable: the connection failed or timed out.
+  // - InvalidArgument: the name cannot be resolved.
+  // - FailedPrecondition: the server does not support TLS or is not trusted.
+  // - PermissionDenied: the host has an address outside `destination`; nothing was sent.
   static absl::StatusOr<std::unique_ptr<ClientStream>> connect(
       const std::string& host, uint16_t port, int timeout_ms, const std::optional<Trust>& tls,
       Destination destination = Destination::kAny);
 
-  // The certificate that a server shows, trusted or not.
+  // Returns the server's certificate without verifying it.
   static absl::StatusOr<CertificateInfo> certificate_of(const std::string& host, uint16_t port,
                                                         int timeout_ms);
 
@@ -48,15 +50,15 @@ class ClientStream {
   ClientStream(const ClientStream&) = delete;
   ClientStream& operator=(const ClientStream&) = delete;
 
-  // Sends all of `bytes`, and appends to `in` what arrives meanwhile: a server that answers before
-  // it reads on cannot lock both sides up.
+  // Sends all of `bytes`. Data received in the meantime is appended to `in`, which avoids a
+  // deadlock with a server that responds before it reads further. Errors are as for receive().
   absl::Status send(std::string_view bytes, std::string* in);
-  // Appends at least one byte. DeadlineExceeded after the timeout; Unavailable when the server has
-  // closed.
+  // Appends at least one byte to `in`. Returns DeadlineExceeded after the timeout, and Unavailable
+  // if the connection was closed or failed.
   absl::Status receive(std::string* in);
 
-  // For callers with their own event loop: these never wait. read_some() appends at most
-  // kReadBytes; after fewer, nothing more can be read until fd() is readable. broken() converts
+  // Non-blocking I/O for callers with their own event loop. read_some() appends at most kReadBytes;
+  // after a shorter read, nothing more can be read until fd() is readable. to_status() converts
   // their errors to Unavailable.
   static constexpr size_t kReadBytes = 64 * 1024;
   int fd() const { return fd_; }

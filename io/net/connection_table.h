@@ -1,6 +1,6 @@
-// The connections of one server by slot. A slot number is short and is reused, oldest first; its
-// generation tells the connection that has it now from those before. Used by the loop's thread
-// only.
+// A server's connections, indexed by slot. Slots are reused in FIFO order, and a generation number
+// distinguishes a slot's current connection from earlier ones. Used only by the event loop's
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ class ConnectionTable {
     uint32_t generation = 0;
   };
 
-  // Takes a free slot; false when all are taken.
+  // Reserves a free slot. Returns false if all slots are in use.
   bool reserve(Place* place) {
     if (free_.empty()) {
       if (rows_.size() >= kMaxConnectionSlots) return false;
@@ -39,13 +39,13 @@ class ConnectionTable {
     ++count_;
   }
 
-  // Null when the slot is empty or belongs to another connection by now.
+  // Returns null if the slot is empty or has been reused.
   Connection* find(uint32_t slot, uint32_t generation) const {
     if (slot >= rows_.size() || rows_[slot].generation != generation) return nullptr;
     return rows_[slot].connection.get();
   }
 
-  // Frees the slot; the connection itself lives on while a handler refers to it.
+  // Frees the slot. The connection stays alive while a handler refers to it.
   void release(const Place& place) {
     Row& row = rows_[place.slot];
     row.connection.reset();
@@ -54,7 +54,7 @@ class ConnectionTable {
     --count_;
   }
 
-  // Every connection there is now; visit() may release them.
+  // Visits every connection. `visit` may release them.
   template <typename Visitor>
   void for_each(Visitor&& visit) {
     for (size_t slot = 0; slot < rows_.size(); ++slot) {
@@ -62,7 +62,8 @@ class ConnectionTable {
     }
   }
 
-  // At the end of the server: answers that never come must not keep connections.
+  // Called when the server is destroyed, so that requests that never complete do not leak
+  // connections.
   void drop_all() {
     for (Row& row : rows_) row.connection.reset();
   }

@@ -12,16 +12,15 @@ constexpr uint64_t kStoreFilesMax = 65536;
 constexpr uint64_t kStoreFilesShare = 512;
 constexpr uint64_t kStoreFilesMin = 48;
 constexpr uint64_t kPeersMax = 256;
-// Below this many connections a node is of no use.
+// The minimum number of connections for a usable node.
 constexpr uint64_t kConnectionsMin = 32;
 
-// Standard files, listeners, the lock, logs and manifests, what flushes and compactions write and
-// read beside the files that are kept open, connections to other nodes, and connections that were
-// accepted and have no owner yet; for each shard its event loop and what rounding up costs.
+// Descriptors set aside for the standard streams, listeners, the lock file, logs, manifests, flush
+// and compaction files, outbound peer connections, and accepted sockets not yet passed to a shard.
+// The per-shard term covers the event loop and rounding.
 uint64_t reserve(uint16_t shards) { return 112 + 16 * uint64_t{shards}; }
 
-// A server keeps some sockets for a moment after their connection has ended
-// (io/net/gentle_closer.h).
+// Adds the sockets in lingering close (io/net/gentle_closer.h).
 uint64_t with_closing(uint64_t connections) { return connections + (connections + 7) / 8; }
 
 }  // namespace
@@ -34,15 +33,15 @@ absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish) {
   shares.limit_for_all = reserved + kStoreFilesShare + with_closing(kPeersMax + clients);
   if (wish.limit < least) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the limit of open files is ", wish.limit, ", of which a node with ",
+        absl::StrCat("the open file limit is ", wish.limit, ", but a node with ",
                      wish.shards, " shards needs at least ", least, ", and ", shares.limit_for_all,
-                     " for all its connections: raise it (ulimit -n, LimitNOFILE= of systemd)"));
+                     " for all configured connections; raise it with ulimit -n or systemd's LimitNOFILE="));
   }
   const uint64_t left = wish.limit - reserved;
   const uint64_t store = std::clamp(left / 3, kStoreFilesMin, kStoreFilesShare);
   const uint64_t connections = (left - store) * 8 / 9;
   const uint64_t peers = std::min(connections / 4, kPeersMax);
-  // Both protocols get what they wish, or a half and what the other does not wish.
+  // Each protocol gets its requested number, up to half plus whatever the other leaves unused.
   const uint64_t half = (connections - peers) / 2;
   const uint64_t tcp_least = std::min<uint64_t>(wish.tcp_connections, half);
   const uint64_t http = std::min<uint64_t>(wish.http_connections, connections - peers - tcp_least);

@@ -1,6 +1,6 @@
-// How the descriptors that a process may have are shared out between its store and its connections.
-// Clients can use up connections, and a store that gets no descriptor for its next table file ends
-// the node; so each has a share that the others cannot take.
+// Divides the process's file descriptor limit between the store and the network connections.
+// Clients can open many connections, and the node exits if the store cannot open a table file, so
+// each consumer gets a fixed share.
 #pragma once
 
 #include <cstdint>
@@ -10,23 +10,23 @@
 namespace vordb::io {
 
 struct DescriptorWish {
-  uint64_t limit = 0;  // of the process
+  uint64_t limit = 0;  // the process's open file limit
   uint16_t shards = 1;
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
 };
 
 struct DescriptorShares {
-  uint32_t store_files = 0;       // that the store keeps open
-  uint32_t peer_connections = 0;  // that other nodes have made; the own ones are in the reserve
+  uint32_t store_files = 0;  // files that the store keeps open
+  uint32_t peer_connections = 0;  // inbound only; outbound connections use the reserve
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
-  uint64_t limit_for_all = 0;  // with which every wish is fulfilled
-  bool cut = false;            // some wish is not fulfilled
+  uint64_t limit_for_all = 0;  // the lowest limit at which no share is reduced
+  bool cut = false;  // a client protocol got fewer connections than requested
 };
 
-// FailedPrecondition: the limit leaves too little to run at all; the message says how much would be
-// enough.
+// Returns FailedPrecondition, with the required limit in the message, if the limit is too low to
+// run a node.
 absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish);
 
 }  // namespace vordb::io

@@ -1,4 +1,4 @@
-// The arithmetic of descriptors: nobody's share can be taken by another, at any limit.
+// Tests that the descriptor shares fit within any open file limit.
 #include "io/net/descriptor_shares.h"
 
 #include <doctest/doctest.h>
@@ -10,7 +10,7 @@ namespace {
 
 DescriptorWish wish(uint64_t limit, uint16_t shards = 1) { return {limit, shards, 1000, 4096}; }
 
-TEST_CASE("descriptors: with enough of them every wish is fulfilled, and not with one less") {
+TEST_CASE("descriptors: the recommended limit is the lowest that satisfies every request") {
   for (const uint16_t shards : {1, 3, 256}) {
     CAPTURE(shards);
     const uint64_t enough = share_descriptors(wish(1 << 20, shards))->limit_for_all;
@@ -24,7 +24,7 @@ TEST_CASE("descriptors: with enough of them every wish is fulfilled, and not wit
   }
 }
 
-TEST_CASE("descriptors: all shares and a reserve fit into every limit that is accepted") {
+TEST_CASE("descriptors: the shares and the reserve fit into every accepted limit") {
   for (const uint16_t shards : {1, 2, 16}) {
     for (uint64_t limit = 0; limit < 8000; ++limit) {
       CAPTURE(limit);
@@ -44,24 +44,24 @@ TEST_CASE("descriptors: all shares and a reserve fit into every limit that is ac
   }
 }
 
-TEST_CASE("descriptors: the store gets those that no connection can use, up to a maximum") {
+TEST_CASE("descriptors: the store gets the surplus, up to a maximum") {
   const uint64_t enough = share_descriptors(wish(1 << 20))->limit_for_all;
   CHECK(share_descriptors(wish(enough + 1000))->store_files == 1512);
   CHECK(share_descriptors(wish(UINT64_MAX))->store_files == 65536);
 }
 
-TEST_CASE("descriptors: what one protocol does not wish the other gets") {
+TEST_CASE("descriptors: one protocol's unused share goes to the other") {
   const DescriptorShares shares = *share_descriptors({1024, 1, 10, 4096});
   CHECK(shares.tcp_connections == 10);
   CHECK(shares.http_connections > 300);
   CHECK(share_descriptors({1024, 1, 4096, 10})->tcp_connections > 300);
 }
 
-TEST_CASE("descriptors: too low a limit says how much would do") {
+TEST_CASE("descriptors: the error for a low limit states the required limit") {
   const absl::StatusOr<DescriptorShares> shares = share_descriptors(wish(64));
   REQUIRE_FALSE(shares.ok());
   const std::string why(shares.status().message());
-  CHECK(why.find("the limit of open files is 64") != std::string::npos);
+  CHECK(why.find("the open file limit is 64") != std::string::npos);
   CHECK(why.find("at least 212") != std::string::npos);
   CHECK(why.find("6661 for all") != std::string::npos);
 }

@@ -1,5 +1,6 @@
-// The bytes that a connection has received and not yet used. It starts small and doubles as bytes
-// arrive, never on the mere claim of a long frame, and is small again once a long frame is used up.
+// A connection's input buffer. It starts small and doubles only as data arrives, so a client cannot
+// allocate memory by merely declaring a large frame. It shrinks again once a large frame has been
+// consumed.
 #pragma once
 
 #include <cstddef>
@@ -11,22 +12,22 @@ namespace vordb::io {
 
 class FrameBuffer {
  public:
-  // Until a read has filled it: most connections only ever see short requests.
+  // The initial capacity, kept until a read fills it. Most connections receive only small requests.
   static constexpr size_t kFirstBytes = 1024;
   static constexpr size_t kSmallBytes = 16384;
 
   std::string_view unused() const { return {bytes_.get() + begin_, end_ - begin_}; }
   void use(size_t count) { begin_ += count; }
 
-  // Room to read into; never empty after prepare().
+  // The space to read into. It is never empty after prepare().
   char* room() { return bytes_.get() + end_; }
   size_t room_bytes() const { return capacity_ - end_; }
   void received(size_t count) { end_ += count; }
 
   size_t capacity() const { return capacity_; }
 
-  // Makes room for at least a byte. `wanted` is how long the bytes will become once all have come,
-  // or 0: memory for them is taken only as half of what there is has been filled.
+  // Makes room for at least one byte. `wanted` is the size of the incomplete frame, or 0 if
+  // unknown. Beyond kSmallBytes, the buffer grows only when it is at least half full.
   void prepare(size_t wanted) {
     const size_t left = end_ - begin_;
     if (left == 0 && capacity_ > kSmallBytes) return resize(kSmallBytes);
@@ -40,7 +41,7 @@ class FrameBuffer {
     if (begin_ > 0 && capacity_ - begin_ < capacity_ / 2 + left) compact();
   }
 
-  // Like prepare(), but grows only when the unused bytes fill the buffer, trading speed for memory.
+  // Like prepare(), but grows only when unread bytes fill the buffer, trading speed for memory.
   void prepare_minimal() {
     size_t capacity = kFirstBytes;
     while (capacity <= end_ - begin_) capacity *= 2;
@@ -62,7 +63,7 @@ class FrameBuffer {
   }
 
   void resize(size_t capacity) {
-    std::unique_ptr<char[]> larger(new char[capacity]);  // not initialised: bytes are read into it
+    std::unique_ptr<char[]> larger(new char[capacity]);  // deliberately uninitialized
     const size_t left = end_ - begin_;
     if (left > 0) std::memcpy(larger.get(), bytes_.get() + begin_, left);
     bytes_ = std::move(larger);

@@ -14,14 +14,14 @@ using boost::system::error_code;
 
 namespace {
 
-// How long to wait when the process has no descriptors left: accepting again at once would only
+// The delay after a failed accept. If the process is out of descriptors, an immediate retry would
 // spin.
 constexpr std::chrono::milliseconds kAcceptPause{50};
 
 constexpr int kBacklog = 4096;
 
-// Connections on their way to a shard; more stay in the kernel's queue, where they cost no
-// descriptor.
+// The maximum number of connections being handed off to other shards. Further connections stay in
+// the kernel's backlog, where they use no descriptor.
 constexpr int kOnTheWayMax = 8;
 
 }  // namespace
@@ -87,7 +87,7 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
 
 Listener::Listener(boost::asio::io_context& loop, std::vector<Target> targets)
     : impl_(std::make_shared<Impl>(loop, std::move(targets))) {
-  VORDB_ASSERT(!impl_->targets.empty(), "someone takes the connections");
+  VORDB_ASSERT(!impl_->targets.empty(), "a listener needs at least one target");
 }
 
 Listener::~Listener() { stop(); }

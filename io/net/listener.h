@@ -1,6 +1,6 @@
-// One listening socket whose connections go to the shards in turn. The socket has SO_REUSEADDR, so
-// a restart can follow a kill at once, and not SO_REUSEPORT: a second server on the port is told
-// that it is taken.
+// A listening socket that distributes connections to the shards round-robin. It sets SO_REUSEADDR,
+// so a killed node can restart immediately, but not SO_REUSEPORT, so a second server on the same
+// port fails to bind.
 #pragma once
 
 #include <cstdint>
@@ -17,25 +17,25 @@ namespace vordb::io {
 
 class Listener {
  public:
-  // A shard: its loop, and what to do with a connection there (called on that loop's thread).
+  // A shard's event loop, and the callback that takes over a connection on that loop's thread.
   struct Target {
     boost::asio::io_context* loop = nullptr;
     std::function<void(boost::asio::ip::tcp::socket)> adopt;
   };
 
-  // Accepts on `loop`. At least one target.
+  // Accepts on `loop`. `targets` must not be empty.
   Listener(boost::asio::io_context& loop, std::vector<Target> targets);
   ~Listener();
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
-  // Binds and begins to accept; port 0 takes a free one. `host` is an address or a name. The error
-  // names both.
+  // Binds and starts accepting. `host` is an IP address or a name; port 0 selects a free port.
+  // Returns Unavailable on failure.
   absl::Status listen(const std::string& host, uint16_t port);
 
   uint16_t port() const;
 
-  // On the loop's thread: accepts no more.
+  // Stops accepting. Must be called on the event loop's thread.
   void stop();
 
  private:

@@ -1,9 +1,9 @@
-// What the HTTP server asks the node as a whole: its status, members, ring, metrics, and the
-// operator's commands.
+// The interface through which the HTTP server queries node-wide state (status, members, ring,
+// metrics) and runs operator commands.
 //
-// Each call comes from some shard's thread, must return at once, and is answered by calling `done`
-// once, from any thread, maybe before the call returns. A call whose `done` is never called leaves
-// its client waiting until it goes away.
+// Methods may be called on any shard's thread and must not block. Each calls `done` once, from any
+// thread, possibly before returning. If `done` is never called, the client waits until it
+// disconnects.
 #pragma once
 
 #include <cstdint>
@@ -22,15 +22,16 @@ template <typename T>
 using Answer = std::function<void(T)>;
 
 struct NodeStatus {
-  // "starting", "founding", "joining", "running", "leaving", "left", "copy"
+  // One of "starting", "founding" (bootstrapping), "joining", "running", "leaving", "left",
+  // "quarantined", "disk_stalled" or "copy" (the disk is a stale clone).
   std::string state = "running";
-  bool serving = true;  // data operations are answered; what /readyz says
-  std::string reason;   // where they are not
-  bool alone = false;   // it hears no other member
+  bool serving = true;  // data requests are served; reported by /readyz
+  std::string reason;  // the reason, if not serving
+  bool alone = false;  // serving, but no other member is reachable
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
-  std::vector<std::string> insecure;  // what other machines find unprotected here
+  std::vector<std::string> insecure;  // protections missing on a non-loopback address
 };
 
 struct MemberInfo {
@@ -40,15 +41,15 @@ struct MemberInfo {
   std::string status;  // "joining", "up", "leaving", "down"
   uint32_t node = 0;
   uint64_t incarnation = 0;
-  uint32_t partitions = 0;            // that it owns
-  bool connected = false;             // from this node, or is this node
-  bool encrypted = false;             // that connection
-  std::vector<std::string> features;  // of its program
+  uint32_t partitions = 0;  // partitions owned
+  bool connected = false;  // this node is connected to it, or is that member
+  bool encrypted = false;  // that connection uses TLS
+  std::vector<std::string> features;  // features that its binary supports
 };
 
 struct MembersInfo {
   std::vector<MemberInfo> members;
-  // Open connections of this node that are not encrypted.
+  // This node's open plaintext connections, to peers and from clients.
   uint64_t plain_links = 0;
   uint64_t plain_clients = 0;
 };
@@ -56,48 +57,49 @@ struct MembersInfo {
 struct RingInfo {
   struct Partition {
     uint64_t version = 0;
-    std::vector<std::string> owners;  // node ids in the order of the ring
-    std::vector<std::string> next;    // owners to be; empty unless it moves
+    std::vector<std::string> owners;  // node ids in ring order
+    std::vector<std::string> next;  // pending owners; empty unless the partition is moving
   };
   uint64_t version = 0;
   uint32_t partitions_owned = 0;      // by this node
-  std::vector<std::string> features;  // that are switched on
+  std::vector<std::string> features;  // enabled features
   std::vector<Partition> partitions;
 };
 
-// How far the moves of partitions have come.
+// The progress of partition moves.
 struct HandoffInfo {
   struct Move {
     uint32_t partition = 0;
-    uint64_t begun = 0;  // the epoch of the entry that began it
+    uint64_t begun = 0;  // the configuration epoch at which the move started
     std::vector<std::string> from;
     std::vector<std::string> to;
   };
   uint64_t version = 0;
-  std::vector<Move> moves;  // under way
-  // Partitions whose earlier owners still hand over, and how many wait for this node.
+  std::vector<Move> moves;  // in progress
+  // Partitions whose former owners are still handing off data: in total, and with this node as a
+  // former owner.
   uint32_t draining = 0;
   uint32_t draining_here = 0;
   std::vector<std::string> joining;    // nodes whose partitions are not assigned yet
-  std::vector<std::string> waits_for;  // silent members without which some may not end
-  // Of this node: its name and what it counts.
+  std::vector<std::string> waits_for;  // unresponsive members that may block moves
+  // This node's handoff stats, as name and value.
   std::vector<std::pair<std::string, uint64_t>> figures;
 };
 
-// A change of the members that is only thought of.
+// A membership change to evaluate without applying it (a dry run).
 struct PlanQuestion {
   ClusterChange::Kind change = ClusterChange::Kind::kJoin;  // or kLeave, kRemove, kReplace
   std::string node_id;
-  std::string zone;  // of a joiner
+  std::string zone;  // for kJoin
 };
 
-// What it would do.
+// The predicted effect of a PlanRequest.
 struct PlanInfo {
   std::optional<ClientError> error;
   std::string change = "join";
   std::string node_id;
-  uint32_t partitions_moved = 0;  // whose owners would change
-  uint32_t replicas_moved = 0;    // copies of partitions that some node would have to take over
+  uint32_t partitions_moved = 0;  // partitions whose owners would change
+  uint32_t replicas_moved = 0;  // partition replicas that would be transferred
   struct Load {
     std::string node_id;
     uint32_t before = 0;  // partitions owned
@@ -106,17 +108,17 @@ struct PlanInfo {
   std::vector<Load> loads;
 };
 
-// Counts by name, in the order in which they are shown.
+// This node's replication and repair stats, as name and value, in display order.
 struct RepairInfo {
   std::vector<std::pair<std::string, uint64_t>> figures;
 };
 
-// How a command ended.
+// The result of an admin command.
 struct AdminOutcome {
   std::optional<ClientError> error;
-  // Of a change of users: the members that are not known to use it yet.
+  // For a user change: the members that have not confirmed it yet.
   std::optional<std::vector<std::string>> unconfirmed = {};
-  // Of a successful change of users: all users after it.
+  // For a successful user change: all users after the change.
   std::vector<User> users = {};
   std::vector<std::string> warnings = {};
 };
@@ -131,11 +133,11 @@ class NodeAdmin {
   virtual void handoff(Answer<HandoffInfo> done) = 0;
   virtual void repair(Answer<RepairInfo> done) = 0;
   virtual void plan(PlanQuestion question, Answer<PlanInfo> done) = 0;
-  // Answered when it has been done or refused, which may take long.
+  // Calls `done` when the change has completed or been rejected, which can take a long time.
   virtual void change(ClusterChange change, Answer<AdminOutcome> done) = 0;
   virtual void full_sync(Answer<AdminOutcome> done) = 0;
 
-  // The text of /metrics (MetricsCollector::scrape).
+  // Produces the body of /metrics (MetricsCollector::scrape).
   virtual void metrics(Answer<std::string> done) = 0;
 };
 

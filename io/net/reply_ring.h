@@ -1,6 +1,6 @@
-// The requests of one connection that wait for their answers, oldest first. Answers come in any
-// order and leave in the order of the requests. Numbers are consecutive and wrap at 2^32; at most
-// 2^31 wait at once.
+// A reorder buffer for a connection's pipelined requests. Requests complete in any order, and their
+// responses are emitted in request order. Request numbers are consecutive and wrap at 2^32; at most
+// 2^31 requests may be pending.
 #pragma once
 
 #include <algorithm>
@@ -13,19 +13,19 @@
 
 namespace vordb::io {
 
-// What a ring holds of each request; a protocol adds to it what it needs for the answer.
+// The ring's state for one request. Each protocol extends it with the data needed to build the
+// response.
 struct WaitingRequest {
   bool answered = false;
-  std::string answer;  // its bytes, while older requests still wait for theirs
+  std::string answer;  // the encoded response, held until earlier requests complete
 };
 
-// Request derives from WaitingRequest. A request that leaves the ring is forgotten by forget(),
-// which makes it blank; its strings may keep their memory, so that a busy connection allocates
-// nothing.
+// Request must derive from PendingRequest and provide reset(), which is called when a request
+// leaves the ring. reset() may keep string capacity, so that a busy connection does not allocate.
 template <typename Request>
 class ReplyRing {
  public:
-  // The next number; at() holds a blank request.
+  // Adds an empty request and returns its number.
   uint32_t push() {
     if (size() == rows_.size()) grow();
     return tail_++;
@@ -40,11 +40,11 @@ class ReplyRing {
   bool empty() const { return head_ == tail_; }
   uint32_t newest() const { return tail_ - 1; }
 
-  // `write(Request&, std::string* to)` appends the answer to request `number`, which waits. The
-  // answer is in `out` once all older ones are.
+  // Completes the pending request `number`. `write(Request&, std::string* to)` must append its
+  // response to `to`. The response is appended to `out` once all earlier requests have completed.
   template <typename Write>
   void answer(uint32_t number, std::string* out, Write&& write) {
-    VORDB_ASSERT(waits(number), "a request is answered once");
+    VORDB_ASSERT(waits(number), "a request must be completed exactly once");
     Request& request = at(number);
     std::string* to = number == head_ ? out : &request.answer;
     const size_t before = to->size();
@@ -61,11 +61,11 @@ class ReplyRing {
     }
   }
 
-  // Of answers that wait for older ones.
+  // The total size of the responses held for earlier requests.
   uint64_t held_bytes() const { return held_bytes_; }
 
-  // How many requests may wait, at least one, if their answers are to stay below `bytes` together
-  // and are as large as the last ones were.
+  // Returns how many requests (at least one) may be in flight so that their responses total at most
+  // `bytes`, estimated from recent response sizes.
   uint64_t window(uint64_t bytes) const {
     return std::max<uint64_t>(bytes / std::max<uint64_t>(usual_bytes_, 1), 1);
   }
@@ -81,16 +81,16 @@ class ReplyRing {
     rows_ = std::move(larger);
   }
 
-  std::vector<Request> rows_;  // a power of two
+  std::vector<Request> rows_;  // the size is a power of two
   uint32_t head_ = 0;
   uint32_t tail_ = 0;
   uint64_t held_bytes_ = 0;
-  // A slowly decaying maximum of the size of answers. It starts large: a client shows that its
-  // answers are small before it gets many in flight.
+  // A slowly decaying maximum of the response size. It starts large, so a client gets a large
+  // window only after its responses have proved to be small.
   uint64_t usual_bytes_ = 512u << 10;
 };
 
-// Empties a string of a request. Its memory is kept if a usual request needs as much.
+// Clears `text`, keeping its capacity unless it is unusually large.
 inline void clear_for_reuse(std::string& text) {
   constexpr size_t kKeptBytes = 1024;
   if (text.capacity() > kKeptBytes) {

@@ -36,7 +36,7 @@ void receive(FrameBuffer& buffer, const std::string& bytes) {
 
 }  // namespace
 
-TEST_CASE("reply ring: answers that come in any order leave in the order of the requests") {
+TEST_CASE("reply ring: responses are emitted in request order, whatever the completion order") {
   ReplyRing<Request> ring;
   const uint32_t count = 1000;
   std::string expected, out;
@@ -49,7 +49,7 @@ TEST_CASE("reply ring: answers that come in any order leave in the order of the 
   CHECK(ring.newest() == count - 1);
   CHECK(!ring.waits(count));
   for (uint32_t i = 0; i < count; ++i) {
-    const uint32_t number = i * 7 % count;  // 7 and 1000 have no common divisor
+    const uint32_t number = i * 7 % count;  // 7 and 1000 are coprime
     CHECK(ring.waits(number));
     answer(ring, number, &out);
     CHECK(!ring.waits(number));
@@ -60,7 +60,7 @@ TEST_CASE("reply ring: answers that come in any order leave in the order of the 
   CHECK(ring.held_bytes() == 0);
 }
 
-TEST_CASE("reply ring: a reused row is blank") {
+TEST_CASE("reply ring: a reused entry is empty") {
   ReplyRing<Request> ring;
   std::string out;
   for (int i = 0; i < 40; ++i) {
@@ -75,7 +75,7 @@ TEST_CASE("reply ring: a reused row is blank") {
   }
 }
 
-TEST_CASE("reply ring: the window follows the size of the last answers") {
+TEST_CASE("reply ring: the window adapts to recent response sizes") {
   ReplyRing<Request> ring;
   std::string out;
   const auto answer_with = [&](size_t bytes) {
@@ -90,7 +90,7 @@ TEST_CASE("reply ring: the window follows the size of the last answers") {
   CHECK(ring.window(1 << 20) == 1);
 }
 
-TEST_CASE("frame buffer: gives back what it received, across growth and compaction") {
+TEST_CASE("frame buffer: contents are preserved across growth and compaction") {
   FrameBuffer buffer;
   std::string sent, got;
   for (int i = 0; i < 2000; ++i) {
@@ -105,7 +105,7 @@ TEST_CASE("frame buffer: gives back what it received, across growth and compacti
   CHECK(got == sent);
 }
 
-TEST_CASE("frame buffer: bytes whose end is not known come in few reads") {
+TEST_CASE("frame buffer: input of unknown length needs few reads") {
   FrameBuffer buffer;
   int reads = 0;
   for (size_t received = 0; received < 1u << 20; ++reads) {
@@ -118,7 +118,7 @@ TEST_CASE("frame buffer: bytes whose end is not known come in few reads") {
   CHECK(reads < 10);
 }
 
-TEST_CASE("frame buffer: a claimed length costs nothing until its bytes come") {
+TEST_CASE("frame buffer: a declared length allocates nothing until the data arrives") {
   FrameBuffer buffer;
   const size_t claimed = 16u << 20;
   buffer.prepare(claimed);

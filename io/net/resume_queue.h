@@ -1,6 +1,6 @@
-// The connections of a server that have answers to write or can go on with what they had stopped
-// for. Each goes on at the end of the loop's turn, so that all answers that one turn brings it
-// leave in one write.
+// A queue of connections that have responses to write or can continue after a pause. They are
+// resumed at the end of the event loop's turn, so that all responses produced in one turn are sent
+// in a single write.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@
 
 namespace vordb::io {
 
-// The base of connections that may be in the queue.
+// The base class for connections that can be queued.
 class Resumable {
  private:
   template <typename Connection>
@@ -20,14 +20,14 @@ class Resumable {
   bool is_queued_ = false;
 };
 
-// Connection is Resumable, is owned by shared pointers and has resume(). Used by the loop's thread
-// only.
+// Connection must derive from Resumable, be owned by a shared_ptr and provide resume(). Used only
+// by the event loop's thread.
 template <typename Connection>
 class ResumeQueue {
  public:
   explicit ResumeQueue(boost::asio::io_context& loop) : loop_(loop) {}
 
-  // Nothing happens if the connection is in the queue already.
+  // Does nothing if the connection is already queued.
   void add(Connection& connection) {
     if (std::exchange(connection.is_queued_, true)) return;
     queue_->push_back(connection.shared_from_this());
@@ -41,7 +41,7 @@ class ResumeQueue {
     });
   }
 
-  // At the end of the server.
+  // Called when the server is destroyed.
   void drop_all() { queue_->clear(); }
 
  private:

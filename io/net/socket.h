@@ -1,6 +1,6 @@
-// A TCP connection, plain or encrypted with TLS. It is an AsyncStream of Asio, so
-// boost::asio::async_write takes it as it takes a tcp::socket. The handler of an operation keeps
-// the socket alive, and a socket is not moved while an operation is under way.
+// An asynchronous TCP connection with optional TLS. It models Asio's AsyncStream, so it works with
+// boost::asio::async_write. An operation's handler must keep the socket alive, and the socket must
+// not be moved while an operation is in flight.
 #pragma once
 
 #include <cstddef>
@@ -23,7 +23,7 @@ class Socket {
   explicit Socket(boost::asio::io_context& loop) : socket_(loop) {}
   explicit Socket(tcp::socket socket) : socket_(std::move(socket)) {}
 
-  // Waits for the client's first byte and leaves it unread: `handler(Error, bool speaks_tls)`.
+  // Peeks at the client's first byte, then calls `handler(Error, bool is_tls)`.
   template <typename Handler>
   void async_detect_tls(Handler&& handler) {
     socket_.async_receive(
@@ -33,13 +33,13 @@ class Socket {
         });
   }
 
-  // From now on the connection is encrypted. The first operation begins with the handshake.
+  // Enables TLS. The first operation afterwards performs the handshake.
   void encrypt(const TlsContext& context, TlsRole role);
   bool is_encrypted() const { return tls_ != nullptr; }
   const TlsSession& tls() const { return *tls_; }
-  // Why an operation ended with `error`, for logs.
+  // Describes `error` for logging, including any TLS failure.
   std::string reason(const Error& error) const;
-  // The IP address of the other side; empty once it has gone.
+  // Returns the peer's IP address, or an empty string if it has disconnected.
   std::string remote_address() const;
 
   // Limits the unsent bytes that the kernel queues, which otherwise grow to megabytes when the
@@ -53,7 +53,7 @@ class Socket {
   executor_type get_executor() { return socket_.get_executor(); }
   tcp::socket& transport() { return socket_; }
 
-  // Of an encrypted socket: `handler(Error, size_t)`.
+  // Requires an encrypted socket. Calls `handler(Error, size_t)`.
   template <typename Handler>
   void async_handshake(Handler&& handler) {
     start([](TlsSession& tls) { return tls.handshake(); }, std::forward<Handler>(handler));
@@ -76,23 +76,24 @@ class Socket {
           std::forward<Handler>(handler));
   }
 
-  // Everything was written before.
+  // Shuts down the sending side. All writes must have completed.
   void end_sending();
-  // Ends a read under way as if the other side had ended.
+  // Shuts down the receiving side, so that a pending read completes as if the peer had closed.
   void end_receiving();
   void close();
-  // Ends sending and gives the connection away, to be closed. No operation is under way.
+  // Shuts down the sending side and releases the TCP socket for closing. No operation may be in
+  // flight.
   tcp::socket release();
 
  private:
   using Wait = TlsSession::Wait;
   using Progress = TlsSession::Progress;
 
-  // The first byte of a TLS connection, and the most that one record holds (RFC 8446, 5.1).
+  // The first byte of a TLS connection, and the maximum record payload (RFC 8446, 5.1).
   static constexpr char kHandshakeRecord = 0x16;
   static constexpr size_t kRecordBytes = 16384;
 
-  // A record is made of one piece of memory, so small buffers are gathered first.
+  // OpenSSL writes a record from contiguous memory, so small buffers are gathered first.
   template <typename Buffers>
   static Progress write_record(TlsSession& tls, const Buffers& buffers) {
     const boost::asio::const_buffer first = *boost::asio::buffer_sequence_begin(buffers);
@@ -102,7 +103,7 @@ class Socket {
     return tls.write({gathered, boost::asio::buffer_copy(boost::asio::buffer(gathered), buffers)});
   }
 
-  // Repeats `attempt` until it has nothing to wait for. The handler is never called from here.
+  // Retries `attempt` until it completes or fails. The handler is never called inline.
   template <typename Attempt, typename Handler>
   void start(Attempt attempt, Handler&& handler) {
     const Progress progress = attempt(*tls_);
@@ -119,7 +120,7 @@ class Socket {
     const auto ready = what == Wait::kToRead ? tcp::socket::wait_read : tcp::socket::wait_write;
     socket_.async_wait(ready, [this, closes = closes_, attempt = std::move(attempt),
                                handler = std::forward<Handler>(handler)](Error error) mutable {
-      // A socket that was closed meanwhile may have a new connection by now.
+      // The socket may have been closed and reconnected in the meantime.
       if (closes != closes_) error = boost::asio::error::operation_aborted;
       if (error) return handler(error, 0);
       const Progress progress = attempt(*tls_);
@@ -129,7 +130,7 @@ class Socket {
   }
 
   tcp::socket socket_;
-  std::unique_ptr<TlsSession> tls_;  // null: plain
+  std::unique_ptr<TlsSession> tls_;  // null: plaintext
   uint32_t closes_ = 0;
   char first_byte_ = 0;
 };

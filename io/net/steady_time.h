@@ -1,4 +1,4 @@
-// The time that connections measure with: idle and slow clients, and how long requests take.
+// The monotonic clock for connection timeouts and request latency.
 #pragma once
 
 #include <chrono>
@@ -6,7 +6,7 @@
 
 namespace vordb::io {
 
-// Microseconds since some fixed moment; never runs backwards.
+// Returns microseconds since an arbitrary fixed point. Never decreases.
 inline uint64_t steady_us() {
   return uint64_t(std::chrono::duration_cast<std::chrono::microseconds>(
                       std::chrono::steady_clock::now().time_since_epoch())

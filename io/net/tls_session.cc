@@ -50,7 +50,7 @@ const BIO_METHOD* socket_method() {
   return method;
 }
 
-// SSL_get_error() would take an earlier error of this thread for that of the next call.
+// SSL_get_error() would attribute this thread's earlier errors to the next call.
 void forget_tls_errors() {
   if (ERR_peek_error() != 0) ERR_clear_error();
 }
@@ -60,18 +60,18 @@ void forget_tls_errors() {
 TlsContext new_tls_context() {
   TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   SSL_CTX* const made = context.get();
-  // With OpenSSL 3.0's own list of groups a handshake costs four times as much.
+  // OpenSSL 3.0's default group list makes a handshake four times as expensive.
   const bool ready = made != nullptr && SSL_CTX_set_min_proto_version(made, TLS1_2_VERSION) == 1 &&
                      SSL_CTX_set1_groups_list(made, "X25519:P-256") == 1 &&
                      SSL_CTX_set_cipher_list(made, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
-  VORDB_ASSERT(ready, "OpenSSL has TLS");
-  // Many clients would choose SHA-384, for which few processors have instructions.
+  VORDB_ASSERT(ready, "OpenSSL failed to create a TLS context");
+  // Many clients would choose SHA-384, which few processors accelerate.
   SSL_CTX_set_ciphersuites(
       made, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
   SSL_CTX_set_options(made, SSL_OP_CIPHER_SERVER_PREFERENCE);
   SSL_CTX_set_num_tickets(made, 0);
   SSL_CTX_set_session_cache_mode(made, SSL_SESS_CACHE_OFF);
-  // The messages of all protocols say where they end, so an end without close_notify hides nothing.
+  // All protocols delimit their messages, so truncation is detected even without close_notify.
   SSL_CTX_set_options(made,
                       SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_mode(made, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
@@ -82,13 +82,13 @@ TlsContext new_tls_context() {
 
 std::string last_tls_error() {
   const char* const text = ERR_reason_error_string(ERR_peek_last_error());
-  return text != nullptr ? text : "TLS failed";
+  return text != nullptr ? text : "unknown TLS error";
 }
 
 TlsSession::TlsSession(const TlsContext& context, TlsRole role, int descriptor)
     : ssl_(SSL_new(context.get())), descriptor_(descriptor) {
   BIO* const bio = BIO_new(socket_method());
-  VORDB_ASSERT(ssl_ != nullptr && bio != nullptr, "there is memory for a connection");
+  VORDB_ASSERT(ssl_ != nullptr && bio != nullptr, "out of memory for a TLS session");
   BIO_set_data(bio, &descriptor_);
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
@@ -119,7 +119,7 @@ TlsSession::Progress TlsSession::read(char* room, size_t size) {
     size_t got = 0;
     const int result = SSL_read_ex(ssl_, room + bytes, size - bytes, &got);
     if (result != 1 && bytes == 0) return no_progress(result);
-    if (result != 1) break;  // the next read meets the same
+    if (result != 1) break;  // the next read reports the same condition
     bytes += got;
     drained_ = SSL_has_pending(ssl_) == 0;
   }
@@ -147,7 +147,7 @@ TlsSession::Progress TlsSession::no_progress(int result) {
     case SSL_ERROR_ZERO_RETURN:
       return {.error = boost::asio::error::eof};
     case SSL_ERROR_SYSCALL:
-      failure_ = "the other side has closed the connection";
+      failure_ = "connection closed by peer";
       return {.error = boost::asio::error::connection_reset};
     default:
       failure_ = last_tls_error();

@@ -1,6 +1,6 @@
-// One TLS connection on a non-blocking descriptor. No call waits: each says what to wait for before
-// it is repeated. OpenSSL reads and writes the descriptor itself, which costs an idle connection a
-// fifth of the memory that boost::asio::ssl::stream does.
+// A TLS session on a non-blocking descriptor. Calls never block; they return the event to wait for
+// before retrying. OpenSSL uses the descriptor directly, so an idle connection needs a fifth of the
+// memory of a boost::asio::ssl::stream.
 #pragma once
 
 #include <boost/system/error_code.hpp>
@@ -17,11 +17,11 @@ namespace vordb::io {
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 
-// TLS 1.2 and later, without keys yet. Sessions are never resumed: a ticket would outlive the
-// secret that it was given for.
+// Returns a context for TLS 1.2 and later, without keys. Session resumption is disabled because a
+// ticket would outlive the secret for which it was issued.
 TlsContext new_tls_context();
 
-// OpenSSL's reason for the last failure on this thread.
+// Returns OpenSSL's description of the last error on this thread.
 std::string last_tls_error();
 
 enum class TlsRole : uint8_t { kClient, kServer };
@@ -32,30 +32,30 @@ class TlsSession {
   struct Progress {
     size_t bytes = 0;
     Wait wait = Wait::kNone;
-    boost::system::error_code error;  // boost::asio::error::eof: the other side has ended
+    boost::system::error_code error;  // boost::asio::error::eof if the peer has closed
   };
 
-  // The descriptor stays the caller's. The session keeps the context alive.
+  // The caller keeps ownership of `descriptor`. The session keeps the context alive.
   TlsSession(const TlsContext& context, TlsRole role, int descriptor);
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
-  // Optional: read() and write() begin with the handshake if it is not done.
+  // Optional: read() and write() perform the handshake if necessary.
   Progress handshake();
   Progress read(char* room, size_t size);
   Progress write(std::string_view bytes);
-  // Tells the other side that nothing was cut off, if that can be written at once.
+  // Sends close_notify if that is possible without blocking.
   void end_sending();
 
-  // A read gives nothing before the descriptor is readable.
+  // Whether OpenSSL has no buffered input, so that read() needs the descriptor to be readable.
   bool is_drained() const { return drained_; }
   bool has_received() const;
-  // Why a call ended with `error`.
+  // Describes `error`, using OpenSSL's reason if there is one.
   std::string reason(const boost::system::error_code& error) const;
 
-  // The name of the pre-shared key that the client has offered; empty: none. note_key() is for the
-  // callbacks of OpenSSL that choose the key.
+  // The identity of the pre-shared key that the client offered, or empty if none. The OpenSSL
+  // callbacks that select the key call set_key_name().
   const std::string& key_name() const { return key_name_; }
   static void note_key(SSL* ssl, std::string name);
 

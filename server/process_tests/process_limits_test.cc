@@ -67,7 +67,7 @@ TEST_CASE("startup fails if the open file limit leaves no descriptors for client
   node.limit_descriptors(100);
   node.launch();
   CHECK(node.wait(5000) == 1);
-  CHECK(contains(node.log(), "the limit of open files is 100"));
+  CHECK(contains(node.log(), "the open file limit is 100"));
   CHECK(contains(node.log(), "ulimit -n"));
 }
 

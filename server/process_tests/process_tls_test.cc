@@ -62,14 +62,14 @@ TEST_CASE("tls: a verification error names the certificate's hosts and the reque
     const ProgramResult wrong_name =
         t.node.cli({"--ca-file", t.ca, "--host", "localhost", command});
     CHECK(wrong_name.exit_status == 5);
-    CHECK(has(wrong_name.err, "shows a certificate for first, 127.0.0.1; you asked for localhost"));
-    CHECK(has(t.node.cli({"--tls", command}).err, "; you trust the system's authorities"));
-    CHECK(has(t.node.cli({command}).err, "this port speaks TLS only"));
-    CHECK(has(plain.cli({"--tls", command}).err, "does not speak TLS"));
+    CHECK(has(wrong_name.err, "certificate for first, 127.0.0.1, which does not match the host localhost"));
+    CHECK(has(t.node.cli({"--tls", command}).err, "cannot be verified against the system trust store"));
+    CHECK(has(t.node.cli({command}).err, "this port requires TLS"));
+    CHECK(has(plain.cli({"--tls", command}).err, "does not accept TLS"));
   }
   REQUIRE(t.node.cli({"cert", "create", t.dir, "10.0.0.2"}).exit_status == 0);
   t.node.reload("10.0.0.2");
-  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 10.0.0.2; you asked for 127.0.0.1"));
+  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 10.0.0.2, which does not match the host 127.0.0.1"));
 }
 
 TEST_CASE("tls: a certificate is replaced under load, and a mismatched certificate and key are rejected") {
@@ -80,7 +80,7 @@ TEST_CASE("tls: a certificate is replaced under load, and a mismatched certifica
   t.renew("second");
   const std::string new_key = read_file(t.dir + "/node.key");
   std::ofstream(t.dir + "/node.key") << old_key;
-  t.node.reload("the certificate is for another key; keeping the previously loaded version");
+  t.node.reload("the private key does not match the certificate; keeping the previously loaded version");
   CHECK(has(t.shown(), "names: first, "));
   std::ofstream(t.dir + "/node.key") << new_key;
   t.node.reload("certificate for second");
