@@ -77,7 +77,7 @@ lint: deps compile_commands.json ## Check formatting and run clang-tidy; SINCE=<
 
 .PHONY: coverage
 coverage: deps ## Print the line coverage of `make test` per directory
-	@scripts/install_deps.sh coverage
+	@scripts/install_deps.sh llvm
 	LLVM_PROFILE_FILE=/dev/null $(SHELL) -ec 'cmake --preset coverage --log-level=WARNING >/dev/null; \
 	  cmake --build build/coverage -j $(JOBS)'
 	scripts/coverage.sh "$(TEST_JOBS)"

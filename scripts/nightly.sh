@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# What takes too long for every change: the tests under both sanitizers, the LTO build, many seeds,
-# mutation testing, pages in a browser, the same seeds on four compilations of the simulator, which
-# must print the same bytes, and the README's commands on a bare Debian machine.
+# Runs the checks that are too slow for every change: sanitizers, fuzzing, long simulations, model
+# checking, mutation testing, benchmarks, the soak test, and a build on a minimal Debian system.
 #
 #   scripts/nightly.sh JOBS SEEDS SEEDS_CROSS SCENARIO [STEP]
 #
-# With a STEP that one alone, else all of them in order. Each builds what it needs, each child has a
-# time limit, and after a failure the others still run; the end lists how each step went.
+# Without STEP, all steps run in order, also after a failure, and a summary follows. Each step builds
+# what it needs, and every command has a time limit.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
@@ -27,7 +26,7 @@ build() {
     limited 7200 cmake --build "build/$preset" -j "$jobs" ${1:+--target "$@"}
 }
 
-# tests CTEST...: what that command selects; a case at most twenty minutes.
+# tests COMMAND...: runs a ctest command with a limit of 20 minutes per test.
 tests() {
   build gcc-plain vordb-sim &&
     VORDB_SIM_GCC="$PWD/build/gcc-plain/bin/vordb-sim" limited 7200 "$@" \
@@ -36,10 +35,8 @@ tests() {
 
 step_asan() { build asan && tests ctest --test-dir build/asan; }
 
-# Where threads are: core and sim have none, which a test of the architecture holds, and so the
-# simulator's long runs have nothing to show here. g++ 12's ThreadSanitizer cannot place its shadow
-# memory under the address randomisation of newer kernels; setarch -R switches that off for the
-# tests alone.
+# Only code that uses threads is tested; core and sim have none. With the address randomization of recent
+# kernels, g++ 12's ThreadSanitizer cannot map its shadow memory, so setarch -R disables randomization.
 step_tsan() {
   local fixed=()
   setarch -R true 2>/dev/null && fixed=(setarch -R)
@@ -48,10 +45,9 @@ step_tsan() {
       -E 'swarm: .*(seeds|hundred)|chaos scenarios'
 }
 
-# What a stranger can send to each port, for a minute or FUZZ_SECONDS. The corpus grows from run to
-# run; an input that fails is kept beside it.
+# Fuzzes each listener for FUZZ_SECONDS (default 60). The corpus and failing inputs persist across runs.
 step_fuzz() {
-  build fuzz vordb-fuzz || return 1
+  scripts/install_deps.sh llvm && build fuzz vordb-fuzz || return 1
   local port seconds=${FUZZ_SECONDS:-60} failed=0
   for port in http frames peer; do
     mkdir -p "$out/fuzz/$port"
@@ -79,7 +75,7 @@ step_headers() { build clang check_headers; }
 
 step_lto() { build release-lto vordb vordb-cli vordb-bench vordb-sim; }
 
-# The laws that take too long for every change, too.
+# All laws, including the slow ones.
 step_proofs() { build release vordb-proofs && limited 1800 build/release/bin/vordb-proofs --all; }
 
 # The property tests with 50 times the inputs of `make test`, and a new seed for every run.
@@ -91,7 +87,7 @@ step_properties() {
       --output-on-failure --no-tests=error
 }
 
-# Every small set-up to its end. One of them has a violation, which must be found.
+# Checks every model. The model `canary` contains a violation, which must be found.
 step_explore() {
   build release vordb-sim || return 1
   local name status failed=0
@@ -105,18 +101,18 @@ step_explore() {
   return "$failed"
 }
 
-# Failures that are known to be there must be told: one run in a hundred, whatever the node does.
+# Tests failure reporting: with canary=true, about one run in a hundred fails on purpose.
 step_canary() {
   build release vordb-sim || return 1
-  local status=0 told
+  local status=0 failures
   limited 600 build/release/bin/vordb-sim swarm "$scenario" --seeds 1..1000 --jobs "$jobs" \
     --keep '' --set canary=true --set duration_ms=20 --set settle_ms=0 >"$out/canary.txt" || status=$?
-  told=$(sed -n 's/^FAILURE canary in \([0-9]*\) of 1000 runs.*/\1/p' "$out/canary.txt")
-  echo "canary: $told of 1000 runs were told to fail, status $status"
-  [ "$status" -eq 1 ] && [ "${told:-0}" -ge 1 ] && [ "$told" -le 30 ]
+  failures=$(sed -n 's/^FAILURE canary in \([0-9]*\) of 1000 runs.*/\1/p' "$out/canary.txt")
+  echo "canary: $failures of 1000 runs failed on purpose, status $status"
+  [ "$status" -eq 1 ] && [ "${failures:-0}" -ge 1 ] && [ "$failures" -le 30 ]
 }
 
-# Seeds that nobody has tried begin where the commit's hash says.
+# Derives the first seed from the commit, so that each commit tests new seeds.
 first_seed() { echo $((16#$(git rev-parse HEAD | cut -c1-7))); }
 
 step_seeds() {
@@ -127,8 +123,7 @@ step_seeds() {
     --seeds "$first..$((first + seeds - 1))" --jobs "$jobs" --keep "$out/failures"
 }
 
-# One partition's owners through histories that nobody has tried, of every profile: a process a job,
-# each with seeds of its own.
+# Random histories of one partition, with all profiles. Each job gets its own range of seeds.
 histories=200000
 step_histories() {
   build release sim_test || return 1
@@ -154,15 +149,15 @@ step_mutants() {
       -o "$out/mutants.json"
 }
 
-# The page of a run, opened in a browser.
+# Opens the HTML report in a browser.
 step_page() { build release vordb-sim && limited 1800 scripts/page_test.sh build/release/bin "$out"; }
 
-# Debug and release of both compilers; -O0 and -O3 differ in argument order, uninitialised memory
-# and floating point, which is what would make a seed mean two things.
+# Debug and release builds of both compilers. Argument evaluation order, uninitialized memory or floating
+# point would make the same seed behave differently between them.
 compilations="release debug clang gcc-release"
 
-# On each of them a run prints the same, but for the line that tells how long it took.
-prints_the_same() {
+# All builds must print the same output, except for the elapsed time.
+compare_output() {
   local seed=$1 preset
   for preset in $compilations; do
     if ! limited 600 "build/$preset/bin/vordb-sim" run "$scenario" --seed "$seed" \
@@ -172,7 +167,7 @@ prints_the_same() {
     fi
     sed -i '/ ms simulated in /d' "$out/$seed.$preset.txt"
     if ! cmp "$out/$seed.release.txt" "$out/$seed.$preset.txt"; then
-      echo "seed $seed of $scenario: $preset prints something else than release"
+      echo "seed $seed of $scenario: $preset output differs from release"
       return 1
     fi
   done
@@ -182,9 +177,9 @@ prints_the_same() {
 step_compilers() {
   local preset
   for preset in $compilations; do build "$preset" vordb-sim || return 1; done
-  export -f limited prints_the_same
+  export -f limited compare_output
   export compilations out scenario
-  seq 1 "$seeds_cross" | xargs -P "$jobs" -I{} bash -c 'prints_the_same {}'
+  seq 1 "$seeds_cross" | xargs -P "$jobs" -I{} bash -c 'compare_output {}'
 }
 
 step_bench() {
@@ -206,7 +201,7 @@ step_soak() {
       --seed "$(first_seed)"
 }
 
-# The README's two commands, and a first write between them.
+# Runs the README's quick start on a minimal system.
 step_fresh() {
   limited 7200 scripts/fresh_machine.sh "$PWD/$out/fresh" '
     make run >/tmp/run.log 2>&1 &
@@ -223,19 +218,19 @@ step_fresh() {
 
 if [ -n "$only" ]; then
   if ! declare -F "step_$only" >/dev/null; then
-    echo "nightly: no step is called '$only'; the steps are: ${steps[*]}" >&2
+    echo "nightly: unknown step '$only'; the steps are: ${steps[*]}" >&2
     exit 2
   fi
   steps=("$only")
 fi
 
 mkdir -p "$out"
-told=() failed=0
+summary=() failed=0
 for name in "${steps[@]}"; do
   echo "== nightly: $name"
-  begun=$SECONDS
+  started=$SECONDS
   if "step_$name"; then verdict=passed; else verdict=FAILED failed=1; fi
-  told+=("$name $verdict after $((SECONDS - begun)) s")
+  summary+=("$name $verdict after $((SECONDS - started)) s")
 done
-printf 'nightly: %s\n' "${told[@]}"
+printf 'nightly: %s\n' "${summary[@]}"
 exit "$failed"

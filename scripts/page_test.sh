@@ -1,23 +1,16 @@
 #!/usr/bin/env bash
-# Opens pages of `vordb-sim report` and `vordb-sim blame` in a browser, where they check themselves
-# (sim/report/selftest.js), and fails when one does not say PASS. Installs Debian's chromium if it
-# is missing.
+# Opens the pages of `vordb-sim report` and `vordb-sim blame` in headless Chromium and fails unless their
+# self-test (sim/report/selftest.js) passes. Installs Chromium if it is missing.
 #
-#   scripts/page_test.sh BIN OUT      the folders of vordb-sim and of what is written
+#   scripts/page_test.sh BIN_DIRECTORY OUTPUT_DIRECTORY
 set -euo pipefail
 bin=$1 out=$2/page
 scenarios=$(dirname "$0")/../scenarios
 mkdir -p "$out"
 
-if ! command -v chromium >/dev/null; then
-  as_root=()
-  [ "$(id -u)" -eq 0 ] || as_root=(sudo)
-  install=("${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq
-    --no-install-recommends chromium)
-  "${install[@]}" || { "${as_root[@]}" apt-get update -qq; "${install[@]}"; }
-fi
+"$(dirname "$0")/install_deps.sh" browser
 
-# check NAME COMMAND ARGUMENTS...: the page that this command writes.
+# check NAME COMMAND ARGUMENTS...: tests the page that the command writes.
 check() {
   local page=$out/$1.html title
   shift
@@ -26,11 +19,11 @@ check() {
     --window-size=1600,1000 --virtual-time-budget=5000 --dump-dom \
     "file://$(realpath "$page")#selftest" 2>"$out/chromium.txt" |
     sed -n 's/.*<title>\(.*\)<\/title>.*/\1/p')
-  echo "page: $page: ${title:-the browser says nothing, see $out/chromium.txt}"
+  echo "page: $page: ${title:-no output from the browser; see $out/chromium.txt}"
   [[ $title == "PASS "* ]]
 }
 
-# record FILE ARGUMENTS...: of a run, which may end as it likes.
+# record FILE ARGUMENTS...: records a run, which may pass or fail.
 record() {
   local file=$1 status=0
   shift

@@ -22,7 +22,7 @@ namespace {
 using CheckKind = MutantCheck::Kind;
 
 constexpr size_t kPatchBytesMax = 1 << 20;
-constexpr const char* kHistoriesFilter = "*as many as the environment asks for";
+constexpr const char* kHistoriesFilter = "*long run configured by the environment";
 
 template <typename... Parts>
 absl::Status malformed(const Parts&... parts) {
