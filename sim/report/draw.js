@@ -69,7 +69,7 @@ function markOf(run, index) {
 
 function drawDots(run, shown) {
   for (const { index, x, y } of shown) {
-    const shape = kShapes[markOf(run, index)];
+    const shape = kShapes[markOf(run, index)] || kShapes.tick;
     ctx.fillStyle = colors[shape.color];
     ctx.fillRect(x - 1.5, y - 1, 3, 2);
   }
