@@ -24,13 +24,13 @@ ClientError bad_request(std::string message) {
           .hint = {}};
 }
 
-// Writes one of the two answers that are sent most, unless it may take more than `bytes_max`.
-// False: the caller encodes it by way of a pb::Response.
+// Fast path for the two most common responses, `ok` and `value`. Returns false for other kinds, or
+// if the response might exceed `bytes_max`; the caller then builds a pb::Response.
 bool encode_small(uint32_t request_id, std::string_view key, const ClientReply& reply,
                   size_t bytes_max, std::string* out) {
   const bool shows_value = reply.kind == ClientReply::Kind::kValue;
   if (!shows_value && reply.kind != ClientReply::Kind::kOk) return false;
-  constexpr size_t kFieldsBytes = 64;  // of all but the strings
+  constexpr size_t kFieldsBytes = 64;  // upper bound for everything except the strings
   const size_t most = kFieldsBytes + key.size() + reply.value.size() + reply.context.size();
   if (most > bytes_max) return false;
   MessageWriter message(most);
@@ -79,12 +79,12 @@ std::optional<ClientError> ClientCodec::decode(std::string_view bytes, uint32_t*
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
     return ClientError{.code = ErrorCode::kUndecodable,
                        .outcome = Outcome::kRejected,
-                       .message = "the frame holds no Request",
+                       .message = "the frame is not a valid Request message",
                        .hint = "see proto/client.proto"};
   }
   *request_id = message->request_id();
   if (!credentials || !message->has_auth()) return convert(message, request);
-  // An ill-formed login is one that fails: the connection must not keep its earlier user.
+  // A malformed login counts as a failed one, so that the connection loses its previous user.
   credentials->emplace();
   if (std::optional<ClientError> error = convert(message, request)) return error;
   *credentials = Credentials{message->auth().user(), message->auth().secret()};
@@ -96,8 +96,8 @@ pb::Request* ClientCodec::begin() { return impl_->arena.make<pb::Request>(); }
 std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequest* request) {
   request->operation = operation_of(*message);
   if (message->body_case() == pb::Request::BODY_NOT_SET) {
-    ClientError error = bad_request("the request asks for nothing that is known here");
-    error.hint = "set one member of Request.body";
+    ClientError error = bad_request("the request has no body, or an unknown one");
+    error.hint = "set one field of Request.body";
     return error;
   }
   if (!keeps_rules(*message)) {
@@ -126,8 +126,8 @@ void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&
     to_pb(key,
           ClientReply::failed({.code = ErrorCode::kTooLarge,
                                .outcome = Outcome::kRejected,
-                               .message = "the answer is larger than a frame may be",
-                               .hint = "ask for pages: set limit"}),
+                               .message = "the response exceeds the maximum frame size",
+                               .hint = "set limit to read it in pages"}),
           message);
     bytes = message->ByteSizeLong();
   }

@@ -1,8 +1,8 @@
-// The codec of the client protocol: between the bytes of proto/client.proto and
-// core/api/client_api.h.
+// Converts between the frames of the binary client protocol (proto/client.proto) and the request
+// and reply types of core/api/client_api.h.
 //
-// Without side effects, and the same code in production and in the simulator. Decoding checks every
-// constraint of the schema first, and never asserts. One codec serves one thread: it reuses its
+// The codec does no I/O, so production and the simulator share it. Decoding validates all schema
+// constraints first and never asserts on bad input. A codec is not thread-safe: it reuses its
 // memory between calls.
 #pragma once
 
@@ -22,39 +22,41 @@ namespace pb {
 class Request;
 }
 
-// Bytes of the length before each frame.
+// Size of the length prefix of a frame.
 inline constexpr size_t kFrameHeaderBytes = 4;
 
 class ClientCodec {
  public:
-  // Answers above `max_frame_bytes` become an error that says what to do.
+  // A response larger than `max_frame_bytes` is replaced by a kTooLarge error.
   explicit ClientCodec(uint32_t max_frame_bytes = 16u << 20);
   ~ClientCodec();
   ClientCodec(const ClientCodec&) = delete;
   ClientCodec& operator=(const ClientCodec&) = delete;
 
-  // Called for each request that breaks a constraint of the schema: Telemetry::violated.
+  // Called for each request that violates a schema constraint (see Telemetry::violated).
   using Observer = std::function<void(std::string_view constraint)>;
   void observe(Observer observer);
 
-  // Decodes one Request, without its length. nullopt: `request` is filled (except `client`). An
-  // error: the client must get it as the answer, and `request->operation` is the operation as far
-  // as it is known. `*request_id` is 0 if the bytes do not tell it.
-  // An AuthRequest becomes a ping and sets `*credentials`, to empty ones if it is ill-formed.
+  // Decodes one Request, without its length prefix. On success, fills `request` (except `client`)
+  // and returns nullopt. Otherwise returns the error to send to the client (kUndecodable or
+  // kBadRequest), and sets `request->operation` if it is known. `*request_id` is 0 if the bytes
+  // cannot be parsed.
+  //
+  // An AuthRequest is decoded as a ping and sets `*credentials`, which are empty if it is invalid.
   std::optional<ClientError> decode(std::string_view bytes, uint32_t* request_id,
                                     ClientRequest* request,
                                     std::optional<Credentials>* credentials = nullptr);
 
-  // The same for requests that do not come as bytes: fill the empty message, then convert() it. The
-  // message belongs to the codec and lives until its next call of any kind.
+  // Like decode(), for requests that are built in memory: fill the message that new_request()
+  // returns, then convert() it. The codec owns the message, which is valid until the next call.
   pb::Request* begin();
   std::optional<ClientError> convert(pb::Request* message, ClientRequest* request);
 
-  // Appends the frame that answers with `reply`, length included. `key` is the request's, echoed by
-  // reads.
+  // Appends the response frame for `reply`, including its length prefix. `key` is the request's
+  // key, which responses to reads echo.
   void encode(uint32_t request_id, std::string_view key, ClientReply&& reply, std::string* out);
 
-  // One line about a request for logs and traces, without user data.
+  // Returns a one-line description of a request for logs and traces, without user data.
   std::string redact(const pb::Request& message) const;
 
  private:

@@ -49,7 +49,7 @@ pb::Response encode(ClientReply reply) {
 
 }  // namespace
 
-TEST_CASE("client codec: each operation has the message of its name") {
+TEST_CASE("client codec: each operation maps to the request body of the same name") {
   for (const OperationRow& row : kOperationTable) {
     CAPTURE(row.name);
     pb::Request message;
@@ -62,7 +62,7 @@ TEST_CASE("client codec: each operation has the message of its name") {
   }
 }
 
-TEST_CASE("client codec: a put with everything in it") {
+TEST_CASE("client codec: decodes all fields of a put") {
   pb::Request message;
   message.set_request_id(std::numeric_limits<uint32_t>::max());
   auto* put = message.mutable_put();
@@ -85,7 +85,7 @@ TEST_CASE("client codec: a put with everything in it") {
   CHECK(decoded.request.w == 2);
 }
 
-TEST_CASE("client codec: a get is answered by the bucket's type, a typed read is not") {
+TEST_CASE("client codec: a get dispatches on the bucket type, and a typed read does not") {
   pb::Request message;
   message.mutable_get()->set_key("k");
   message.mutable_get()->set_limit(7);
@@ -98,7 +98,7 @@ TEST_CASE("client codec: a get is answered by the bucket's type, a typed read is
   CHECK(!decode(message).request.by_bucket_type);
 }
 
-TEST_CASE("client codec: one element, several, and not both") {
+TEST_CASE("client codec: accepts element or elements, but not both") {
   pb::Request message;
   message.mutable_set_add()->set_key("k");
   CHECK(decode(message).request.elements == std::vector<std::string>{""});
@@ -106,13 +106,13 @@ TEST_CASE("client codec: one element, several, and not both") {
   CHECK(decode(message).request.elements == std::vector<std::string>{"x"});
   message.mutable_set_add()->add_elements("y");
   CHECK(decode(message).error->message ==
-        "SetAddRequest.element: must be empty where elements are given");
+        "SetAddRequest.element: must be empty if elements is set");
   message.mutable_set_add()->clear_element();
   message.mutable_set_add()->add_elements("z");
   CHECK(decode(message).request.elements == std::vector<std::string>{"y", "z"});
 }
 
-TEST_CASE("client codec: amounts") {
+TEST_CASE("client codec: the amount defaults to 1 and must not be negative") {
   pb::Request message;
   message.mutable_counter_increment()->set_key("k");
   CHECK(decode(message).request.amount == 1);
@@ -154,7 +154,7 @@ TEST_CASE("client codec: bucket presets and quorums") {
   CHECK(decode(message).error);
 }
 
-TEST_CASE("client codec: an empty body and an unknown one are refused with the request's id") {
+TEST_CASE("client codec: an empty or unknown body is rejected with the request ID") {
   const Decoded empty = decode(std::string());
   REQUIRE(empty.error);
   CHECK(empty.request_id == 0);
@@ -183,7 +183,7 @@ TEST_CASE("client codec: unknown fields are skipped, the last scalar and the las
   CHECK(decoded.request.key == "b");
 }
 
-TEST_CASE("client codec: auth is a ping with credentials, and no log shows its secret") {
+TEST_CASE("client codec: auth decodes as a ping with credentials, and its secret is redacted") {
   ClientCodec codec;
   pb::Request message;
   ClientRequest request;
@@ -207,7 +207,7 @@ TEST_CASE("client codec: auth is a ping with credentials, and no log shows its s
   CHECK_FALSE(credentials);
 }
 
-TEST_CASE("client codec: every truncation of a request is refused or is another whole request") {
+TEST_CASE("client codec: every truncation of a request is rejected") {
   pb::Request message;
   message.set_request_id(300);
   message.mutable_put()->set_key("key");
@@ -225,7 +225,7 @@ TEST_CASE("client codec: every truncation of a request is refused or is another 
   CHECK(undecodable >= 10);
 }
 
-TEST_CASE("client codec: bytes that are no request are undecodable") {
+TEST_CASE("client codec: garbage bytes are undecodable") {
   for (const std::string& bytes : {std::string("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"),
                                    std::string("GET / HTTP/1.1\r\n"), std::string(100, '\0'),
                                    std::string("\x52\x7f\x01"), std::string("\x0b\x0b\x0b")}) {
@@ -236,7 +236,7 @@ TEST_CASE("client codec: bytes that are no request are undecodable") {
   }
 }
 
-TEST_CASE("client codec: every flipped bit of a request gives an answer") {
+TEST_CASE("client codec: bit flips decode or give an error without user data") {
   pb::Request message;
   message.set_request_id(300);
   message.mutable_set_add()->set_key("key");
@@ -256,7 +256,7 @@ TEST_CASE("client codec: every flipped bit of a request gives an answer") {
   CHECK(refused > 0);
 }
 
-TEST_CASE("client codec: answers of every kind") {
+TEST_CASE("client codec: encodes every kind of response") {
   ClientReply reply;
   reply.timestamp_ms = 123456789012345;
   reply.context = "ctx";
@@ -308,7 +308,7 @@ TEST_CASE("client codec: answers of every kind") {
   CHECK(encode(reply).has_keys());
 }
 
-TEST_CASE("client codec: errors carry code, outcome and what would help") {
+TEST_CASE("client codec: errors carry a code, an outcome and a hint") {
   const pb::Response response = encode(ClientReply::failed({.code = ErrorCode::kTypeMismatch,
                                                             .outcome = Outcome::kRejected,
                                                             .message = "wrong type",
@@ -327,7 +327,7 @@ TEST_CASE("client codec: errors carry code, outcome and what would help") {
   }
 }
 
-TEST_CASE("client codec: an answer over the limit becomes an error that names limit") {
+TEST_CASE("client codec: an oversized response becomes an error that suggests limit") {
   ClientCodec codec(1000);
   ClientReply reply;
   reply.kind = ClientReply::Kind::kMembers;

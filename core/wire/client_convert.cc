@@ -20,7 +20,7 @@ absl::Status take_elements(Body* body, ClientRequest* request) {
   }
   if (!body->element().empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
-        Body::descriptor()->name(), ".element: must be empty where elements are given"));
+        Body::descriptor()->name(), ".element: must be empty if elements is set"));
   }
   request->elements.reserve(size_t(body->elements_size()));
   for (std::string& element : *body->mutable_elements())
@@ -62,7 +62,7 @@ absl::Status from_pb(const pb::BucketConfig& message, BucketConfig* config) {
   config->read_quorum = uint8_t(message.read_quorum());
   if (absl::Status status = apply_preset(message.consistency(), config); !status.ok())
     return status;
-  // If n is left open, the node checks the quorums against its default.
+  // If replication_n is unset, the coordinator checks the quorums against the node's default.
   if (config->replication_n != 0 && config->write_quorum > config->replication_n) {
     return absl::InvalidArgumentError("BucketConfig.write_quorum: must be at most replication_n");
   }
@@ -97,13 +97,13 @@ Operation operation_of(const pb::Request& message) {
 
 namespace {
 
-// mutable_x() of an unset arena string would allocate one, so unset ones are left alone.
+// Skips empty fields, because mutable_x() would allocate a string for them.
 #define VORDB_TAKE(field, member)                                                      \
   if constexpr (requires { body->mutable_##field(); }) {                               \
     if (!body->field().empty()) request->member = std::move(*body->mutable_##field()); \
   }
 
-// Each field that this operation's message has.
+// Moves each field that this body type has into `request`.
 template <typename Body>
 absl::Status take(Body* body, ClientRequest* request) {
   VORDB_TAKE(name, bucket)

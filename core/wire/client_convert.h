@@ -1,6 +1,6 @@
-// The field-by-field part of the client codec: protobuf messages to and from core/api/client_api.h.
-// Strings are moved, not copied. The rules of single fields were checked before
-// (core/schema/constraints.h); the rules between fields are checked here.
+// Field-by-field conversion between the client protobuf messages and core/api/client_api.h. Strings
+// are moved, not copied. The caller has already validated the individual fields
+// (core/schema/constraints.h); constraints that span several fields are checked here.
 #pragma once
 
 #include <string_view>
@@ -16,17 +16,19 @@ class Request;
 class Response;
 }  // namespace pb
 
-// The operation of the request; kPing if the message has none.
+// Returns the request's operation, or kPing for an AuthRequest or a missing body.
 Operation operation_of(const pb::Request& message);
 
-// Moves the message's contents into `request`. InvalidArgument names the field and the rule.
+// Moves the message's contents into `request`. Returns InvalidArgument with the field name and the
+// violated constraint.
 absl::Status from_pb(pb::Request* message, ClientRequest* request);
 
-// `key` is echoed if the type of the answer has one.
+// `key` is echoed if the response type has a key field.
 void to_pb(std::string_view key, ClientReply reply, pb::Response* message);
 
-// Zeros in replication_n and the quorums stay, and a missing time to live becomes kDefaultTtl: the
-// node fills in its defaults.
+// Keeps 0 in replication_n and the quorums, and maps an unset TTL to kDefaultTtl; the coordinator
+// later substitutes the node's defaults. Returns InvalidArgument for an unknown type or preset, or
+// for inconsistent quorums.
 absl::Status from_pb(const pb::BucketConfig& message, BucketConfig* config);
 void to_pb(const BucketConfig& config, pb::BucketConfig* message);
 

@@ -1,5 +1,5 @@
-// The names of the events of core/shard/shard.cc in metrics and traces: first the events of drivers
-// (the tags there), then the messages between actors in the order of Message.
+// The names of shard events in metrics and traces, indexed by the tags of core/shard/shard.cc:
+// first the driver events, then the alternatives of Message in order.
 #pragma once
 
 #include <array>
@@ -36,7 +36,7 @@ inline constexpr std::array<const char*, kDriverTags + std::variant_size_v<Messa
     "node_reborn",
     "service_changed",
     "shard_report"};
-static_assert(kTagNames.back() != nullptr, "every message has a name");
+static_assert(kTagNames.back() != nullptr, "kTagNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};
 static_assert(std::size(kActorNames) == kActorKinds);

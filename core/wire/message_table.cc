@@ -38,8 +38,8 @@ constexpr MessageRow at_door(MessageRow row) {
                      S::kUnfollowedSender}});
 }
 
-// After a node has joined anew, its coordinator may still address the member that the node was
-// before.
+// A request from a coordinator to a vnode. kFromSelf is possible because, after a node rejoins, its
+// coordinator may still address the node's previous member number.
 constexpr MessageRow asks_vnode(Body body, const Cells& cells) {
   const MessageRow row{false, int(body), ActorKind::kCoordinator, ActorKind::kVnode, {}};
   return with(with(at_door(row), {{}, {}, {S::kFromSelf}}), cells);
@@ -59,15 +59,15 @@ constexpr MessageRow between_vnodes(Body body, const Cells& cells) {
   return with(with(at_door(row), deaf), cells);
 }
 
-// Entries from other owners: accepted by vnodes that are to hold them and know which lives are
-// retired.
+// Entries from other owners. They are accepted by current and pending owners that have learned the
+// fence (D8).
 constexpr MessageRow updates(Body body) {
   return between_vnodes(body, {{S::kReceiving, S::kCounting, S::kIncomplete, S::kOwner},
                                {},
                                {S::kSuperseded, S::kUnfenced, S::kDraining, S::kUncalled}});
 }
 
-// From a member to a member. `cells` adds the states that are special for this body.
+// A message between members. `cells` adds the states that are specific to this body.
 constexpr MessageRow among_members(Inner body, const Cells& cells) {
   const MessageRow row{true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}};
   const Cells strangers = {
@@ -78,18 +78,18 @@ constexpr MessageRow among_members(Inner body, const Cells& cells) {
   return with(with(row, strangers), cells);
 }
 
-// Between a proposer and an acceptor: ignored while a chosen configuration goes to the disk, and by
-// a disk that may have forgotten its promises.
+// A Paxos message. It is ignored while the node is storing the configuration that admits it, and by
+// a stale clone, which may have lost its promises.
 constexpr MessageRow votes(Inner body) {
   return among_members(body, {{}, {}, {S::kStoring, S::kRenewing}});
 }
 
-// From a node that may be in no cluster, or to one.
+// A message whose sender or receiver may not be in a cluster.
 constexpr MessageRow to_anybody(Inner body, const Cells& cells) {
   return with({true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}}, cells);
 }
 
-// Late ones are ignored by a node that has founded its cluster.
+// A bootstrap message. It is ignored once the receiver has a cluster.
 constexpr MessageRow to_founders(Inner body) {
   return to_anybody(body, {{S::kSeeking, S::kFounding},
                            {},
@@ -98,12 +98,12 @@ constexpr MessageRow to_founders(Inner body) {
 }
 
 constexpr std::array<MessageRow, kMessageRows> kTable = {
-    // ---- a placement's owners among themselves
+    // ---- between the owners of a placement
     updates(Body::kDelta),
     updates(Body::kGossip),
     updates(Body::kPush),
     with(updates(Body::kSnapshotPart), {{S::kDraining}, {}, {}}),
-    // Announcements tell a vnode which lives are retired.
+    // An unfenced vnode handles announcements, because it learns the fence from them.
     between_vnodes(Body::kAnnouncement, {{S::kSuperseded, S::kUnfenced, S::kDraining, S::kUncalled,
                                           S::kReceiving, S::kCounting, S::kIncomplete, S::kOwner},
                                          {},
@@ -123,18 +123,18 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
     with(at_door({false, int(Body::kDigest), ActorKind::kVnode, ActorKind::kVnode, {}}),
          {{S::kShard}, {}, {}}),
 
-    // ---- a coordinator to owners
+    // ---- coordinator to vnode
     asks_vnode(Body::kMutate,
                {{S::kUnmade, S::kIncomplete, S::kOwner},
                 {S::kAbsent, S::kDropped, S::kDropping, S::kCorrupt, S::kSuperseded, S::kUnfenced,
                  S::kDraining, S::kUncalled, S::kReceiving, S::kCounting},
                 {}}),
-    // Owners to be are read too: a read needs a quorum of both sets.
+    // Pending owners serve reads too, because a read needs a quorum of both owner sets (C14).
     asks_vnode(Body::kRead, {{S::kUnmade, S::kReceiving, S::kCounting, S::kIncomplete, S::kOwner},
                              {S::kAbsent, S::kDropped, S::kDropping, S::kCorrupt, S::kSuperseded,
                               S::kUnfenced, S::kDraining, S::kUncalled},
                              {}}),
-    // A listing shows the keys that are here, and promises no more.
+    // A listing is best effort: it returns the keys that the vnode has.
     asks_vnode(Body::kList,
                {{S::kUnmade, S::kDropped, S::kDropping, S::kSuperseded, S::kUnfenced, S::kDraining,
                  S::kUncalled, S::kReceiving, S::kCounting, S::kIncomplete, S::kOwner},
@@ -146,8 +146,8 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
                 {S::kAbsent, S::kDropped, S::kDropping, S::kCorrupt, S::kSuperseded, S::kUnfenced},
                 {}}),
 
-    // ---- owners to a coordinator. Each attempt has an operation id of its own: an answer finds
-    // its own attempt, perhaps in a later stage, or no operation.
+    // ---- vnode to coordinator. Each attempt has its own operation ID, so a reply finds either its
+    // own attempt, possibly in a later stage, or no operation.
     answers(Body::kMutateReply,
             {{S::kMutating}, {}, {S::kWaiting, S::kCollecting, S::kWritingBack}}),
     answers(Body::kReadReply,
@@ -159,20 +159,20 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
         Body::kAck,
         {{S::kRepairingOwner, S::kMutating, S::kCollecting, S::kWritingBack}, {}, {S::kWaiting}}),
 
-    // ---- the configuration chain
+    // ---- membership
     votes(Inner::kPrepare),
     votes(Inner::kPromise),
     votes(Inner::kAccept),
     votes(Inner::kAccepted),
     among_members(Inner::kHeartbeat, {{S::kStoring, S::kRenewing}, {}, {}}),
-    // A member that this node does not know yet brings the configuration that admits it, and a
-    // chosen configuration is valid for every receiver.
+    // A chosen configuration is valid for any receiver, and may be the one that admits a sender
+    // that is still unknown.
     among_members(Inner::kNews, {{S::kStoring, S::kRenewing, S::kUnknownSender, S::kMisaddressed,
                                   S::kUnfollowedSender},
                                  {},
                                  {}}),
     among_members(Inner::kMoves, {{S::kStoring, S::kRenewing}, {}, {}}),
-    // A call finds members, so it is valid for every receiver.
+    // Handshakes locate members, so they are valid whichever member receives them.
     to_anybody(Inner::kCall, {{S::kStoring, S::kMovingOver, S::kRenewing, S::kJoining, S::kUp,
                                S::kLeaving, S::kDown, S::kRemoved},
                               {},
@@ -189,7 +189,7 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
                {{S::kSeeking, S::kFounding, S::kJoining, S::kUp, S::kLeaving, S::kDown},
                 {},
                 {S::kStoring, S::kMovingOver, S::kRenewing, S::kRemoved}}),
-    // A member confirms again that it holds the entry.
+    // A member acknowledges the bootstrap entry again.
     to_anybody(Inner::kFoundingEntry,
                {{S::kSeeking, S::kFounding, S::kJoining, S::kUp, S::kLeaving, S::kDown},
                 {},
@@ -249,7 +249,7 @@ constexpr std::array<const char*, kReceiverStates> kNames = {"ill-formed",
                                                              "leaving",
                                                              "down",
                                                              "removed"};
-static_assert(kNames.back() != nullptr, "every state has a name");
+static_assert(kNames.back() != nullptr, "kNames must have an entry for every state");
 
 }  // namespace
 
@@ -269,7 +269,7 @@ size_t message_row(const pb::PeerMessage& message) {
   for (size_t row = 0; row < kMessageRows; ++row) {
     if (kTable[row].of_cluster == of_cluster && kTable[row].body == body) return row;
   }
-  VORDB_ASSERT(false, "every body has a row");
+  VORDB_ASSERT(false, "the message body has no row in the message table");
   return 0;
 }
 

@@ -1,7 +1,7 @@
-// The table of all messages between nodes: which actor sends each, which actor receives it, and how
-// the receiver reacts in each of its states. The table documents the actors and controls nothing:
-// sim/machine/message_coverage.h counts which cells occur, and reports those that the table calls
-// impossible. A body of pb::PeerMessage without a row fails core/wire/message_table_test.cc.
+// A table of all peer message types: the sending actor, the receiving actor, and how the receiver
+// handles the message in each of its states. The table is descriptive and does not drive dispatch.
+// The simulator (sim/machine/message_coverage.h) counts which cells occur and reports any that are
+// marked impossible. core/wire/message_table_test.cc checks that every message type has a row.
 #pragma once
 
 #include <array>
@@ -20,15 +20,15 @@ class PeerMessage;
 }
 
 enum class Effect : uint8_t {
-  kImpossible,  // healthy nodes never cause it, even if networks and disks fail
-  kIgnored,     // dropped; if its content matters, it is sent again
-  kRefused,     // answered with a refusal
-  kTaken,       // handed to its handler, which may still find that it comes too late
+  kImpossible,  // never occurs between correct nodes, even with network and disk faults
+  kIgnored,  // dropped; the sender retransmits if necessary
+  kRefused,  // the sender gets a negative response
+  kTaken,  // passed to its handler, which may still discard it as stale
 };
 
 struct MessageRow {
-  bool of_cluster = false;  // a body of pb::ClusterMessage, which pb::PeerMessage carries
-  int body = 0;             // its number in the oneof
+  bool of_cluster = false;  // a body of the nested pb::ClusterMessage
+  int body = 0;  // field number in the oneof
   ActorKind from = ActorKind::kVnode;
   ActorKind to = ActorKind::kVnode;
   std::array<Effect, kReceiverStates> effects{};
@@ -37,14 +37,14 @@ struct MessageRow {
   constexpr bool possible(ReceiverState state) const {
     return effect(state) != Effect::kImpossible;
   }
-  // The name of the body in the schema.
+  // Returns the body's field name in the schema.
   const std::string& name() const;
 };
 
 inline constexpr size_t kMessageRows = 32;
 std::span<const MessageRow, kMessageRows> message_table();
 
-// The index of the message's row. The message has a body.
+// Returns the index of the message's row. The message must have a body.
 size_t message_row(const pb::PeerMessage& message);
 
 }  // namespace vordb

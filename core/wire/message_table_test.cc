@@ -26,7 +26,7 @@ namespace pb = vordb::pb;
 
 namespace {
 
-// An empty message with this body.
+// Returns an empty message with the row's body.
 pb::PeerMessage with_body(const MessageRow& row) {
   pb::PeerMessage message;
   google::protobuf::Message* of = &message;
@@ -57,13 +57,13 @@ TEST_CASE("message table: every body of the schema has one row") {
       CHECK_MESSAGE(rows.erase({of_cluster, body->number()}) == 1, body->name() << " has no row");
     }
   }
-  CHECK_MESSAGE(rows.empty(), "a row is of no body");
+  CHECK_MESSAGE(rows.empty(), "a row matches no body in the schema");
   for (size_t row = 0; row < kMessageRows; ++row) {
     CHECK(vordb::message_row(with_body(vordb::message_table()[row])) == row);
   }
 }
 
-TEST_CASE("message table: who takes a message is who the dispatch layer gives it to") {
+TEST_CASE("message table: the receiver matches the dispatch target") {
   for (const MessageRow& row : vordb::message_table()) {
     const pb::PeerMessage message = with_body(row);
     // A digest is for all vnodes of a shard, and is dispatched separately.
@@ -74,7 +74,7 @@ TEST_CASE("message table: who takes a message is who the dispatch layer gives it
   }
 }
 
-TEST_CASE("message table: who sends a message shows in what it holds") {
+TEST_CASE("message table: the sender and receiver match the fields of the body") {
   for (const MessageRow& row : vordb::message_table()) {
     const Descriptor* type = body_type(row);
     const bool asks = !row.of_cluster && type->FindFieldByName("origin") != nullptr;
@@ -86,7 +86,7 @@ TEST_CASE("message table: who sends a message shows in what it holds") {
   }
 }
 
-TEST_CASE("message table: a message meets no state of another kind of actor") {
+TEST_CASE("message table: a row lists only states of its receiving actor") {
   const auto kind_of = [](ReceiverState state) {
     return state >= ReceiverState::kSeeking       ? ActorKind::kMembership
            : state >= ReceiverState::kNoOperation ? ActorKind::kCoordinator
@@ -100,19 +100,18 @@ TEST_CASE("message table: a message meets no state of another kind of actor") {
       if (state < ReceiverState::kAbsent || kind_of(state) == row.to) continue;
       CHECK_MESSAGE(!row.possible(state), row.name() << " in " << to_string(state));
     }
-    CHECK_MESSAGE(taken, row.name() << " is never taken");
+    CHECK_MESSAGE(taken, row.name() << " is never handled");
     for (const ReceiverState never : {ReceiverState::kIllFormed, ReceiverState::kMisplaced}) {
       CHECK_MESSAGE(!row.possible(never), row.name() << " in " << to_string(never));
     }
-    // A process on a copy of this node's disk takes itself for this member, and sends to the
-    // others.
+    // A process running on a clone of this node's disk sends messages under this member's number.
     const bool among_members = row.of_cluster && row.possible(ReceiverState::kMisaddressed);
     CHECK(row.possible(ReceiverState::kFromSelf) ==
           (row.from == ActorKind::kCoordinator || among_members));
   }
 }
 
-TEST_CASE("message table: only who asks is refused") {
+TEST_CASE("message table: only requests can be rejected") {
   for (const MessageRow& row : vordb::message_table()) {
     bool refused = false;
     for (const Effect effect : row.effects) refused = refused || effect == Effect::kRefused;
@@ -124,9 +123,9 @@ TEST_CASE("message table: only who asks is refused") {
   }
 }
 
-// Whoever holds the cluster secret reaches a node. A message that is not named here is for members.
+// Any node with the cluster secret can connect. Messages not listed here require membership.
 TEST_CASE(
-    "message table: a node that is no member is heard only to join, to found or to be found") {
+    "message table: a non-member can send only join, bootstrap and discovery messages") {
   using Names = std::set<std::string>;
   vordb::sim::ShardLab lab;
   const auto heard_of_stranger = [&](uint64_t cluster) {
@@ -146,12 +145,12 @@ TEST_CASE(
                     "founding_entry", "founding_stored", "founding_refusal",
                     "seed_call"};
   CHECK(heard_of_stranger(own + 1) == expected);
-  // An entry that this node lacks may have admitted the sender.
+  // The sender may have been admitted by a configuration that this node does not have yet.
   expected.insert({"call", "news"});
   CHECK(heard_of_stranger(own) == expected);
 }
 
-TEST_CASE("message table: states have names of their own") {
+TEST_CASE("message table: state names are unique") {
   std::set<std::string> names;
   for (size_t s = 0; s < kReceiverStates; ++s) names.insert(to_string(ReceiverState(s)));
   CHECK(names.size() == kReceiverStates);

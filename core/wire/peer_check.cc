@@ -24,7 +24,7 @@ absl::Status broken(const char* field, const char* rule) {
 
 template <typename Reply>
 absl::Status check_error(const Reply& reply, const char* field) {
-  if (reply.failed() && !reply.has_error()) return broken(field, "must be there");
+  if (reply.failed() && !reply.has_error()) return broken(field, "is required");
   return absl::OkStatus();
 }
 
@@ -35,7 +35,7 @@ absl::Status check_invitation(const pb::Invitation& invitation) {
 }
 
 absl::Status check_join(const pb::JoinRequest& join) {
-  if (!is_node_id(join.node_id())) return broken("JoinRequest.node_id", "must be a node's name");
+  if (!is_node_id(join.node_id())) return broken("JoinRequest.node_id", "must be a valid node ID");
   if (!parse_address(join.address())) return broken("JoinRequest.address", "must be host:port");
   if (!parse_address(join.reply_address()))
     return broken("JoinRequest.reply_address", "must be host:port");
@@ -53,7 +53,7 @@ absl::Status check_call(const pb::Call& call) {
   if (!std::all_of(addresses.begin(), addresses.end(),
                    [](const std::string& address) { return parse_address(address).has_value(); }))
     return broken("Call.member_addresses", "must each be host:port");
-  if (!call.has_heartbeat()) return broken("Call.heartbeat", "must be there");
+  if (!call.has_heartbeat()) return broken("Call.heartbeat", "is required");
   return absl::OkStatus();
 }
 
@@ -61,7 +61,7 @@ absl::Status check_founding(const pb::ClusterMessage& body) {
   if (body.has_founding_hello()) {
     const pb::FoundingHello& hello = body.founding_hello();
     if (!is_node_id(hello.node_id()))
-      return broken("FoundingHello.node_id", "must be a node's name");
+      return broken("FoundingHello.node_id", "must be a valid node ID");
     if (!parse_address(hello.reply_address()))
       return broken("FoundingHello.reply_address", "must be host:port");
   }
@@ -69,7 +69,7 @@ absl::Status check_founding(const pb::ClusterMessage& body) {
     const pb::SeedCall& call = body.seed_call();
     if (!parse_address(call.seed_address()))
       return broken("SeedCall.seed_address", "must be host:port");
-    if (!is_node_id(call.node_id())) return broken("SeedCall.node_id", "must be a node's name");
+    if (!is_node_id(call.node_id())) return broken("SeedCall.node_id", "must be a valid node ID");
     if (!parse_address(call.address())) return broken("SeedCall.address", "must be host:port");
   }
   if (body.has_founding_entry() && !parse_address(body.founding_entry().reply_address()))
@@ -77,11 +77,11 @@ absl::Status check_founding(const pb::ClusterMessage& body) {
   return absl::OkStatus();
 }
 
-// Messages between vnodes name the life that sends them.
+// A message between vnodes must carry the sender's replica ID.
 absl::Status check_between_vnodes(const pb::PeerMessage& message) {
-  if (!message.has_from_replica()) return broken("PeerMessage.from_replica", "must be there");
+  if (!message.has_from_replica()) return broken("PeerMessage.from_replica", "is required");
   if (message.from_replica().node() != message.from_node())
-    return broken("PeerMessage.from_replica", "must be of the sender");
+    return broken("PeerMessage.from_replica", "must belong to the sending node");
   return absl::OkStatus();
 }
 

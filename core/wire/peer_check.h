@@ -1,7 +1,7 @@
-// Validation of messages from peers before any actor sees them: the constraints that
-// proto/peer.proto, cluster.proto and storage.proto state beside each field, and the few that
-// concern two fields at once. Nodes trust one another's intentions, not their health: a broken or
-// foreign node may send plausible false data, but nothing that a handler cannot cope with.
+// Validates peer messages before any actor sees them. It checks the field constraints declared in
+// proto/peer.proto, cluster.proto and storage.proto, and the few constraints that span several
+// fields. Peers are assumed not to be malicious, but may be faulty: a valid message can hold wrong
+// data, but nothing that a handler cannot process safely.
 #pragma once
 
 #include "absl/status/status.h"
@@ -12,8 +12,8 @@ namespace pb {
 class PeerMessage;
 }
 
-// InvalidArgument names the first field that breaks a rule, such as "Updates.hlc: must be at most
-// 9223372036854775807"; it holds no value of a field.
+// Returns InvalidArgument for the first violation, such as "Updates.hlc: must be at most
+// 9223372036854775807". The error never contains field values.
 absl::Status check_peer_message(const pb::PeerMessage& message);
 
 }  // namespace vordb

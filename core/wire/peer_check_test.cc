@@ -1,5 +1,5 @@
-// Every field of a peer's message has its rule, and a message that breaks one is refused with the
-// field's name.
+// Checks that every field of a peer message has constraints, and that violations are rejected with
+// the field's name.
 #include "core/wire/peer_check.h"
 
 #include <doctest/doctest.h>
@@ -22,24 +22,24 @@ using google::protobuf::FieldDescriptor;
 
 namespace {
 
-// What a field's options leave open, as an error to report; empty if they are complete.
+// Returns the constraint that the field lacks, or an empty string if its options are complete.
 std::string not_said(const FieldDescriptor* field) {
   const auto& options = field->options();
   const bool any = options.GetExtension(pb::any);
-  if (field->is_repeated() && !any && !options.HasExtension(pb::max_items)) return "how many";
+  if (field->is_repeated() && !any && !options.HasExtension(pb::max_items)) return "no count limit";
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_MESSAGE:
     case FieldDescriptor::CPPTYPE_BOOL:
       return "";
     case FieldDescriptor::CPPTYPE_STRING:
-      return any || options.HasExtension(pb::max_bytes) ? "" : "how long";
+      return any || options.HasExtension(pb::max_bytes) ? "" : "no length limit";
     default:
       return any || options.HasExtension(pb::max) || options.HasExtension(pb::bound) ? ""
-                                                                                     : "how high";
+                                                                                     : "no maximum";
   }
 }
 
-// Finds the fields of `type`, and of all types that it contains, with incomplete rules.
+// Appends to `report` the fields of `type` and of its nested types that lack constraints.
 void find_forgotten(const Descriptor* type, std::set<const Descriptor*>& seen,
                     std::string& forgotten) {
   if (!seen.insert(type).second) return;
@@ -86,21 +86,21 @@ pb::PeerMessage some_delta() {
 
 }  // namespace
 
-TEST_CASE("peer check: no field of a peer's message is without a rule") {
+TEST_CASE("peer check: every field of a peer message has constraints") {
   std::string forgotten;
   std::set<const Descriptor*> seen;
   find_forgotten(pb::PeerMessage::descriptor(), seen, forgotten);
   CHECK(forgotten == "");
   CHECK(seen.size() > 30);
   CHECK(seen.contains(pb::Configuration::descriptor()));
-  // The walk finds fields without rules.
+  // Verify that the search detects unconstrained fields.
   forgotten.clear();
   find_forgotten(pb::NodeRecord::descriptor(), seen, forgotten);
-  CHECK(forgotten.find("vordb.pb.NodeRecord.node_id: how long") != std::string::npos);
-  CHECK(forgotten.find("vordb.pb.NodeRecord.boot: how high") != std::string::npos);
+  CHECK(forgotten.find("vordb.pb.NodeRecord.node_id: no length limit") != std::string::npos);
+  CHECK(forgotten.find("vordb.pb.NodeRecord.boot: no maximum") != std::string::npos);
 }
 
-TEST_CASE("peer check: ranges in the schema are those of the code") {
+TEST_CASE("peer check: ranges in the schema match the constants in the code") {
   CHECK(highest(pb::PeerError::descriptor(), "code") == int64_t(ErrorCode::kUndecodable));
   CHECK(highest(pb::PeerError::descriptor(), "outcome") == int64_t(Outcome::kUnknown));
   CHECK(highest(pb::MemberRecord::descriptor(), "status") == int64_t(MemberStatus::kRemoved));
@@ -111,7 +111,7 @@ TEST_CASE("peer check: ranges in the schema are those of the code") {
   CHECK(highest(pb::CausalToken::descriptor(), "replication_n") == kReplicationMax);
 }
 
-TEST_CASE("peer check: a hybrid time at 2^47 milliseconds or above is refused by its field") {
+TEST_CASE("peer check: a timestamp of 2^47 milliseconds or more is rejected with its field name") {
   constexpr uint64_t kEnd = uint64_t{1} << 63;
   pb::PeerMessage message = some_delta();
   REQUIRE(refusal(message) == "");
@@ -139,7 +139,7 @@ TEST_CASE("peer check: a hybrid time at 2^47 milliseconds or above is refused by
   CHECK(refusal(read) == "ReadRequest.now_ms: must be at most 140737488355327");
 }
 
-TEST_CASE("peer check: what is missing, doubled or out of order is refused by its field") {
+TEST_CASE("peer check: missing, duplicate and unsorted values are rejected with their field name") {
   CHECK(refusal(pb::PeerMessage{}) == "PeerMessage.body: is required");
   pb::PeerMessage message;
   message.mutable_cluster_message();
@@ -169,17 +169,17 @@ TEST_CASE("peer check: what is missing, doubled or out of order is refused by it
   CHECK(refusal(message) == "ReplicaClock.above: must be 1..4611686018427387904");
 }
 
-TEST_CASE("peer check: who sends it, and of whom it speaks") {
+TEST_CASE("peer check: validates the sender, error replies and join requests") {
   pb::PeerMessage message = some_delta();
   message.clear_from_replica();
-  CHECK(refusal(message) == "PeerMessage.from_replica: must be there");
+  CHECK(refusal(message) == "PeerMessage.from_replica: is required");
   message = some_delta();
   message.set_from_node(8);
-  CHECK(refusal(message) == "PeerMessage.from_replica: must be of the sender");
+  CHECK(refusal(message) == "PeerMessage.from_replica: must belong to the sending node");
 
   pb::PeerMessage reply;
   reply.mutable_read_reply()->set_failed(true);
-  CHECK(refusal(reply) == "ReadReply.error: must be there");
+  CHECK(refusal(reply) == "ReadReply.error: is required");
   reply.mutable_read_reply()->mutable_error();
   CHECK(refusal(reply) == "PeerError.outcome: must be 1..2");
 
@@ -191,7 +191,7 @@ TEST_CASE("peer check: who sends it, and of whom it speaks") {
   request->set_ring_size(8);
   CHECK(refusal(join) == "");
   request->set_node_id("n 1");
-  CHECK(refusal(join) == "JoinRequest.node_id: must be a node's name");
+  CHECK(refusal(join) == "JoinRequest.node_id: must be a valid node ID");
   request->set_node_id("n1");
   request->set_address("host");
   CHECK(refusal(join) == "JoinRequest.address: must be host:port");

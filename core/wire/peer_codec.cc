@@ -29,12 +29,12 @@ void put_origin(const Request& from, pb::Origin* to) {
   to->set_op(from.op);
 }
 
-// The origin of a request must be its sender. If a request could name another node, the receiver
-// would answer an operation there that has asked nothing, or even one of its own.
+// The origin of a request must be its sender. Otherwise the reply could reach an unrelated
+// operation on another node, or on the receiver itself.
 template <typename Request>
 absl::Status take_origin(const pb::Origin& from, const pb::PeerMessage& message, Request* to) {
   if (from.node() != 0 && from.node() != message.from_node()) {
-    return ill_formed("Origin.node: a request comes from its sender");
+    return ill_formed("Origin.node: must be 0 or the sender");
   }
   to->from = message.from_node();
   to->shard = uint16_t(from.shard());
@@ -81,7 +81,7 @@ absl::Status take_entries(const google::protobuf::RepeatedPtrField<pb::KeyEntry>
   for (const pb::KeyEntry& e : from) {
     auto entry = std::make_shared<crdt::Entry>();
     if (absl::Status status = from_pb(e.entry(), entry.get()); !status.ok()) return status;
-    if (entry->vacant()) return ill_formed("a vacant entry was sent");
+    if (entry->vacant()) return ill_formed("KeyEntry.entry: must not be empty");
     state->entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
   *to = std::move(state);
@@ -197,7 +197,7 @@ absl::Status take(const pb::PeerMessage& message, KeyMutation* to) {
   const bool known = from.operation() < uint32_t(kOperations);
   to->operation = known ? Operation(from.operation()) : Operation::kPing;
   if (!row_of(to->operation).of_key || !mutates(to->operation))
-    return ill_formed("the operation changes no key");
+    return ill_formed("MutateRequest.operation: must be a mutation of a key");
   to->key = from.key();
   to->value = from.value();
   to->elements.assign(from.elements().begin(), from.elements().end());
@@ -344,7 +344,7 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message) {
     case Body::kAck:
       return envelope_of<KeyAck>(message, ActorKind::kCoordinator);
     default:
-      return ill_formed("the message is none between a coordinator and a vnode");
+      return ill_formed("PeerMessage.body: must be a message between a coordinator and a vnode");
   }
 }
 

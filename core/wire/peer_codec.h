@@ -1,15 +1,12 @@
-// Conversion between the messages of coordinators and vnodes (core/api/messages.h) and the bytes
-// that nodes exchange. Vnodes among themselves, and memberships among themselves, use
-// pb::PeerMessage from the start: their messages do not pass here.
+// Converts the messages between coordinators and vnodes (core/api/messages.h) to and from
+// pb::PeerMessage. Vnode-to-vnode and membership messages use pb::PeerMessage directly and need no
+// conversion.
 //
-// Node numbers. "0: this node" means the sender once a message has left it, so from_peer() puts the
-// sender's number in its place: in `from` of a request, in `node` of an answer (even if the sender
-// wrote another number there: an answer speaks for its sender only), in an acknowledgement's
-// `source` and in a push's `targets`. Numbers that are not 0 stay as they are, also the receiver's
-// own.
+// Node number 0 means "this node", so from_peer() replaces it with the sender's number in a
+// request's `from`, an acknowledgement's `source` and a push's `targets`. Other numbers are kept,
+// including the receiver's own. A reply's `node` is not transmitted and always becomes the sender.
 //
-// A key's hash is not sent but computed again. Entries keep their order, which is that of their
-// subkeys.
+// The key hash is recomputed instead of transmitted. Entries remain sorted by subkey.
 #pragma once
 
 #include "absl/status/statusor.h"
@@ -21,18 +18,19 @@ namespace pb {
 class PeerMessage;
 }
 
-// Fills body, placement, shard and pv; the caller adds the sender. False if the message never
-// leaves its node.
+// Fills the body, placement, shard and pv; the caller adds the sender. Returns false if the message
+// type is node-local.
 bool to_peer(const Message& message, const ActorId& to, pb::PeerMessage* out);
 
-// The actor and the message inside `message`, which check_peer_message() has passed.
-// InvalidArgument names what is ill-formed all the same.
+// Decodes `message`, which must have passed check_peer_message(). Returns InvalidArgument if it is
+// malformed in a way that the schema constraints do not cover.
 absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message);
 
-// The kind of actor that a message is for.
+// Returns the kind of actor that receives the message.
 ActorKind peer_target(const pb::PeerMessage& message);
 
-// Whether a vnode sends the message and a vnode receives it.
+// Returns true for messages from one vnode to another. Digests, which are between shards, are
+// excluded.
 bool is_between_vnodes(const pb::PeerMessage& message);
 
 }  // namespace vordb

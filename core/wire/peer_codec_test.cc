@@ -1,5 +1,5 @@
-// Messages between nodes are decoded as they were, except for node numbers that mean "this node";
-// bytes that no node sends are refused and do no harm.
+// Checks that peer messages round-trip, except that node number 0 becomes the sender, and that
+// malformed input is rejected safely.
 #include "core/wire/peer_codec.h"
 
 #include <doctest/doctest.h>
@@ -175,7 +175,7 @@ void check_same(const std::optional<ClientError>& a, const std::optional<ClientE
 
 }  // namespace
 
-TEST_CASE("peer codec: encoding what was decoded gives the same bytes") {
+TEST_CASE("peer codec: decoding and re-encoding gives the same bytes") {
   for (const auto& [message, to] : all_messages()) {
     const std::string bytes = encode(message, to);
     const absl::StatusOr<Envelope> back = decode(bytes);
@@ -183,7 +183,7 @@ TEST_CASE("peer codec: encoding what was decoded gives the same bytes") {
     CHECK(back->to == to);
     CHECK(back->message.index() == message.index());
     const std::string again = encode(back->message, back->to);
-    // The second time, `from` is the number that its 0 stood for the first time.
+    // Decoding has replaced 0 in `from` with the sender's number.
     pb::PeerMessage first, second;
     REQUIRE(first.ParseFromString(bytes));
     REQUIRE(second.ParseFromString(again));
@@ -196,7 +196,7 @@ TEST_CASE("peer codec: encoding what was decoded gives the same bytes") {
   }
 }
 
-TEST_CASE("peer codec: a mutation and its answer come back as they were") {
+TEST_CASE("peer codec: a mutation and its reply round-trip") {
   const KeyMutation m = some_mutation();
   const Envelope envelope = pass(m, kVnodeActor);
   const KeyMutation& back = std::get<KeyMutation>(envelope.message);
@@ -232,7 +232,7 @@ TEST_CASE("peer codec: a mutation and its answer come back as they were") {
   }
 }
 
-TEST_CASE("peer codec: entries of a read come back with what fills them") {
+TEST_CASE("peer codec: a read reply round-trips with its entries and clock base") {
   const KeyReadReply reply = some_read_reply();
   const Envelope envelope = pass(reply, kCoordinatorActor);
   const KeyReadReply& back = std::get<KeyReadReply>(envelope.message);
@@ -249,12 +249,12 @@ TEST_CASE("peer codec: entries of a read come back with what fills them") {
   CHECK(back.context == "opaque");
 }
 
-TEST_CASE("peer codec: 0 becomes the sender, of what may be another any other number stays") {
+TEST_CASE("peer codec: node 0 becomes the sender, and other sources and targets are kept") {
   KeyMutation mine = some_mutation();
   CHECK(std::get<KeyMutation>(pass(mine, kVnodeActor).message).from == kSender);
   KeyMutationReply reply;
   CHECK(std::get<KeyMutationReply>(pass(reply, kCoordinatorActor).message).node == kSender);
-  reply.node = 3;  // ignored: an answer speaks for its sender only
+  reply.node = 3;  // ignored: a reply is always attributed to its sender
   CHECK(std::get<KeyMutationReply>(pass(reply, kCoordinatorActor).message).node == kSender);
   KeyAck ack;
   CHECK(std::get<KeyAck>(pass(ack, kCoordinatorActor).message).node == kSender);
@@ -268,14 +268,14 @@ TEST_CASE("peer codec: 0 becomes the sender, of what may be another any other nu
         std::vector<NodeNumber>{kSender, 3});
 }
 
-TEST_CASE("peer codec: what stays on its node is not encoded") {
+TEST_CASE("peer codec: node-local messages are not encoded") {
   pb::PeerMessage out;
   CHECK_FALSE(to_peer(BucketChange{}, ActorId{}, &out));
   CHECK_FALSE(to_peer(PeersSuspected{}, ActorId{}, &out));
   CHECK(out.body_case() == pb::PeerMessage::BODY_NOT_SET);
 }
 
-TEST_CASE("peer codec: every body has its actor") {
+TEST_CASE("peer codec: every body maps to its receiving actor") {
   for (const auto& [message, to] : all_messages()) {
     pb::PeerMessage out;
     REQUIRE(to_peer(message, to, &out));
@@ -293,7 +293,7 @@ TEST_CASE("peer codec: every body has its actor") {
   CHECK_FALSE(checked(pb::PeerMessage{}).ok());
 }
 
-TEST_CASE("peer codec: ill-formed messages are refused") {
+TEST_CASE("peer codec: malformed messages are rejected") {
   const auto refused = [](auto&& damage, const Message& message, const ActorId& to) {
     pb::PeerMessage out;
     REQUIRE(to_peer(message, to, &out));
@@ -313,7 +313,7 @@ TEST_CASE("peer codec: ill-formed messages are refused") {
                 kVnodeActor));
   CHECK(refused([](auto& m) { m.set_replication_n(10); }, mutation, kVnodeActor));
   CHECK(refused([](auto& m) { m.set_partition(65536); }, mutation, kVnodeActor));
-  // The answer would go to an operation that has asked nothing.
+  // The reply would go to an unrelated operation on another node.
   CHECK(refused([](auto& m) { m.mutable_mutate()->mutable_origin()->set_node(kSender + 1); },
                 mutation, kVnodeActor));
   const Message read = some_read();
@@ -335,7 +335,7 @@ TEST_CASE("peer codec: ill-formed messages are refused") {
       reply, kCoordinatorActor));
 }
 
-TEST_CASE("peer codec: cut and flipped bytes give a message or an error, and nothing worse") {
+TEST_CASE("peer codec: truncations and bit flips give a valid message or an error") {
   for (const auto& [message, to] : all_messages()) {
     const std::string bytes = encode(message, to);
     for (size_t length = 0; length < bytes.size(); ++length) {

@@ -8,10 +8,11 @@ namespace vordb {
 
 namespace {
 
-// Further replicas are written out each time, which keeps the search among them cheap.
+// Only this many replica IDs can be referenced, which keeps the linear search cheap. Further IDs
+// are always written in full.
 constexpr size_t kPlacesMax = 64;
 
-// ---- the walk: every replica that a message names, always in this order
+// ---- traversal: visits every replica ID in a message. The order is part of the wire format.
 
 template <typename F>
 void walk(pb::Dot* dot, F& each) {
@@ -111,13 +112,13 @@ void walk(pb::PeerMessage* message, F& each) {
     case pb::PeerMessage::kReadReply:
       return walk(message->mutable_read_reply(), each);
     default:
-      return;  // names none, or one
+      return;  // not compressed: too few replica IDs
   }
 }
 
-// ---- what the walk does at each replica
+// ---- visitors
 
-// The replicas that were written out.
+// The replica IDs that have been written in full so far.
 struct Named {
   std::array<pb::ReplicaId*, kPlacesMax> replicas;
   size_t count = 0;
@@ -189,11 +190,11 @@ void put_in_form(WireForm form, pb::PeerMessage* message) {
 
 absl::Status read_peer_message(std::string_view bytes, pb::PeerMessage* message) {
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
-    return absl::InvalidArgumentError("a message is not understood");
+    return absl::InvalidArgumentError("cannot parse the peer message");
   }
   if (!message->has_places()) return absl::OkStatus();
   if (!lengthen(message)) {
-    return absl::InvalidArgumentError("a message names a replica by a place that it does not have");
+    return absl::InvalidArgumentError("the peer message has an invalid replica back-reference");
   }
   return absl::OkStatus();
 }

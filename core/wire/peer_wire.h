@@ -1,8 +1,8 @@
-// The full and the short form of messages between nodes. The full form writes out every replica id:
-// node, incarnation and life, 16 bytes. The short form writes a replica id out only where it first
-// occurs, in the order of this file's walk, and from then on gives its position among those.
+// Compression of replica IDs in peer messages. The full form writes every replica ID in full: node,
+// incarnation and generation, about 16 bytes. The short form writes each ID only at its first
+// occurrence, in the traversal order of peer_wire.cc, and uses a back-reference afterwards.
 //
-// Received messages are turned into the full form before any actor sees them.
+// Received messages are expanded to the full form before any actor sees them.
 #pragma once
 
 #include <string_view>
@@ -22,7 +22,8 @@ enum class WireForm : uint8_t { kFull, kShort };
 // Returns the short form for nodes in the configuration, and the full form for others.
 WireForm wire_form(const Configuration& configuration, NodeNumber to);
 
-// Accepts a message in either form. Both forms are the same if no replica occurs twice.
+// Converts `message`, which may be in either form, to `form`. The two forms are identical if no
+// replica ID occurs twice.
 void put_in_form(WireForm form, pb::PeerMessage* message);
 
 // Parses bytes from a peer into the full form. Returns InvalidArgument if they are malformed.

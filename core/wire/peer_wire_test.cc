@@ -1,5 +1,5 @@
-// The short form of messages between nodes: its meaning, its size, and the members that it is sent
-// to.
+// Tests the short form of peer messages: its equivalence to the full form, its size, and which
+// nodes receive it.
 #include "core/wire/peer_wire.h"
 
 #include <doctest/doctest.h>
@@ -21,7 +21,7 @@ namespace {
 const crdt::ReplicaId kReplicas[] = {
     {1, 16, 0x00000007'0001'1234}, {2, 17, 0x00000003'0001'5678}, {3, 18, 0x00000009'0001'9abc}};
 
-// A put of 16 bytes over a value of another replica, as its owner sends it to the two others.
+// The delta of a 16-byte put that overwrites another replica's value, with three owners.
 pb::PeerMessage replicated_write() {
   pb::PeerMessage message;
   message.set_partition(77);
@@ -67,14 +67,14 @@ Configuration configuration() {
 
 }  // namespace
 
-TEST_CASE("peer wire: a replicated write is a sixth shorter, and means the same") {
+TEST_CASE("peer wire: the short form of a replicated write is a sixth smaller and round-trips") {
   const pb::PeerMessage full = replicated_write();
   pb::PeerMessage brief = full;
   put_in_form(WireForm::kShort, &brief);
   MESSAGE("a replicated write: " << full.ByteSizeLong() << " bytes, " << brief.ByteSizeLong()
                                  << " in the short form");
   CHECK(brief.ByteSizeLong() * 6 <= full.ByteSizeLong() * 5);
-  put_in_form(WireForm::kShort, &brief);  // is that already
+  put_in_form(WireForm::kShort, &brief);  // no-op: already in the short form
   pb::PeerMessage read;
   REQUIRE(read_peer_message(brief.SerializeAsString(), &read).ok());
   CHECK(read.SerializeAsString() == full.SerializeAsString());
@@ -88,7 +88,7 @@ TEST_CASE("peer wire: validation rejects a message that is still in the short fo
   CHECK_FALSE(check_peer_message(message).ok());
 }
 
-TEST_CASE("peer wire: a place that is none, or that says more, is refused") {
+TEST_CASE("peer wire: a back-reference that is out of range or has other fields is rejected") {
   pb::PeerMessage message = replicated_write();
   put_in_form(WireForm::kShort, &message);
   pb::PeerMessage read;
@@ -104,13 +104,13 @@ TEST_CASE("peer wire: a place that is none, or that says more, is refused") {
   dot->set_place(1);
   dot->set_life(5);
   CHECK(refused());
-  // Without the mark, positions are not looked up: the check finds them.
+  // Without the flag, back-references are not expanded, and validation rejects them.
   message.clear_has_places();
   REQUIRE_FALSE(refused());
   CHECK_FALSE(check_peer_message(read).ok());
 }
 
-TEST_CASE("peer wire: more replicas than have places are spelt out") {
+TEST_CASE("peer wire: replica IDs beyond the back-reference limit are written in full") {
   pb::PeerMessage message = replicated_write();
   for (uint32_t round = 0; round < 2; ++round) {
     for (uint64_t life = 0; life < 200; ++life) {
@@ -132,7 +132,7 @@ TEST_CASE("peer wire: members are sent the short form") {
   CHECK(wire_form(configuration(), 9) == WireForm::kFull);
 }
 
-TEST_CASE("peer wire: a field that is not known is refused, wherever it is") {
+TEST_CASE("peer wire: an unknown field is rejected at any depth") {
   const auto with_field = [](google::protobuf::Message* inside) {
     inside->GetReflection()->MutableUnknownFields(inside)->AddVarint(1000, 1);
   };

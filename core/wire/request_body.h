@@ -1,5 +1,6 @@
-// The message of each operation in pb::Request, for code that treats a field alike wherever it
-// occurs: `if constexpr (requires { body->set_key(""); })` is true for the messages with a key.
+// Maps each operation to its body in pb::Request, for generic code that handles a field in every
+// body that has it. For example, `if constexpr (requires { body->set_key(""); })` selects the
+// bodies with a key.
 #pragma once
 
 #include "core/api/operations.h"
@@ -8,7 +9,7 @@
 
 namespace vordb {
 
-// ROW(the operation, which is also its case of the oneof; the field's name in C++)
+// ROW(Operation enumerator, which is also the name of the oneof case; C++ name of the field)
 #define VORDB_REQUEST_BODIES(ROW)           \
   ROW(kPut, put)                            \
   ROW(kGet, get)                            \
@@ -27,8 +28,8 @@ namespace vordb {
   ROW(kDeleteBucket, delete_bucket)         \
   ROW(kPing, ping)
 
-// Calls `visit` with a pointer to the operation's message, which `request` has from then on. With
-// an empty request, `visit` can ask which fields the operation has.
+// Calls `visit` with a pointer to the operation's body, which is created in `request` if necessary.
+// With an empty request, this lets `visit` inspect which fields the operation has.
 template <typename Visit>
 decltype(auto) with_body(Operation operation, pb::Request* request, Visit visit) {
   switch (operation) {
@@ -38,7 +39,7 @@ decltype(auto) with_body(Operation operation, pb::Request* request, Visit visit)
     VORDB_REQUEST_BODIES(VORDB_VISIT)
 #undef VORDB_VISIT
   }
-  VORDB_ASSERT(false, "every operation has a message");
+  VORDB_ASSERT(false, "the operation has no request body");
   return visit(request->mutable_ping());
 }
 

@@ -1,9 +1,9 @@
-// Samples of the bytes on disks and between nodes: proto/samples/ holds one file for each kind of
-// record and message, with its text and its bytes. Each must be read as its text says, and written
-// as the same bytes. A kind without a sample fails here.
+// Format compatibility tests. proto/samples/ has one golden file for each kind of record and
+// message, with its text format and its bytes. The bytes must parse to the same message as the
+// text, and serialize back unchanged. A kind without a sample fails the test.
 //
-// VORDB_REWRITE_SAMPLES=1 writes the sample of a new kind: the files that are missing and no
-// others. An existing file is what a disk or a node of an older version holds or sends, and stays.
+// VORDB_REWRITE_SAMPLES=1 writes missing files only. Existing files represent the data of older
+// versions and are never overwritten.
 #include <doctest/doctest.h>
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/dynamic_message.h>
@@ -45,11 +45,11 @@ const std::string kFolder = std::string(VORDB_SOURCE_DIR) + "/proto/samples/";
 
 struct Sample {
   std::string text;
-  std::string key;  // of a record
+  std::string key;  // only for on-disk records
   std::string bytes;
 };
 
-// ---- a message with something in every field, as the schema allows it
+// ---- filling every field of a message with a valid value
 
 constexpr int kDeepest = 9;
 void fill(AnyMessage* message, int depth, uint32_t round);
@@ -104,11 +104,11 @@ void fill_field(AnyMessage* message, const FieldDescriptor* field, int depth, ui
     case FieldDescriptor::CPPTYPE_ENUM:
       return reflection->SetEnumValue(message, field, 1);
     default:
-      FAIL("a type that no sample has: " << field->full_name());
+      FAIL("unsupported field type in a sample: " << field->full_name());
   }
 }
 
-// A oneof keeps the field that is set.
+// Fills all fields except those in a oneof.
 void fill(AnyMessage* message, int depth, uint32_t round) {
   const Descriptor* type = message->GetDescriptor();
   for (int i = 0; i < type->field_count(); ++i) {
@@ -159,13 +159,14 @@ Sample read_sample(const std::string& file) {
   return sample;
 }
 
-// The samples that were read: the folder must hold no other.
+// The names of the samples read so far, to detect unused files.
 std::set<std::string>& seen() {
   static std::set<std::string> names;
   return names;
 }
 
-// The sample with this name; if it is missing, it may be written from `message`.
+// Reads the named sample. With VORDB_REWRITE_SAMPLES, a missing one is first created from
+// `message`.
 Sample sample_of(const std::string& name, const std::string& key, const AnyMessage& message,
                  const std::string& bytes) {
   const std::string file = kFolder + name + ".txt";
@@ -177,7 +178,7 @@ Sample sample_of(const std::string& name, const std::string& key, const AnyMessa
   return read_sample(file);
 }
 
-// Checks that the bytes are read as the text says, and written again as the same bytes.
+// Checks that `read`, parsed from the sample's bytes, equals the message in the sample's text.
 void check_message(const Sample& sample, AnyMessage* read, const std::string& name) {
   INFO(name);
   std::unique_ptr<AnyMessage> said(read->New());
@@ -196,7 +197,7 @@ void check_wire(const std::string& name, const AnyMessage& some) {
 
 void check_record(const std::string& name, const std::string& key, const AnyMessage& some) {
   const Sample sample = sample_of(name, key, some, seal_record(key, some));
-  CHECK_MESSAGE(sample.key == key, name << " lies elsewhere now");
+  CHECK_MESSAGE(sample.key == key, name << " has a different record key than its sample");
   std::unique_ptr<AnyMessage> read(some.New());
   REQUIRE_MESSAGE(open_record(key, sample.bytes, read.get()).ok(), name);
   CHECK(seal_record(key, *read) == sample.bytes);
@@ -210,7 +211,7 @@ M filled() {
   return message;
 }
 
-// A cluster of three with one member gone, a bucket of its own and a partition that moves.
+// A cluster of three with a leaving member, a user-created bucket and a moving partition.
 Configuration some_configuration() {
   std::vector<Member> members;
   for (NodeNumber node = 1; node <= 3; ++node) {
@@ -244,7 +245,7 @@ Configuration with_features() {
   return made;
 }
 
-// A user during a rotation, and anonymous.
+// A user in the middle of a secret rotation, and the anonymous user.
 Configuration with_users() {
   Configuration made = some_configuration();
   for (Member& member : made.members) member.features = made.features_on = {"users"};
@@ -264,7 +265,7 @@ pb::Configuration record_of(const Configuration& configuration) {
   return record;
 }
 
-// Replaces every configuration inside by one that a node accepts.
+// Replaces every nested configuration with a valid one.
 void put_configurations(AnyMessage* message) {
   if (message->GetDescriptor() == pb::Configuration::descriptor()) {
     message->CopyFrom(record_of(some_configuration()));
@@ -279,7 +280,7 @@ void put_configurations(AnyMessage* message) {
   }
 }
 
-// A message with this body, and the fields around it filled.
+// Returns a message with the row's body and all header fields filled.
 pb::PeerMessage peer_message(const MessageRow& row) {
   pb::PeerMessage message = filled<pb::PeerMessage>();
   AnyMessage* of = &message;
@@ -294,7 +295,7 @@ pb::PeerMessage peer_message(const MessageRow& row) {
 
 using vnode::Table;
 
-// Null for a table with records that are keys alone.
+// Returns null for tables whose records have no value.
 std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
   switch (table) {
     case Table::kEntries:
@@ -304,7 +305,7 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
       *name = "dot";
       return std::make_unique<pb::DotRecord>(filled<pb::DotRecord>());
     case Table::kAnswers:
-      *name = "answer";
+      *name = "stored_result";
       return std::make_unique<pb::AnsweredRequest>(filled<pb::AnsweredRequest>());
     case Table::kTouched:
     case Table::kPurges:
@@ -317,7 +318,7 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
 
 }  // namespace
 
-TEST_CASE("samples: every message between nodes has one, and it passes the checks of today") {
+TEST_CASE("samples: every peer message has a sample that passes validation") {
   for (const MessageRow& row : message_table()) {
     const std::string name = "peer/" + row.name();
     check_wire(name, peer_message(row));
@@ -327,7 +328,7 @@ TEST_CASE("samples: every message between nodes has one, and it passes the check
   }
 }
 
-TEST_CASE("samples: the short form of a message means what its full form says") {
+TEST_CASE("samples: the short form of a message expands to a valid message and round-trips") {
   for (const MessageRow& row : message_table()) {
     const pb::PeerMessage full = peer_message(row);
     pb::PeerMessage brief = full;
@@ -344,12 +345,12 @@ TEST_CASE("samples: the short form of a message means what its full form says") 
   }
 }
 
-TEST_CASE("samples: greetings between nodes") {
+TEST_CASE("samples: connection handshake messages") {
   check_wire("peer/hello", filled<pb::PeerHello>());
   check_wire("peer/welcome", filled<pb::PeerWelcome>());
 }
 
-TEST_CASE("samples: every request and answer of clients") {
+TEST_CASE("samples: every client request and response") {
   for (const Descriptor* type : {pb::Request::descriptor(), pb::Response::descriptor()}) {
     const auto* bodies = type->FindOneofByName("body");
     for (int i = 0; i < bodies->field_count(); ++i) {
@@ -363,7 +364,7 @@ TEST_CASE("samples: every request and answer of clients") {
   check_wire("client/CausalToken", filled<pb::CausalToken>());
 }
 
-TEST_CASE("samples: every record on a disk, and where it lies") {
+TEST_CASE("samples: on-disk records and their keys") {
   const PlacementId id{3, 5};
   const crdt::ReplicaId replica{1, 16, 0x100000001};
   pb::NodeRecord node = filled<pb::NodeRecord>();
@@ -374,7 +375,7 @@ TEST_CASE("samples: every record on a disk, and where it lies") {
   check_record("disk/acceptor", vnode::acceptor_record_key(), acceptor);
   check_record("disk/vnode_state", vnode::vnode_state_key(id), filled<pb::VnodeState>());
   check_record("disk/clock_row", vnode::clock_row_key(id, replica), filled<pb::ReplicaClock>());
-  check_record("disk/ceiling", vnode::hlc_upper_bound_key(2), filled<pb::CeilingRecord>());
+  check_record("disk/hlc_upper_bound", vnode::hlc_upper_bound_key(2), filled<pb::CeilingRecord>());
   for (const char table : std::string("edtpxga")) {
     std::string name;
     const std::unique_ptr<AnyMessage> some = record_in(Table(table), &name);
@@ -383,7 +384,7 @@ TEST_CASE("samples: every record on a disk, and where it lies") {
   }
 }
 
-TEST_CASE("samples: configurations of before and after features are read and written as they are") {
+TEST_CASE("samples: configurations with and without features round-trip") {
   const std::string key = vnode::configuration_record_key();
   for (const auto& [name, some] : {std::pair{"disk/configuration", some_configuration()},
                                    std::pair{"disk/configuration.features", with_features()},
@@ -398,8 +399,8 @@ TEST_CASE("samples: configurations of before and after features are read and wri
   }
 }
 
-TEST_CASE("samples: the folder holds no sample that nothing reads") {
-  if (seen().empty()) return;  // this case runs alone
+TEST_CASE("samples: the directory has no unused sample") {
+  if (seen().empty()) return;  // this test case was run on its own
   for (const auto& file : std::filesystem::recursive_directory_iterator(kFolder)) {
     if (!file.is_regular_file()) continue;
     const std::string name = std::filesystem::relative(file.path(), kFolder).string();

@@ -1,4 +1,4 @@
-// What tests allow for in a build with sanitizers, which takes many times as long.
+// Test parameters that depend on whether the build uses sanitizers, which make it much slower.
 #pragma once
 
 namespace vordb {
@@ -9,14 +9,14 @@ inline constexpr bool kSanitized = true;
 inline constexpr bool kSanitized = false;
 #endif
 
-// The shards of each node in a test: a single one has no races to find.
+// Shards per node in tests. ThreadSanitizer needs several to find data races.
 #if defined(__SANITIZE_THREAD__)
 inline constexpr int kShards = 3;
 #else
 inline constexpr int kShards = 1;
 #endif
 
-// The factor by which time limits are extended.
+// Multiplier for timeouts in tests.
 inline constexpr int kSlower = kSanitized ? 10 : 1;
 
 }  // namespace vordb
