@@ -1,6 +1,6 @@
-// The stored answer of a request that had a request token (D17). It is written in the mutation's
-// batch and travels with the mutation's dot, so that the owner that answers request tokens later
-// knows it too.
+// The stored result of a mutation that had an idempotency key (D17). It is written in the
+// mutation's batch and replicated with its dot, so that a later idempotency owner can also
+// deduplicate retries.
 #pragma once
 
 #include <optional>
@@ -24,16 +24,17 @@ struct Answer {
   crdt::Dot dot;
   Hlc hlc;
   std::string fingerprint;
-  bool unchanged = false;  // nothing had to change: the dot only carries the answer to other owners
-  // The dot of the request's effect; counter 0: it had none.
+  bool unchanged = false;  // the mutation was a no-op: the dot only replicates this result
+  // Returns the mutation's dot, or a dot with counter 0 if it was a no-op.
   crdt::Dot done() const { return unchanged ? crdt::Dot{} : dot; }
   bool operator==(const Answer&) const = default;
   VORDB_FIELDS(Answer, dot, hlc, fingerprint, unchanged)
 };
 
-// Distinguishes different requests with the same token.
+// Returns a 128-bit hash of the request, to detect reuse of an idempotency key for another request.
 std::string fingerprint_of(const KeyMutation& mutation);
 
+// An idempotency key and its stored result.
 using TokenAnswer = std::pair<std::string, Answer>;
 
 void to_pb(const Answer& from, pb::AnsweredRequest* to);

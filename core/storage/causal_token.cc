@@ -15,7 +15,9 @@ namespace vordb {
 
 namespace {
 
-constexpr size_t kPartBytesMax = 64;  // of the placement with the time, a replica, a life
+// Upper bound on each encoded part: the header, one replica's clock without ranges, or one replica
+// ID.
+constexpr size_t kPartBytesMax = 64;
 
 void write_placement(PlacementId placement, Hlc hlc, MessageWriter& out) {
   out.fixed64(3, hlc.word);
@@ -52,7 +54,7 @@ std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
 std::string encode_token(const CausalToken& from) {
   const auto& replicas = from.past.clock().replicas();
   const auto& full_below = from.past.full_below();
-  // The newest ranges above the base, of the first replicas that have some.
+  // Distribute the range budget over the replicas in order. Each keeps its newest ranges.
   absl::InlinedVector<size_t, 8> dots;
   size_t left = kTokenDotsMax;
   for (const crdt::VnodeClock::Replica& replica : replicas) {
@@ -79,7 +81,7 @@ void take_token_time(const CausalToken& seen, const Instant& now, uint64_t drift
 absl::StatusOr<CausalToken> decode_token(std::string_view bytes) {
   pb::CausalToken token;
   if (!token.ParseFromArray(bytes.data(), int(bytes.size())) || !keeps_rules(token)) {
-    return absl::InvalidArgumentError("the context is none that an answer has given");
+    return absl::InvalidArgumentError("the context is not a valid causal token");
   }
   CausalToken seen;
   seen.placement = {uint8_t(token.replication_n()), uint16_t(token.partition())};

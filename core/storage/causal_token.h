@@ -1,7 +1,8 @@
-// The causal token of an answer, decoded: what a client has seen of one placement. After a read
-// this is what the vnode had merged when the read began; after a mutation, what the client's own
-// token covered and the mutation itself. If a client sends the token with a request, a replica that
-// has seen less reports that, and a removal takes away exactly what the token covers.
+// The causal token (the `context` of the client API) records which updates of one placement a
+// client has seen. The token of a read covers everything that the vnode had merged when the read
+// began. The token of a mutation covers the request's token and the mutation itself. If a request
+// carries a token, a replica that has not seen all of it reports that, and a removal removes
+// exactly the updates that it covers.
 #pragma once
 
 #include <string>
@@ -17,34 +18,35 @@ namespace vordb {
 
 struct CausalToken {
   PlacementId placement;
-  Hlc hlc;                // requests that come with the token are judged by a later time
-  crdt::CausalPast past;  // dots above the base that do not fit are left out
+  Hlc hlc;  // requests with this token are evaluated at a later time
+  crdt::CausalPast past;  // may omit dots above the base (kTokenDotsMax)
   VORDB_FIELDS(CausalToken, placement, hlc, past)
 };
 
-// The causal token of a read, decoded and encoded.
+// The causal token of a read, in both decoded and encoded form.
 struct ReadToken {
   CausalToken seen;
   std::string bytes;
   VORDB_FIELDS(ReadToken, seen, bytes)
 };
 
-// At most this many ranges of dots above the base travel in a token: the newest of a replica.
+// The maximum number of dot ranges above the base in an encoded token. Each replica's newest ranges
+// are kept.
 inline constexpr size_t kTokenDotsMax = 64;
 
-// Larger tokens are not given to clients: no request would accept them.
+// Larger tokens are not returned to clients, because a request could not carry them.
 inline constexpr size_t kTokenBytesMax = 4096;
 
 std::string encode_token(const CausalToken& token);
-// The token of a client that has seen one mutation and nothing else.
+// Encodes a token that covers only the mutation `dot`.
 std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot);
 
-// Moves `clock` past the token's time, so that what the client has seen stays in the past. A token
-// that is more than `drift_ms` ahead comes from a wrong clock and is ignored.
+// Advances `clock` past the token's timestamp. A timestamp more than `drift_ms` ahead of the wall
+// clock comes from a faulty clock and is ignored.
 void take_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
                      HlcClock& clock);
 
-// InvalidArgument for bytes that are no causal token.
+// Returns InvalidArgument if `bytes` is not a valid causal token.
 absl::StatusOr<CausalToken> decode_token(std::string_view bytes);
 
 // Size of the authentication tag at the end of a client's context.

@@ -1,4 +1,4 @@
-// The causal token: small, and refused if malformed.
+// Tests the encoding of causal tokens: round trips, the size limit and malformed input.
 #include "core/storage/causal_token.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@ constexpr ReplicaId kB{2, 16, 1};
 
 }  // namespace
 
-TEST_CASE("causal context: comes back as it was given") {
+TEST_CASE("causal context: round-trips") {
   VnodeClock clock;
   clock.raise_base(kA, 5);
   clock.add({kA, 7});
@@ -23,7 +23,7 @@ TEST_CASE("causal context: comes back as it was given") {
   CausalPast past(clock);
   past.fill_below({1, 16, 1});
   past.fill_below({4, 20, 7});
-  past.fill_below({5, UINT64_MAX, UINT64_MAX});  // a node that is gone
+  past.fill_below({5, UINT64_MAX, UINT64_MAX});  // a removed node
   const auto back = decode_token(encode_token({{3, 0xffff}, Hlc{99}, past}));
   REQUIRE(back.ok());
   CHECK(back->placement == PlacementId{3, 0xffff});
@@ -31,7 +31,7 @@ TEST_CASE("causal context: comes back as it was given") {
   CHECK(back->past == past);
 }
 
-TEST_CASE("causal context: that of one mutation is the same by either way") {
+TEST_CASE("causal context: both encoders give the same bytes for a single mutation") {
   for (const uint64_t counter : {uint64_t{1}, uint64_t{2}, UINT64_MAX}) {
     CausalPast past;
     past.add({kA, counter});
@@ -39,7 +39,7 @@ TEST_CASE("causal context: that of one mutation is the same by either way") {
   }
 }
 
-TEST_CASE("causal context: dots above the base that do not fit are left out, never invented") {
+TEST_CASE("causal context: excess dots above the base are omitted, and none are added") {
   VnodeClock clock;
   for (uint64_t c = 2; c <= 200; c += 2) clock.add({kA, c});
   for (uint64_t c = 2; c <= 200; c += 2) clock.add({kB, c});
@@ -53,7 +53,7 @@ TEST_CASE("causal context: dots above the base that do not fit are left out, nev
   CHECK_FALSE(back->past.contains({kA, 2}));
 }
 
-TEST_CASE("causal context: bytes that no answer held are refused") {
+TEST_CASE("causal context: malformed bytes are rejected") {
   CHECK_FALSE(decode_token("").ok());
   CHECK_FALSE(decode_token("garbage").ok());
   CHECK_FALSE(decode_token(std::string(100, '\xff')).ok());

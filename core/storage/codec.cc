@@ -23,7 +23,7 @@ namespace {
 constexpr size_t kChecksumBytes = 8;
 constexpr size_t kRecordArenaBytes = 1024;
 
-// More than any message without strings and lists takes.
+// Upper bound on the encoded size of a message, excluding strings and repeated fields.
 constexpr size_t kSmallMessageBytes = 160;
 
 uint64_t checksum(std::string_view key, std::string_view bytes) {
@@ -41,7 +41,7 @@ std::string seal(std::string_view key, const MessageWriter& message) {
 template <typename From>
 void check_totals(const From& from) {
   VORDB_ASSERT(from.p <= crdt::kCounterTotalMax && from.n <= crdt::kCounterTotalMax,
-               "a counter's totals stay within their bound");
+               "a counter total exceeds kCounterTotalMax");
 }
 
 // Sets the totals of a payload or a baseline.
@@ -106,7 +106,7 @@ void to_pb(const VersionVector& from, ReplicaClocks* to) {
 
 void join_from_pb(const pb::ReplicaClock& from, VnodeClock* to) {
   const ReplicaId id = from_pb(from.replica());
-  // No replica counts so far: such a clock is garbage and is ignored.
+  // No replica can reach such a counter, so the clock is invalid and is ignored.
   if (from.base() > crdt::kDotCounterMax) return;
   to->raise_base(id, from.base());
   const auto add = [&](uint64_t first, uint64_t last) {
@@ -215,13 +215,13 @@ std::string encode_clock_row(std::string_view record_key, const VnodeClock::Repl
 absl::Status open_record(std::string_view key, std::string_view value,
                          google::protobuf::MessageLite* message) {
   if (value.size() < kChecksumBytes)
-    return absl::DataLossError("a record is shorter than its checksum");
+    return absl::DataLossError("record is shorter than its checksum");
   const std::string_view bytes = value.substr(0, value.size() - kChecksumBytes);
   if (read_big_endian<uint64_t>(value.substr(bytes.size())) != checksum(key, bytes)) {
-    return absl::DataLossError("a record's checksum is wrong");
+    return absl::DataLossError("record checksum mismatch");
   }
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
-    return absl::DataLossError("a record's message does not parse");
+    return absl::DataLossError("cannot parse the record's message");
   }
   return absl::OkStatus();
 }

@@ -1,6 +1,5 @@
-// Conversion between core's values and the protobuf messages on disks and between peers. Encoding
-// is canonical: equal values give equal bytes. Decoding refuses malformed messages and never
-// asserts.
+// Converts between CRDT types and the protobuf messages used on disk and between peers. Encoding is
+// canonical: equal values give equal bytes. Decoding never asserts on malformed input.
 #pragma once
 
 #include <string>
@@ -30,24 +29,27 @@ crdt::VnodeClock clock_from_pb(const ReplicaClocks& from);
 crdt::VersionVector vector_from_pb(const ReplicaClocks& from);
 
 void to_pb(const crdt::Entry& from, pb::Entry* to);
-// InvalidArgument if live dots are unsorted, repeated or have counter 0.
+// Returns InvalidArgument if live dots are unsorted, duplicated or have counter 0.
 absl::Status from_pb(const pb::Entry& from, crdt::Entry* to);
 
-// Write a field that is a ReplicaId, and the fields of a ReplicaClock.
+// write_id() writes a ReplicaId as field number `field`. write_clock() writes the fields of a
+// ReplicaClock.
 void write_id(uint32_t field, const crdt::ReplicaId& id, MessageWriter& out);
 void write_clock(const crdt::ReplicaId& id, uint64_t base,
                  absl::Span<const crdt::VnodeClock::Range> above, MessageWriter& out);
 
-// ---- records: a message and an 8-byte checksum over the record's key and the message ----
-// The checksum is end to end: it catches errors that the block checksums of the storage engine
-// cannot, such as a record that is returned for another key.
+// ---- records: a message followed by an 8-byte checksum of the record's key and the message ----
+//
+// The checksum is end to end. It detects errors that the storage engine's block checksums cannot,
+// such as a value returned for the wrong key.
 
 std::string seal_record(std::string_view key, const google::protobuf::MessageLite& message);
-// DataLoss when the checksum is wrong or the message does not parse.
+// Returns DataLoss if the checksum does not match or the message cannot be parsed.
 absl::Status open_record(std::string_view key, std::string_view value,
                          google::protobuf::MessageLite* message);
 
-// For records that almost each mutation writes, without a protobuf object in between.
+// Fast paths for the records that nearly every mutation writes. The encoders do not build a
+// protobuf object. decode_entry() returns DataLoss for a corrupt record.
 std::string encode_clock_row(std::string_view record_key, const crdt::VnodeClock::Replica& replica);
 std::string encode_entry(std::string_view record_key, const crdt::Entry& entry);
 absl::Status decode_entry(std::string_view record_key, std::string_view value, crdt::Entry* entry);

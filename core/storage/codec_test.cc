@@ -1,5 +1,5 @@
-// Records: canonical bytes, and a checksum that detects every damaged bit and every swap of two
-// records.
+// Checks that records are encoded canonically, and that the checksum detects bit flips and values
+// stored under the wrong key.
 #include "core/storage/codec.h"
 
 #include <doctest/doctest.h>
@@ -32,7 +32,7 @@ absl::Status decode(std::string_view key, std::string_view bytes) {
 
 }  // namespace
 
-TEST_CASE("codec: entries come back as they were") {
+TEST_CASE("codec: entries round-trip") {
   for (const Entry& entry : {Entry{}, rich_entry()}) {
     Entry back;
     REQUIRE(decode_entry("key", encode_entry("key", entry), &back).ok());
@@ -40,7 +40,7 @@ TEST_CASE("codec: entries come back as they were") {
   }
 }
 
-TEST_CASE("codec: equal entries are equal bytes, however they were made") {
+TEST_CASE("codec: equal entries have equal bytes regardless of construction order") {
   Entry one;
   one.context.raise(kA, 3);
   one.context.raise(kB, 4);
@@ -53,7 +53,7 @@ TEST_CASE("codec: equal entries are equal bytes, however they were made") {
   CHECK(encode_entry("k", one) != encode_entry("k", two));
 }
 
-TEST_CASE("codec: a flipped bit anywhere is refused") {
+TEST_CASE("codec: every bit flip is detected") {
   const std::string good = encode_entry("key", rich_entry());
   for (size_t bit = 0; bit < good.size() * 8; ++bit) {
     std::string bad = good;
@@ -62,7 +62,7 @@ TEST_CASE("codec: a flipped bit anywhere is refused") {
   }
 }
 
-TEST_CASE("codec: a record cut off, lengthened or empty is refused") {
+TEST_CASE("codec: a truncated, extended or empty record is rejected") {
   const std::string good = encode_entry("key", rich_entry());
   for (size_t bytes = 0; bytes < good.size(); ++bytes) {
     REQUIRE(absl::IsDataLoss(decode("key", good.substr(0, bytes))));
@@ -71,14 +71,14 @@ TEST_CASE("codec: a record cut off, lengthened or empty is refused") {
   CHECK(absl::IsDataLoss(decode("key", '\0' + good)));
 }
 
-TEST_CASE("codec: a record does not answer for another key") {
+TEST_CASE("codec: a record is rejected under another key") {
   const std::string bytes = encode_entry("key", rich_entry());
   CHECK(absl::IsDataLoss(decode("kez", bytes)));
   CHECK(absl::IsDataLoss(decode("", bytes)));
   CHECK(absl::IsDataLoss(decode(std::string("key\0", 4), bytes)));
 }
 
-TEST_CASE("codec: an entry with ill-ordered, doubled or unnumbered dots is refused") {
+TEST_CASE("codec: an entry with unsorted, duplicate or zero dots is rejected") {
   pb::Entry good;
   to_pb(rich_entry(), &good);
   Entry entry;
@@ -92,11 +92,11 @@ TEST_CASE("codec: an entry with ill-ordered, doubled or unnumbered dots is refus
   pb::Entry zero = good;
   zero.mutable_live(0)->mutable_dot()->set_counter(0);
   CHECK(absl::IsInvalidArgument(from_pb(zero, &entry)));
-  // Refused with a valid checksum too.
+  // A valid checksum does not bypass the check.
   CHECK(absl::IsDataLoss(decode("k", seal_record("k", zero))));
 }
 
-TEST_CASE("codec: clocks and vectors come back, and ill-ordered ones are put right") {
+TEST_CASE("codec: clocks and version vectors round-trip, and unsorted input is normalized") {
   VnodeClock clock;
   clock.raise_base(kA, 5);
   clock.add({kA, 8});

@@ -1,5 +1,5 @@
-// The upper bounds of hybrid times on a node's disk (D2), one record for each shard: the highest
-// timestamp that the clocks of the shard may have reached (hlc_upper_bound.h).
+// Persistence of the HLC upper bounds (D2). Each shard has one record with the highest timestamp
+// that its clocks may have reached (core/vnode/state/hlc_upper_bound.h).
 #pragma once
 
 #include <cstdint>
@@ -14,11 +14,11 @@ namespace vordb::vnode {
 
 void put_hlc_upper_bound(uint16_t shard, Hlc hlc_upper_bound, Batch* batch);
 
-// The range of all upper bounds. A node that had more shards before its restart has more records
-// than shards.
+// Returns a request that reads all upper bounds. There are more records than shards if the node
+// previously ran with more shards.
 ReadRequest read_hlc_upper_bounds();
 
-// Raises *highest to the highest upper bound in `records`. DataLoss: a record is damaged.
+// Raises `*highest` to the highest upper bound in `records`. Returns DataLoss for a corrupt record.
 absl::Status decode_hlc_upper_bounds(const std::vector<Record>& records, Hlc* highest);
 
 }  // namespace vordb::vnode

@@ -7,7 +7,7 @@ namespace hlc_upper_bounds_test {
 using namespace vordb;
 using namespace vordb::vnode;
 
-TEST_CASE("upper bounds: the highest of all shards counts, and damage is seen") {
+TEST_CASE("upper bounds: decoding returns the maximum over all shards and detects corruption") {
   Batch batch;
   put_hlc_upper_bound(0, Hlc{10}, &batch);
   put_hlc_upper_bound(3, Hlc{30}, &batch);

@@ -1,6 +1,8 @@
-// The layout of records on disk. A key is: placement (n, partition), table, and within the entries
-// bucket id, length-prefixed key and raw subkey. So the entries of one key, the keys of one bucket
-// and the records of one vnode are one range each.
+// The layout of record keys. The key of a vnode's data record consists of the placement (n,
+// partition), a table byte, and a name within the table. An entry's name consists of the bucket ID,
+// the length-prefixed key and the subkey. The entries of a key, the keys of a bucket within a
+// vnode, and the records of a vnode therefore each form one contiguous range. Integers are
+// big-endian.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +15,15 @@
 
 namespace vordb::vnode {
 
+// The tables of a vnode, each described as name -> value.
 enum class Table : char {
   kEntries = 'e',  // bucket, key, subkey -> Entry
   kDots = 'd',     // dot -> DotRecord
-  kTouched = 't',  // bucket, key, subkey, dot -> nothing: the dots of an entry that the log still
-                   // holds (D3)
-  kPurges = 'p',   // bucket, key, dot -> nothing: the purges of a key that the log still holds
-  kUnstripped = 'x',  // bucket, key, subkey -> nothing: unstripped entries (D6)
-  kDue = 'g',  // time, bucket, key, subkey -> nothing: entries that the sweep examines once that
-               // time is stable
-  kAnswers = 'a',  // request token -> AnsweredRequest
+  kTouched = 't',  // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
+  kPurges = 'p',  // bucket, key, dot -> empty: a key's logged purges (D12)
+  kUnstripped = 'x',  // bucket, key, subkey -> empty: unstripped entries (D6)
+  kDue = 'g',  // time, bucket, key, subkey -> empty: entries to sweep once the time is stable
+  kAnswers = 'a',  // idempotency key -> StoredResult
 };
 
 // Records in the meta family.
@@ -32,9 +33,10 @@ std::string acceptor_record_key();
 std::string damage_record_key();
 std::string lives_record_key();
 std::string vnode_state_key(PlacementId id);
-// A replica's record in a vnode's clock; it sorts right behind the vnode's own record.
+// The key of one replica's row of a vnode clock. These rows directly follow the vnode's state
+// record.
 std::string clock_row_key(PlacementId id, const crdt::ReplicaId& replica);
-// Parses a key of either kind. False for any other key.
+// Extracts the placement from a vnode state key or a clock row key. Returns false for other keys.
 bool parse_stored_key(std::string_view key, PlacementId* id);
 std::string vnode_states_begin();
 std::string vnode_states_end();
@@ -42,23 +44,23 @@ std::string hlc_upper_bound_key(uint16_t shard);
 std::string hlc_upper_bounds_begin();
 std::string hlc_upper_bounds_end();
 
-// The first bytes of every record of one table of a vnode, and the first key after the table.
+// The bounds of the half-open key range of one table of a vnode. table_begin() is also the prefix
+// of its keys.
 std::string table_begin(PlacementId id, Table table);
 std::string table_end(PlacementId id, Table table);
 // The key of the record `name` in a table.
 std::string record_key(PlacementId id, Table table, std::string_view name);
 
-// The part of an entry's key after placement and table: bucket, key, subkey. Its order is the order
-// of the records.
+// Returns the name of an entry: its record key without the placement and table.
 std::string entry_name(BucketId bucket, std::string_view key, std::string_view subkey);
-// The names of one key's entries lie in [key_begin, key_end); those of one bucket in [bucket_begin,
-// bucket_end).
+// The half-open ranges of the entry names of one key and of one bucket.
 std::string key_begin(BucketId bucket, std::string_view key);
 std::string key_end(BucketId bucket, std::string_view key);
 std::string bucket_begin(BucketId bucket);
 std::string bucket_end(BucketId bucket);
 
-// The smallest string above all strings that begin with `prefix`; empty when there is none.
+// Returns the smallest string greater than all strings that start with `prefix`, or an empty string
+// if there is none.
 std::string prefix_end(std::string prefix);
 
 struct EntryName {
@@ -66,16 +68,17 @@ struct EntryName {
   std::string_view key;
   std::string_view subkey;
 };
-// False when the bytes are no entry name.
+// Returns false if `name` is malformed. `parsed` points into `name`.
 bool parse_entry_name(std::string_view name, EntryName* parsed);
 
 std::string dot_name(const crdt::Dot& dot);
 bool parse_dot_name(std::string_view name, crdt::Dot* dot);
 inline constexpr size_t kDotNameBytes = 4 + 8 + 8 + 8;
 
-// The dots that the log holds of one entry lie under this prefix, each as a dot name.
+// Returns the prefix of an entry's names in Table::kTouched. Each is followed by a dot name.
 std::string touched_prefix(BucketId bucket, std::string_view key, std::string_view subkey);
 
+// Returns the name in Table::kDue for the entry name `entry`.
 std::string due_name(Hlc when, std::string_view entry);
 inline constexpr size_t kDueTimeBytes = 8;
 inline constexpr size_t kTablePrefixBytes = 1 + 2 + 1;

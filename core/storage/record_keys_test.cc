@@ -1,5 +1,5 @@
-// Record keys: they sort as the things that they name, and each range holds exactly its own
-// records.
+// Checks that record keys sort like the values that they encode, and that each range contains
+// exactly its own records.
 #include "core/storage/record_keys.h"
 
 #include <vector>
@@ -13,8 +13,8 @@ using namespace vordb::vnode;
 
 namespace {
 
-// Keys and subkeys with error-prone bytes: prefixes of one another, zeros, 0xff, the bytes of a
-// length.
+// Edge-case keys and subkeys: prefixes of one another, zeros, 0xff, and bytes that resemble a
+// length prefix.
 const std::vector<std::string> kOdd = {"",
                                        std::string(1, '\0'),
                                        std::string("\0\0\0\x01", 4),
@@ -32,7 +32,7 @@ bool within(const std::string& name, const std::string& begin, const std::string
 
 }  // namespace
 
-TEST_CASE("prefix_end is the smallest string above all that begin with the prefix") {
+TEST_CASE("prefix_end returns the smallest string above all strings with the prefix") {
   CHECK(prefix_end("a") == "b");
   CHECK(prefix_end("a\xff") == "b");
   CHECK(prefix_end("a\xff\xff") == "b");
@@ -44,7 +44,7 @@ TEST_CASE("prefix_end is the smallest string above all that begin with the prefi
   CHECK(prefix_end("") == "");
 }
 
-TEST_CASE("entry names come back as they went in") {
+TEST_CASE("entry names round-trip") {
   for (const BucketId bucket : {BucketId{0}, BucketId{1}, BucketId{256}, UINT64_MAX}) {
     for (const std::string& key : kOdd) {
       for (const std::string& subkey : kOdd) {
@@ -59,7 +59,7 @@ TEST_CASE("entry names come back as they went in") {
   }
 }
 
-TEST_CASE("bytes that are no entry name are refused") {
+TEST_CASE("malformed entry names are rejected") {
   EntryName parsed;
   const std::string name = entry_name(1, "abc", "");
   for (size_t bytes = 0; bytes < name.size(); ++bytes) {
@@ -92,7 +92,7 @@ TEST_CASE("a bucket's range holds its keys and no other bucket's") {
   }
 }
 
-TEST_CASE("one key's entries lie in the order of their subkeys") {
+TEST_CASE("the entries of a key are sorted by subkey") {
   for (size_t i = 1; i < kOdd.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {
       CHECK((entry_name(1, "k", kOdd[i]) < entry_name(1, "k", kOdd[j])) == (kOdd[i] < kOdd[j]));
@@ -100,7 +100,7 @@ TEST_CASE("one key's entries lie in the order of their subkeys") {
   }
 }
 
-TEST_CASE("a vnode's tables lie apart from each other and from other vnodes'") {
+TEST_CASE("the key ranges of all tables and vnodes are disjoint") {
   const std::vector<PlacementId> placements = {{1, 0}, {1, 255}, {1, 256}, {3, 0xffff}, {255, 0}};
   const Table tables[] = {Table::kEntries,    Table::kDots, Table::kTouched,
                           Table::kUnstripped, Table::kDue,  Table::kAnswers};
@@ -118,7 +118,7 @@ TEST_CASE("a vnode's tables lie apart from each other and from other vnodes'") {
   }
 }
 
-TEST_CASE("records of the meta family have keys of their own") {
+TEST_CASE("records of the meta family have distinct keys") {
   const PlacementId id{3, 0x1234};
   PlacementId parsed;
   REQUIRE(parse_stored_key(vnode_state_key(id), &parsed));
@@ -136,7 +136,7 @@ TEST_CASE("records of the meta family have keys of their own") {
   CHECK_FALSE(within(vnode_state_key(id), hlc_upper_bounds_begin(), hlc_upper_bounds_end()));
 }
 
-TEST_CASE("the rows of a vnode's clock lie right behind its record, and before any other's") {
+TEST_CASE("clock rows directly follow their vnode's state record") {
   const crdt::ReplicaId low{0, 0, 0};
   const crdt::ReplicaId high{UINT32_MAX, UINT64_MAX, UINT64_MAX};
   for (const PlacementId id : {PlacementId{1, 0}, PlacementId{1, 0xffff}, PlacementId{255, 7}}) {
@@ -154,7 +154,7 @@ TEST_CASE("the rows of a vnode's clock lie right behind its record, and before a
   }
 }
 
-TEST_CASE("dot names come back and sort like dots") {
+TEST_CASE("dot names round-trip and sort like dots") {
   const std::vector<crdt::Dot> dots = {{{1, 16, 1}, 1},         {{1, 16, 1}, 255},
                                        {{1, 16, 1}, 256},       {{1, 16, UINT64_MAX}, 1},
                                        {{1, 17, 0}, 1},         {{2, 0, 0}, 1},
@@ -171,7 +171,7 @@ TEST_CASE("dot names come back and sort like dots") {
   }
 }
 
-TEST_CASE("the dots of an entry lie under its prefix and under no other entry's") {
+TEST_CASE("an entry's touched prefix covers its own dots and no others") {
   const std::string dot = dot_name({{1, 16, 1}, 1});
   for (const std::string& subkey : kOdd) {
     const std::string prefix = touched_prefix(1, "k", subkey);
@@ -182,7 +182,7 @@ TEST_CASE("the dots of an entry lie under its prefix and under no other entry's"
   }
 }
 
-TEST_CASE("rows of what is due sort by time first") {
+TEST_CASE("due names sort by time first") {
   CHECK(due_name(Hlc{255}, "z") < due_name(Hlc{256}, "a"));
   CHECK(due_name(Hlc{256}, "a") < due_name(Hlc{256}, "b"));
   CHECK(due_name(Hlc{1}, "entry").substr(kDueTimeBytes) == "entry");
