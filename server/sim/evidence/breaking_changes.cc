@@ -37,7 +37,7 @@ class Comparison {
 
   void compare_names(const char* list, const char* kind) {
     for (const Json& name : older_.at(list)) {
-      if (!contains(newer_.at(list), name)) tell(kind, " ", plain(name), " is gone");
+      if (!contains(newer_.at(list), name)) tell(kind, " ", plain(name), " was removed");
     }
   }
 
@@ -45,13 +45,13 @@ class Comparison {
     return std::find(list.begin(), list.end(), value) != list.end();
   }
 
-  // Calls `compare` with each thing of that kind that both have.
+  // Calls `compare` for each item in section `kinds` of both surfaces, and reports removed items.
   template <typename Compare>
   void for_each(const char* kinds, const char* kind, Compare compare) {
     for (const auto& [name, was] : older_.at(kinds).items()) {
       const auto is = newer_.at(kinds).find(name);
       if (is == newer_.at(kinds).end()) {
-        tell(kind, " ", name, " is gone");
+        tell(kind, " ", name, " was removed");
       } else {
         compare(name, was, *is);
       }
@@ -64,7 +64,7 @@ class Comparison {
                for (const auto& [state, effect] : was.at("effects").items()) {
                  const std::string now = is.at("effects").value(state, "impossible");
                  if (effect == "taken" && now != "taken")
-                   tell("message ", name, ": ", now, " in state ", state, ", was taken");
+                   tell("message ", name, ": ", now, " in state ", state, ", was handled");
                }
              });
   }
@@ -75,15 +75,15 @@ class Comparison {
         const Json* now = field_of(is, field.at("number"));
         const std::string path = absl::StrCat(name, ".", plain(field.at("name")));
         if (now == nullptr) {
-          tell(path, " is gone");
+          tell(path, " was removed");
           continue;
         }
-        // It may have been given another meaning.
+        // A new name may indicate that the field number was reused.
         if (now->at("name") != field.at("name"))
-          tell(path, ": its number ", plain(field.at("number")), " is now ",
+          tell(path, ": field number ", plain(field.at("number")), " is now named ",
                plain(now->at("name")));
         if (now->at("type") != field.at("type"))
-          tell(path, ": ", plain(now->at("type")), ", was ", plain(field.at("type")));
+          tell(path, ": type is ", plain(now->at("type")), ", was ", plain(field.at("type")));
         compare_constraints(path, field.at("constraints"), now->at("constraints"));
       }
       for (const auto& [choice, constraints] : is.at("choices").items())
@@ -105,11 +105,11 @@ class Comparison {
   void look_at_new(const std::string& message, const Json& is, const Json& field) {
     const std::string path = absl::StrCat(message, ".", plain(field.at("name")));
     if (field.at("constraints").value("required", false))
-      tell(path, " is new and required: older programs do not send it");
-    // Nodes refuse messages with fields that they do not know.
+      tell(path, " is new and required, but older versions do not send it");
+    // Nodes reject peer messages with unknown fields.
     if (is.at("between_nodes") == true && newer_.at("features") == older_.at("features"))
       tell(path,
-           " is new, and older nodes refuse it: send it behind a feature (core/api/features.h)");
+           " is new, and older nodes reject it; guard it with a feature (core/api/features.h)");
   }
 
   void compare_constraints(const std::string& path, const Json& was, const Json& is) {
@@ -117,7 +117,7 @@ class Comparison {
       const auto before = was.find(name);
       if (before == was.end() ? is_constraint(name) : is_stricter(name, *before, value))
         tell(path, ": ", name, " ", plain(value), ", was ",
-             before == was.end() ? "not limited" : plain(*before));
+             before == was.end() ? "unconstrained" : plain(*before));
     }
   }
 
@@ -132,7 +132,7 @@ class Comparison {
   void compare_enums() {
     for_each("enums", "enum", [this](const std::string& name, const Json& was, const Json& is) {
       for (const auto& [value, number] : was.items()) {
-        if (is.value(value, Json()) != number) tell("enum ", name, ": ", value, " is gone");
+        if (is.value(value, Json()) != number) tell("enum ", name, ": ", value, " was removed or renumbered");
       }
     });
   }
@@ -148,11 +148,11 @@ class Comparison {
         "settings", "setting", [this](const std::string& name, const Json& was, const Json& is) {
           const std::string path = "setting " + name;
           const std::string_view kind = kind_of_setting(is);
-          // Whoever gave one of the choices gave a text.
+          // Widening a choice to any string is compatible.
           if (kind != kind_of_setting(was) && !(was.contains("choices") && kind == "a string"))
-            tell(path, ": takes ", plain(is.at("value")), ", was ", plain(was.at("value")));
+            tell(path, ": expects ", plain(is.at("value")), ", was ", plain(was.at("value")));
           if (is.at("default") != was.at("default"))
-            tell(path, ": its default is ", plain(is.at("default")), ", was ",
+            tell(path, ": default is ", plain(is.at("default")), ", was ",
                  plain(was.at("default")));
           for (const char* end : {"min", "max"}) {
             if (is.contains(end) && was.contains(end) && is_stricter(end, was.at(end), is.at(end)))
@@ -160,7 +160,7 @@ class Comparison {
           }
           for (const Json& choice : was.value("choices", Json::array())) {
             if (!contains(is.value("choices", Json::array()), choice))
-              tell(path, ": ", plain(choice), " is gone");
+              tell(path, ": choice ", plain(choice), " was removed");
           }
         });
   }

@@ -18,7 +18,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Of all scenarios.
+// Totals over all scenarios.
 struct Sums {
   explicit Sums(const std::vector<SwarmReport>& reports) {
     for (const SwarmReport& report : reports) {
@@ -53,7 +53,7 @@ struct Sums {
   }
 };
 
-// The scenarios for which it holds; where those are most, the others.
+// Lists the scenarios that satisfy `predicate`, or the exceptions if more than two thirds do.
 std::string names_of(const std::vector<SwarmReport>& reports,
                      const std::function<bool(const SwarmResult&)>& holds) {
   std::vector<std::string> names, others;
@@ -69,7 +69,7 @@ std::vector<std::string> mutants_killed_by(const Evidence& evidence, const std::
   return evidence.mutants ? evidence.mutants->killed_by(property) : std::vector<std::string>();
 }
 
-// It fails on purpose, where a scenario asks for it.
+// The canary fails on purpose in scenarios that enable it, so it is omitted from the report.
 bool is_of_canary(sim::Property property) { return property == sim::Property::kCanary; }
 
 void add_runs(std::string& out, const Evidence& evidence) {
@@ -88,9 +88,8 @@ void add_runs(std::string& out, const Evidence& evidence) {
 
 void add_properties(std::string& out, const Evidence& evidence, const Sums& sums) {
   out +=
-      "\n## Properties\n\nEach is checked whenever its subject may have changed; *relevant* are "
-      "the checks in which it was really there, so that a wrong would have shown.\n\n"
-      "| property | promises | evaluated | relevant | where relevant | mutants killed |\n"
+      "\n## Properties\n\nA property is evaluated whenever the state that it covers may have changed. A check is *relevant* if the covered situation actually occurred, so that a bug would have been detected.\n\n"
+      "| property | description | evaluated | relevant | relevant in scenarios | mutants killed |\n"
       "|---|---|---:|---:|---|---|\n";
   for (int i = 0; i < sim::kProperties; ++i) {
     const auto property = sim::Property(i);
@@ -108,35 +107,34 @@ void add_properties(std::string& out, const Evidence& evidence, const Sums& sums
 
 void add_faults(std::string& out, const Evidence& evidence, const Sums& sums) {
   out +=
-      "\n## Faults\n\nWhat each stands for: [fault_model.md](fault_model.md).\n\n"
-      "| fault | struck | where |\n|---|---:|---|\n";
+      "\n## Faults\n\nThe faults are described in [fault_model.md](fault_model.md).\n\n"
+      "| fault | hits | scenarios |\n|---|---:|---|\n";
   for (size_t i = 0; i < sums.hits.size(); ++i)
     absl::StrAppend(&out, "| ", to_string(sim::FaultKind(i)), " | ", sums.hits[i], " | ",
                     names_of(evidence.reports,
                              [i](const SwarmResult& swarm) { return swarm.faults[i].hits > 0; }),
                     " |\n");
-  out += "\n| moment at which a crash hurts | came | crashes aimed at it |\n|---|---:|---:|\n";
+  out += "\n| crash point | reached | crashes |\n|---|---:|---:|\n";
   for (size_t i = 0; i < sums.moments.size(); ++i)
     absl::StrAppend(&out, "| ", to_string(sim::Moment(i)), " | ", sums.moments[i], " | ",
                     sums.aimed[i], " |\n");
-  out += "\n| fault of a disk | injected | changed what a node read |\n|---|---:|---:|\n";
+  out += "\n| disk fault | injected | affected a read |\n|---|---:|---:|\n";
   for (size_t i = 0; i < sums.injected.size(); ++i)
     absl::StrAppend(&out, "| ", to_string(sim::DiskFault(i)), " | ", sums.injected[i], " | ",
                     sums.seen[i], " |\n");
   const size_t silent = size_t(std::count(sums.struck.begin(), sums.struck.end(), 0));
   absl::StrAppend(&out, "\nOf the ", sim::site_count(),
-                  " places where something rare may happen that is always allowed "
-                  "(`core/env/buggify.h`), it did at ",
-                  sim::site_count() - silent, ", ",
+                  " fault points (`core/env/buggify.h`), ",
+                  sim::site_count() - silent, " fired, ",
                   std::accumulate(sums.struck.begin(), sums.struck.end(), uint64_t{0}),
-                  " times in all.\n");
+                  " times in total.\n");
 }
 
 void add_mutant_results(std::string& out, const std::optional<MutantReport>& report) {
   out += "\n## Mutants\n\n";
   if (!report) {
     out +=
-        "Mutation testing was not run. Run `vordb-sim mutants -o FILE`, then `vordb-sim posture "
+        "Mutation testing was not run. Run `vordb-sim mutants -o FILE`, then `vordb-sim verify "
         "--mutants FILE`.\n";
     return;
   }
@@ -163,27 +161,27 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
     const std::string name = to_string(sim::Property(i));
     if (is_of_canary(sim::Property(i))) continue;
     if (sums.properties[size_t(i)].relevant == 0)
-      gaps.push_back("property " + name + ": its subject never came up");
+      gaps.push_back("property " + name + ": never exercised");
     if (evidence.mutants && mutants_killed_by(evidence, name).empty())
-      gaps.push_back("property " + name + ": no mutant has violated it");
+      gaps.push_back("property " + name + ": not violated by any mutant");
   }
   for (size_t i = 0; i < sums.hits.size(); ++i) {
     if (sums.hits[i] == 0)
-      gaps.push_back(absl::StrCat("fault ", to_string(sim::FaultKind(i)), " never struck"));
+      gaps.push_back(absl::StrCat("fault ", to_string(sim::FaultKind(i)), ": never took effect"));
   }
   for (size_t i = 0; i < sums.moments.size(); ++i) {
     if (sums.aimed[i] == 0)
       gaps.push_back(
-          absl::StrCat("moment ", to_string(sim::Moment(i)), ": no crash was aimed at it"));
+          absl::StrCat("crash point ", to_string(sim::Moment(i)), ": no crash was injected"));
   }
   for (size_t i = 0; i < sums.injected.size(); ++i) {
     if (sums.seen[i] == 0)
-      gaps.push_back(absl::StrCat("fault of a disk ", to_string(sim::DiskFault(i)),
-                                  " never changed what a node read"));
+      gaps.push_back(absl::StrCat("disk fault ", to_string(sim::DiskFault(i)),
+                                  ": never affected a read"));
   }
   for (size_t i = 0; i < sums.struck.size(); ++i) {
     if (sums.struck[i] == 0)
-      gaps.push_back(absl::StrCat("rare site ", sim::site_name(i), " never struck"));
+      gaps.push_back(absl::StrCat("fault point ", sim::site_name(i), ": never fired"));
   }
   for (const std::string& unmet : unmet_messages(sums.messages)) gaps.push_back(unmet);
   if (evidence.mutants) {
@@ -194,12 +192,12 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
   } else {
     gaps.push_back("mutation testing was not run");
   }
-  if (!evidence.laws.is_array()) gaps.push_back("no law was proved: `vordb-proofs` was not run");
+  if (!evidence.laws.is_array()) gaps.push_back("no proof results: `vordb-proofs` is missing or failed");
   for (const SearchOutcome& search : evidence.searches) {
     const sim::explore::Exploration& exploration = search.exploration;
-    const std::string name = "exploration " + std::string(exploration.name) + ": ";
+    const std::string name = "model " + std::string(exploration.name) + ": ";
     if (!search.explored.complete)
-      gaps.push_back(absl::StrCat(name, "gone through up to depth ", search.explored.depth));
+      gaps.push_back(absl::StrCat(name, "explored only to depth ", search.explored.depth));
     for (const std::string& what :
          never_seen(exploration, search.explored.figures, exploration.all_orders))
       gaps.push_back(name + what);
@@ -209,22 +207,21 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
 
 std::string markdown_of(const Evidence& evidence) {
   const Sums sums(evidence.reports);
-  std::string out = "# Evidence\n\nWritten by `" + evidence.command + "`";
+  std::string out = "# Verification report\n\nGenerated by `" + evidence.command + "`";
   if (!evidence.commit.empty()) absl::StrAppend(&out, " at commit `", evidence.commit, "`");
-  absl::StrAppend(&out, ". Seeds ",
+  absl::StrAppend(&out, ". Seeds start at ",
                   evidence.reports.empty() ? 0 : evidence.reports[0].swarm.seeds.front().seed,
-                  " and on: nobody had tried them.\n\n");
+                  "; each commit uses different seeds.\n\n");
   add_runs(out, evidence);
   add_properties(out, evidence, sums);
   out += markdown_of(strengths_of(evidence.laws, evidence.searches, evidence.reports));
   add_faults(out, evidence, sums);
   add_mutant_results(out, evidence.mutants);
   out +=
-      "\n## Not reached\n\nWhat the simulator does not model stands in "
-      "[fault_model.md](fault_model.md). Of what it does, these runs have not reached:\n\n";
+      "\n## Coverage gaps\n\n[fault_model.md](fault_model.md) lists the faults that the simulator does not model. The following cases are modeled but were not covered by these runs:\n\n";
   const std::vector<std::string> gaps = gaps_of(evidence);
   for (const std::string& gap : gaps) absl::StrAppend(&out, "- ", gap, "\n");
-  if (gaps.empty()) out += "Nothing.\n";
+  if (gaps.empty()) out += "None.\n";
   return out;
 }
 

@@ -1,5 +1,5 @@
-// What there is to say for the node, in one page: what was run, what each property saw, which
-// faults came, which mutants were killed, and what none of it has reached.
+// The verification report of `vordb-sim verify`. It combines the results of proofs, model checking,
+// simulation and mutation testing, and lists the cases that none of them covered.
 #pragma once
 
 #include <cstdint>
@@ -16,16 +16,18 @@
 namespace vordb::server {
 
 struct Evidence {
-  std::string commit;   // empty: the source tells of none
-  std::string command;  // by which it was made
+  std::string commit;  // empty: unknown
+  std::string command;  // command line that generated the report
   std::vector<SwarmReport> reports;
   std::vector<SearchOutcome> searches;
-  nlohmann::json laws;                  // what `vordb-proofs --json` printed; null: it was not run
+  nlohmann::json laws;  // output of `vordb-proofs --json`; null: not run
   std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 
-// What was not reached: properties whose subject never came up, or that no mutant has violated;
-// faults and moments that never came; messages and states that never met.
+// Returns one line per coverage gap: a property that was never exercised or that no mutant
+// violated, a fault, crash point or fault point that never took effect, a message that was never
+// delivered in a possible receiver state, a mutant that was not killed, an incomplete or vacuous
+// model search, or missing proof or mutant results.
 std::vector<std::string> gaps_of(const Evidence& evidence);
 
 std::string markdown_of(const Evidence& evidence);

@@ -32,10 +32,11 @@ using sim::explore::SearchState;
 using sim::explore::VisitedStates;
 
 constexpr uint64_t kSlotsMin = 1 << 20;
-// A layer of so many states a process is worth being shared out.
+// The search forks once the frontier has this many states per worker.
 constexpr size_t kStatesToShare = 64;
 
-// Zeros that processes started later share. What is never touched costs nothing.
+// A zero-initialized array that is shared with processes forked later. Untouched pages use no
+// physical memory.
 template <typename T>
 class SharedMemory {
  public:
@@ -59,7 +60,7 @@ class SharedMemory {
 
 constexpr size_t kChoicesMax = 4096;
 
-// A violation as it lies in memory that is shared.
+// A fixed-size representation of a counterexample, for shared memory.
 struct SharedViolation {
   char what[1024];
   uint32_t choices[kChoicesMax];
@@ -75,18 +76,18 @@ struct SharedViolation {
   sim::explore::Violation get() const { return {what, {choices, choices + count}, then_plain}; }
 };
 
-// What one process tells the others, between two layers.
+// The state that one worker publishes in shared memory after each level of the search.
 struct Share {
-  uint64_t states;  // so far; the others read it at any time
+  uint64_t states;  // visited so far; updated and read concurrently
   uint64_t layer;
   uint64_t depth;
-  uint64_t violated;  // the others stop at once
+  uint64_t violated;  // makes the other workers stop early
   uint64_t cut;
   SearchFigures figures;
   SharedViolation violation;
 };
 
-// What this process holds alone, and what it has touched of memory that others share.
+// Resident memory of this process, split into private and shared pages.
 struct Memory {
   uint64_t own_mb = 0;
   uint64_t shared_mb = 0;
@@ -124,7 +125,7 @@ class Explorer {
   }
 
  private:
-  // At least twice as many as there will be states, with those of the last layer.
+  // At least twice the state limit, because the search may overshoot the limit before it stops.
   static size_t table_size(uint64_t states) {
     return std::bit_ceil(std::max<uint64_t>(2 * states, kSlotsMin));
   }
@@ -158,7 +159,7 @@ class Explorer {
     progress_.tell(absl::StrCat(states, " states, depth ", depth_));
   }
 
-  // The part of one process, layer by layer with the others.
+  // The main loop of one worker. All workers synchronize after each level of the search.
   void run_share(size_t share) {
     search_.keep_share(share, limits_.jobs);
     for (;;) {
@@ -175,7 +176,7 @@ class Explorer {
         left += each.layer;
         ended += each.violated + each.cut;
       }
-      pthread_barrier_wait(&barrier_[0]);  // before anybody writes there again
+      pthread_barrier_wait(&barrier_[0]);  // all reads finish before the next level's writes
       if (left == 0 || ended > 0) return progress_.clear();
     }
   }
@@ -194,7 +195,7 @@ class Explorer {
       }
       if (process < 0) {
         end_all(processes);
-        return {.not_run = std::string("no process could be started: ") + std::strerror(errno)};
+        return {.not_run = std::string("cannot start a process: ") + std::strerror(errno)};
       }
       processes.push_back(process);
     }
@@ -203,8 +204,8 @@ class Explorer {
       int status = 0;
       const pid_t process = waitpid(-1, &status, 0);
       if (process > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0) continue;
-      // The others would wait for it for ever.
-      why = process > 0 ? end_of(status).text : "a process of the search is gone";
+      // The other workers would block at the barrier indefinitely.
+      why = process > 0 ? end_of(status).text : "cannot wait for a worker process";
       end_all(processes);
       break;
     }
@@ -244,14 +245,15 @@ class Explorer {
   uint64_t next_progress_s_ = 1;
 };
 
-// A set-up begins with a write that reaches all owners.
+// Building the initial state runs node code (a write replicated to all owners), which can fail an
+// assertion. Returns that failure, or an empty string.
 std::string why_it_cannot_begin(const sim::explore::Exploration& exploration) {
   const sim::ThrownAssertions thrown;
   try {
     const SearchState first(exploration);
     return "";
   } catch (const sim::BrokenAssertion& broken) {
-    return "an assertion is broken: " + broken.text;
+    return "assertion failed: " + broken.text;
   }
 }
 
@@ -265,7 +267,7 @@ Explored explore(const sim::explore::Exploration& exploration, const ExploreLimi
   ExploreLimits alone = limits;
   alone.jobs = 1;
   const Explored again = Explorer(exploration, alone).run();
-  // A limit may cut the second search before it gets there.
+  // The second search may reach a limit before it finds the violation.
   return again.violation.what.empty() ? found : again;
 }
 

@@ -1,6 +1,6 @@
-// A search on several processors: after its first states it goes on in processes of their own, each
-// with a share of every layer. What was visited lies in memory that all of them share, so a state
-// is gone on from in one process alone.
+// Runs the model checker in parallel. The breadth-first search starts in one process and forks into
+// workers once the frontier is large enough. The visited set is in shared memory, so each state is
+// expanded by only one worker.
 #pragma once
 
 #include <cstddef>
@@ -22,16 +22,18 @@ struct ExploreLimits {
 
 struct Explored {
   sim::explore::SearchFigures figures;
-  size_t depth = 0;  // of the last layer that was gone through whole
+  size_t depth = 0;  // number of fully explored levels
   bool complete = false;
-  sim::explore::Violation violation;  // `what` empty: none
-  std::string cannot_begin;  // the assertion that breaks before the first state; empty: none
-  std::string not_run;       // why the search could not be made; empty: it was
+  sim::explore::Violation violation;  // its `violation` is empty if none was found
+  std::string cannot_begin;  // assertion that failed while building the initial state; empty: none
+  std::string not_run;  // why the search could not be run; empty on success
 
   bool violated() const { return !violation.what.empty() || !cannot_begin.empty(); }
 };
 
-// A violation that several processes find is searched again by one, which always tells the same.
+// Searches until the state space is exhausted, a property is violated or a limit is reached. If a
+// parallel search finds a violation, it is repeated in one process to make the counterexample
+// deterministic.
 Explored explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits);
 
 }  // namespace vordb::server

@@ -14,7 +14,7 @@ using Json = nlohmann::json;
 using sim::Property;
 using sim::explore::Promise;
 
-// The property of the simulator that says the same.
+// Maps a property of the model checker to the equivalent property of the simulator.
 Property property_of(Promise promise) {
   switch (promise) {
     case Promise::kReadShowsAll:
@@ -29,7 +29,7 @@ Property property_of(Promise promise) {
 }
 
 void add_proofs(const Json& laws, const std::string& property, std::vector<Strength>& strengths) {
-  std::map<std::string, std::vector<std::string>> proved;  // by their bounds
+  std::map<std::string, std::vector<std::string>> proved;  // law names, by bounds
   std::vector<std::string> broken;
   for (const Json& law : laws) {
     if (law["property"] != property) continue;
@@ -46,21 +46,21 @@ void add_proofs(const Json& laws, const std::string& property, std::vector<Stren
   if (!groups.empty())
     strengths.push_back({property, "proofs", "proved for all values", absl::StrJoin(groups, "; ")});
   if (!broken.empty())
-    strengths.push_back({property, "proofs", "BROKEN", absl::StrJoin(broken, ", "), true});
+    strengths.push_back({property, "proofs", "VIOLATED", absl::StrJoin(broken, ", "), true});
 }
 
 std::string strength_of(const SearchOutcome& search) {
   if (search.explored.violated()) return "VIOLATED";
-  if (!search.explored.complete) return "not gone through whole";
-  if (search.exploration.all_orders) return "complete: all orders within bounds";
+  if (!search.explored.complete) return "incomplete";
+  if (search.exploration.all_orders) return "complete: all interleavings within bounds";
   const size_t departures = search.exploration.departures;
-  if (departures == 0) return "complete: client calls at any moment of the plain way";
-  return "complete: at most " + sim::counted(departures, "departure") + " from the plain way";
+  if (departures == 0) return "complete: default schedule with client requests at any point";
+  return "complete: at most " + sim::counted(departures, "deviation") + " from the default schedule";
 }
 
 void add_explorations(const std::vector<SearchOutcome>& searches, Property property,
                       std::vector<Strength>& strengths) {
-  std::map<std::string, std::vector<std::string>> names;  // by strength
+  std::map<std::string, std::vector<std::string>> names;  // model names, by assurance level
   for (const SearchOutcome& search : searches) {
     const bool all_orders = search.exploration.all_orders;
     for (const Promise promise : promises_of(search.exploration, all_orders)) {
@@ -71,7 +71,7 @@ void add_explorations(const std::vector<SearchOutcome>& searches, Property prope
     }
   }
   for (const auto& [strength, setups] : names)
-    strengths.push_back({to_string(property), "exploration", strength, absl::StrJoin(setups, ", "),
+    strengths.push_back({to_string(property), "model checking", strength, absl::StrJoin(setups, ", "),
                          strength == "VIOLATED"});
 }
 
@@ -85,7 +85,7 @@ void add_samples(const std::vector<SwarmReport>& swarms, Property property,
     violated += count.violated;
   }
   if (relevant == 0) return;
-  strengths.push_back({to_string(property), "simulator", violated > 0 ? "VIOLATED" : "sampled",
+  strengths.push_back({to_string(property), "simulation", violated > 0 ? "VIOLATED" : "sampled",
                        absl::StrCat(relevant, " relevant checks in ", runs, " runs"),
                        violated > 0});
 }
@@ -107,14 +107,9 @@ std::vector<Strength> strengths_of(const Json& laws, const std::vector<SearchOut
 
 std::string markdown_of(const std::vector<Strength>& strengths) {
   std::string out =
-      "\n## How strongly\n\n"
-      "What each layer shows of a property ([verification.md](verification.md)). *Proved*: for all "
-      "values of times, counters and totals, with as many mutations as stand in brackets. "
-      "*Complete*: nothing that may happen in the set-ups `vordb-sim explore --list` names "
-      "violates "
-      "it. *Sampled*: no run did. No layer shows that a cluster in which time passes for ever gets "
-      "on for ever: explorations follow time until all is over, and end there.\n\n"
-      "| property | layer | strength | shown by |\n|---|---|---|---|\n";
+      "\n## Assurance levels\n\n"
+      "Each property is checked by up to three methods ([verification.md](verification.md)). *Proved*: it holds for all values of timestamps, counters and totals, up to the number of mutations in parentheses. *Complete*: no reachable state of the listed models violates it (see `vordb-sim explore --list`). *Sampled*: no simulated run violated it. No method proves liveness over unbounded time: model checking stops when the cluster is quiescent.\n\n"
+      "| property | method | assurance level | evidence |\n|---|---|---|---|\n";
   for (const Strength& each : strengths)
     absl::StrAppend(&out, "| `", each.property, "` | ", each.layer, " | ", each.strength, " | ",
                     each.shown_by, " |\n");

@@ -1,4 +1,5 @@
-// How strongly each property is shown: proved for all values, complete within bounds, or sampled.
+// The assurance level of each property: proved for all values, model-checked within bounds, or
+// sampled by simulation.
 #pragma once
 
 #include <string>
@@ -18,21 +19,22 @@ struct SearchOutcome {
   Explored explored;
 };
 
-// What one layer of verification shows of a property.
+// The result of one verification method for one property.
 struct Strength {
   std::string property;
-  std::string layer;  // "proofs", "exploration" or "simulator"
+  std::string layer;  // "proofs", "model checking" or "simulation"
   std::string strength;
   std::string shown_by;
   bool violated = false;
 };
 
-// `laws`: what `vordb-proofs --json` printed. Ordered by property, the strongest first.
+// `laws` is the output of `vordb-proofs --json`. The result is ordered by property, then by method,
+// strongest first.
 std::vector<Strength> strengths_of(const nlohmann::json& laws,
                                    const std::vector<SearchOutcome>& searches,
                                    const std::vector<SwarmReport>& swarms);
 
-// As a section of the page.
+// Formats a section of the verification report.
 std::string markdown_of(const std::vector<Strength>& strengths);
 nlohmann::json json_of(const std::vector<Strength>& strengths);
 

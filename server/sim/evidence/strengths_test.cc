@@ -1,4 +1,4 @@
-// What is said of each property, of laws, explorations and swarms that are made by hand.
+// Tests the assurance levels with synthetic results of proofs, model checking and swarms.
 #include "server/sim/evidence/strengths.h"
 
 #include <doctest/doctest.h>
@@ -31,7 +31,7 @@ std::vector<std::string> told(const std::vector<Strength>& strengths) {
   return lines;
 }
 
-TEST_CASE("strengths: of each property the strongest that a layer shows comes first") {
+TEST_CASE("assurance: the methods of each property are listed strongest first") {
   SwarmReport swarm;
   swarm.swarm.runs = 5;
   swarm.swarm.properties[size_t(sim::Property::kClusterSettles)] = {10, 4, 0};
@@ -42,24 +42,24 @@ TEST_CASE("strengths: of each property the strongest that a layer shows comes fi
                                                search_of("write-read", true, false)};
   CHECK(told(strengths_of(laws, searches, {swarm, swarm})) ==
         std::vector<std::string>{
-            "cluster_settles, exploration: complete: all orders within bounds, write",
-            "cluster_settles, exploration: complete: at most 1 departure from the plain way, move",
-            "cluster_settles, exploration: not gone through whole, write-read",
-            "cluster_settles, simulator: sampled, 8 relevant checks in 10 runs",
+            "cluster_settles, model checking: complete: all interleavings within bounds, write",
+            "cluster_settles, model checking: complete: at most 1 deviation from the default schedule, move",
+            "cluster_settles, model checking: incomplete, write-read",
+            "cluster_settles, simulation: sampled, 8 relevant checks in 10 runs",
             "converged, proofs: proved for all values, set-commutative, "
             "set-idempotent (2 mutations)"});
 }
 
-TEST_CASE("strengths: what a layer finds broken is told of the property") {
+TEST_CASE("assurance: a violation found by any method is reported for its property") {
   SearchOutcome search = search_of("write", true, false);
-  search.explored.violation.what = "it does not end";
+  search.explored.violation.what = "cluster does not quiesce";
   SwarmReport swarm;
   swarm.swarm.properties[size_t(sim::Property::kConverged)] = {10, 4, 1};
   CHECK(told(strengths_of(nlohmann::json::array({law("set-commutative", false)}), {search},
                           {swarm})) ==
-        std::vector<std::string>{"cluster_settles, exploration: VIOLATED, write !",
-                                 "converged, proofs: BROKEN, set-commutative !",
-                                 "converged, simulator: VIOLATED, 4 relevant checks in 0 runs !"});
+        std::vector<std::string>{"cluster_settles, model checking: VIOLATED, write !",
+                                 "converged, proofs: VIOLATED, set-commutative !",
+                                 "converged, simulation: VIOLATED, 4 relevant checks in 0 runs !"});
 }
 
 }  // namespace

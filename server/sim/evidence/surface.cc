@@ -33,7 +33,7 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::FileDescriptor;
 using Json = nlohmann::json;
 
-// Every option of proto/options.proto that is set, by its name.
+// Returns the custom options (proto/options.proto) that are set, by name.
 Json constraints_of(const google::protobuf::Message& options) {
   Json constraints = Json::object();
   const google::protobuf::Reflection& reflection = *options.GetReflection();
@@ -92,7 +92,7 @@ void add_enum(const EnumDescriptor* type, Json& enums) {
     enums[type->name()][type->value(i)->name()] = type->value(i)->number();
 }
 
-// With the types that are declared inside it.
+// Adds `message` and its nested types.
 void add_message(const Descriptor* message, const RuleTables& of_nodes, Json& out) {
   out["schema"][message->name()] = described(message, of_nodes);
   for (int i = 0; i < message->enum_type_count(); ++i)

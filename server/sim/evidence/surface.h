@@ -1,5 +1,5 @@
-// The surface of a program: all that clients, operators and nodes of other versions can hold on to.
-// It is read from the tables and schemas that the program itself runs by.
+// The compatibility surface of this version: everything that clients, operators and nodes of other
+// versions may depend on. It is derived from the tables and schemas that the server itself uses.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -8,24 +8,25 @@
 
 namespace vordb::server {
 
-// Of this program. An object with one member a kind of thing:
+// Returns the surface of this binary as an object with these members:
 //
-//   actors      their names
-//   states      of actors, as far as they decide what becomes of a message
-//   messages    between nodes: who sends and takes each, and what becomes of it in which state
-//   schema      each protobuf message: its file, whether nodes send it to each other, and for each
-//               field its type and constraints
-//   enums       the numbers of each by name
-//   operations  of clients
-//   features    what members can be told to switch on
-//   timers      how long actors wait, in the unit that a name ends with
-//   settings    of a node, with default and range
+//   actors      actor names
+//   states      receiver states, which determine how a message is handled
+//   messages    peer messages: sender, receiver, and the effect in each receiver state
+//   schema      protobuf messages: file, whether it is sent between nodes, and the type and
+//               constraints of each field
+//   enums       enum values by name
+//   operations  client operations
+//   features    feature gates that this version supports
+//   timers      default timeouts and intervals, in the unit of the name's suffix
+//   settings    node settings, with default and range
 nlohmann::json surface();
 
 std::string text_of_surface(const nlohmann::json& surface);
 
-// What may fail for those who rely on the `older` program when they meet the `newer` one, a line
-// each. Both are such objects.
+// Returns one line for each change that can break a client, operator or node that depends on
+// `older`. Both arguments are results of surface(); throws nlohmann::json::exception if one is
+// malformed.
 std::vector<std::string> breaking_changes(const nlohmann::json& older, const nlohmann::json& newer);
 
 }  // namespace vordb::server

@@ -14,11 +14,11 @@ Json& field_of(Json& surface, const std::string& message, const std::string& nam
   for (Json& field : surface["schema"][message]["fields"]) {
     if (field["name"] == name) return field;
   }
-  REQUIRE_MESSAGE(false, message, ".", name, " is in the schema");
+  REQUIRE_MESSAGE(false, message, ".", name, " is not in the schema");
   return surface;
 }
 
-TEST_CASE("surface: it has every kind of thing, as the program runs by it") {
+TEST_CASE("surface: contains the actors, messages, schemas, timers and settings of this version") {
   Json all = surface();
   CHECK(all["actors"].size() == 3);
   CHECK(all["settings"]["http_port"]["default"] == "4001");
@@ -34,7 +34,7 @@ TEST_CASE("surface: it has every kind of thing, as the program runs by it") {
     CHECK_MESSAGE(text.find(part) != std::string::npos, part);
 }
 
-TEST_CASE("surface: every message and enum that a field is made of is in it") {
+TEST_CASE("surface: contains every message and enum type that a field refers to") {
   const Json all = surface();
   for (const auto& [name, message] : all["schema"].items()) {
     for (const Json& field : message["fields"]) {
@@ -47,7 +47,7 @@ TEST_CASE("surface: every message and enum that a field is made of is in it") {
   }
 }
 
-TEST_CASE("compat: a program breaks nothing for itself, nor by what it adds for clients") {
+TEST_CASE("compat: an identical surface and additions to the client API are not breaking") {
   const Json older = surface();
   CHECK(breaking_changes(older, older).empty());
   Json newer = older;
@@ -59,47 +59,47 @@ TEST_CASE("compat: a program breaks nothing for itself, nor by what it adds for 
   CHECK(breaking_changes(older, newer).empty());
 }
 
-TEST_CASE("compat: each thing that others relied on is named") {
+TEST_CASE("compat: each kind of breaking change is reported") {
   struct Case {
     std::string told;
     std::function<void(Json&)> change;
   };
   const Case cases[] = {
-      {"operation put is gone", [](Json& all) { all["operations"].erase(0); }},
-      {"feature calls is gone", [](Json& all) { all["features"].erase(0); }},
-      {"message ack is gone", [](Json& all) { all["messages"].erase("ack"); }},
-      {"message delta: ignored in state owner, was taken",
+      {"operation put was removed", [](Json& all) { all["operations"].erase(0); }},
+      {"feature calls was removed", [](Json& all) { all["features"].erase(0); }},
+      {"message ack was removed", [](Json& all) { all["messages"].erase("ack"); }},
+      {"message delta: ignored in state owner, was handled",
        [](Json& all) { all["messages"]["delta"]["effects"]["owner"] = "ignored"; }},
-      {"schema PingRequest is gone", [](Json& all) { all["schema"].erase("PingRequest"); }},
-      {"PutRequest.key: string, was bytes",
+      {"schema PingRequest was removed", [](Json& all) { all["schema"].erase("PingRequest"); }},
+      {"PutRequest.key: type is string, was bytes",
        [](Json& all) { field_of(all, "PutRequest", "key")["type"] = "string"; }},
-      {"PutRequest.key: its number 2 is now name",
+      {"PutRequest.key: field number 2 is now named name",
        [](Json& all) { field_of(all, "PutRequest", "key")["name"] = "name"; }},
-      {"PutRequest.key is gone",
+      {"PutRequest.key was removed",
        [](Json& all) { field_of(all, "PutRequest", "key")["number"] = 99; }},
       {"PutRequest.key: max_bytes 255, was 65535",
        [](Json& all) { field_of(all, "PutRequest", "key")["constraints"]["max_bytes"] = 255; }},
-      {"PutRequest.value: utf8 true, was not limited",
+      {"PutRequest.value: utf8 true, was unconstrained",
        [](Json& all) { field_of(all, "PutRequest", "value")["constraints"]["utf8"] = true; }},
-      {"Ack.more is new, and older nodes refuse it: send it behind a feature (core/api/features.h)",
+      {"Ack.more is new, and older nodes reject it; guard it with a feature (core/api/features.h)",
        [](Json& all) {
          all["schema"]["Ack"]["fields"].push_back({{"number", 99},
                                                    {"name", "more"},
                                                    {"type", "bytes"},
                                                    {"constraints", Json::object()}});
        }},
-      {"enum Outcome: REJECTED is gone",
+      {"enum Outcome: REJECTED was removed or renumbered",
        [](Json& all) { all["enums"]["Outcome"].erase("REJECTED"); }},
-      {"setting ring_size is gone", [](Json& all) { all["settings"].erase("ring_size"); }},
-      {"setting ring_size: its default is 64, was 256",
+      {"setting ring_size was removed", [](Json& all) { all["settings"].erase("ring_size"); }},
+      {"setting ring_size: default is 64, was 256",
        [](Json& all) { all["settings"]["ring_size"]["default"] = "64"; }},
       {"setting http_port: max 9999, was 65535",
        [](Json& all) { all["settings"]["http_port"]["max"] = 9999; }},
-      {"setting durability: buffered is gone",
+      {"setting durability: choice buffered was removed",
        [](Json& all) { all["settings"]["durability"]["choices"].erase(1); }},
-      {"setting seed_nodes: takes a string, was a list of strings",
+      {"setting seed_nodes: expects a string, was a list of strings",
        [](Json& all) { all["settings"]["seed_nodes"]["value"] = "a string"; }},
-      {"setting zone: takes one of a, b, was a string",
+      {"setting zone: expects one of a, b, was a string",
        [](Json& all) {
          all["settings"]["zone"]["choices"] = {"a", "b"};
          all["settings"]["zone"]["value"] = "one of a, b";
