@@ -13,7 +13,7 @@
 //   vordb-sim promote small.rec -o scenarios/golden/cut.txt
 //   vordb-sim explore write-read
 //   vordb-sim mutants
-//   vordb-sim posture
+//   vordb-sim verify
 //   vordb-sim settings
 //   vordb-sim surface --json > new.json
 //   vordb-sim compat old.json new.json

@@ -16,7 +16,7 @@ TEST_CASE("vordb-sim reports an unknown command and suggests the closest match")
   told({"help"}, "unknown command `help`; did you mean --help?\n");
   told({"unheard-of"}, "unknown command `unheard-of`\n");
   told({}, "A subcommand is required\n");
-  told({"report"}, "record is required\n");
+  told({"report"}, "recording is required\n");
   CHECK(run_program("vordb-sim", {"--help"}).exit_status == 0);
   CHECK(run_program("vordb-sim", {"run", "--help"}).exit_status == 0);
 }

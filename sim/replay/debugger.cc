@@ -154,7 +154,7 @@ absl::Status Debugger::mark(uint64_t id, bool lost) {
   });
   if (!found)
     return absl::NotFoundError(absl::StrCat("no peer message with id ", id,
-                                            " is in flight; use `planned` to list the pending events"));
+                                            " is in flight; use `pending` to list the pending events"));
   if (lost) {
     lost_.insert(id);
   } else {

@@ -1,5 +1,5 @@
-// `vordb-sim blame`: how likely the failure of a recorded run was along its way, and which decision
-// made it so.
+// `vordb-sim blame`: estimates the probability of a recorded failure at points along the run, and
+// reports the decisions at which it jumps (sim/replay/blame.h).
 
 #include <algorithm>
 #include <memory>
@@ -31,11 +31,11 @@ namespace {
 using nlohmann::json;
 
 constexpr uint64_t kForksMax = 10'000;
-constexpr uint32_t kBar = 40;  // columns for all forks
+constexpr uint32_t kBar = 40;  // characters of the bar if all forks fail
 
 struct BlameArguments {
   std::string record;
-  std::string out;  // a page that shows it; empty: none
+  std::string out;  // path of the HTML report; empty: none
   std::string forks = "40";
   std::string seconds = "60";
   std::string jobs = "2";
@@ -50,10 +50,10 @@ struct BlameJob {
   uint64_t jobs = 0;
 };
 
-// A row a place, and which of them belong together.
+// Formats the curve as a bar chart with one row per sample point. "<" marks the end of a jump.
 std::string curve_of(const sim::Blame& blame) {
   std::string text =
-      absl::StrFormat("%10s %9s %12s  %s\n", "decision", "event", "time us", "forks that fail");
+      absl::StrFormat("%10s %9s %12s  %s\n", "decision", "event", "time us", "failed forks");
   for (const sim::BlamePoint& point : blame.curve) {
     const bool is_jump =
         std::any_of(blame.jumps.begin(), blame.jumps.end(),
@@ -68,7 +68,7 @@ std::string curve_of(const sim::Blame& blame) {
 std::string lines_of(const sim::Blame& blame, const sim::BlameJump& jump,
                      const sim::Debugger& debugger) {
   const std::string text = absl::StrCat("\n", text_of(blame, jump), "\n");
-  if (!jump.exact()) return text + "more --seconds would say which\n";
+  if (!jump.exact()) return text + "increase --seconds to narrow this range to one decision\n";
   const auto event = debugger.tell(jump.last.event);
   return event ? text + text_of(*event) : text;
 }
@@ -107,13 +107,13 @@ std::string report_of(const BlameJob& job, const sim::Blame& blame, double secon
   std::string text =
       absl::StrCat(job.file.scenario.name, " seed ", job.file.record.run.seed, ": ",
                    to_string(blame.property), ": ", blame.forks, " forks at each of ",
-                   blame.curve.size(), " places, ", int(seconds), " s\n\n", curve_of(blame));
+                   blame.curve.size(), " sample points, ", int(seconds), " s\n\n", curve_of(blame));
   sim::Debugger debugger(job.file.record, job.file.scenario);
   if (!blame.jumps.empty()) debugger.go_to_end();
   for (const sim::BlameJump& jump : blame.jumps)
     absl::StrAppend(&text, lines_of(blame, jump, debugger));
   if (blame.jumps.empty())
-    absl::StrAppend(&text, "\nno decision stands out: none changes the share by an eighth\n");
+    absl::StrAppend(&text, "\nno single cause found: no decision raises the failure probability by 1/8 or more\n");
   return text;
 }
 
@@ -137,7 +137,7 @@ int run_job(const BlameJob& job) {
     return count_in_subprocess(count, uint32_t(job.jobs), body);
   };
   options.progress = [&](uint64_t places) {
-    progress.tell(absl::StrCat(places, " places, ", int(since.seconds()), " s"));
+    progress.tell(absl::StrCat(places, " sample points, ", int(since.seconds()), " s"));
   };
   const absl::StatusOr<sim::Blame> blame = sim::blame(job.file.record, job.file.scenario, options);
   progress.clear();
@@ -166,15 +166,15 @@ int blame(const BlameArguments& arguments) {
 void add_blame(CommandLine& line) {
   const auto arguments = std::make_shared<BlameArguments>();
   Subcommand command =
-      line.add("blame", "Which decision of a recorded run made its failure likely", [arguments] {
+      line.add("blame", "Find the random decisions that caused a recorded failure", [arguments] {
         return run_in_subprocess(arguments->record, [&] { return blame(*arguments); });
       });
-  command.required("record", arguments->record, "What `run` or `shrink` wrote");
-  command.option("-o,--out", arguments->out, "Writes the run as a page that shows it too");
-  command.option("--forks", arguments->forks, "Other futures that are tried at each place");
-  command.option("--seconds", arguments->seconds, "Stops after these with what it has");
-  command.option("--jobs", arguments->jobs, "Processes");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+  command.required("recording", arguments->record, "Recording from `run --record` or `shrink`");
+  command.option("-o,--out", arguments->out, "Also write an HTML report with the result to this file");
+  command.option("--forks", arguments->forks, "Run this many random continuations from each sample point (default: 40)");
+  command.option("--seconds", arguments->seconds, "Stop after this time and report the result so far (default: 60)");
+  command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
+  command.flag("--json", arguments->json, "Print the result as JSON");
 }
 
 }  // namespace vordb::server

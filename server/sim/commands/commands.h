@@ -1,4 +1,4 @@
-// The commands of vordb-sim. Each add_... puts one on the command line with its options.
+// The subcommands of vordb-sim. Each function registers one subcommand and its options.
 #pragma once
 
 #include "server/sim/common/command_line.h"

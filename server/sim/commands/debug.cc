@@ -1,5 +1,5 @@
-// `vordb-sim debug`: a recorded run to walk through, by commands that are typed or piped in, one a
-// line. With --json each answer is one JSON document on a line of its own, for scripts.
+// `vordb-sim debug`: steps through a recorded run. Reads one command per line from a terminal or a
+// pipe. With --json, each response is a JSON document on one line.
 
 #include <cstdlib>
 #include <cstring>
@@ -21,7 +21,8 @@ namespace vordb::server {
 
 namespace {
 
-// editline asks again and again, with a counter that begins at 0, until nothing more fits.
+// The completion callback. editline calls it until it returns null, with `state` 0 on the first
+// call, and frees the returned strings.
 char* complete(const char* begun, int again) {
   static size_t at = 0;
   if (again == 0) at = 0;
@@ -44,7 +45,7 @@ void talk(DebugSession& session) {
 }
 
 struct DebugArguments {
-  std::string record;  // a file
+  std::string record;  // file path
   bool json = false;
 };
 
@@ -78,11 +79,11 @@ int debug(const DebugArguments& arguments) {
 
 void add_debug(CommandLine& line) {
   const auto arguments = std::make_shared<DebugArguments>();
-  Subcommand command = line.add("debug", "Walks through a recorded run", [arguments] {
+  Subcommand command = line.add("debug", "Step forward and backward through a recorded run", [arguments] {
     return run_in_subprocess(arguments->record, [&] { return debug(*arguments); });
   });
-  command.required("record", arguments->record, "What `run --record` wrote");
-  command.flag("--json", arguments->json, "Prints a JSON document for each command");
+  command.required("recording", arguments->record, "Recording from `run --record` or `shrink`");
+  command.flag("--json", arguments->json, "Print one line of JSON for each debugger command");
 }
 
 }  // namespace vordb::server

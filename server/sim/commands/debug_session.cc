@@ -24,12 +24,12 @@ using sim::Debugger;
 using sim::Lane;
 using sim::StoryEvent;
 
-constexpr size_t kValueMax = 200;    // bytes of a field in a list of fields
-constexpr size_t kChangeMax = 4000;  // and of one that has changed, of which less is shown
-constexpr size_t kAround = 30;       // bytes that are alike, before and behind a change
-constexpr size_t kPlannedMax = 20;   // events, where no number was given
+constexpr size_t kValueMax = 200;  // bytes shown per field by `state`
+constexpr size_t kChangeMax = 4000;  // bytes compared per field by `diff`
+constexpr size_t kAround = 30;  // unchanged bytes shown on each side of a change
+constexpr size_t kPlannedMax = 20;  // events shown by `pending` without a count
 constexpr size_t kChainMax = 30;
-constexpr uint64_t kPrintedMax = 50;  // events that `next` prints
+constexpr uint64_t kPrintedMax = 50;  // largest count for which `next` prints every event
 
 std::optional<uint64_t> number_of(const std::string& text) {
   uint64_t number = 0;
@@ -77,34 +77,34 @@ struct DebugSession::Command {
   const char* short_name;
   const char* arguments;
   const char* meaning;
-  size_t wants;  // words, at least
+  size_t wants;  // number of required arguments
   void (DebugSession::*does)(Words);
 };
 
 const DebugSession::Command DebugSession::kCommands[] = {
-    {"next", "n", "[COUNT]", "handles the next event, or so many", 0, &DebugSession::next},
-    {"back", "b", "[COUNT]", "goes back before the last event, or so many", 0, &DebugSession::back},
-    {"goto", "g", "EVENT", "goes to where this event was just handled; 0: the beginning", 1,
+    {"next", "n", "[COUNT]", "Step forward by COUNT events (default: 1)", 0, &DebugSession::next},
+    {"back", "b", "[COUNT]", "Step backward by COUNT events (default: 1)", 0, &DebugSession::back},
+    {"goto", "g", "EVENT", "Go to the state after EVENT; 0 is the start of the run", 1,
      &DebugSession::go_to},
-    {"run", "r", "", "goes to the end, or to the violation", 0, &DebugSession::run},
-    {"find", "f", "TEXT", "goes to the next event whose lines hold the text", 1,
+    {"run", "r", "", "Run to the end or to the first violation", 0, &DebugSession::run},
+    {"find", "f", "TEXT", "Go to the next event whose details contain TEXT", 1,
      &DebugSession::find},
-    {"show", "s", "", "the last event, with all that belongs to it", 0, &DebugSession::show},
-    {"diff", "d", "", "what it changed, before -> after", 0, &DebugSession::changes},
-    {"why", "w", "", "what led to it, back to the beginning", 0, &DebugSession::why},
-    {"state", "st", "NODE [ACTOR]", "the fields of a node's actors, such as: state 1 vnode 3/5", 1,
+    {"show", "s", "", "Show the details of the last event", 0, &DebugSession::show},
+    {"diff", "d", "", "Show the fields that the last event changed (before -> after)", 0, &DebugSession::changes},
+    {"why", "w", "", "Show the chain of events that caused the last event", 0, &DebugSession::why},
+    {"state", "st", "NODE [ACTOR]", "Show the state of a node's actors, for example: state 1 vnode 3/5", 1,
      &DebugSession::state},
-    {"planned", "p", "[COUNT]", "what is to come, with the numbers that `lose` takes", 0,
+    {"pending", "p", "[COUNT]", "List the next COUNT scheduled events and their IDs (default: 20)", 0,
      &DebugSession::planned},
-    {"lose", "l", "NUMBER", "the planned message will be lost: another future", 1,
+    {"drop", "dr", "ID", "Drop a pending message and show the new outcome", 1,
      &DebugSession::lose},
-    {"keep", "k", "NUMBER", "it will arrive after all", 1, &DebugSession::keep},
-    {"outcome", "o", "", "how the run ends from here; it stays where it is", 0,
+    {"undrop", "u", "ID", "Undo `drop` and show the new outcome", 1, &DebugSession::keep},
+    {"outcome", "o", "", "Show how the run ends, without changing the position", 0,
      &DebugSession::outcome},
-    {"save", "", "FILE", "writes the record of the run as it goes on from here", 1,
+    {"save", "", "FILE", "Save the whole run, including dropped messages, as a recording", 1,
      &DebugSession::save},
-    {"help", "h", "", "these lines", 0, &DebugSession::help},
-    {"quit", "q", "", "ends the session", 0, nullptr}};
+    {"help", "h", "", "List the commands", 0, &DebugSession::help},
+    {"quit", "q", "", "Exit the debugger", 0, nullptr}};
 
 DebugSession::DebugSession(const std::string& file, const sim::Record& record,
                            const sim::Scenario& scenario, bool json, std::ostream& out)
@@ -127,21 +127,21 @@ bool DebugSession::take(const std::string& line) {
     if (name != command.name && name != command.short_name) continue;
     if (command.does == nullptr) return false;
     if (words.size() < command.wants) {
-      refuse(absl::StrCat(command.name, " wants ", command.arguments));
+      refuse(absl::StrCat(command.name, " expects ", command.arguments));
     } else {
       (this->*command.does)(words);
     }
     out_ << std::flush;
     return true;
   }
-  refuse(absl::StrCat("there is no command ", name, "; `help` lists them"));
+  refuse(absl::StrCat("unknown command ", name, "; use `help` to list the commands"));
   out_ << std::flush;
   return true;
 }
 
 void DebugSession::greet() {
   if (json_) return;
-  out_ << scenario_.name << ": " << debugger_.world().where() << "; `help` lists the commands\n"
+  out_ << scenario_.name << ": " << debugger_.world().where() << "; use `help` to list the commands\n"
        << std::flush;
 }
 
@@ -179,18 +179,18 @@ void DebugSession::tell_last() {
     out_ << dump(out);
     return;
   }
-  out_ << (debugger_.last() ? line_of(*debugger_.last()) : "the beginning") << "\n";
+  out_ << (debugger_.last() ? line_of(*debugger_.last()) : "at the start of the run") << "\n";
   if (!debugger_.over()) return;
   for (const sim::Violation& violation : violations)
     out_ << "violated " << to_string(violation.property) << ": " << violation.text << "\n";
-  out_ << "the run is over\n";
+  out_ << "the run has ended\n";
 }
 
 void DebugSession::next(Words words) {
   const std::optional<uint64_t> count = words.empty() ? 1 : number_of(words[0]);
-  if (!count) return refuse("next wants a number of events, not " + words[0]);
+  if (!count) return refuse("next expects a number of events, not " + words[0]);
   const uint64_t end = debugger_.event() + *count;
-  // Few are shown one by one.
+  // For a small count, also print the intermediate events.
   while (!json_ && *count <= kPrintedMax && debugger_.event() + 1 < end && !debugger_.over()) {
     debugger_.go_to(debugger_.event() + 1);
     if (!debugger_.over()) out_ << line_of(*debugger_.last()) << "\n";
@@ -201,14 +201,14 @@ void DebugSession::next(Words words) {
 
 void DebugSession::back(Words words) {
   const std::optional<uint64_t> count = words.empty() ? 1 : number_of(words[0]);
-  if (!count) return refuse("back wants a number of events, not " + words[0]);
+  if (!count) return refuse("back expects a number of events, not " + words[0]);
   debugger_.go_to(debugger_.event() - std::min(debugger_.event(), *count));
   tell_last();
 }
 
 void DebugSession::go_to(Words words) {
   const std::optional<uint64_t> event = number_of(words[0]);
-  if (!event) return refuse("goto wants the number of an event, not " + words[0]);
+  if (!event) return refuse("goto expects an event number, not " + words[0]);
   debugger_.go_to(*event);
   tell_last();
 }
@@ -223,7 +223,7 @@ void DebugSession::find(Words words) {
   for (size_t i = 1; i < words.size(); ++i) text += " " + words[i];
   const std::optional<uint64_t> found = debugger_.find(
       [&](const StoryEvent& event) { return text_of(event).find(text) != std::string::npos; });
-  if (!found) return refuse(absl::StrCat("no later event has ", text));
+  if (!found) return refuse(absl::StrCat("no later event contains ", text));
   debugger_.go_to(*found);
   tell_last();
 }
@@ -262,7 +262,7 @@ void DebugSession::state(Words words) {
   if (node[0] == 'n') node.erase(0, 1);
   const std::optional<uint64_t> index = number_of(node);
   if (!index || *index >= debugger_.world().nodes())
-    return refuse(absl::StrCat("state wants a node from 0 to ", debugger_.world().nodes() - 1,
+    return refuse(absl::StrCat("state expects a node from 0 to ", debugger_.world().nodes() - 1,
                                ", not ", words[0]));
   std::string actor;
   for (size_t i = 1; i < words.size(); ++i) absl::StrAppend(&actor, i > 1 ? " " : "", words[i]);
@@ -272,7 +272,7 @@ void DebugSession::state(Words words) {
   });
   if (found.empty())
     return refuse(debugger_.world().node(uint32_t(*index)).up() ? "no such actor: " + actor
-                                                                : "the node does not run");
+                                                                : "the node is down");
   fields(found);
 }
 
@@ -291,7 +291,7 @@ void DebugSession::why(Words) {
 
 void DebugSession::planned(Words words) {
   const std::optional<uint64_t> count = words.empty() ? kPlannedMax : number_of(words[0]);
-  if (!count) return refuse("planned wants a number of events, not " + words[0]);
+  if (!count) return refuse("pending expects a number of events, not " + words[0]);
   json list = json::array();
   uint64_t shown = 0;
   for (const Debugger::Planned& one : debugger_.planned()) {
@@ -309,14 +309,14 @@ void DebugSession::planned(Words words) {
     }
     out_ << one.id << "  " << one.event.time_us << " us  " << lane << " "
          << to_string(one.event.kind) << (one.carries.empty() ? "" : ": ") << one.carries
-         << (one.is_lost ? " (will be lost)" : "") << "\n";
+         << (one.is_lost ? " (will be dropped)" : "") << "\n";
   }
   if (json_) out_ << dump({{"ok", true}, {"planned", list}});
 }
 
 void DebugSession::lose(Words words) {
   const std::optional<uint64_t> id = number_of(words[0]);
-  if (!id) return refuse("lose wants a number that `planned` shows, not " + words[0]);
+  if (!id) return refuse("drop expects an ID listed by `pending`, not " + words[0]);
   if (const absl::Status done = debugger_.lose(*id); !done.ok())
     return refuse(std::string(done.message()));
   outcome({});
@@ -324,7 +324,7 @@ void DebugSession::lose(Words words) {
 
 void DebugSession::keep(Words words) {
   const std::optional<uint64_t> id = number_of(words[0]);
-  if (!id) return refuse("keep wants a number that `planned` shows, not " + words[0]);
+  if (!id) return refuse("undrop expects an ID listed by `pending`, not " + words[0]);
   if (const absl::Status done = debugger_.keep(*id); !done.ok())
     return refuse(std::string(done.message()));
   outcome({});

@@ -1,4 +1,5 @@
-// The commands of `vordb-sim debug`, one line after the other, whatever they come from.
+// The command interpreter of `vordb-sim debug`. It executes one line at a time and writes the
+// response to a stream, as text or JSON.
 #pragma once
 
 #include <iosfwd>
@@ -11,16 +12,17 @@ namespace vordb::server {
 
 class DebugSession {
  public:
-  // `file` is the record's own, which nothing is saved over.
+  // `file` is the path of the recording, which `save` never overwrites. `recording`, `scenario` and
+  // `out` must outlive the session.
   DebugSession(const std::string& file, const sim::Record& record, const sim::Scenario& scenario,
                bool json, std::ostream& out);
 
-  // Carries out one line. False: it was `quit`.
+  // Executes one command line. Returns false for `quit`.
   bool take(const std::string& line);
-  // Where the run stands: what is printed before the first command.
+  // Prints the initial position of the run. Prints nothing in JSON mode.
   void greet();
 
-  // All words that may come first, for completion.
+  // Returns a null-terminated array of all command names, for tab completion.
   static const char* const* words();
 
  private:

@@ -1,4 +1,4 @@
-// `vordb-sim explore`: everything that may happen in a small set-up, within its bounds.
+// `vordb-sim explore`: runs the model checker on a small model and prints the result.
 
 #include <algorithm>
 #include <memory>
@@ -34,7 +34,7 @@ struct ExploreArguments {
   std::string states = "10000000";
   std::string memory = "4096";
   std::string jobs = "2";
-  std::string record;  // a file
+  std::string record;  // output path for the counterexample; empty: none
   bool list = false;
   bool no_ends = false;
   bool allow_partial = false;
@@ -48,7 +48,7 @@ std::string list() {
   return text;
 }
 
-// "reads=2". False: it was told why not.
+// Applies an override such as "reads=2". Prints a usage error and returns false if it is invalid.
 bool set_bound(const std::string& text, Exploration& exploration) {
   struct Bound {
     const char* name;
@@ -62,7 +62,7 @@ bool set_bound(const std::string& text, Exploration& exploration) {
       {"crashes", &exploration.setup.restarts, all_orders},
       {"losses", &exploration.losses, all_orders},
       {"ticks", &exploration.ticks, all_orders},
-      {"departures", &exploration.departures, !all_orders},
+      {"deviations", &exploration.departures, !all_orders},
   };
   const size_t equals = text.find('=');
   std::string names;
@@ -76,8 +76,8 @@ bool set_bound(const std::string& text, Exploration& exploration) {
     }
     absl::StrAppend(&names, names.empty() ? "" : ", ", bound.name);
   }
-  usage(absl::StrCat("--set wants one of the bounds of ", std::string(exploration.name),
-                     ", which are ", names, ", with a number, as in ",
+  usage(absl::StrCat("--set expects a bound of model ", std::string(exploration.name),
+                     " (", names, ") and a number, such as ",
                      names.substr(0, names.find(',')), "=2, not ", text));
   return false;
 }
@@ -87,7 +87,7 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
   const std::string& record = arguments.record;
   const sim::explore::SearchFigures& figures = explored.figures;
   std::string text = absl::StrFormat(
-      "%s: %s\n%s\n%d states, %d steps, depth %d, %.1f s, %.0f states a second\n", exploration.name,
+      "%s: %s\n%s\n%d states, %d steps, depth %d, %.1f s, %.0f states/s\n", exploration.name,
       exploration.text, sim::explore::kind_of(exploration), figures.states, figures.steps,
       explored.depth, seconds, double(figures.states) / std::max(seconds, 0.001));
   text += "steps:";
@@ -97,7 +97,7 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
   }
   text += "\n";
   for (const Promise promise : sim::explore::promises_of(exploration, limits.check_ends))
-    absl::StrAppend(&text, "promise: ", text_of(promise), " (put to the test ",
+    absl::StrAppend(&text, "property: ", text_of(promise), " (checked ",
                     figures.relevant[size_t(promise)], " times)\n");
   if (!explored.violation.what.empty()) {
     const sim::explore::RecordedWay way = record_of(exploration, explored.violation);
@@ -106,11 +106,11 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
       const std::string why = write_whole(record, way.bytes);
       absl::StrAppend(&text,
                       why.empty()
-                          ? "the way: vordb-sim report " + shell_word(record) + " -o page.html"
-                          : "the way was not kept: " + why,
+                          ? "counterexample: vordb-sim report " + shell_word(record) + " -o page.html"
+                          : "cannot save the counterexample: " + why,
                       "\n");
     }
-    text += "CUT by the violation, which no shorter way leads to\n";
+    text += "STOPPED at the first violation; the counterexample is as short as possible\n";
     return print(text, kExitViolation);
   }
   std::vector<std::string> missing =
@@ -120,10 +120,10 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
         "the search is incomplete: raise --states or --memory, or pass --allow-partial");
   for (const std::string& what : missing) absl::StrAppend(&text, "UNDER-TESTED ", what, "\n");
   if (explored.complete) {
-    text += "COMPLETE: nothing that may happen within these bounds violates a promise\n";
+    text += "COMPLETE: no property is violated within these bounds\n";
   } else {
-    absl::StrAppend(&text, "CUT by --states or --memory at depth ", explored.depth,
-                    ": nothing up to there violates a promise\n");
+    absl::StrAppend(&text, "INCOMPLETE: reached the --states or --memory limit at depth ", explored.depth,
+                    "; no property is violated up to this depth\n");
   }
   return print(text, missing.empty() ? kExitPass : kExitUnderTested);
 }
@@ -134,15 +134,15 @@ int run(const ExploreArguments& arguments) {
   const auto found = std::find_if(
       all.begin(), all.end(), [&](const Exploration& each) { return each.name == arguments.name; });
   if (found == all.end())
-    return usage(absl::StrCat(arguments.name.empty() ? "explore wants the name of a set-up"
-                                                     : "no set-up is called " + arguments.name,
-                              "; --list names them"));
+    return usage(absl::StrCat(arguments.name.empty() ? "explore expects a model name"
+                                                     : "unknown model " + arguments.name,
+                              "; use --list to see the available models"));
   Exploration exploration = *found;
   for (const std::string& set : arguments.sets) {
     if (!set_bound(set, exploration)) return kExitUsage;
   }
   ExploreLimits limits;
-  // A search with departures goes every plain way to its end by itself.
+  // A deviation-bounded search already follows the default schedule to its end from every state.
   limits.check_ends = !arguments.no_ends && exploration.all_orders;
   if (!parse_option("--states", arguments.states, 1, kStatesMax, limits.states) ||
       !parse_option("--memory", arguments.memory, 100, kMemoryMaxMb, limits.memory_mb) ||
@@ -156,7 +156,7 @@ int run(const ExploreArguments& arguments) {
   if (!explored.cannot_begin.empty())
     return print(absl::StrCat(std::string(exploration.name), ": ", std::string(exploration.text),
                               "\nVIOLATION ", explored.cannot_begin,
-                              "\nCUT by it before anything else could happen\n"),
+                              "\nSTOPPED: the violation occurred while building the initial state\n"),
                  kExitViolation);
   return tell(exploration, limits, explored, since.seconds(), arguments);
 }
@@ -166,22 +166,21 @@ int run(const ExploreArguments& arguments) {
 void add_explore(CommandLine& line) {
   const auto arguments = std::make_shared<ExploreArguments>();
   Subcommand command =
-      line.add("explore", "Goes through everything that may happen in a small set-up",
+      line.add("explore", "Model-check a small cluster by exploring all states within its bounds",
                [arguments] { return run(*arguments); });
-  command.option("SET-UP", arguments->name, "As --list names it");
-  command.flag("--list", arguments->list, "Prints the set-ups, one a line");
+  command.option("model", arguments->name, "Model name (see --list)");
+  command.flag("--list", arguments->list, "List the available models");
   command.repeated("--set", arguments->sets,
-                   "Another bound: writes, reads, crashes, losses, ticks or departures, as in "
-                   "reads=2");
-  command.flag("--no-ends", arguments->no_ends,
-               "Leaves out what follows when from here on all goes well: a third less time");
+                   "Override a bound (writes, reads, crashes, losses, ticks or deviations), for example reads=2");
+  command.flag("--no-termination-check", arguments->no_ends,
+               "Skip the check that each state converges without further faults; saves about a third of the time");
   command.option("--record", arguments->record,
-                 "Keeps the way to a violation in this file: replay, report and export open it");
-  command.option("--states", arguments->states, "The search is cut after so many (10000000)");
-  command.option("--memory", arguments->memory, "Or when it takes so many MB (4096)");
+                 "Save a counterexample to this file, for `replay`, `report` and `export`");
+  command.option("--states", arguments->states, "Stop after this many states (default: 10000000)");
+  command.option("--memory", arguments->memory, "Stop at this memory usage, in MB (default: 4096)");
   command.flag("--allow-partial", arguments->allow_partial,
                "Accept a search that --states or --memory ends early");
-  command.option("-j,--jobs", arguments->jobs, "Processes (2)");
+  command.option("-j,--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
 }
 
 }  // namespace vordb::server

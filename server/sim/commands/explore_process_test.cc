@@ -1,5 +1,5 @@
-// `vordb-sim explore` as it is used: what it prints, what it exits with, and that nothing that may
-// happen in the set-ups for every change violates a promise.
+// End-to-end tests of `vordb-sim explore`: its output and exit codes, and complete searches of the
+// models that are fast enough to check on every change.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -27,23 +27,23 @@ void check_complete(const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("explore: a write, a read and a crash in every order") {
+TEST_CASE("explore: all interleavings of a write, a read and a crash satisfy the properties") {
   for (const char* const name : {"write-lost", "write-crash", "write-read", "write-one-read-all"})
     check_complete(name);
 }
 
-TEST_CASE("explore: owners that change, with something that goes wrong at any moment") {
+TEST_CASE("explore: ownership changes tolerate a deviation at any point") {
   for (const char* const name : {"move", "move-one", "move-called-off", "shrink", "grow", "leave",
                                  "replace-wiped", "replace-dead"})
     check_complete(name);
 }
 
-TEST_CASE("explore: operators ask for changes at any moment, while one thing goes wrong") {
+TEST_CASE("explore: admin commands at any point tolerate one deviation") {
   for (const char* const name : {"create", "two-create", "two-join", "leave-and-create"})
     check_complete(name);
 }
 
-TEST_CASE("explore: a violation is told step by step, the same by one process and by several") {
+TEST_CASE("explore: the counterexample is printed step by step and does not depend on --jobs") {
   const ProgramResult alone = explore("canary --jobs 1");
   CHECK(alone.exit_status == 1);
   CHECK_MESSAGE(says(alone,
@@ -53,17 +53,17 @@ TEST_CASE("explore: a violation is told step by step, the same by one process an
                      "   2  'b': acknowledged\n"
                      "   3  client reads the set via n2\n"
                      "   3  read via n2 returns 'a'\n"
-                     "CUT by the violation"),
+                     "STOPPED at the first violation"),
                 alone.out);
   const std::string story = alone.out.substr(alone.out.find("VIOLATION"));
   CHECK(says(explore("canary --jobs 3 --set crashes=1 --set losses=1"), story));
 }
 
-TEST_CASE("explore: the way to a violation is a record that other commands open") {
+TEST_CASE("explore: a saved counterexample can be replayed, reported and exported") {
   TempDir folder;
-  const std::string record = "'" + folder.path() + "/way.record'";
+  const std::string record = "'" + folder.path() + "/counterexample.rec'";
   const std::string page = folder.path() + "/page.html";
-  CHECK(says(explore("canary --record " + record), "\nthe way: vordb-sim report "));
+  CHECK(says(explore("canary --record " + record), "\ncounterexample: vordb-sim report "));
   const ProgramResult replayed = run_sim("replay " + record);
   CHECK(replayed.exit_status == 1);
   CHECK(says(replayed, "canary: at event 3\nVIOLATION read is missing"));
@@ -78,17 +78,17 @@ TEST_CASE("explore: the way to a violation is a record that other commands open"
   CHECK(says(blamed, "support counterexamples, but blame does not"));
 }
 
-TEST_CASE("explore: a search that is cut says so, and one that shows little is no pass") {
+TEST_CASE("explore: an incomplete or vacuous search is reported as under-tested") {
   const ProgramResult cut = explore("write-crash --states 500");
   CHECK(cut.exit_status == 3);
   CHECK(explore("write-crash --states 500 --allow-partial").exit_status == 0);
-  CHECK_MESSAGE(says(cut, "\nCUT by --states or --memory at depth "), cut.out);
+  CHECK_MESSAGE(says(cut, "\nINCOMPLETE: reached the --states or --memory limit at depth "), cut.out);
   const ProgramResult little = explore("write-read --states 3 --allow-partial");
   CHECK(little.exit_status == 3);
   CHECK_MESSAGE(says(little, "UNDER-TESTED step kind deliver was never taken\n"), little.out);
 }
 
-TEST_CASE("explore: several processes see the same states as one") {
+TEST_CASE("explore: the number of states does not depend on --jobs") {
   const auto states = [](const std::string& arguments) {
     const ProgramResult result = explore("write-one-read-all --set crashes=0 " + arguments);
     const size_t begin = result.out.find(" states,");
@@ -99,15 +99,15 @@ TEST_CASE("explore: several processes see the same states as one") {
   CHECK(states("--jobs 1") == states("--jobs 3"));
 }
 
-TEST_CASE("explore: wrong arguments are told what would be right") {
+TEST_CASE("explore: usage errors list the valid arguments") {
   CHECK(says(explore("--list"), "write-read-crash "));
   const ProgramResult unknown = explore("wriet");
   CHECK(unknown.exit_status == 2);
-  CHECK(says(unknown, "no set-up is called wriet; --list names them"));
+  CHECK(says(unknown, "unknown model wriet; use --list to see the available models"));
   CHECK(explore("").exit_status == 2);
   CHECK(says(explore("write --set reads"),
-             "--set wants one of the bounds of write, which are writes, crashes"));
-  CHECK(says(explore("move --set crashes=1"), "bounds of move, which are departures"));
+             "--set expects a bound of model write (writes, crashes"));
+  CHECK(says(explore("move --set crashes=1"), "bound of model move (deviations)"));
   CHECK(says(explore("write-read --set reads=999"), "reads expects a number from 0 to 20, not 999"));
   CHECK(says(explore("write --memory 1"), "--memory expects a number from 100"));
 }

@@ -1,4 +1,4 @@
-// `vordb-sim export`: a run from its record, for viewers that people have.
+// `vordb-sim export`: converts a recorded run to the format of an external viewer.
 
 #include <algorithm>
 #include <array>
@@ -31,7 +31,7 @@ using Text = absl::StatusOr<std::string>;
 struct Format {
   std::string_view name;
   Text (*of)(const sim::Story& story);
-  const char* how;  // it is looked at
+  const char* how;  // how to open the output
 };
 
 constexpr std::array<Format, 4> kFormats = {{
@@ -51,8 +51,8 @@ std::string must_be_a_format() {
 
 struct ExportArguments {
   std::string record;
-  std::string format;  // the name of one of them
-  std::string out;     // the file that is written
+  std::string format;  // a name in kFormats
+  std::string out;  // output path
   EventArguments events;
 };
 
@@ -67,10 +67,10 @@ int run_job(const ExportJob& job) {
   const ExportArguments& arguments = job.arguments;
   const sim::Story story = job.file.story(job.bounds);
   if (story.events.empty())
-    return usage(absl::StrCat(arguments.record, ": its run ends before event ", job.bounds.from));
+    return usage(absl::StrCat(arguments.record, ": the run ends before event ", job.bounds.from));
   if (!story.parting.empty())
     std::cerr << "vordb-sim: " << arguments.record << ": " << story.parting
-              << "; exported is what happens now\n";
+              << "; exporting the run as this build executes it\n";
   const Text text = job.format.of(story);
   if (!text.ok()) return usage(absl::StrCat(arguments.record, ": ", text.status().message()));
   if (const std::string why = write_whole(arguments.out, *text); !why.empty()) return not_run(why);
@@ -99,14 +99,14 @@ int export_run(const ExportArguments& arguments) {
 
 void add_export(CommandLine& line) {
   const auto arguments = std::make_shared<ExportArguments>();
-  Subcommand command = line.add("export", "A run from its record, for viewers", [arguments] {
+  Subcommand command = line.add("export", "Export a recorded run for Perfetto, ShiViz, Mermaid or SQLite", [arguments] {
     return run_in_subprocess(arguments->record, [&] { return export_run(*arguments); });
   });
-  command.required("record", arguments->record, "What `run --record` wrote");
-  command.required("--as", arguments->format, must_be_a_format());
-  command.required("-o,--out", arguments->out, "The file that is written");
-  command.option("--from-event", arguments->events.from_event, "The first event that is in it");
-  command.option("--until", arguments->events.until, "The last event that is in it");
+  command.required("recording", arguments->record, "Recording from `run --record`, `explore --record` or `shrink`");
+  command.required("--as", arguments->format, "Select the format, which " + must_be_a_format());
+  command.required("-o,--out", arguments->out, "Write the output to this file");
+  command.option("--from-event", arguments->events.from_event, "Start the export at this event");
+  command.option("--until", arguments->events.until, "End the export after this event");
 }
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// `vordb-sim export`, as typed: what every viewer is given of a short run.
+// End-to-end tests of `vordb-sim export`: a short run in each format.
 #include <doctest/doctest.h>
 #include <sqlite3.h>
 
@@ -37,7 +37,7 @@ struct RecordedRun {
 
   std::string path(const std::string& name) const { return folder.path() + "/" + name; }
 
-  // What was written.
+  // Exports the run and returns the content of the output file.
   std::string exported(const std::string& format, const std::string& bounds = "") const {
     const std::string out = path(format + ".out");
     const ProgramResult result =
@@ -49,7 +49,7 @@ struct RecordedRun {
   }
 };
 
-// The first column of every row.
+// Runs `sql` and returns the first column of each row.
 std::vector<std::string> ask(const std::string& file, const std::string& sql) {
   sqlite3* database = nullptr;
   REQUIRE(sqlite3_open_v2(file.c_str(), &database, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK);
@@ -66,7 +66,7 @@ std::vector<std::string> ask(const std::string& file, const std::string& sql) {
   return rows;
 }
 
-// The indented lines of docs/simulation.md from the one that begins so.
+// Returns the first indented SELECT statement in docs/simulation.md.
 std::string documented_query() {
   std::istringstream doc(read_file(std::string(VORDB_SOURCE_DIR) + "/docs/simulation.md"));
   std::string query;
@@ -78,15 +78,15 @@ std::string documented_query() {
   return query;
 }
 
-TEST_CASE("export: perfetto gets every event as a slice, and flows in pairs") {
+TEST_CASE("export: perfetto has one slice per event and matching flow begins and ends") {
   const RecordedRun recorded;
   const Json json = Json::parse(recorded.exported("perfetto"), nullptr, false);
   REQUIRE_FALSE(json.is_discarded());
   uint64_t slices = 0;
   std::map<uint64_t, double> begins, ends;
-  std::map<uint64_t, double> free_from;  // by thread
+  std::map<uint64_t, double> free_from;  // end of the last slice, by thread
   std::map<std::string, int> open_faults;
-  std::map<uint64_t, std::pair<double, double>> last;  // by thread
+  std::map<uint64_t, std::pair<double, double>> last;  // last slice, by thread
   uint64_t lost = 0;
   for (const Json& event : json["traceEvents"]) {
     const std::string what = event["ph"];
@@ -95,13 +95,13 @@ TEST_CASE("export: perfetto gets every event as a slice, and flows in pairs") {
       const double begin = event["ts"], length = event["dur"];
       CHECK(length > 0);
       double& free = free_from[event["tid"].get<uint64_t>()];
-      // Of a double's precision.
+      // Allow for floating-point rounding.
       CHECK(begin >= free - 0.0005);
       free = begin + length;
       last[event["tid"].get<uint64_t>()] = {begin, free};
     }
     if (what == "i" && event["cat"] == "lost") {
-      // The viewer draws no instant at the very begin of a slice.
+      // The viewer does not draw an instant event at the exact start of a slice.
       const auto [begin, end] = last[event["tid"].get<uint64_t>()];
       CHECK(event["ts"] > begin);
       CHECK(event["ts"] < end);
@@ -123,13 +123,13 @@ TEST_CASE("export: perfetto gets every event as a slice, and flows in pairs") {
   for (const auto& [id, open] : open_faults) CHECK(open == 0);
 }
 
-TEST_CASE("export: the expression of a log for ShiViz parses it, and clocks grow by one") {
+TEST_CASE("export: a ShiViz log matches its own regex, and each host's clock advances by one") {
   const RecordedRun recorded;
   const std::string log = recorded.exported("shiviz");
   const size_t line = log.find("\n\n");
   REQUIRE(line != std::string::npos);
   CHECK(log.substr(0, line) == R"((?<host>\S*) (?<clock>{.*})\n(?<event>.*))");
-  // The same without the names, which this library does not know, and { escaped.
+  // The same expression for std::regex, which has no named groups and needs braces escaped.
   const std::regex expression(R"((\S*) (\{.*\})\n(.*))");
   const std::string entries = log.substr(line + 2);
   std::map<std::string, uint64_t> own;
@@ -148,7 +148,7 @@ TEST_CASE("export: the expression of a log for ShiViz parses it, and clocks grow
   CHECK(count == recorded.run["events"]);
 }
 
-TEST_CASE("export: mermaid gets a part, and what is too long is refused with what to do") {
+TEST_CASE("export: mermaid exports a range and rejects a run that is too long") {
   const RecordedRun recorded;
   const std::string diagram = recorded.exported("mermaid", "--from-event 100 --until 300");
   CHECK(diagram.find("sequenceDiagram\n    title three-node-crashes seed 3, events 100 to 300\n") ==
@@ -164,7 +164,7 @@ TEST_CASE("export: mermaid gets a part, and what is too long is refused with wha
   CHECK(read_file(out).empty());
 }
 
-TEST_CASE("export: sqlite gets every event and message, and answers the documented query") {
+TEST_CASE("export: sqlite contains all events and messages and supports the documented query") {
   const RecordedRun recorded;
   recorded.exported("sqlite");
   const std::string file = recorded.path("sqlite.out");
@@ -180,13 +180,13 @@ TEST_CASE("export: sqlite gets every event and message, and answers the document
   const std::string query = documented_query();
   REQUIRE_FALSE(query.empty());
   ask(file, query);
-  // The file is replaced as a whole.
+  // A second export replaces the whole file.
   recorded.exported("sqlite", "--from-event 100 --until 110");
   CHECK(number("SELECT count(*) FROM events") == 11);
   CHECK(read_file(file + ".partial").empty());
 }
 
-TEST_CASE("export: a run that parts from its record is exported as it is now, and that is told") {
+TEST_CASE("export: a run that diverges from its recording is exported with a warning") {
   const RecordedRun recorded;
   absl::StatusOr<sim::Record> record = sim::read_record(read_file(recorded.file));
   REQUIRE(record.ok());
@@ -198,14 +198,14 @@ TEST_CASE("export: a run that parts from its record is exported as it is now, an
   CHECK(whole.exit_status == 0);
   CHECK(whole.err.find("run.rec: all decisions match, but the run ends differently") !=
         std::string::npos);
-  CHECK(whole.err.find("; exported is what happens now\n") != std::string::npos);
-  // So far it is the same.
+  CHECK(whole.err.find("; exporting the run as this build executes it\n") != std::string::npos);
+  // There is no warning for a range that ends before the divergence.
   const ProgramResult part = run_command(command + " --until 500");
   CHECK(part.exit_status == 0);
   CHECK(part.err.empty());
 }
 
-TEST_CASE("export: what cannot be exported is refused with the reason") {
+TEST_CASE("export: invalid arguments and files are usage errors") {
   const RecordedRun recorded;
   const std::string out = recorded.path("out");
   const auto refused = [&](const std::string& arguments, const std::string& why) {
@@ -222,7 +222,7 @@ TEST_CASE("export: what cannot be exported is refused with the reason") {
   refused(good + " --until soon", "--until expects an event number");
   refused(good + " --from-event 9 --until 8",
           "--until expects an event number of at least 9, not 8");
-  refused(good + " --from-event 99999999", "its run ends before event 99999999");
+  refused(good + " --from-event 99999999", "the run ends before event 99999999");
   refused("/nowhere/run.rec --as perfetto -o " + out, "/nowhere/run.rec: cannot be read");
   refused(kScenario + " --as perfetto -o " + out, "not a recording");
   refused(recorded.file + " --as perfetto -o /nowhere/out", "/nowhere/out: cannot be written");

@@ -1,5 +1,5 @@
-// What the commands of vordb-sim do to files: an output never takes the place of an input or of
-// another output, under whatever name.
+// End-to-end tests of the output files of vordb-sim. In particular, an output never overwrites an
+// input or another output, even through a link or a different spelling of the path.
 #include <doctest/doctest.h>
 
 #include <csignal>
@@ -15,7 +15,7 @@ const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kShort = " --set duration_ms=20 --set settle_ms=0 --set clients.count=1 ";
 constexpr int kUsage = 2;
 
-// A folder with a scenario, s.json, and the record of a run of it, r.rec; commands run in it.
+// A working directory with a scenario, s.json, and a recording of it, r.rec.
 struct Folder {
   TempDir dir;
 
@@ -33,22 +33,22 @@ struct Folder {
   }
 };
 
-TEST_CASE("output files: one whose folder is not there is refused before the work") {
+TEST_CASE("output files: a missing directory is rejected before any work starts") {
   const Folder folder;
   for (const std::string arguments :
        {"explore canary --record none/x", "run s.json --record none/x", "shrink r.rec -o none/x",
-        "swarm s.json --seeds 1..1 --markdown none/x", "posture -o none/x.md"}) {
+        "swarm s.json --seeds 1..1 --markdown none/x", "verify -o none/x.md"}) {
     CAPTURE(arguments);
     const ProgramResult result = folder.run(arguments);
     CHECK(result.exit_status == kUsage);
     CHECK_MESSAGE(result.err.find("no such directory: none") != std::string::npos, result.err);
   }
-  const ProgramResult elsewhere = folder.run("posture --source none");
+  const ProgramResult elsewhere = folder.run("verify --source none");
   CHECK(elsewhere.exit_status == kUsage);
   CHECK(!std::filesystem::exists(folder.path("none")));
 }
 
-TEST_CASE("output files: one that is an input too is refused, and the input stays") {
+TEST_CASE("output files: an output that is also an input is rejected, and the input is unchanged") {
   const Folder folder;
   const std::string record = read_file(folder.path("r.rec"));
   const std::string scenario = read_file(folder.path("s.json"));
@@ -76,7 +76,7 @@ TEST_CASE("output files: one that is an input too is refused, and the input stay
   CHECK((read_file(folder.path("r.rec")) == record));
 }
 
-TEST_CASE("output files: two that are the same are refused before either is made") {
+TEST_CASE("output files: two outputs with the same path are rejected before either is created") {
   const Folder folder;
   std::filesystem::create_directory(folder.path("sub"));
   for (const std::string arguments :
@@ -88,21 +88,21 @@ TEST_CASE("output files: two that are the same are refused before either is made
     CHECK_MESSAGE(result.err.find("are the same file") != std::string::npos, result.err);
     CHECK_FALSE(std::filesystem::exists(folder.path("x")));
   }
-  // What keeps nothing can take both.
+  // Several outputs may use /dev/null.
   const ProgramResult none =
       folder.run("run s.json" + kShort + "--record /dev/null --trace /dev/null");
   CHECK(none.exit_status != kUsage);
 }
 
-TEST_CASE("output files: a reader that has enough ends a command in silence") {
+TEST_CASE("output files: a closed pipe ends a command with SIGPIPE and no error message") {
   const Folder folder;
-  // A long swarm would say how far it is.
+  // Few seeds, because a long swarm would print its progress to standard error.
   const std::string swarm = "swarm s.json" + kShort + "--seeds 1..2";
   for (const std::string& arguments :
        {std::string("report r.rec --text"), std::string("replay r.rec --verbose"),
         std::string("settings"), swarm}) {
     CAPTURE(arguments);
-    // The reader is gone before the first line.
+    // The reader exits before the first line is written.
     const ProgramResult result = run_command(
         "cd " + folder.dir.path() + " && env --default-signal=PIPE bash -c '{ sleep 0.2; " + kSim +
         arguments + "; } | true; exit ${PIPESTATUS[0]}'");
@@ -111,7 +111,7 @@ TEST_CASE("output files: a reader that has enough ends a command in silence") {
   }
 }
 
-TEST_CASE("output files: failures are kept whatever the scenario's name, each by itself") {
+TEST_CASE("output files: failures are saved to distinct files for any scenario name") {
   const Folder folder;
   const std::string failing = kShort + "--set canary=true --seeds 1..300 --shrink-seconds 0 --json";
   const std::string same(250, 'a');
@@ -121,7 +121,7 @@ TEST_CASE("output files: failures are kept whatever the scenario's name, each by
     CAPTURE(name);
     const ProgramResult result = folder.run("swarm s.json --set 'name=\"" + name + "\"'" + failing);
     CHECK(result.exit_status == 1);
-    CHECK_MESSAGE(result.err.find("not kept") == std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find("cannot save the failure") == std::string::npos, result.err);
     size_t records = 0;
     for (const auto& file : std::filesystem::directory_iterator(folder.path("vordb-sim-failures")))
       records += file.path().extension() == ".rec";

@@ -1,5 +1,5 @@
-// `vordb-sim posture`: proves the laws, goes through the explorations, runs every scenario that
-// ships, and writes docs/evidence.md and evidence.json.
+// `vordb-sim verify`: runs the proofs, the model checker and all registered scenarios, and writes
+// the verification report as Markdown and JSON.
 
 #include <filesystem>
 #include <memory>
@@ -32,15 +32,16 @@ struct PostureArguments {
   std::string seeds = "20";
   std::string jobs = "2";
   std::string states = "1000000";
-  std::string mutants;  // a file; empty: none
+  std::string mutants;  // path of the mutant results; empty: none
   std::vector<std::string> sets;
 };
 
-// What the program beside this one proves. Null: it is not there, or gave up.
+// Runs vordb-proofs from the directory of this binary and returns its JSON output, or null if it is
+// missing or fails without a verdict. Its output files are written to `dir`.
 nlohmann::json prove_laws(const std::string& folder) {
   const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe");
   const std::string out = folder + "/laws.json";
-  std::cerr << "laws\n";
+  std::cerr << "proofs\n";
   const CommandEnd end = execute(
       {{self.parent_path() / "vordb-proofs", "--all", "--json"}, out, folder + "/laws.txt", 0});
   std::string text;
@@ -50,7 +51,8 @@ nlohmann::json prove_laws(const std::string& folder) {
   return nlohmann::json::parse(text, nullptr, false);
 }
 
-// Empty: they were gone through, each within the limits.
+// Searches every model except the canary, each within `limits`. Returns an error message if a
+// search could not be run, and an empty string otherwise.
 std::string explore_all(const ExploreLimits& limits, std::vector<SearchOutcome>& searches) {
   for (const sim::explore::Exploration& exploration : sim::explore::explorations()) {
     if (exploration.setup.canary) continue;
@@ -64,7 +66,8 @@ std::string explore_all(const ExploreLimits& limits, std::vector<SearchOutcome>&
   return "";
 }
 
-// The scenarios that ship. False: it was told why they cannot be read.
+// Adds an empty report for each registered scenario. Prints a usage error and returns false if a
+// scenario cannot be loaded.
 bool load_all(const PostureArguments& arguments, std::vector<SwarmReport>& reports) {
   for (const std::string& name : sim::registered_scenarios()) {
     SwarmReport& report = reports.emplace_back();
@@ -88,7 +91,7 @@ int posture(const PostureArguments& arguments) {
       !parse_option("--states", arguments.states, 1, kStatesMax, limits.states))
     return kExitUsage;
   if (!arguments.out.ends_with(".md"))
-    return usage("-o wants a file that ends in .md, not " + arguments.out);
+    return usage("-o expects a file name that ends in .md, not " + arguments.out);
   std::filesystem::path json = arguments.out;
   json.replace_extension(".json");
   const std::string objection =
@@ -102,14 +105,14 @@ int posture(const PostureArguments& arguments) {
   }
   if (!load_all(arguments, evidence.reports)) return kExitUsage;
   evidence.commit = commit_of(arguments.source, arguments.source + "/build");
-  evidence.command = absl::StrCat("vordb-sim posture --seeds ", seeds);
+  evidence.command = absl::StrCat("vordb-sim verify --seeds ", seeds);
   for (const std::string& set : arguments.sets) absl::StrAppend(&evidence.command, " --set ", set);
   limits.jobs = jobs;
   evidence.laws = prove_laws(arguments.source + "/build");
   if (const std::string why = explore_all(limits, evidence.searches); !why.empty())
     return not_run(why);
-  // Each scenario has seeds of its own: one seed draws much the same faults, knobs and sites in
-  // all.
+  // Each scenario gets its own seed range, because the same seed selects nearly the same faults,
+  // knobs and fault points in every scenario.
   uint64_t first = seed_of_commit(evidence.commit);
   for (SwarmReport& report : evidence.reports) {
     std::cerr << report.scenario.name << "\n";
@@ -136,7 +139,7 @@ int posture(const PostureArguments& arguments) {
     absl::StrAppend(&text, each.property, ": ", each.strength, " by ", each.layer, ", ",
                     each.shown_by, "\n");
   }
-  absl::StrAppend(&text, arguments.out, ": ", gaps_of(evidence).size(), " gaps\n");
+  absl::StrAppend(&text, arguments.out, ": ", gaps_of(evidence).size(), " coverage gaps\n");
   return print(text, code);
 }
 
@@ -144,15 +147,15 @@ int posture(const PostureArguments& arguments) {
 
 void add_posture(CommandLine& line) {
   const auto arguments = std::make_shared<PostureArguments>();
-  Subcommand command = line.add("posture", "What there is to say for the node, in one page",
+  Subcommand command = line.add("verify", "Run the proofs, models and scenarios and generate the verification report",
                                 [arguments] { return posture(*arguments); });
   command.option("-o,--out", arguments->out,
-                 "The page (docs/evidence.md); beside it the same as JSON");
-  command.option("--source", arguments->source, "A checkout of VorDB");
+                 "Write the report to this .md file, and a .json version next to it (default: docs/evidence.md)");
+  command.option("--source", arguments->source, "Use this source tree (default: .)");
   command.option("--seeds", arguments->seeds,
-                 "Of each scenario, from where the commit's hash says (20)");
-  command.option("--jobs", arguments->jobs, "Processes");
-  command.option("--states", arguments->states, "Each exploration is cut after so many (1000000)");
+                 "Run this many seeds per scenario, derived from the commit hash (default: 20)");
+  command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
+  command.option("--states", arguments->states, "Stop the search of each model after this many states (default: 1000000)");
   command.option("--mutants", arguments->mutants,
                  "Include this results file of `vordb-sim mutants`");
   add_sets(command, arguments->sets);

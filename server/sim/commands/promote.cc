@@ -1,5 +1,5 @@
-// `vordb-sim promote`: a recorded run as a golden script, which people read and the tests run
-// again; and golden scripts told anew.
+// `vordb-sim promote`: converts a recording to a golden script, which is a readable regression test
+// (sim/replay/golden.h), or regenerates the expected output of existing scripts.
 
 #include <chrono>
 #include <memory>
@@ -31,7 +31,7 @@ struct PromoteArguments {
   std::string out;
   std::string about;
   std::string seconds = "60";
-  std::vector<std::string> rewrite;  // golden scripts; no record then
+  std::vector<std::string> rewrite;  // paths of golden scripts; excludes `recording` and `out`
 };
 
 struct PromoteJob {
@@ -50,18 +50,18 @@ int run_job(const PromoteJob& job) {
   const std::string& out = job.arguments.out;
   if (const std::string why = write_whole(out, write_golden(*golden)); !why.empty())
     return not_run(why);
-  return print(absl::StrCat(golden->told, "vordb-sim promote --rewrite ", out,
-                            "  tells it anew when the code has changed\n"),
+  return print(absl::StrCat(golden->told, "To regenerate the expected output after a code change: vordb-sim promote --rewrite ", out,
+                            "\n"),
                kExitPass);
 }
 
 int rewrite(const std::string& file, sim::Golden& golden) {
   const std::string told = tell(golden);
-  if (told == golden.told) return print(file + ": the same\n", kExitPass);
+  if (told == golden.told) return print(file + ": unchanged\n", kExitPass);
   golden.told = told;
   if (const std::string why = write_whole(file, write_golden(golden)); !why.empty())
     return not_run(why);
-  return print(file + ": told anew; `git diff` shows what has changed\n", kExitPass);
+  return print(file + ": updated; review the changes with `git diff`\n", kExitPass);
 }
 
 int rewrite(const std::string& file) {
@@ -76,14 +76,13 @@ int promote(const PromoteArguments& arguments) {
   if (!arguments.rewrite.empty()) {
     if (!arguments.record.empty() || !arguments.out.empty())
       return usage(
-          "promote makes a script of a record (RECORD -o FILE) or tells scripts anew "
-          "(--rewrite FILE...): give one of them");
+          "promote expects either RECORDING -o FILE or --rewrite FILE..., not both");
     int worst = kExitPass;
     for (const std::string& file : arguments.rewrite) worst = std::max(worst, rewrite(file));
     return worst;
   }
   if (arguments.record.empty() || arguments.out.empty())
-    return usage("promote wants RECORD -o FILE, or --rewrite FILE...");
+    return usage("promote expects RECORDING -o FILE, or --rewrite FILE...");
   const std::string objection = objection_to_outputs({arguments.record}, {arguments.out});
   if (!objection.empty()) return usage(objection);
   PromoteJob job{arguments};
@@ -100,14 +99,14 @@ int promote(const PromoteArguments& arguments) {
 
 void add_promote(CommandLine& line) {
   const auto arguments = std::make_shared<PromoteArguments>();
-  Subcommand command = line.add("promote", "A recorded run as a golden script, a test from then on",
+  Subcommand command = line.add("promote", "Convert a recording to a golden script (a regression test)",
                                 [arguments] { return promote(*arguments); });
-  command.option("record", arguments->record, "What `run` or `shrink` wrote");
-  command.option("-o,--out", arguments->out, "The script, such as scenarios/golden/NAME.txt");
-  command.option("--about", arguments->about, "What it is about, for those who read it");
-  command.option("--seconds", arguments->seconds, "Leaves out decisions for so long at most");
+  command.option("recording", arguments->record, "Recording from `run --record` or `shrink`");
+  command.option("-o,--out", arguments->out, "Write the script to this file, for example scenarios/golden/NAME.txt");
+  command.option("--description", arguments->about, "Add this text as a comment at the top of the script");
+  command.option("--seconds", arguments->seconds, "Limit the removal of unneeded decisions to this time (default: 60)");
   command.option("--rewrite", arguments->rewrite,
-                 "Golden scripts, whose runs are told anew in their place");
+                 "Rerun these golden scripts and update their expected output in place");
 }
 
 }  // namespace vordb::server

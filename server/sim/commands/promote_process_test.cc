@@ -1,4 +1,4 @@
-// `vordb-sim promote`, as typed: a record becomes a golden script, and a script is told anew.
+// End-to-end tests of `vordb-sim promote`: creating a golden script and regenerating it.
 #include <doctest/doctest.h>
 
 #include <fstream>
@@ -17,33 +17,33 @@ const std::string kFew =
     R"( --set 'operations={"put": 1, "get": 1}' --set duration_ms=20 --set settle_ms=0)"
     R"( --set clients.count=1 --seed 3 )";
 
-TEST_CASE("sim: promote writes a script, and tells it anew where its story has changed") {
+TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expected output") {
   const TempDir folder;
   const std::string record = folder.path() + "/run.rec", script = folder.path() + "/run.txt";
   const ProgramResult run = run_command(kSim + "run " + kScenario + kFew + "--record " + record);
   REQUIRE_MESSAGE(run.exit_status == 0, run.err);
   const ProgramResult promoted =
       run_command(kSim + "promote " + record + " -o " + script +
-                  " --about 'a put, and what is read' --seconds " + std::to_string(2 * kSlower));
+                  " --description 'a put and a get' --seconds " + std::to_string(2 * kSlower));
   REQUIRE_MESSAGE(promoted.exit_status == 0, promoted.err);
   CHECK(promoted.out.find("ends PASS\n") != std::string::npos);
   const std::string text = read_file(script);
-  CHECK(text.starts_with("VorDB golden script 1\n# a put, and what is read\nscenario\n  {"));
+  CHECK(text.starts_with("VorDB golden script 1\n# a put and a get\nscenario\n  {"));
   CHECK(text.ends_with("  ends PASS\n"));
 
   ProgramResult again = run_command(kSim + "promote --rewrite " + script);
   CHECK(again.exit_status == 0);
-  CHECK(again.out == script + ": the same\n");
+  CHECK(again.out == script + ": unchanged\n");
   std::string other = text;
   other.replace(other.find("ends PASS"), 9, "ends FAIL");
   std::ofstream(script, std::ios::binary) << other;
   again = run_command(kSim + "promote --rewrite " + script);
   CHECK(again.exit_status == 0);
-  CHECK(again.out.starts_with(script + ": told anew"));
+  CHECK(again.out.starts_with(script + ": updated"));
   CHECK(read_file(script) == text);
 }
 
-TEST_CASE("sim: promote says what is wrong with what it was given") {
+TEST_CASE("sim: promote reports invalid arguments and files as usage errors") {
   const TempDir folder;
   const std::string file = folder.path() + "/no.txt";
   std::ofstream(file) << "no script\n";
@@ -53,9 +53,9 @@ TEST_CASE("sim: promote says what is wrong with what it was given") {
     CHECK(result.exit_status == 2);
     CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
   };
-  fails("", "promote wants RECORD -o FILE, or --rewrite FILE...");
-  fails("run.rec", "promote wants RECORD -o FILE");
-  fails("run.rec -o x.txt --rewrite x.txt", "give one of them");
+  fails("", "promote expects RECORDING -o FILE, or --rewrite FILE...");
+  fails("run.rec", "promote expects RECORDING -o FILE");
+  fails("run.rec -o x.txt --rewrite x.txt", "not both");
   fails("--rewrite " + file, file + ": line 1: expected \"VorDB golden script 1\"");
   fails("--rewrite " + file + ".none", "cannot be read");
   fails(file + " -o x.txt", file);

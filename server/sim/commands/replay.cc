@@ -1,5 +1,5 @@
-// `vordb-sim replay`: a run from its record of decisions, as far as one likes, and whether it is
-// still the run that was recorded.
+// `vordb-sim replay`: re-executes a recording, up to a given event or to its end, and reports
+// whether the run still matches the recording.
 
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -22,21 +22,21 @@ namespace vordb::server {
 namespace {
 
 struct ReplayArguments {
-  std::string record;  // a file
+  std::string record;  // file path
   EventArguments events;
-  bool verbose = false;  // a line an event
+  bool verbose = false;  // print every event
   bool json = false;
   bool in_process = false;
 };
 
 struct ReplayJob {
   const ReplayArguments& arguments;
-  sim::StoryBounds bounds;  // lines are printed from the first on, and it stops after the last
+  sim::StoryBounds bounds;  // --verbose starts at `from`; the replay stops after `until`
   const sim::Record& record;
   const sim::Scenario& scenario;
 };
 
-// Where the replay was stopped.
+// Formats the position at which --until stopped the replay.
 std::string stand_of(const ReplayJob& job, sim::Replay& replay) {
   sim::World& world = replay.world();
   const sim::Replay::Verdict verdict = replay.verdict();
@@ -108,7 +108,7 @@ std::string way_text(const sim::explore::Retracing& way, const RecordFile& file,
                       " decisions\nreplay: ", verdict.text, "\n");
 }
 
-// What `vordb-sim explore --record` wrote.
+// Replays a counterexample that was saved by `vordb-sim explore --record`.
 int retrace(const ReplayArguments& arguments, const sim::StoryBounds& bounds,
             const RecordFile& file) {
   sim::Chooser chooser(file.record.run.seed);
@@ -128,9 +128,9 @@ int replay(const ReplayArguments& arguments) {
   sim::StoryBounds bounds;
   if (!parse(arguments.events, bounds)) return kExitUsage;
   if (!arguments.events.from_event.empty() && !arguments.verbose)
-    return usage("--from-event says where the lines of --verbose begin: give both");
+    return usage("--from-event requires --verbose");
   if (arguments.verbose && arguments.json)
-    return usage("--verbose prints lines and --json one document: give one of them");
+    return usage("--verbose and --json cannot be combined");
   const absl::StatusOr<RecordFile> file = load_record(arguments.record);
   if (!file.ok()) return usage(std::string(file.status().message()));
   if (file->exploration) return retrace(arguments, bounds, *file);
@@ -142,18 +142,18 @@ int replay(const ReplayArguments& arguments) {
 
 void add_replay(CommandLine& line) {
   const auto arguments = std::make_shared<ReplayArguments>();
-  Subcommand command = line.add("replay", "A run from its record", [arguments] {
+  Subcommand command = line.add("replay", "Replay a recorded run and check that it matches the recording", [arguments] {
     const auto body = [&] { return replay(*arguments); };
     return arguments->in_process ? body() : run_in_subprocess(arguments->record, body);
   });
-  command.required("record", arguments->record, "What `run --record` wrote");
+  command.required("recording", arguments->record, "Recording from `run --record`, `explore --record` or `shrink`");
   command.option("--until", arguments->events.until,
-                 "Stops after this event and says where the run stands");
-  command.flag("--verbose", arguments->verbose, "Prints a line an event");
-  command.option("--from-event", arguments->events.from_event, "Prints no line before this event");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+                 "Stop after this event and print the status of the run");
+  command.flag("--verbose", arguments->verbose, "Print the trace of each event");
+  command.option("--from-event", arguments->events.from_event, "Start the --verbose output at this event");
+  command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
-               "For a debugger: runs without a process of its own");
+               "Run without a subprocess, for use with a debugger such as gdb");
 }
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// `vordb-sim run --record` and `vordb-sim replay`, as typed.
+// End-to-end tests of `vordb-sim run --record` and `vordb-sim replay`.
 #include <doctest/doctest.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -41,7 +41,7 @@ Json json_of(const ProgramResult& result, int status) {
   return json;
 }
 
-TEST_CASE("replay: a recorded run is run again from the record alone") {
+TEST_CASE("replay: reproduces a run from its recording alone") {
   const RecordedRun recorded("--seed 7");
   const Json plain =
       json_of(run_command(kSim + "run " + kScenario + kShort + "--seed 7 --json"), 0);
@@ -58,7 +58,7 @@ TEST_CASE("replay: a recorded run is run again from the record alone") {
   CHECK(text.out.find("replay: identical to the recording\n") != std::string::npos);
 }
 
-TEST_CASE("replay: it stops where it is told, and shows the lines that a trace has") {
+TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as --trace") {
   const RecordedRun recorded("--seed 8");
   const std::string trace = recorded.folder.path() + "/trace.txt";
   run_command(kSim + "run " + kScenario + kShort + "--seed 8 --trace " + trace);
@@ -79,8 +79,8 @@ TEST_CASE("replay: it stops where it is told, and shows the lines that a trace h
   CHECK(stand["replay_is_same"] == true);
 }
 
-TEST_CASE("replay: a violation is one again") {
-  // In one run of a hundred the canary dies.
+TEST_CASE("replay: reproduces a violation") {
+  // The canary fails about one run in 100.
   TempDir folder;
   const std::string file = folder.path() + "/run.rec";
   int status = 0;
@@ -94,7 +94,7 @@ TEST_CASE("replay: a violation is one again") {
   CHECK(again["recorded_outcome"] == "VIOLATION");
 }
 
-TEST_CASE("replay: a run that was broken off is told from one that was cut") {
+TEST_CASE("replay: the recording of an aborted run is readable and reported as incomplete") {
   TempDir folder;
   const std::string file = folder.path() + "/run.rec";
   const pid_t process = fork();
@@ -104,7 +104,7 @@ TEST_CASE("replay: a run that was broken off is told from one that was cut") {
           file.c_str(), nullptr);
     _exit(127);
   }
-  // Until some blocks are written.
+  // Wait until several frames have been written.
   CHECK(poll_until(60'000, [&] { return read_file(file).size() > 300'000; }));
   kill(process, SIGABRT);
   waitpid(process, nullptr, 0);
@@ -113,7 +113,7 @@ TEST_CASE("replay: a run that was broken off is told from one that was cut") {
   CHECK(stand["replay_is_same"] == true);
 }
 
-TEST_CASE("replay: what cannot be replayed is wrong usage, and the reason is told") {
+TEST_CASE("replay: invalid arguments and files are usage errors") {
   const RecordedRun recorded("--seed 9");
   const auto refused = [](const std::string& arguments, const std::string& why) {
     const ProgramResult result = run_command(kSim + "replay " + arguments);
@@ -136,16 +136,16 @@ TEST_CASE("replay: what cannot be replayed is wrong usage, and the reason is tol
   refused(written(bytes + "x"), "is truncated at byte");
   refused(recorded.file + " --until 0", "--until expects an event number");
   refused(recorded.file + " --until soon", "--until expects an event number");
-  refused(recorded.file + " --from-event 5", "give both");
-  refused(recorded.file + " --verbose --json", "give one of them");
-  refused("", "record is required");
+  refused(recorded.file + " --from-event 5", "--from-event requires --verbose");
+  refused(recorded.file + " --verbose --json", "cannot be combined");
+  refused("", "recording is required");
   const ProgramResult nowhere =
       run_command(kSim + "run " + kScenario + kShort + "--record /nowhere/run.rec");
   CHECK(nowhere.exit_status == kUsage);
   CHECK(nowhere.err.find("cannot be written") != std::string::npos);
   const ProgramResult full = run_command(kSim + "run " + kScenario + kShort + "--record /dev/full");
   CHECK(full.exit_status == kUsage);
-  CHECK(full.err.find("could not be written to its end") != std::string::npos);
+  CHECK(full.err.find("could not be written completely") != std::string::npos);
 }
 
 }  // namespace

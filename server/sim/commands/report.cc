@@ -1,5 +1,6 @@
-// `vordb-sim report`: a recorded run as a page with its space-time diagram, or as a grid of text. A
-// run that parts from its record is reported as it is now; standard error and the page say so.
+// `vordb-sim report`: renders a recorded run as a space-time diagram, in HTML or as a text grid. If
+// the run diverges from the recording, the report shows the run as this build executes it, with a
+// warning on standard error and in the HTML page.
 
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -24,18 +25,18 @@ namespace vordb::server {
 namespace {
 
 struct ReportArguments {
-  std::string record;  // a file
-  std::string with;    // another one, to be compared; empty: none
-  std::string out;     // the file of the page
+  std::string record;  // file path
+  std::string with;  // a second recording to compare with; empty: none
+  std::string out;  // path of the HTML report
   EventArguments events;
-  bool text = false;  // to standard output, and no page
-  bool json = false;  // what was written, as one document
+  bool text = false;  // print a text grid instead of writing HTML
+  bool json = false;  // print a JSON summary of the HTML report
 };
 
 struct ReportJob {
   const ReportArguments& arguments;
   sim::StoryBounds bounds;
-  std::vector<RecordFile> files;  // one, or two to be compared
+  std::vector<RecordFile> files;  // two with --with, otherwise one
 };
 
 sim::Story told(const std::string& name, const RecordFile& file, const sim::StoryBounds& bounds) {
@@ -68,9 +69,9 @@ int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>
   if (arguments.json) return print(pages_json(arguments, runs, differs), kExitPass);
   std::string text = absl::StrCat(arguments.out, ": ", runs[0].story.events.size(), " events");
   if (runs.size() == 2) {
-    absl::StrAppend(&text, " beside ", runs[1].story.events.size(),
+    absl::StrAppend(&text, ", compared with ", runs[1].story.events.size(),
                     differs == 0 ? ": no event differs"
-                                 : absl::StrCat(": event ", differs, " is the first that differs"));
+                                 : absl::StrCat(": the first difference is at event ", differs));
   }
   return print(text + "\n", kExitPass);
 }
@@ -90,11 +91,11 @@ int report(const ReportArguments& arguments) {
   sim::StoryBounds bounds;
   if (!parse(arguments.events, bounds)) return kExitUsage;
   if (arguments.text == !arguments.out.empty())
-    return usage("report writes a page (-o FILE.html) or prints text (--text): give one of them");
+    return usage("report expects exactly one of -o FILE.html and --text");
   if (arguments.text && arguments.json)
-    return usage("--text prints lines and --json one document: give one of them");
+    return usage("--text and --json cannot be combined");
   if (arguments.text && !arguments.with.empty())
-    return usage("--with puts two runs on a page: it goes with -o FILE.html, not with --text");
+    return usage("--with requires -o FILE.html and cannot be combined with --text");
   const std::string objection =
       objection_to_outputs({arguments.record, arguments.with}, {arguments.out});
   if (!objection.empty()) return usage(objection);
@@ -113,17 +114,17 @@ int report(const ReportArguments& arguments) {
 void add_report(CommandLine& line) {
   const auto arguments = std::make_shared<ReportArguments>();
   Subcommand command =
-      line.add("report", "A recorded run as a page with its space-time diagram", [arguments] {
+      line.add("report", "Render a recorded run as a space-time diagram in HTML or text", [arguments] {
         return run_in_subprocess(arguments->record, [&] { return report(*arguments); });
       });
-  command.required("record", arguments->record, "What `run` or `shrink` wrote");
-  command.option("-o,--out", arguments->out, "The file for the page");
-  command.flag("--text", arguments->text, "Prints a line an event instead");
-  command.option("--from-event", arguments->events.from_event, "The first event that is shown");
-  command.option("--until", arguments->events.until, "The last one");
+  command.required("recording", arguments->record, "Recording from `run --record`, `explore --record` or `shrink`");
+  command.option("-o,--out", arguments->out, "Write the HTML report to this file");
+  command.flag("--text", arguments->text, "Print a text diagram with one line per event instead of HTML");
+  command.option("--from-event", arguments->events.from_event, "Start the report at this event");
+  command.option("--until", arguments->events.until, "End the report after this event");
   command.option("--with", arguments->with,
-                 "Another record: both runs on the page, and where they part");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+                 "Show this second recording side by side and mark the first difference");
+  command.flag("--json", arguments->json, "Print a summary of the report as JSON");
 }
 
 }  // namespace vordb::server

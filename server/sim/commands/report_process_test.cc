@@ -1,4 +1,4 @@
-// `vordb-sim report`, as typed.
+// End-to-end tests of `vordb-sim report`.
 #include <doctest/doctest.h>
 
 #include <nlohmann/json.hpp>
@@ -13,7 +13,7 @@ const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenarios = std::string(VORDB_SOURCE_DIR) + "/scenarios/";
 constexpr int kUsage = 2;
 
-// A short run of a cluster.
+// Records a short three-node run and returns the path of the recording.
 std::string record(const TempDir& folder, int seed) {
   const std::string file = folder.path() + "/run" + std::to_string(seed) + ".rec";
   const ProgramResult run = run_command(
@@ -38,7 +38,7 @@ std::string report(const std::string& arguments) {
 
 }  // namespace
 
-TEST_CASE("report: a recorded run is one page, the same each time, that needs no network") {
+TEST_CASE("report: the HTML report is one deterministic, self-contained file") {
   TempDir folder;
   const std::string file = record(folder, 1);
   const std::string html = folder.path() + "/run.html";
@@ -59,13 +59,13 @@ TEST_CASE("report: a recorded run is one page, the same each time, that needs no
   CHECK_FALSE(has(grid, "\n    121 "));
 }
 
-TEST_CASE("report: two runs are on one page, with the first event that differs") {
+TEST_CASE("report: --with shows two runs and their first difference") {
   TempDir folder;
   const std::string one = record(folder, 1), two = record(folder, 2);
   const std::string html = folder.path() + "/both.html";
   CHECK(has(report(one + " --until 500 --with " + one + " -o " + html), "no event differs"));
   CHECK(
-      has(report(one + " --until 500 --with " + two + " -o " + html), "is the first that differs"));
+      has(report(one + " --until 500 --with " + two + " -o " + html), "the first difference is at event "));
   CHECK(has(read_file(html), "run2.rec"));
   const auto json = nlohmann::json::parse(
       report(one + " --from-event 3 --until 9 --with " + two + " --json -o " + html));
@@ -78,7 +78,7 @@ TEST_CASE("report: two runs are on one page, with the first event that differs")
   CHECK(json["differs"] >= 3);
 }
 
-TEST_CASE("report: what cannot be reported is refused with the reason") {
+TEST_CASE("report: invalid arguments and files are usage errors") {
   TempDir folder;
   const std::string file = record(folder, 1);
   const std::string html = folder.path() + "/run.html";
@@ -89,10 +89,10 @@ TEST_CASE("report: what cannot be reported is refused with the reason") {
   };
   refused("/nowhere/run.rec -o " + html, "/nowhere/run.rec: cannot be read");
   refused(kScenarios + "kill.json -o " + html, "not a recording");
-  refused(file, "give one of them");
-  refused(file + " --text -o " + html, "give one of them");
-  refused(file + " --text --json", "give one of them");
-  refused(file + " --text --with " + file, "goes with -o FILE.html");
+  refused(file, "exactly one of -o FILE.html and --text");
+  refused(file + " --text -o " + html, "exactly one of -o FILE.html and --text");
+  refused(file + " --text --json", "--text and --json cannot be combined");
+  refused(file + " --text --with " + file, "--with requires -o FILE.html");
   refused(file + " -o " + html + " --from-event 0", "--from-event expects an event number");
   refused(file + " -o " + html + " --from-event 9 --until 8",
           "--until expects an event number of at least 9, not 8");

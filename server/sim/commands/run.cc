@@ -1,4 +1,5 @@
-// `vordb-sim run`: one run of a scenario, in a process of its own.
+// `vordb-sim run`: runs a scenario with one seed, by default in a subprocess so that a crash is
+// reported as a violation.
 
 #include <fstream>
 #include <memory>
@@ -24,7 +25,7 @@ namespace {
 
 struct RunArguments {
   ScenarioArguments scenario;
-  std::string seed;  // empty: the scenario's
+  std::string seed;  // empty: use the scenario's seed
   std::string trace;
   std::string record;
   bool json = false;
@@ -51,7 +52,7 @@ int run_job(const RunJob& job) {
   if (!job.arguments.trace.empty()) {
     file.open(job.arguments.trace, std::ios::binary);
     if (!file) return usage(job.arguments.trace + ": cannot be written");
-    // A run that aborts must leave its last line.
+    // Unbuffered, so that the trace is complete even if the run aborts.
     file << std::unitbuf;
     sink = [&file](std::string_view line) { file << line; };
   }
@@ -63,7 +64,7 @@ int run_job(const RunJob& job) {
   const Stopwatch since;
   sim::RunResult result;
   if (record.is_open()) {
-    // Whole frames: what a run that aborts leaves can be read.
+    // Flush each frame, so that the recording of an aborted run is readable.
     result = sim::record_run(job.scenario, job.seed, sink, [&record](std::string_view frame) {
       record.write(frame.data(), std::streamsize(frame.size())).flush();
     });
@@ -78,9 +79,9 @@ int run_job(const RunJob& job) {
   }
   const uint64_t real_ms = since.ms();
   if (file.is_open() && !file.flush())
-    return not_run(job.arguments.trace + ": could not be written to its end");
+    return not_run(job.arguments.trace + ": could not be written completely");
   if (record.is_open() && !record.flush())
-    return not_run(job.arguments.record + ": could not be written to its end");
+    return not_run(job.arguments.record + ": could not be written completely");
   if (job.arguments.json)
     return print(json_of(job.scenario, result, real_ms) + "\n", exit_code(result.outcome));
   std::string text = text_of(job.scenario, result, real_ms);
@@ -108,14 +109,14 @@ int run(const RunArguments& arguments) {
 
 void add_run(CommandLine& line) {
   const auto arguments = std::make_shared<RunArguments>();
-  Subcommand command = line.add("run", "One run", [arguments] { return run(*arguments); });
+  Subcommand command = line.add("run", "Run a scenario with one seed", [arguments] { return run(*arguments); });
   add_scenario(command, arguments->scenario);
-  command.option("--seed", arguments->seed, "The run; without it the scenario's own, or 1");
-  command.option("--trace", arguments->trace, "Writes a line an event to this file");
-  command.option("--record", arguments->record, "Writes every decision to this file, for `replay`");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+  command.option("--seed", arguments->seed, "Use this random seed (default: the scenario's seed, or 1)");
+  command.option("--trace", arguments->trace, "Write the trace of each event to this file");
+  command.option("--record", arguments->record, "Record all random decisions in this file, for `replay` and other commands");
+  command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
-               "For a debugger: runs without a process of its own");
+               "Run without a subprocess, for use with a debugger such as gdb");
 }
 
 }  // namespace vordb::server

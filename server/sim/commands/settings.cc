@@ -1,4 +1,4 @@
-// `vordb-sim settings`: the settings of a scenario, for people or for editors.
+// `vordb-sim settings`: prints the scenario settings as Markdown or as a JSON Schema.
 
 #include <memory>
 #include <string>
@@ -11,10 +11,10 @@ namespace vordb::server {
 
 void add_settings(CommandLine& line) {
   const auto schema = std::make_shared<bool>(false);
-  Subcommand command = line.add("settings", "The settings that a scenario may have", [schema] {
+  Subcommand command = line.add("settings", "Print the reference of scenario settings", [schema] {
     return print(*schema ? std::string(sim::schema_text()) : sim::settings_page(), kExitPass);
   });
-  command.flag("--schema", *schema, "Prints the JSON Schema instead of the page");
+  command.flag("--schema", *schema, "Print the JSON Schema instead of Markdown");
 }
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// `vordb-sim shrink`: the record of a run that fails, made smaller.
+// `vordb-sim shrink`: minimizes the recording of a failed run while preserving the violation.
 
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -25,7 +25,7 @@ namespace {
 
 struct ShrinkArguments {
   std::string record;
-  std::string out;  // the file that gets the smaller record
+  std::string out;  // path of the shrunk recording
   std::string seconds = "60";
   std::string jobs = "2";
   bool json = false;
@@ -37,7 +37,7 @@ struct ShrinkJob {
   const RecordFile& file;
 };
 
-// One thing that became less.
+// One measure of the run's size, before and after shrinking.
 struct Line {
   const char* name;
   uint64_t before;
@@ -84,13 +84,13 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
     absl::StrAppend(&text, name, " ", line.before, " -> ", line.after, "\n");
   }
   absl::StrAppend(&text, shrunk.runs, " runs in ", uint64_t(seconds + 0.5), " s; ",
-                  shrunk.minimal ? "minimal: no single fault and no single call can be left out"
-                                 : "not minimal: the time was over",
+                  shrunk.minimal ? "minimal: no single fault or call can be removed"
+                                 : "not minimal: reached the time limit (--seconds)",
                   "\n", story.text(job.arguments.out), command, "\n");
   return text;
 }
 
-// Why there is nothing to shrink; empty: there is.
+// Returns the reason why the recording cannot be shrunk, or an empty string if it can.
 std::string objection_to(const ShrinkJob& job, const sim::Attempt& first) {
   const sim::Record& record = job.file.record;
   if (first.record.end != record.end) {
@@ -98,11 +98,11 @@ std::string objection_to(const ShrinkJob& job, const sim::Attempt& first) {
     while (replay.advance()) {
     }
     replay.result();
-    return "this code runs something else: " + replay.verdict().text;
+    return "the recording does not reproduce with this build: " + replay.verdict().text;
   }
   if (first.result.outcome == sim::RunOutcome::kViolation) return "";
-  return absl::StrCat("its run ends with ", to_string(first.result.outcome),
-                      ": there is no violation to keep");
+  return absl::StrCat("the run ends with ", to_string(first.result.outcome),
+                      "; only a run with a violation can be shrunk");
 }
 
 int run_job(const ShrinkJob& job) {
@@ -140,8 +140,7 @@ int shrink(const ShrinkArguments& arguments) {
   if (!file->record.end)
     return usage(
         arguments.record +
-        ": its run was broken off; a process that died cannot be shrunk, only what ends with a "
-        "violation");
+        ": the recording is incomplete because its process crashed or was killed; only a run that ends with a violation can be shrunk");
   ShrinkJob job{arguments, effort, *file};
   return run_job(job);
 }
@@ -150,14 +149,14 @@ int shrink(const ShrinkArguments& arguments) {
 
 void add_shrink(CommandLine& line) {
   const auto arguments = std::make_shared<ShrinkArguments>();
-  Subcommand command = line.add("shrink", "The record of a failure, made smaller", [arguments] {
+  Subcommand command = line.add("shrink", "Minimize the recording of a failed run", [arguments] {
     return run_in_subprocess(arguments->record, [&] { return shrink(*arguments); });
   });
-  command.required("record", arguments->record, "What `run --record` wrote");
-  command.required("-o,--out", arguments->out, "The file for the smaller record");
-  command.option("--seconds", arguments->seconds, "Stops after these with what it has");
-  command.option("--jobs", arguments->jobs, "Processes");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+  command.required("recording", arguments->record, "Recording from `run --record`");
+  command.required("-o,--out", arguments->out, "Write the shrunk recording to this file");
+  command.option("--seconds", arguments->seconds, "Stop after this time with the smallest run so far (default: 60)");
+  command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
+  command.flag("--json", arguments->json, "Print the result as JSON");
 }
 
 }  // namespace vordb::server

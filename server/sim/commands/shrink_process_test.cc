@@ -1,4 +1,4 @@
-// `vordb-sim shrink`, as typed.
+// End-to-end tests of `vordb-sim shrink`.
 #include <doctest/doctest.h>
 
 #include <nlohmann/json.hpp>
@@ -15,7 +15,7 @@ using Json = nlohmann::json;
 
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenarios = std::string(VORDB_SOURCE_DIR) + "/scenarios/";
-// Clients that will not wait as long as a cut takes.
+// The response deadline is shorter than a network partition, so some seeds fail.
 const std::string kImpatient = kScenarios +
                                "partitions.json --set duration_ms=4000 --set clients.count=1 "
                                "--set clients.patience_ms=700 ";
@@ -24,14 +24,14 @@ const std::string kPasses = kScenarios +
                             "--set clients.count=2 ";
 constexpr int kUsage = 2;
 
-// The record of the first seed that ends so.
+// Records the first seed whose run exits with `status`, and returns the path of the recording.
 std::string record(const TempDir& folder, const std::string& scenario, int status) {
   const std::string file = folder.path() + "/run.rec";
   for (int seed = 1; seed < 100; ++seed) {
     const std::string run = kSim + "run " + scenario + "--seed " + std::to_string(seed);
     if (run_command(run + " --record " + file).exit_status == status) return file;
   }
-  FAIL("no seed ends so");
+  FAIL("no seed exits with the requested status");
   return file;
 }
 
@@ -44,11 +44,11 @@ Json json_of(const ProgramResult& result, int status) {
 
 }  // namespace
 
-TEST_CASE("shrink: the record of a failure becomes a small one that fails the same way") {
+TEST_CASE("shrink: produces a much smaller recording with the same violation") {
   TempDir folder;
   const std::string file = record(folder, kImpatient, 1);
   const std::string small = folder.path() + "/small.rec";
-  // It ends long before that, unless the machine is busy with something else.
+  // A generous limit, which is reached only on an overloaded machine.
   const std::string within = " --seconds " + std::to_string(200 * kSlower);
   const Json json =
       json_of(run_command(kSim + "shrink " + file + " -o " + small + within + " --json"), 0);
@@ -71,7 +71,7 @@ TEST_CASE("shrink: the record of a failure becomes a small one that fails the sa
   const Json before = json_of(run_command(kSim + "replay " + file + " --json"), 1);
   CHECK(before["events"] == json["events"]["before"]);
 
-  // What is small already stays so.
+  // An already shrunk recording can be shrunk again.
   const std::string same = folder.path() + "/same.rec";
   const ProgramResult text = run_command(kSim + "shrink " + small + " -o " + same + " --seconds 1");
   CHECK(text.exit_status == 0);
@@ -81,7 +81,7 @@ TEST_CASE("shrink: the record of a failure becomes a small one that fails the sa
   CHECK(json_of(run_command(kSim + "replay " + same + " --json"), 1)["replay_is_same"] == true);
 }
 
-TEST_CASE("shrink: what does not fail, or cannot be run again, is refused with the reason") {
+TEST_CASE("shrink: a passing run and invalid arguments are usage errors") {
   TempDir folder;
   const std::string file = record(folder, kPasses, 0);
   const std::string small = folder.path() + "/small.rec";
@@ -90,7 +90,7 @@ TEST_CASE("shrink: what does not fail, or cannot be run again, is refused with t
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
     CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
   };
-  refused(file + " -o " + small, "its run ends with PASS: there is no violation to keep");
+  refused(file + " -o " + small, "the run ends with PASS; only a run with a violation can be shrunk");
   refused("/nowhere/run.rec -o " + small, "/nowhere/run.rec: cannot be read");
   refused(kScenarios + "kill.json -o " + small, "not a recording");
   refused(file + " -o " + small + " --seconds 0", "--seconds expects a number from 1");

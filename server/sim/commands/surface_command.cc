@@ -1,4 +1,6 @@
-// `vordb-sim surface` and `vordb-sim compat`: what others can hold on to, and what of it is gone.
+// `vordb-sim surface` prints the compatibility surface of this version
+// (server/sim/evidence/surface.h). `vordb-sim compat` lists the breaking changes between two
+// surfaces.
 
 #include <cstring>
 #include <memory>
@@ -22,7 +24,7 @@ struct CompatArguments {
   std::string older, newer;
 };
 
-// Null: it was told why not.
+// Prints a usage error and returns null if the file cannot be read or is not a JSON object.
 Json read_surface(const std::string& file) {
   std::string text;
   if (const int error = read_bytes(file, kSurfaceBytesMax, &text); error != 0) {
@@ -31,7 +33,7 @@ Json read_surface(const std::string& file) {
   }
   Json surface = Json::parse(text, nullptr, false);
   if (surface.is_object()) return surface;
-  usage(file + ": is not what `vordb-sim surface --json` writes");
+  usage(file + ": is not valid output of `vordb-sim surface --json`");
   return nullptr;
 }
 
@@ -48,7 +50,7 @@ int compat(const CompatArguments& arguments) {
     return print(out, changes.empty() ? kExitPass : kExitViolation);
   } catch (const Json::exception& error) {
     return usage(absl::StrCat(arguments.older, " or ", arguments.newer,
-                              " is not what `vordb-sim surface --json` writes: ", error.what()));
+                              " is not valid output of `vordb-sim surface --json`: ", error.what()));
   }
 }
 
@@ -57,21 +59,21 @@ int compat(const CompatArguments& arguments) {
 void add_surface(CommandLine& line) {
   const auto json = std::make_shared<bool>(false);
   Subcommand command = line.add(
-      "surface", "Every actor, message, state, constraint, timer and setting of this program",
+      "surface", "Print the compatibility surface: messages, schemas, features, timers and settings",
       [json] {
         const Json all = surface();
         return print(*json ? all.dump(1) + "\n" : text_of_surface(all), kExitPass);
       });
-  command.flag("--json", *json, "Prints one JSON document, which `compat` reads");
+  command.flag("--json", *json, "Print the surface as JSON, for `compat`");
 }
 
 void add_compat(CommandLine& line) {
   const auto arguments = std::make_shared<CompatArguments>();
   Subcommand command =
-      line.add("compat", "What breaks for clients, operators and nodes of an older version",
+      line.add("compat", "List the breaking changes between two versions",
                [arguments] { return compat(*arguments); });
-  command.required("old", arguments->older, "What `surface --json` of the older version wrote");
-  command.required("new", arguments->newer, "And of the newer one");
+  command.required("old", arguments->older, "Output of `surface --json` from the older version");
+  command.required("new", arguments->newer, "Output of `surface --json` from the newer version");
 }
 
 }  // namespace vordb::server

@@ -1,5 +1,5 @@
-// `vordb-sim swarm`: many seeds of some scenarios, what they came to in sum, and one block for each
-// kind of failure.
+// `vordb-sim swarm`: runs a range of seeds for one or more scenarios, and prints the totals and one
+// example of each distinct failure.
 
 #include <algorithm>
 #include <memory>
@@ -26,7 +26,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kFailuresKept = 5;  // of a scenario
+constexpr size_t kFailuresKept = 5;  // per scenario
 
 struct SwarmArguments {
   std::vector<std::string> scenarios;
@@ -34,24 +34,24 @@ struct SwarmArguments {
   std::string seeds = "1..100";
   std::string jobs = "2";
   std::string shard = "1/1";
-  std::string state;  // a file; empty: none
+  std::string state;  // file path; empty: none
   std::string keep = "vordb-sim-failures";
   std::string shrink_seconds = "20";
   std::string timeout_seconds = std::to_string(SwarmOptions().timeout_seconds);
-  std::string markdown;  // a file; empty: none
+  std::string markdown;  // file path; empty: none
   bool json = false;
 };
 
-// What was asked for.
+// The parsed arguments.
 struct Order {
   SeedPlan seeds;
   uint64_t jobs = 0;
   uint64_t shrink_seconds = 0;
   uint64_t timeout_seconds = 0;
-  std::vector<SwarmReport> reports;  // of which only what they are about is known
+  std::vector<SwarmReport> reports;  // one per scenario; results are filled in later
 };
 
-// False: it was told what is wrong.
+// Prints a usage error and returns false if an argument or scenario is invalid.
 bool parse(const SwarmArguments& arguments, Order& order) {
   const auto wrong = [](const std::string& why) {
     usage(why);
@@ -59,9 +59,9 @@ bool parse(const SwarmArguments& arguments, Order& order) {
   };
   if (!parse_seeds(arguments.seeds, order.seeds))
     return wrong(
-        absl::StrCat("--seeds wants A..B with A <= B <= ", UINT64_MAX, ", not ", arguments.seeds));
+        absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ", arguments.seeds));
   if (!parse_shard(arguments.shard, order.seeds))
-    return wrong(absl::StrCat("--shard wants i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
+    return wrong(absl::StrCat("--shard expects i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
                               arguments.shard));
   if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, order.jobs) ||
       !parse_option("--timeout-seconds", arguments.timeout_seconds, 1, kSecondsMax,
@@ -80,7 +80,8 @@ bool parse(const SwarmArguments& arguments, Order& order) {
   return true;
 }
 
-// An error: the state cannot be used.
+// Runs the swarm of one scenario. `state` may be null. Returns an error if stored runs cannot be
+// loaded.
 absl::Status run_one(const SwarmArguments& arguments, const Order& order, SwarmState* state,
                      SwarmReport& report) {
   SwarmOptions options;
@@ -101,7 +102,7 @@ absl::Status run_one(const SwarmArguments& arguments, const Order& order, SwarmS
   report.swarm = run_swarm(report.scenario, std::move(options));
   if (state != nullptr && kept.ok()) kept = state->end(report.swarm.real_ms);
   if (!kept.ok())
-    report.swarm.not_run.push_back("runs could not be kept: " + std::string(kept.message()));
+    report.swarm.not_run.push_back("cannot save results to the --state file: " + std::string(kept.message()));
   report.failures = failures_of(report.swarm);
   return absl::OkStatus();
 }
@@ -113,7 +114,7 @@ size_t occurrence_of_name(const Order& order, const SwarmReport& report) {
   }));
 }
 
-// Keeps the first of its failures, and prints a block for each as soon as that is done.
+// Saves the first kFailuresSaved failures, and prints each failure as soon as it has been saved.
 void tell_failures(const SwarmArguments& arguments, const Order& order, SwarmReport& report) {
   const bool keeps = !arguments.keep.empty() && !report.swarm.interrupted;
   Progress progress(!arguments.json);
@@ -121,12 +122,12 @@ void tell_failures(const SwarmArguments& arguments, const Order& order, SwarmRep
     Failure& failure = report.failures[i];
     // Recording a run that timed out would hang again.
     if (keeps && i < kFailuresKept && failure.property != kRunTimeout) {
-      progress.tell(absl::StrCat("keeping seed ", failure.seed, " of ", failure.signature));
+      progress.tell(absl::StrCat("saving seed ", failure.seed, " of ", failure.signature));
       const std::string why =
           keep_failure(report.scenario, occurrence_of_name(order, report), arguments.keep,
                        {order.shrink_seconds, order.jobs}, failure);
       progress.clear();
-      if (!why.empty()) std::cerr << "vordb-sim: not kept: " << why << "\n";
+      if (!why.empty()) std::cerr << "vordb-sim: cannot save the failure: " << why << "\n";
     }
     if (!arguments.json)
       std::cout << block_of(failure, report.swarm.runs, report.replay(failure)) << std::flush;
@@ -157,7 +158,7 @@ int swarm(const SwarmArguments& arguments) {
   for (SwarmReport& report : order.reports) {
     if (interrupted) {
       report.swarm.asked = order.seeds.count();
-      report.swarm.not_run.push_back("interrupted before");
+      report.swarm.not_run.push_back("interrupted before this scenario started");
     } else {
       const absl::Status ran = run_one(arguments, order, state ? &*state : nullptr, report);
       if (!ran.ok()) return not_run(std::string(ran.message()));
@@ -183,23 +184,23 @@ int swarm(const SwarmArguments& arguments) {
 
 void add_swarm(CommandLine& line) {
   const auto arguments = std::make_shared<SwarmArguments>();
-  Subcommand command = line.add("swarm", "Many seeds", [arguments] { return swarm(*arguments); });
-  command.required("scenario", arguments->scenarios, "Files of scenarios/");
+  Subcommand command = line.add("swarm", "Run scenarios with many seeds and summarize the results", [arguments] { return swarm(*arguments); });
+  command.required("scenario", arguments->scenarios, "Scenario files (see scenarios/)");
   add_sets(command, arguments->sets);
-  command.option("--seeds", arguments->seeds, "A..B, both included");
-  command.option("--jobs", arguments->jobs, "Processes");
+  command.option("--seeds", arguments->seeds, "Run the inclusive seed range A..B (default: 1..100)");
+  command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--timeout-seconds", arguments->timeout_seconds,
-                 "Fail a run that takes longer than this in real time (300)");
+                 "Fail a run that takes longer than this in real time (default: 300)");
   command.option("--shard", arguments->shard,
-                 "i/n: the i-th of n equal parts of the seeds, for one of n machines");
+                 "Run only part i of n equal parts of the seeds, given as i/n (default: 1/1)");
   command.option("--state", arguments->state,
-                 "Keeps every run in this file; what is there is not run again");
+                 "Save results to this SQLite file and resume from it");
   command.option("--keep", arguments->keep,
-                 "The folder for records of what failed; '' keeps nothing");
+                 "Save recordings of failures in this directory; '' disables this (default: vordb-sim-failures)");
   command.option("--shrink-seconds", arguments->shrink_seconds,
-                 "So long each of these is made smaller; 0: not at all");
-  command.option("--markdown", arguments->markdown, "Writes a summary for GitHub");
-  command.flag("--json", arguments->json, "Prints one JSON document");
+                 "Limit the shrinking of each saved failure to this time; 0 disables it (default: 20)");
+  command.option("--markdown", arguments->markdown, "Write a summary in GitHub Markdown to this file");
+  command.flag("--json", arguments->json, "Print the results as JSON");
 }
 
 }  // namespace vordb::server

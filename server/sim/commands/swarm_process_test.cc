@@ -1,5 +1,5 @@
-// What vordb-sim says when its processes cannot be started, are ended from outside or are not
-// heard: never that the node is at fault, and never that all is well.
+// Tests vordb-sim when its subprocesses cannot start or are killed externally, or its output cannot
+// be written. These cases must be reported neither as a violation nor as a pass.
 #include <doctest/doctest.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -19,14 +19,13 @@ const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim";
 const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/one-node-crashes.json";
 const std::string kShort = " --set duration_ms=50 --set settle_ms=0 --set clients.count=2 ";
 constexpr int kNotRun = 2;
-// Where a sanitizer is linked in, it neither takes a fault for its own nor starts a process to look
-// for leaks.
+// Prevents a sanitizer, if linked in, from intercepting SIGSEGV or starting a leak checker process.
 const std::string kPlain = "handle_segv=0:detect_leaks=0";
 
-// Of a command for bash.
+// Runs `command` with bash.
 ProgramResult run(const std::string& command) { return run_command("bash -c '" + command + "'"); }
 
-// The processes whose parent is `process`.
+// Returns the direct children of `process`.
 std::vector<pid_t> children_of(pid_t process) {
   const std::string number = std::to_string(process);
   std::istringstream text(read_file("/proc/" + number + "/task/" + number + "/children"));
@@ -54,17 +53,17 @@ bool gone(pid_t process) {
   return state.empty() || state.find(") Z ") != std::string::npos;
 }
 
-TEST_CASE("swarm processes: with few files for many jobs, all runs are made") {
+TEST_CASE("swarm processes: all runs complete with fewer file descriptors than jobs") {
   const ProgramResult result = run("ulimit -n 12; exec " + kSim + " swarm " + kScenario + kShort +
                                    "--seeds 1..40 --jobs 20 --json");
   CHECK_MESSAGE(result.out.find("\"runs\":40,") != std::string::npos, result.out, result.err);
   CHECK(result.out.find("\"not_run\":[]") != std::string::npos);
 }
 
-TEST_CASE("swarm processes: where none can be started, no run is counted") {
-  if (getuid() != 0) return;  // another user is needed whose processes may be counted
+TEST_CASE("swarm processes: no run is counted if no process can be started") {
+  if (getuid() != 0) return;  // only root can switch to a user with an enforced process limit
   for (const std::string mode : {"swarm", "run"}) {
-    // A user of one process has no second. It may read files wherever the checkout lies.
+    // With a limit of one process, fork() fails. CAP_DAC_OVERRIDE keeps the checkout readable.
     const ProgramResult result =
         run("ulimit -u 1; ASAN_OPTIONS=" + kPlain +
             " exec setpriv --reuid 65533 --clear-groups --inh-caps +dac_override" +
@@ -77,7 +76,7 @@ TEST_CASE("swarm processes: where none can be started, no run is counted") {
   }
 }
 
-TEST_CASE("swarm processes: a report that nobody could read is no result") {
+TEST_CASE("swarm processes: a failure to write the report is neither a pass nor a violation") {
   for (const std::string mode : {"run ", "swarm --seeds 1..2 "}) {
     const ProgramResult full = run(kSim + " " + mode + kScenario + kShort + ">/dev/full");
     CHECK_MESSAGE(full.exit_status == kNotRun, full.err);
@@ -89,7 +88,7 @@ TEST_CASE("swarm processes: a report that nobody could read is no result") {
   CHECK(closed.err.find("VIOLATION") == std::string::npos);
 }
 
-TEST_CASE("swarm processes: ended by a signal, it tells what it has, and its runs end") {
+TEST_CASE("swarm processes: a signal stops all workers, and partial results are printed") {
   TempDir folder;
   for (const int signal : {SIGTERM, SIGINT, SIGKILL}) {
     CAPTURE(signal);
@@ -138,7 +137,7 @@ TEST_CASE("swarm processes: the time limit and a signal both name the seed of a 
   }
 }
 
-TEST_CASE("swarm processes: the run of a simulator that is gone ends") {
+TEST_CASE("swarm processes: the subprocess of a run exits when its parent is killed") {
   TempDir folder;
   for (const int signal : {SIGTERM, SIGINT, SIGKILL}) {
     CAPTURE(signal);
@@ -154,13 +153,13 @@ TEST_CASE("swarm processes: the run of a simulator that is gone ends") {
   }
 }
 
-TEST_CASE("swarm processes: who ends a run from outside has found nothing, an abort is found") {
+TEST_CASE("swarm processes: a crash of a worker is a violation, but an external kill is not") {
   TempDir folder;
   for (const int signal : {SIGKILL, SIGTERM, SIGABRT, SIGSEGV}) {
     CAPTURE(signal);
     const bool own_fault = signal == SIGABRT || signal == SIGSEGV;
     const std::string out = folder.path() + "/out", err = folder.path() + "/err";
-    // One long run each: whoever is hit has not answered yet.
+    // The run is long, so the signal arrives before the worker reports a result.
     const pid_t process = launch({"swarm", kScenario, "--keep", "", "--seeds", "7..7", "--jobs",
                                   "1", "--set", "duration_ms=600000"},
                                  out, err);

@@ -202,7 +202,7 @@ absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
       {{program, "shrink", recording, "-o", shrunk, "--seconds",
         absl::StrCat(search.shrink_seconds), "--jobs", absl::StrCat(search.jobs)},
        kExitPass},
-      {{program, "promote", shrunk, "-o", path, "--about", about}, kExitPass},
+      {{program, "promote", shrunk, "-o", path, "--description", about}, kExitPass},
       {{search.baseline_program, "promote", "--rewrite", path}, kExitPass}};
   for (const auto& [argv, exit_code] : commands_and_exit_codes) {
     const CheckOutput output =
