@@ -1,5 +1,6 @@
-// The ring function: fill vacant places, move what exceeds a member's share, swap places within a
-// list where one member is first too often. Each step changes as little as it can.
+// Implements assign_owners() in three steps, each of which changes as little as possible: fill the
+// vacant positions, move replicas from overloaded to underloaded members, and reorder the owner
+// lists to balance each position.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -15,7 +16,8 @@ namespace {
 
 constexpr size_t kNobody = SIZE_MAX;
 
-// Members by index. Each list of indices has the full length, with kNobody at missing places.
+// Members are identified by index. Every owner list has the full length, with kVacant in unfilled
+// positions.
 class Assignment {
  public:
   Assignment(const OwnerLists& previous, const std::vector<RingMember>& members,
@@ -30,7 +32,7 @@ class Assignment {
   using List = std::vector<size_t>;
 
   List kept(const std::vector<NodeNumber>& before) const;
-  // No member twice, and the first `apart_` in distinct zones.
+  // Whether the members are distinct, and the first `zone_width_` are in distinct zones.
   bool legal(const List& list) const;
   bool may_replace(const List& list, size_t place, size_t member) const;
   void put(size_t partition, size_t place, size_t member);
@@ -52,8 +54,8 @@ class Assignment {
 
   const std::vector<RingMember>& members_;
   std::vector<size_t> zones_;  // by member
-  size_t width_;               // owners of each partition
-  size_t apart_;               // the first so many are in distinct zones
+  size_t width_;  // owners per partition
+  size_t apart_;  // leading positions that must be in distinct zones
   std::vector<List> owners_;
   std::vector<uint64_t> shares_;
   std::vector<size_t> load_;
@@ -78,8 +80,8 @@ Assignment::Assignment(const OwnerLists& previous, const std::vector<RingMember>
   }
 }
 
-// Members keep their places. If two are in one zone, the later one moves behind the places that
-// must be in distinct zones, if there is room.
+// Previous owners keep their positions. If two share a zone, the later one moves behind the
+// positions that require distinct zones, if there is room.
 Assignment::List Assignment::kept(const std::vector<NodeNumber>& before) const {
   List list(width_, kNobody);
   List displaced;
@@ -142,8 +144,8 @@ void Assignment::fill() {
   }
 }
 
-// A place that must be in a zone of its own gets an owner from further back in the list, if one
-// fits: that moves no data. Otherwise it gets the member that lacks most of its share.
+// A position that requires a distinct zone takes a suitable owner from later in the list, which
+// moves no data. Otherwise it takes the member that is furthest below its share.
 void Assignment::fill(size_t partition, size_t place) {
   const List& list = owners_[partition];
   for (size_t behind = apart_; place < apart_ && behind < width_; ++behind) {
@@ -161,11 +163,12 @@ void Assignment::fill(size_t partition, size_t place) {
       best = member;
     }
   }
-  VORDB_ASSERT(best != kNobody, "there are members enough, in zones enough");
+  VORDB_ASSERT(best != kNobody, "no member can fill the position");
   put(partition, place, best);
 }
 
-// Moves one partition between two members, at the place where that evens out the places most.
+// Moves one replica between two members, at the position that best improves the per-position
+// balance. Returns false if no replica can move.
 bool Assignment::take(size_t from, size_t to) {
   std::optional<std::pair<size_t, size_t>> best;
   int64_t best_gain = 0;
@@ -183,9 +186,9 @@ bool Assignment::take(size_t from, size_t to) {
   return true;
 }
 
-// If zones keep a member with too many copies from giving to one with too few, others pass copies
-// on along the shortest chain. That moves more than one copy for each one too many, so it is done
-// only where the bounds require it.
+// If zone constraints prevent a direct transfer from an overloaded to an underloaded member, passes
+// replicas along the shortest path of other members. That moves several replicas per excess one, so
+// it is done only if the load bounds require it.
 bool Assignment::take_over_others(size_t from) {
   std::vector<size_t> before(members_.size(), kNobody);
   std::vector<size_t> reached{from};
@@ -238,7 +241,8 @@ void Assignment::even_out_loads() {
   }
 }
 
-// Swaps two owners of one list if one is at this place too often and the other too seldom.
+// Swaps two owners within one list if one holds this position too often and the other too rarely.
+// Returns false if no swap helps.
 bool Assignment::even_out_place(size_t place) {
   size_t partition = 0;
   size_t other_place = 0;

@@ -1,5 +1,5 @@
-// The ring function by brute force: clusters of 3 to 100 members, with and without zones, that grow
-// and shrink one member at a time.
+// Brute-force tests of assign_owners(): clusters of 3 to 100 members, with and without zones, that
+// grow and shrink one member at a time.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -20,7 +20,7 @@ namespace {
 
 constexpr size_t kPartitions = 256;
 
-// Copies that go to members without a copy of the partition.
+// Counts the replicas assigned to members that did not hold the partition before.
 size_t moved(const OwnerLists& before, const OwnerLists& after) {
   size_t count = 0;
   for (size_t p = 0; p < before.size(); ++p) {
@@ -49,8 +49,8 @@ size_t ceil_115(size_t total, size_t members) {
 }
 
 struct Bounds {
-  bool loads = true;   // hold to 0.85 and 1.15 of the mean
-  bool places = true;  // also for being first
+  bool loads = true;  // check that loads are within 85% to 115% of the mean
+  bool places = true;  // also check the load of the first position
 };
 
 void check(const OwnerLists& lists, const std::vector<RingMember>& members, size_t replication,
@@ -98,7 +98,7 @@ std::string zone_of(NodeNumber node, size_t zones) {
 
 }  // namespace
 
-TEST_CASE("ring function: growing to 100 members one by one moves what the newcomer receives") {
+TEST_CASE("ring assignment: growing to 100 members moves little more than each new member's share") {
   for (const size_t replication : {1, 2, 3, 5}) {
     CAPTURE(replication);
     std::vector<RingMember> members{{1, ""}};
@@ -114,7 +114,7 @@ TEST_CASE("ring function: growing to 100 members one by one moves what the newco
   }
 }
 
-TEST_CASE("ring function: members that leave one by one give up what others receive") {
+TEST_CASE("ring assignment: shrinking moves little more than each leaving member's share") {
   for (const size_t replication : {1, 2, 3, 5}) {
     CAPTURE(replication);
     std::vector<RingMember> members;
@@ -135,7 +135,7 @@ TEST_CASE("ring function: members that leave one by one give up what others rece
   }
 }
 
-TEST_CASE("ring function: with zones, owners are in as many of them as there are") {
+TEST_CASE("ring assignment: owners span as many zones as possible") {
   for (const size_t zones : {2, 3, 4, 7}) {
     CAPTURE(zones);
     std::vector<RingMember> members{{1, zone_of(1, zones)}};
@@ -143,7 +143,7 @@ TEST_CASE("ring function: with zones, owners are in as many of them as there are
     for (NodeNumber node = 2; node <= 60; ++node) {
       members.push_back({node, zone_of(node, zones)});
       const OwnerLists next = assign_owners(lists, members, 3);
-      // With zones of one size every bound can be met.
+      // All bounds can be met if the zones have equal sizes.
       const bool even = members.size() % zones == 0;
       check(next, members, 3, {.loads = even, .places = false});
       CHECK(moved(lists, next) * 10 <= std::max(load(next, node), size_t{1}) * 12);
@@ -162,7 +162,7 @@ TEST_CASE("ring function: with zones, owners are in as many of them as there are
   }
 }
 
-TEST_CASE("ring function: churn of joins and leaves keeps every bound") {
+TEST_CASE("ring assignment: random joins and leaves keep all bounds") {
   uint64_t random = 99;
   const auto below = [&](size_t n) {
     random = random * 6364136223846793005u + 1442695040888963407u;
@@ -194,7 +194,7 @@ TEST_CASE("ring function: churn of joins and leaves keeps every bound") {
   }
 }
 
-TEST_CASE("ring function: two members that swap one for another move its copies only") {
+TEST_CASE("ring assignment: replacing a member moves only that member's replicas") {
   const std::vector<RingMember> before{{1, ""}, {2, ""}, {3, ""}};
   const std::vector<RingMember> after{{1, ""}, {3, ""}, {4, ""}};
   const OwnerLists lists = assign_owners(founded(), before, 3);
@@ -203,7 +203,7 @@ TEST_CASE("ring function: two members that swap one for another move its copies 
   CHECK(moved(lists, next) == kPartitions);
 }
 
-TEST_CASE("ring function: fewer members than owners asked for, odd ring sizes, one zone of many") {
+TEST_CASE("ring assignment: handles too few members, odd ring sizes and unequal zones") {
   CHECK(assign_owners({{1}}, {{1, ""}, {2, ""}}, 3)[0].size() == 2);
   const std::vector<RingMember> lopsided{{1, "a"}, {2, "b"}, {3, "b"}, {4, "b"}, {5, "b"}};
   const OwnerLists lists = assign_owners(founded(), lopsided, 2);

@@ -8,20 +8,20 @@ namespace {
 
 struct Zone {
   uint64_t members = 0;
-  uint64_t least = 0;  // the fewest copies that it must take
-  uint64_t most = 0;   // the most copies that it can take
+  uint64_t least = 0;
+  uint64_t most = 0;
   uint64_t copies = 0;
   bool settled = false;
 };
 
-// Gives every zone copies by its number of members. A zone with bounds that forbid it gets its
-// bound, and the rest is shared again among the others.
+// Distributes replicas in proportion to zone size. A zone whose proportional share violates its
+// bounds is fixed at the bound, and the remainder is redistributed among the other zones.
 void share_out(std::vector<Zone>& zones, uint64_t copies) {
   for (;;) {
     uint64_t members = 0;
     for (const Zone& zone : zones) members += zone.settled ? 0 : zone.members;
     if (members == 0) return;
-    uint64_t above = 0;  // how far proportional shares are beyond the bounds
+    uint64_t above = 0;  // total violation of the upper bounds
     uint64_t below = 0;
     for (const Zone& zone : zones) {
       if (zone.settled) continue;

@@ -1,4 +1,4 @@
-// The fair share of each member in the ring: the mean, unless zones of unequal size forbid it.
+// Computes each member's fair share of replicas: the mean, unless unequal zone sizes prevent it.
 #pragma once
 
 #include <cstddef>
@@ -7,16 +7,16 @@
 
 namespace vordb::cluster {
 
-// Shares are counted in parts of one partition.
+// Shares are fixed-point numbers in which this value represents one replica.
 inline constexpr uint64_t kShareUnit = 1 << 20;
 
-// For each member the number of partitions, in kShareUnit, that it owns when `width` owners each
-// are spread over `partitions`: the first of them in as many distinct zones as there are. `zones`
-// gives each member's zone as a number below `zone_count`.
+// Returns each member's share, in kShareUnit, of `width` replicas for each of `partitions`, where
+// the replicas of a partition span as many zones as possible. `zones` holds each member's zone
+// index, which is below `zone_count`.
 std::vector<uint64_t> fair_shares(const std::vector<size_t>& zones, size_t zone_count, size_t width,
                                   size_t partitions);
 
-// Whether `load` is within floor(0.85) and ceil(1.15) of share / unit.
+// Whether floor(0.85 * share / unit) <= load <= ceil(1.15 * share / unit).
 bool within_share(uint64_t load, uint64_t share, uint64_t unit);
 
 }  // namespace vordb::cluster
