@@ -16,7 +16,7 @@ constexpr int64_t kAssumedDelayMs = 10'000;
 constexpr size_t kSamplesMax = 1024;
 // Changes of the estimate below this fraction of the allowed drift are ignored as jitter.
 constexpr int64_t kJitterDivisor = 50;
-// The stored time is an upper bound that runs ahead of the hybrid clocks by less than this (D2).
+// The stored time is an upper bound that runs ahead of the HLCs by less than this (D2).
 constexpr int64_t kStoredLeadMs = 1000;
 
 }  // namespace
@@ -32,7 +32,7 @@ void ClockMonitor::record(const std::string& peer, const Reading& reading, const
                     .lead_ms = int64_t(now.wall_ms) - int64_t(reading.wall_ms),
                     .sent_us = reading.sent_us,
                     .received_us = now.monotonic_us};
-  // The data of a confirmed peer advances the local hybrid clocks (D4).
+  // The data of a confirmed peer advances the local HLCs (D4).
   if (reading.hybrid_confirmed) observe(reading.hybrid_ms, now.monotonic_us);
 }
 
@@ -84,7 +84,7 @@ ClockMonitor::Verdict ClockMonitor::compare_hybrid_time(std::span<const std::str
     // The stored time of a peer that has just started may be old, so its wall clock counts too.
     const int64_t theirs = std::max(sample->hybrid_offset_ms, std::min(sample->offset_ms, cluster));
     // If the cluster's clocks were ahead and have been corrected, the remaining leads differ,
-    // because hybrid time does not pass on a stopped node.
+    // because an HLC does not advance on a stopped node.
     const bool is_ahead_too =
         sample->hybrid_offset_ms > std::max(sample->offset_ms, cluster) + tolerance_ms;
     if (own <= theirs + tolerance_ms || is_ahead_too) return Verdict::kConfirmed;

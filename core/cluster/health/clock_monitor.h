@@ -1,13 +1,13 @@
 // Estimates the cluster time: the median of the wall clocks of this node and its reachable peers
-// (C33). Hybrid clocks never run backwards and spread to every replica, so a wrong wall clock must
-// be detected before it is used.
+// (C33). Hybrid logical clocks (HLCs) never run backwards and spread to every replica, so a wrong
+// wall clock must be detected before it is used.
 //
 // Every clock is kept as an offset: its wall time minus this node's monotonic time. A step of the
 // local wall clock therefore does not change the estimate. The error of a peer's offset is bounded
 // by a measured round trip (Cristian, "Probabilistic clock synchronization", 1989).
 //
 // A node without a reachable peer has to use its wall clock unchecked, and stores the resulting
-// times. The monitor therefore also tracks the node's hybrid time, which a peer must confirm after
+// timestamps. The monitor therefore also tracks the node's HLC, which a peer must confirm after
 // each start before the node may send data (C35).
 #pragma once
 
@@ -30,7 +30,7 @@ inline int64_t clock_offset_ms(const Instant& now) {
 
 class ClockMonitor {
  public:
-  // The result of comparing this node's hybrid time with those of its peers.
+  // The result of comparing this node's HLC with those of its peers.
   enum class Verdict : uint8_t {
     kUnconfirmed,  // no reachable peer confirms or contradicts it
     kQuarantined,  // it is ahead of all reachable peers
@@ -40,7 +40,7 @@ class ClockMonitor {
   // `stored_ms`: the latest wall time on this node's disk; 0: none.
   explicit ClockMonitor(uint64_t stored_ms = 0, Verdict verdict = Verdict::kUnconfirmed)
       : stored_ms_(stored_ms), hybrid_(Hlc::from_ms(stored_ms)), verdict_(verdict) {}
-  // The hybrid clocks of the vnodes start to run.
+  // Called when the HLCs of the vnodes start to run.
   void start(uint64_t now_us) { observe(stored_ms_, now_us); }
   // The node has become a member with an empty store.
   void forget_history();
@@ -77,8 +77,8 @@ class ClockMonitor {
   // kUncompared, the cluster time follows the local wall clock.
   std::optional<int64_t> cluster_offset_ms() const { return cluster_offset_ms_; }
 
-  // An upper bound of the node's hybrid clocks, to within the allowed drift: it covers the stored
-  // time, every estimate of the cluster time, and the hybrid times of confirmed peers.
+  // An upper bound of the node's HLCs, to within the allowed drift: it covers the stored time,
+  // every estimate of the cluster time, and the HLCs of confirmed peers.
   uint64_t hybrid_ms(uint64_t now_us) const { return hybrid_.at({0, now_us}).ms(); }
   Verdict verdict() const { return verdict_; }
 

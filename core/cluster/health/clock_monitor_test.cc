@@ -103,7 +103,7 @@ TEST_CASE("clock monitor: after a restart, a clock behind the stored time loses 
   }
 }
 
-TEST_CASE("clock monitor: only a peer's hybrid time confirms a hybrid time that is ahead (C35)") {
+TEST_CASE("clock monitor: only a peer's HLC can confirm an HLC that is ahead (C35)") {
   using Verdict = ClockMonitor::Verdict;
   const auto verdict = [](int64_t peer_wall_error_ms, int64_t peer_hybrid_error_ms) {
     Fixture f;
