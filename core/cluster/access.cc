@@ -35,7 +35,7 @@ ClientError forbidden(Right right, std::string_view bucket) {
   return {ErrorCode::kForbidden, Outcome::kRejected,
           absl::StrCat("the user lacks the right ", to_string(right),
                        is_of_bucket(right) ? " on this bucket" : ""),
-          absl::StrCat("an administrator gives it with: vordb-cli user grant NAME ",
+          absl::StrCat("an administrator can grant it with: vordb-cli user grant NAME ",
                        to_string(lacking))};
 }
 

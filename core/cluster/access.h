@@ -1,5 +1,5 @@
-// What a configuration allows a user (C31). Buckets go by their names, so the answer is the same
-// whether a bucket exists or not.
+// Authorization checks against the users and grants in a configuration (C31). Buckets are matched
+// by name, so the result does not reveal whether a bucket exists.
 #pragma once
 
 #include <string_view>
@@ -10,15 +10,15 @@
 
 namespace vordb {
 
-// A user that the configuration does not hold has only Right::kNone.
+// A user that is not in the configuration has only Right::kNone.
 bool may(const Configuration& configuration, UserId user, Right right,
          std::string_view bucket = {});
 
-// Whether the user may learn that the bucket exists, and its settings: with any right on it, or
-// with Right::kMonitor.
+// Whether the user may see the bucket's existence and settings. Requires any right on the bucket,
+// or Right::kMonitor.
 bool may_see(const Configuration& configuration, UserId user, std::string_view bucket);
 
-// Names the right that is lacking, and the command that grants it.
+// Returns a kForbidden error that names the missing right and the command that grants it.
 ClientError forbidden(Right right, std::string_view bucket = {});
 
 }  // namespace vordb

@@ -1,5 +1,5 @@
-// The votes of an acceptor of the configuration chain: the ballot that it has promised and the
-// value that it has accepted. They are durable before the acceptor answers (C3 and C4).
+// Paxos ballots and acceptor state: the promised ballot and the accepted value. The state must be
+// durable before the acceptor responds (C3, C4).
 #pragma once
 
 #include <compare>
@@ -20,8 +20,8 @@ class Ballot;
 
 namespace cluster {
 
-// No ballot is used twice: a node's number belongs to one disk, and its boot number is raised,
-// durably, at every start.
+// Ballots are unique: a node number belongs to one disk, and `boot` is incremented durably at every
+// start.
 struct Ballot {
   uint64_t round = 0;  // 0: none
   NodeNumber node = 0;
@@ -31,10 +31,10 @@ struct Ballot {
 };
 
 struct Votes {
-  uint64_t epoch = 0;  // of the configuration that is voted on; votes for lower ones are over
+  uint64_t epoch = 0;  // epoch being decided; votes for earlier epochs are obsolete
   Ballot promised;
   Ballot accepted;
-  std::shared_ptr<const Configuration> value;  // accepted; null: none
+  std::shared_ptr<const Configuration> value;  // the accepted value; null: none
   VORDB_FIELDS(Votes, epoch, promised, accepted, value)
 };
 

@@ -1,6 +1,6 @@
-// Calls to missing members at every address where they may be (contacts.h), and what two members
-// learn from a call: which life of each other they follow (lives.h), and whether this one may serve
-// (recognition.h).
+// Membership: handshakes. A node probes every candidate address of a missing member
+// (AddressProber). Each side uses the handshake to decide which start of the other to accept
+// (StartTracker) and whether it may serve itself (CloneDetector).
 #include <algorithm>
 #include <utility>
 
@@ -46,8 +46,8 @@ bool Membership::is_missing(const Member& member, const Turn& turn) const {
 void Membership::call_missing(Turn& turn) {
   std::set<std::string> where = contacts_.hints();
   std::set<std::string> answering;
-  // The first call already reports the member's last known start, so that a stale disk is detected
-  // even if no response can get through.
+  // The first message already reports the member's last known start, so that a stale disk is
+  // detected even if no response can get through.
   std::map<std::string, NodeNumber> expected;
   size_t members = 0, here = 1;
   for (const Member& m : current_->members) {
@@ -85,7 +85,7 @@ void Membership::send_call(const NextCall& next, Turn& turn) {
     if (m.node != self_ && heartbeats_.hears(m.node, now_us, patience(turn)))
       call->add_member_addresses(address_of(m));
   }
-  // Only durable records are told: after a crash this node might follow another life.
+  // Report only durable records: otherwise this node could accept a different start after a crash.
   const FollowedLife* followed = lives_.find(next.to);
   if (followed && !is_under_way(Pending::Kind::kLives)) {
     pb::KnownLife* known = call->mutable_receiver();
@@ -97,13 +97,13 @@ void Membership::send_call(const NextCall& next, Turn& turn) {
   send_to(next.address, std::move(body), turn);
 }
 
-// An answer to no question of this node is dropped. If it counted as a question, two nodes would
-// answer each other for ever.
+// Drops responses that match no nonce of this node. Treating them as new requests would make two
+// nodes respond to each other indefinitely.
 void Membership::receive_call(const pb::PeerMessage& message, Turn& turn) {
   const pb::Call& call = message.cluster_message().call();
   const NodeNumber from = message.from_node();
   const DiskLife life = life_of(call);
-  if (life.now.id == recognition_.life().now.id) return;  // this node has called itself
+  if (life.now.id == recognition_.life().now.id) return;  // sent by this process
   notice_pause(turn);
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const std::optional<uint64_t> asked_us =
@@ -130,7 +130,7 @@ void Membership::receive_call(const pb::PeerMessage& message, Turn& turn) {
   judge_start(turn);
 }
 
-// The member has answered at the address that it claims.
+// Called once the member's address is verified. Returns true if the accepted start has changed.
 bool Membership::meet(NodeNumber from, const pb::Call& call, const DiskLife& life, Turn& turn) {
   const bool serves = call.heartbeat().serves();
   const Lives::Verdict verdict =
@@ -140,11 +140,11 @@ bool Membership::meet(NodeNumber from, const pb::Call& call, const DiskLife& lif
   return verdict == Lives::Verdict::kFollowed;
 }
 
-// Another process claims to be this member.
+// Handles a handshake from another process that claims to be this member.
 void Membership::meet_namesake(const pb::Call& call, const DiskLife& life, const NextCall& next,
                                Turn& turn) {
   if (call.is_copy()) return;
-  // The write of this note advances the disk's position: no copy of the disk can go on from there.
+  // This write advances the disk position, so every existing clone of the disk becomes stale.
   if (recognition_.serves() && next.step <= kLastStep) return note_lives(next, turn);
   if (call.step() == 1 || !call.heartbeat().serves() || !is_held(recognition_.service())) return;
   contacts_.hear_of(call.address());
@@ -153,7 +153,7 @@ void Membership::meet_namesake(const pb::Call& call, const DiskLife& life, const
   recognition_.begin_anew(turn.env.clock.monotonic_us());
 }
 
-// ---- whether this start of the node may serve
+// ---- Start validation
 
 void Membership::notice_pause(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -188,8 +188,8 @@ void Membership::begin_to_serve(Turn& turn) {
   store(std::move(batch), {.kind = Pending::Kind::kServes}, turn);
 }
 
-// The other members must know that this life serves before they rely on what it accepts: then they
-// recognize an earlier copy of the disk as older.
+// Other members must learn that this start is serving before they rely on its writes, so that they
+// can recognize an earlier clone of the disk as stale.
 void Membership::serving_durable(Turn& turn) {
   if (!is_held(recognition_.service())) return;
   judge_clock(turn);
@@ -201,17 +201,16 @@ void Membership::serving_durable(Turn& turn) {
 void Membership::become_copy(const std::string& other_at, Turn& turn) {
   turn.env.telemetry.log(
       LogLevel::kError,
-      absl::StrCat("this disk is a copy: member ", options_.node_id, " has served at ",
+      absl::StrCat("this disk is a stale clone: member ", options_.node_id, " has served at ",
                    other_at.empty() ? "another address" : other_at,
-                   " since, and what it has taken there is missing here. This process serves "
-                   "nothing and erases nothing"));
+                   " since the two disks diverged, and those writes are missing here. This process will not serve requests or erase any data"));
   chain_->abandon();
   change_service(Service::kCopy, turn);
 }
 
-// ---- what must be durable
+// ---- Persistence
 
-// For a disk that becomes a member with this batch. The member serves at once.
+// For a batch that makes this disk a member. A new member serves immediately.
 void Membership::put_first_lives(Batch* batch) {
   recognition_.serve();
   put_lives(recognition_.life(), {}, batch);

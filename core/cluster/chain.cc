@@ -51,7 +51,7 @@ bool Chain::follows_current(const Configuration& value) const {
          value.member(self_) != nullptr;
 }
 
-// ---- the acceptor
+// ---- Acceptor
 
 void Chain::step(NodeNumber from, const pb::ClusterMessage& message, ChainEffects& effects) {
   using Body = pb::ClusterMessage::BodyCase;
@@ -107,12 +107,12 @@ void Chain::accept(const pb::Accept& accept, NodeNumber from, ChainEffects& effe
   to_pb(votes_.promised, out->mutable_promised());
 }
 
-// ---- the proposer
+// ---- Proposer
 
 void Chain::propose(std::shared_ptr<const Configuration> value, const Now& now,
                     ChainEffects& effects) {
-  VORDB_ASSERT(!proposing() && follows_current(*value), "a successor of what is in use");
-  // A single acceptor decides by storing the chosen value. What it has accepted is already chosen.
+  VORDB_ASSERT(!proposing() && follows_current(*value), "already proposing, or the value is not a successor of the current configuration");
+  // A sole acceptor decides by storing the value. Any value that it has accepted is already chosen.
   if (acceptors_.size() == 1 && acceptors_[0] == self_) {
     effects.chosen = votes_.value ? votes_.value : std::move(value);
     return;
@@ -133,7 +133,7 @@ void Chain::begin_ballot(const Now& now, ChainEffects& effects) {
   send(effects);
 }
 
-// Sends to the acceptors that have not answered in this phase.
+// Sends the current phase's request to the acceptors that have not responded.
 void Chain::send(ChainEffects& effects) {
   for (const NodeNumber acceptor : acceptors_) {
     if (proposal_.answered.contains(acceptor)) continue;
@@ -159,7 +159,7 @@ void Chain::promised(const pb::Promise& promise, NodeNumber from, ChainEffects& 
   if (promise.epoch() != epoch() || !is_acceptor(from)) return;
   const Ballot ballot = from_pb(promise.ballot());
   const Ballot highest = from_pb(promise.promised());
-  // More refusals may follow the first, and the next ballot must be above all of them.
+  // Further rejections may follow the first, and the next ballot must exceed all of them.
   highest_round_ = std::max(highest_round_, highest.round);
   if (proposal_.phase != Phase::kPreparing || ballot != proposal_.ballot) return;
   if (highest > ballot) return refused();

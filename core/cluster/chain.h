@@ -1,9 +1,10 @@
-// The configuration chain: single-decree Paxos among the acceptors of the present configuration
-// chooses the next one, once for every epoch (C1 to C7). This is one node's part in it, as acceptor
-// and as proposer: a pure state machine that returns what to send and what to make durable.
+// Consensus on the configuration log. For each epoch, the acceptors of the current configuration
+// run single-decree Paxos (Lamport, 1998) to choose the next one (C1 to C7). Class Paxos implements
+// one node's acceptor and proposer as a pure state machine that returns the messages to send and
+// the state to persist.
 //
-// Nothing that was chosen is ever forgotten: `answers` may be sent only when all votes up to then
-// are durable, and `chosen` may be used only once it is durable.
+// For safety, the caller must persist all earlier votes before it sends `responses`, and must
+// persist `chosen` before it uses it.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +24,8 @@ struct MembershipKnobs;
 
 namespace vordb::cluster {
 
-// The members that vote on the configuration after this one, ascending: every member that takes
-// part in the cluster; of an even number all but the one that was admitted last (C2).
+// Returns the members that vote on the next configuration, in ascending order: all that are neither
+// joining nor removed. If their number is even, the one admitted last is left out (C2).
 std::vector<NodeNumber> acceptors(const Configuration& configuration);
 
 struct ClusterLetter {
@@ -34,15 +35,15 @@ struct ClusterLetter {
 };
 
 struct ChainEffects {
-  std::vector<ClusterLetter> requests;          // may leave at once
-  std::vector<ClusterLetter> answers;           // may leave when votes() is durable
-  bool votes_changed = false;                   // votes() must be made durable
-  std::shared_ptr<const Configuration> chosen;  // must be made durable, then used
+  std::vector<ClusterLetter> requests;  // may be sent immediately
+  std::vector<ClusterLetter> answers;  // may be sent once votes() is durable
+  bool votes_changed = false;  // votes() must be persisted
+  std::shared_ptr<const Configuration> chosen;  // must be persisted before use
 };
 
 class Chain {
  public:
-  // The time of a call, a random number for it, and the tuning constants.
+  // Inputs from the environment: monotonic time, a random number for jitter, and the knobs.
   struct Now {
     uint64_t us = 0;
     uint64_t random = 0;
@@ -51,34 +52,34 @@ class Chain {
 
   Chain(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, Votes votes);
 
-  // Tries to make `value`, a successor of the configuration in use, the next one. Another value may
+  // Proposes `value`, which must be a successor of the current configuration. A different value may
   // be chosen instead.
   void propose(std::shared_ptr<const Configuration> value, const Now& now, ChainEffects& effects);
   bool proposing() const { return proposal_.phase != Phase::kNone; }
-  // Stops proposing. Others may still complete the proposal.
+  // Stops proposing. Another proposer may still complete the proposal.
   void abandon() { proposal_ = {}; }
 
-  // A message of this chain from a member, about the epoch that is voted on now.
+  // Handles a Paxos message from a member. Messages for other epochs are ignored.
   void step(NodeNumber from, const pb::ClusterMessage& message, ChainEffects& effects);
   void tick(const Now& now, ChainEffects& effects);
 
-  // `current` is durable: votes are about its successor from now on.
+  // Starts the instance for the successor of `current`, which must be durable.
   void use(std::shared_ptr<const Configuration> current);
 
-  uint64_t epoch() const { return current_->epoch + 1; }  // the epoch that is voted on
+  uint64_t epoch() const { return current_->epoch + 1; }  // the epoch being decided
   const Votes& votes() const { return votes_; }
 
  private:
   enum class Phase : uint8_t { kNone, kWaiting, kPreparing, kAccepting };
   struct Proposal {
     Phase phase = Phase::kNone;
-    std::shared_ptr<const Configuration> own;    // what this node proposes
-    std::shared_ptr<const Configuration> value;  // what this ballot must carry
+    std::shared_ptr<const Configuration> own;  // this node's proposal
+    std::shared_ptr<const Configuration> value;  // the value of this ballot
     Ballot ballot;
-    Ballot accepted;  // the highest that a promise named
+    Ballot accepted;  // highest accepted ballot in any promise
     std::set<NodeNumber> answered;
-    uint64_t since_us = 0;  // when the ballot began
-    uint64_t again_us = 0;  // when to send once more, or to begin the next ballot
+    uint64_t since_us = 0;  // start of the ballot
+    uint64_t again_us = 0;  // time of the next resend or ballot
     uint64_t patience_us = 0;
     VORDB_FIELDS(Proposal, phase, own, value, ballot, accepted, answered, since_us, again_us,
                  patience_us)
@@ -101,7 +102,7 @@ class Chain {
   uint64_t checksum_ = 0;  // of current_
   Votes votes_;
   Proposal proposal_;
-  uint64_t highest_round_ = 0;  // that this node has heard of, in this epoch
+  uint64_t highest_round_ = 0;  // highest round seen in this epoch
   VORDB_FIELDS(Chain, self_, boot_, current_, acceptors_, checksum_, votes_, proposal_,
                highest_round_)
 };

@@ -1,4 +1,4 @@
-// One node's part in the configuration chain, without a network.
+// Tests of a single Paxos instance, without a network.
 #include "core/cluster/chain.h"
 
 #include <doctest/doctest.h>
@@ -37,7 +37,7 @@ std::shared_ptr<const Configuration> successor_of(const Configuration& current) 
   return std::make_shared<const Configuration>(std::move(next));
 }
 
-// The answer to `prepare` of an acceptor that has promised a later ballot.
+// Returns the response of an acceptor that has promised a higher ballot.
 pb::ClusterMessage refusal(const pb::Prepare& prepare, uint64_t promised_round) {
   pb::ClusterMessage message;
   pb::Promise* promise = message.mutable_promise();
@@ -49,7 +49,7 @@ pb::ClusterMessage refusal(const pb::Prepare& prepare, uint64_t promised_round) 
 
 }  // namespace
 
-TEST_CASE("chain: after refusals the next ballot is above all that they told of") {
+TEST_CASE("paxos: the next ballot exceeds all ballots reported in rejections") {
   const auto current = three_members();
   Chain chain(kSelf, 1, current, {});
   ChainEffects first;

@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kClusterChangeUs = 25'000'000;
 constexpr uint64_t kLeaveUs = 20 * kClusterChangeUs;
 
-// How long a change may wait for its place in the chain.
+// How long a change may wait to be chosen.
 uint64_t patience_us(Requester::Kind requester) {
   switch (requester) {
     case Requester::Kind::kNobody:
@@ -54,7 +54,7 @@ ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us
     return effects;
   }
   if (first.proposed != 0 && first.proposed + kRecentOperations <= current.epoch) {
-    // The operation may have been chosen: the list of recent ones does not reach back so far.
+    // The operation may have been chosen and since dropped from recent_operations.
     effects.answers.push_back({std::move(first.requester), out_of_time(false)});
     queue_.pop_front();
     return effects;
@@ -76,9 +76,9 @@ ChangeEffects ChangeQueue::installed(const Configuration& current, uint64_t now_
   return effects;
 }
 
-// A change of members that was requested twice, or that others have made, counts as done. A refusal
-// is valid for the configuration by which it was judged. Like a success it is answered once no
-// shard uses an older one, so that no later request sees the state before.
+// A membership change that is already in effect counts as a success. A rejection is valid only for
+// the configuration that caused it, so, like a success, it is sent once no shard uses an older one.
+// No later request can then observe the earlier state.
 void ChangeQueue::conclude(const absl::Status& status, uint64_t epoch, uint64_t now_us,
                            ChangeEffects& effects) {
   const Change over = std::move(queue_.front());
@@ -104,7 +104,7 @@ void ChangeQueue::conclude(const absl::Status& status, uint64_t epoch, uint64_t 
 uint64_t ChangeQueue::in_use() const { return *std::min_element(in_use_.begin(), in_use_.end()); }
 
 ChangeEffects ChangeQueue::use(uint16_t shard, uint64_t epoch, uint64_t now_us) {
-  VORDB_ASSERT(shard < in_use_.size(), "a shard of this node");
+  VORDB_ASSERT(shard < in_use_.size(), "shard index out of range");
   in_use_[shard] = epoch;
   ChangeEffects effects;
   answer_in_use(now_us, effects);
@@ -147,7 +147,7 @@ ChangeEffects ChangeQueue::refuse(const ClientError& error) {
 }
 
 ChangeEffects ChangeQueue::forget() {
-  const std::string why = "the node has joined anew";
+  const std::string why = "the node has rejoined as a new member";
   const ClientError unknown{ErrorCode::kNotReady, Outcome::kUnknown, why, ""};
   ChangeEffects effects;
   refuse_all(queue_, unknown, effects);
@@ -195,11 +195,11 @@ bool ChangeQueue::has_clients() const {
 }
 
 void ChangeQueue::check() const {
-  VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed == 0, "one change is proposed at a time");
+  VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed == 0, "more than one change is being proposed");
   VORDB_ASSERT(done_.empty() || done_.front().epoch > in_use(),
-               "a change that all shards use is answered");
+               "a change that all shards use has no response");
   VORDB_ASSERT(leavers_.empty() || leavers_.front().requester.kind == Requester::Kind::kOperator,
-               "only operators wait until a member has left");
+               "a pending leave was not requested by an operator");
 }
 
 }  // namespace vordb::cluster

@@ -1,7 +1,7 @@
-// The changes of the configuration that this member has been asked for or makes by itself, from the
-// request to the answer. They are proposed one after another (C7). A requester is answered once
-// every shard of this node uses the outcome; one that lets a member leave, once that member has
-// handed everything over and a majority knows it (C9).
+// The queue of configuration changes that this member proposes, on request or on its own
+// initiative. Changes are proposed one at a time (C7). The requester gets a response once every
+// local shard uses the resulting configuration. A leave request completes only when the member has
+// handed off all its data and a majority has stored its removal (C9).
 #pragma once
 
 #include <cstdint>
@@ -21,9 +21,9 @@ namespace vordb::cluster {
 struct Requester {
   enum class Kind : uint8_t { kNobody, kClient, kOperator, kJoiner };
   Kind kind = Kind::kNobody;
-  uint64_t request = 0;      // a client's op, an operator's request, a joiner's nonce
-  uint16_t shard = 0;        // a client's
-  std::string address = {};  // a joiner's
+  uint64_t request = 0;  // client op ID, operator request ID or joiner nonce
+  uint16_t shard = 0;  // kClient only
+  std::string address = {};  // kJoiner only
   VORDB_FIELDS(Requester, kind, request, shard, address)
 };
 
@@ -32,49 +32,51 @@ struct ChangeEffects {
     Requester to;
     std::optional<ClientError> error;
   };
-  std::vector<Answer> answers;  // in this order
-  std::string refusal;          // why a change that nobody has requested was refused
-  // Whether this node was allowed to leave for its damaged data, if that was decided.
+  std::vector<Answer> answers;  // to be sent in this order
+  std::string refusal;  // why an internal change was rejected
+  // Set when a kLeaveForRebuild operation is decided: whether it succeeded.
   std::optional<bool> retreats;
   std::shared_ptr<const Configuration> successor;  // to be proposed
-  bool gives_up = false;                           // what is being proposed
+  bool gives_up = false;  // the current proposal has timed out
 };
 
 class ChangeQueue {
  public:
-  // All shards use the configuration of this epoch.
+  // `epoch`: the epoch that all shards use initially.
   ChangeQueue(uint16_t shards, uint64_t epoch) : in_use_(shards, epoch) {}
 
-  // `operation.id` must be drawn already.
+  // `operation.id` must already be set.
   void add(ChainOperation operation, Requester requester, uint64_t now_us);
-  // The requester waits for an epoch that is not chosen by the acceptors.
+  // Responds to the requester once `epoch` is in use. For forced changes, which bypass Paxos.
   void wait_for(uint64_t epoch, Requester requester);
 
-  // Whether a change waits for its place in the chain.
+  // Whether a change is waiting to be proposed or chosen.
   bool has_next() const { return !queue_.empty(); }
-  // Decides about the first change: it is over, or its successor of `current` is to be proposed.
+  // Applies the first change to `current`. Either completes the change or returns a successor to
+  // propose. Requires has_next().
   ChangeEffects advance(const Configuration& current, uint64_t now_us);
-  // `current` is durable. If the first change has made it, that change is over.
+  // Called when `current` is durable. Completes the first change if `current` includes it.
   ChangeEffects installed(const Configuration& current, uint64_t now_us);
-  // A shard uses the configuration of this epoch.
+  // Records that a shard now uses the configuration of `epoch`.
   ChangeEffects use(uint16_t shard, uint64_t epoch, uint64_t now_us);
-  // The lowest epoch that a shard uses.
   uint64_t in_use() const;
 
-  // Without a majority nothing is chosen. What was proposed may still be chosen later.
+  // Fails the requests that are past their deadline. The outcome of a change that was already
+  // proposed is unknown, because it may still be chosen.
   ChangeEffects expire(uint64_t now_us);
-  // Refuses all changes that are not chosen.
+  // Rejects all changes that have not been decided.
   ChangeEffects refuse(const ClientError& error);
-  // The node has joined anew: nobody knows what became of its changes.
+  // Fails all requests after the node has rejoined as a new member.
   ChangeEffects forget();
 
-  // Members leave at an operator's request, who waits for the end of that.
+  // Whether an operator is waiting for a member to finish leaving.
   bool has_leavers() const { return !leavers_.empty(); }
-  // A majority of the acceptors hold `current`.
+  // Completes the leaves of members that `current` has removed. A majority of the acceptors must
+  // have stored `current`.
   ChangeEffects finish_leaves(const Configuration& current);
   ChangeEffects refuse_leaves(const ClientError& error);
 
-  // Whether this node itself has such a change under way.
+  // Whether this node has queued such a change on its own initiative.
   bool has_own(ChainOperation::Kind kind, NodeNumber node) const;
   bool admits(uint64_t nonce) const;
   bool is_empty() const { return queue_.empty() && done_.empty(); }
@@ -87,14 +89,14 @@ class ChangeQueue {
     ChainOperation operation;
     Requester requester;
     uint64_t deadline_us = 0;
-    uint64_t proposed = 0;  // the epoch that it was first proposed for; 0: not yet
+    uint64_t proposed = 0;  // first epoch that it was proposed for; 0: none
     VORDB_FIELDS(Change, operation, requester, deadline_us, proposed)
   };
   struct Done {
     Requester requester;
     std::optional<ClientError> refusal;
-    uint64_t epoch = 0;     // must be in use before the answer
-    NodeNumber leaves = 0;  // the member that begins to leave by it
+    uint64_t epoch = 0;  // must be in use before the response
+    NodeNumber leaves = 0;  // member that starts leaving; 0: none
     VORDB_FIELDS(Done, requester, refusal, epoch, leaves)
   };
   struct Leaver {
@@ -108,7 +110,7 @@ class ChangeQueue {
                 ChangeEffects& effects);
   void answer_in_use(uint64_t now_us, ChangeEffects& effects);
 
-  std::deque<Change> queue_;  // the first is being proposed
+  std::deque<Change> queue_;  // only the first is being proposed
   std::vector<Done> done_;
   std::vector<Leaver> leavers_;
   std::vector<uint64_t> in_use_;  // by shard

@@ -1,4 +1,4 @@
-// When each requester of a change is answered, and with what.
+// Tests of the timing and content of responses to configuration changes.
 #include "core/cluster/change_queue.h"
 
 #include <doctest/doctest.h>
@@ -45,14 +45,14 @@ const Requester kClient{Requester::Kind::kClient, 7};
 const Requester kOperator{Requester::Kind::kOperator, 8};
 const Requester kJoiner{Requester::Kind::kJoiner, 9, 0, "h:1"};
 
-// One shard of the node lags behind the other.
+// A queue with two shards, of which one lags behind the other.
 struct Queue {
   ChangeEffects use(uint64_t epoch) {
     ChangeEffects first = changes.use(0, epoch, 0);
     CHECK(first.answers.empty());
     return changes.use(1, epoch, 0);
   }
-  // The first change is chosen and durable.
+  // Chooses and installs the first change.
   ChangeEffects choose() {
     current = *changes.advance(current, 0).successor;
     return changes.installed(current, 0);
@@ -62,7 +62,7 @@ struct Queue {
   ChangeQueue changes{2, current.epoch};
 };
 
-TEST_CASE("changes: a client is answered once every shard uses the outcome") {
+TEST_CASE("changes: a client gets its response once every shard uses the result") {
   Queue queue;
   queue.changes.add(bucket("b", 1), kClient, 0);
   CHECK(queue.choose().answers.empty());
@@ -76,7 +76,7 @@ TEST_CASE("changes: a client is answered once every shard uses the outcome") {
   queue.changes.check();
 }
 
-TEST_CASE("changes: a refusal is answered once every shard uses what it was judged by") {
+TEST_CASE("changes: a rejection is sent once every shard uses the configuration that caused it") {
   Queue queue;
   queue.changes.add(bucket("b", 1), {}, 0);
   queue.choose();
@@ -90,7 +90,7 @@ TEST_CASE("changes: a refusal is answered once every shard uses what it was judg
   CHECK(effects.answers[1].error->code == ErrorCode::kBucketExists);
 }
 
-TEST_CASE("changes: a joiner is answered as soon as it is admitted") {
+TEST_CASE("changes: a joiner gets its response as soon as it is admitted") {
   Queue queue;
   ChainOperation admission;
   admission.kind = Kind::kAdmit;
@@ -104,7 +104,7 @@ TEST_CASE("changes: a joiner is answered as soon as it is admitted") {
   CHECK_FALSE(queue.changes.admits(kJoiner.request));
 }
 
-TEST_CASE("changes: an operator who lets a member leave waits until it has left") {
+TEST_CASE("changes: a leave request completes only after the member has left") {
   Queue queue;
   queue.changes.add(of_member(Kind::kLeave, 2, 1), kOperator, 0);
   queue.choose();
@@ -119,7 +119,7 @@ TEST_CASE("changes: an operator who lets a member leave waits until it has left"
   CHECK_FALSE(queue.changes.has_leavers());
 }
 
-TEST_CASE("changes: what was proposed may still be chosen after its deadline") {
+TEST_CASE("changes: a timeout has an unknown outcome only if the change was proposed") {
   Queue queue;
   queue.changes.add(bucket("a", 1), kClient, 0);
   queue.changes.add(bucket("b", 2), kClient, 0);
@@ -133,7 +133,7 @@ TEST_CASE("changes: what was proposed may still be chosen after its deadline") {
   CHECK(effects.answers[1].error->outcome == Outcome::kRejected);
 }
 
-TEST_CASE("changes: the outcome is unknown once the list of recent operations is too short") {
+TEST_CASE("changes: the outcome is unknown once the proposal predates the recent operations") {
   Queue queue;
   queue.changes.add(bucket("a", 1), kClient, 0);
   REQUIRE(queue.changes.advance(queue.current, 0).successor);
@@ -144,7 +144,7 @@ TEST_CASE("changes: the outcome is unknown once the list of recent operations is
   CHECK(effects.answers[0].error->outcome == Outcome::kUnknown);
 }
 
-TEST_CASE("changes: the node hears whether it may leave for its damaged data") {
+TEST_CASE("changes: the result of a leave for rebuild is reported") {
   Queue queue;
   queue.changes.add(of_member(Kind::kRetreat, 2, 1), {}, 0);
   CHECK(queue.changes.has_own(Kind::kRetreat, 2));

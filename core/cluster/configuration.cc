@@ -15,7 +15,7 @@ namespace vordb {
 
 namespace {
 
-// The longest time to live: no deadline can overflow.
+// Keeps deadlines from overflowing.
 constexpr uint64_t kTtlSecondsMax = 100ull * 365 * 24 * 3600;
 
 }  // namespace
@@ -172,20 +172,20 @@ Configuration found_cluster(std::string cluster_id, uint32_t ring_size, std::vec
 
 absl::Status check_bucket_config(const BucketConfig& config) {
   if (config.name.empty() || config.name.size() > kBucketNameBytesMax) {
-    return absl::InvalidArgumentError("a bucket's name has 1 to 64 bytes");
+    return absl::InvalidArgumentError("bucket name must be 1 to 64 bytes");
   }
-  if (!is_utf8(config.name)) return absl::InvalidArgumentError("a bucket's name is UTF-8");
+  if (!is_utf8(config.name)) return absl::InvalidArgumentError("bucket name must be valid UTF-8");
   if (config.ttl_seconds > kTtlSecondsMax) {
     return absl::InvalidArgumentError(
-        absl::StrCat("ttl_seconds is at most ", kTtlSecondsMax, " (100 years)"));
+        absl::StrCat("ttl_seconds must be at most ", kTtlSecondsMax, " (100 years)"));
   }
   if (config.replication_n < 1 || config.replication_n > kReplicationMax) {
-    return absl::InvalidArgumentError("replication_n is 1 to 9");
+    return absl::InvalidArgumentError("replication_n must be between 1 and 9");
   }
   const auto check_quorum = [&](const char* name, uint8_t quorum) {
     if (quorum >= 1 && quorum <= config.replication_n) return absl::OkStatus();
     return absl::InvalidArgumentError(
-        absl::StrCat(name, " is 1 to replication_n, which is ", int(config.replication_n)));
+        absl::StrCat(name, " must be between 1 and replication_n, which is ", int(config.replication_n)));
   };
   if (absl::Status w = check_quorum("write_quorum", config.write_quorum); !w.ok()) return w;
   return check_quorum("read_quorum", config.read_quorum);
@@ -194,7 +194,7 @@ absl::Status check_bucket_config(const BucketConfig& config) {
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config) {
   if (absl::Status valid = check_bucket_config(config); !valid.ok()) return valid;
   if (current.bucket(std::string_view(config.name))) {
-    return absl::AlreadyExistsError("a bucket of this name exists");
+    return absl::AlreadyExistsError("a bucket with this name already exists");
   }
   Configuration next = successor(current);
   next.add_bucket(Bucket{next.epoch, std::move(config)});
@@ -205,7 +205,7 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
 
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name) {
   const Bucket* bucket = current.bucket(name);
-  if (!bucket) return absl::NotFoundError("no bucket has this name");
+  if (!bucket) return absl::NotFoundError("bucket not found");
   if (is_default_bucket(bucket->id)) {
     return absl::PermissionDeniedError("the default buckets cannot be deleted");
   }

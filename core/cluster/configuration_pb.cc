@@ -1,5 +1,5 @@
-// Conversion between a configuration and its canonical message. Configurations from a disk or a
-// peer are checked before use.
+// Conversion to and from the canonical protobuf form. Decoding validates the configuration, because
+// it comes from a disk or a peer.
 #include <algorithm>
 #include <utility>
 
@@ -75,14 +75,14 @@ absl::StatusOr<Bucket> bucket_from_pb(const pb::BucketRecord& from) {
   BucketConfig& config = bucket.config;
   config.name = from.config().name();
   const BucketTypeRow* type = find_bucket_type(from.config().type());
-  if (!type) return absl::DataLossError("a bucket of the configuration has an unknown type");
+  if (!type) return absl::DataLossError("invalid configuration: unknown bucket type");
   config.type = type->type;
   config.ttl_seconds = uint64_t(from.config().ttl_seconds());
   config.replication_n = uint8_t(from.config().replication_n());
   config.write_quorum = uint8_t(from.config().write_quorum());
   config.read_quorum = uint8_t(from.config().read_quorum());
   if (absl::Status valid = check_bucket_config(config); !valid.ok()) {
-    return absl::DataLossError(absl::StrCat("a bucket of the configuration: ", valid.message()));
+    return absl::DataLossError(absl::StrCat("invalid bucket in configuration: ", valid.message()));
   }
   return bucket;
 }
@@ -129,7 +129,7 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
   to.ring_size = from.ring_size();
   for (const pb::MemberRecord& m : from.members()) {
     if (m.status() > uint32_t(MemberStatus::kRemoved)) {
-      return absl::DataLossError("a member of the configuration has an unknown status");
+      return absl::DataLossError("invalid configuration: unknown member status");
     }
   }
   members_from_pb(from, &to);
@@ -142,7 +142,7 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
   for (const pb::UserRecord& user : from.users()) to.users.push_back(user_from_pb(user));
   to.recent_operations.assign(from.recent_operations().begin(), from.recent_operations().end());
   if (from.replication_since_size() != kReplicationMax) {
-    return absl::DataLossError("the configuration does not say which replication is in use");
+    return absl::DataLossError("invalid configuration: replication_since has the wrong length");
   }
   for (int n = 0; n < kReplicationMax; ++n) {
     to.replication_since[size_t(n)] = from.replication_since(n);

@@ -1,4 +1,4 @@
-// The configuration chain: the bucket table, what may be created, and its bytes.
+// Tests of configurations: buckets, validation and serialization.
 #include "core/cluster/configuration.h"
 
 #include <doctest/doctest.h>
@@ -43,7 +43,7 @@ pb::Configuration message_of(const Configuration& configuration) {
 
 }  // namespace
 
-TEST_CASE("configuration: a founded cluster has one member and the three default buckets") {
+TEST_CASE("configuration: a new cluster has one member and the three default buckets") {
   const Configuration c = founded();
   CHECK(c.epoch == kFirstEpoch);
   REQUIRE(c.members.size() == 1);
@@ -64,7 +64,7 @@ TEST_CASE("configuration: a founded cluster has one member and the three default
   CHECK_FALSE(is_default_bucket(kFirstEpoch));
 }
 
-TEST_CASE("configuration: a created bucket is named by its epoch and links to its predecessor") {
+TEST_CASE("configuration: a new bucket's ID is its epoch, and the entry links to its predecessor") {
   const Configuration before = founded();
   const auto after = create_bucket(before, named("b"));
   REQUIRE(after.ok());
@@ -77,7 +77,7 @@ TEST_CASE("configuration: a created bucket is named by its epoch and links to it
   CHECK(absl::IsInvalidArgument(create_bucket(*after, named("")).status()));
 }
 
-TEST_CASE("configuration: a bucket made anew under an old name has another id") {
+TEST_CASE("configuration: a bucket recreated with the same name has a new ID") {
   const auto made = create_bucket(founded(), named("b"));
   REQUIRE(made.ok());
   const BucketId first = made->bucket("b")->id;
@@ -97,33 +97,33 @@ TEST_CASE("configuration: the default buckets cannot be deleted") {
   }
 }
 
-TEST_CASE("configuration: what clients may create is checked, and the refusal says what is right") {
+TEST_CASE("configuration: invalid bucket settings are rejected with the valid range") {
   BucketConfig good = named(std::string(64, 'n'));
   good.replication_n = 9;
   good.write_quorum = 9;
   good.read_quorum = 9;
   good.ttl_seconds = 100ull * 365 * 24 * 3600;
   CHECK(refusal(good).empty());
-  CHECK(refusal(named("")) == "a bucket's name has 1 to 64 bytes");
-  CHECK(refusal(named(std::string(65, 'n'))) == "a bucket's name has 1 to 64 bytes");
-  CHECK(refusal(named("\xff")) == "a bucket's name is UTF-8");
+  CHECK(refusal(named("")) == "bucket name must be 1 to 64 bytes");
+  CHECK(refusal(named(std::string(65, 'n'))) == "bucket name must be 1 to 64 bytes");
+  CHECK(refusal(named("\xff")) == "bucket name must be valid UTF-8");
   BucketConfig bad = good;
   ++bad.ttl_seconds;
-  CHECK(refusal(bad) == "ttl_seconds is at most 3153600000 (100 years)");
+  CHECK(refusal(bad) == "ttl_seconds must be at most 3153600000 (100 years)");
   bad = good;
   bad.replication_n = 10;
-  CHECK(refusal(bad) == "replication_n is 1 to 9");
+  CHECK(refusal(bad) == "replication_n must be between 1 and 9");
   bad.replication_n = 0;
-  CHECK(refusal(bad) == "replication_n is 1 to 9");
+  CHECK(refusal(bad) == "replication_n must be between 1 and 9");
   bad.replication_n = 2;
   bad.write_quorum = 3;
-  CHECK(refusal(bad) == "write_quorum is 1 to replication_n, which is 2");
+  CHECK(refusal(bad) == "write_quorum must be between 1 and replication_n, which is 2");
   bad.write_quorum = 2;
   bad.read_quorum = 0;
-  CHECK(refusal(bad) == "read_quorum is 1 to replication_n, which is 2");
+  CHECK(refusal(bad) == "read_quorum must be between 1 and replication_n, which is 2");
 }
 
-TEST_CASE("configuration: comes back from its bytes, and equal ones are equal bytes") {
+TEST_CASE("configuration: serialization round-trips and is canonical") {
   auto made = create_bucket(founded(), named("z"));
   REQUIRE(made.ok());
   made = create_bucket(*made, named("a"));
@@ -139,7 +139,7 @@ TEST_CASE("configuration: comes back from its bytes, and equal ones are equal by
   CHECK(checksum(*made) != checksum(founded()));
 }
 
-TEST_CASE("configuration: damaged ones are refused") {
+TEST_CASE("configuration: corrupt configurations are rejected") {
   const pb::Configuration good = message_of(founded());
   pb::Configuration bad = good;
   bad.set_epoch(kFirstEpoch - 1);

@@ -6,7 +6,7 @@ namespace vordb::cluster {
 
 namespace {
 
-// For how many heartbeats a question is valid. It stays the same for one heartbeat.
+// Lifetime of a nonce, in heartbeat intervals. Each nonce is reused for one interval.
 constexpr uint64_t kValidBeats = 10;
 constexpr size_t kHeardOfMax = 1024;
 

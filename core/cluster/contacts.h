@@ -1,9 +1,8 @@
-// The addresses at which missing members may answer, and the questions that were sent there (C27).
+// Tracks the candidate addresses of missing members and verifies them with nonces (C27).
 //
-// A member that comes back at another address cannot record that in the chain before the others
-// hear it. So as long as one member is missing, a node calls every address at which it may be. An
-// address counts once the member has answered there: each answer repeats a random number of the
-// call, which only the listener at that address has seen.
+// A member that restarts at a new address cannot record it in the configuration until other members
+// can reach it. So, while any member is missing, a node probes every candidate address. An address
+// is verified when a response echoes a random nonce that was sent only to that address.
 #pragma once
 
 #include <cstdint>
@@ -21,22 +20,23 @@ namespace vordb::cluster {
 
 class Contacts {
  public:
-  // Begins with the addresses in the node's settings.
+  // Starts with the addresses in seed_nodes and initial_members.
   explicit Contacts(const NodeOptions& options);
 
-  // The number that a listener at this address is to repeat.
+  // Returns the nonce to send to `address`. It is never 0.
   uint64_t question(const std::string& address, uint64_t now_us, Random& random);
-  // When this question was sent there, if it is still valid.
+  // Returns the time at which `nonce` was first sent to `address`; nullopt if it is unknown or has
+  // expired.
   std::optional<uint64_t> asked_us(const std::string& address, uint64_t question,
                                    uint64_t now_us) const;
-  // Answers that are on their way no longer count.
+  // Invalidates all responses in flight.
   void forget_questions() { questions_.clear(); }
 
-  // Another member reports that a member answers there.
+  // Adds an address at which another member has seen a member.
   void hear_of(const std::string& address);
-  // Every member is heard: reported addresses are not needed any more.
+  // Drops the reported addresses. Called when no member is missing.
   void all_are_here() { heard_of_.clear(); }
-  // The addresses in the settings, and those that other members reported.
+  // Returns the configured and the reported addresses.
   std::set<std::string> hints() const;
 
  private:
@@ -48,7 +48,7 @@ class Contacts {
   uint64_t heartbeat_us_;
   std::set<std::string> listed_;
   std::set<std::string> heard_of_;
-  std::map<std::string, std::vector<Question>> questions_;  // by address, the oldest first
+  std::map<std::string, std::vector<Question>> questions_;  // by address, oldest first
   VORDB_FIELDS(Contacts, heartbeat_us_, listed_, heard_of_, questions_)
 };
 

@@ -1,9 +1,10 @@
-// The lives of a disk: each start of a node on its disk is one. A copy of a disk lacks what the
-// disk has promised and acknowledged since. The other members tell the two apart by the lives that
-// they have heard serving (C24).
+// The start history of a disk, used to tell a disk from a stale clone of it (C24). Every process
+// start gets a random start ID. A clone lacks the promises and writes that the original made after
+// it was copied, which other members detect by comparing its history with the last start that they
+// saw serving.
 //
-// Only lives that served count. A life that ended before it served has promised nothing: if its
-// boot number counted, a healthy disk would be taken for a copy.
+// Only starts that served are compared. A start that never served has promised nothing, and
+// counting its boot number would misidentify a healthy disk as a clone.
 #pragma once
 
 #include <cstdint>
@@ -12,22 +13,22 @@
 
 namespace vordb::cluster {
 
-// How far a life of a disk got.
+// Identifies a start and how far its disk has advanced.
 struct LifePoint {
-  uint64_t id = 0;        // drawn at the start; 0: none, or one of a program that drew none
-  uint64_t boot = 0;      // raised durably at every start
-  uint64_t position = 0;  // Disk::position(), the highest that is known
+  uint64_t id = 0;  // random start ID; 0: none, or a version without start IDs
+  uint64_t boot = 0;  // incremented durably at every start
+  uint64_t position = 0;  // highest known Disk::position()
   bool operator==(const LifePoint&) const = default;
   VORDB_FIELDS(LifePoint, id, boot, position)
 };
 
 struct DiskLife {
   LifePoint now;
-  LifePoint served;  // the last life of this disk that served, and where it ended
+  LifePoint served;  // last start that served, with its final position
   VORDB_FIELDS(DiskLife, now, served)
 };
 
-// Whether the disk of `life` holds all that the life `served` had reported.
+// Whether the disk with this history contains everything that `last_serving` has reported.
 inline bool goes_on_from(const DiskLife& life, const LifePoint& served) {
   if (served.id == 0 || life.now.id == served.id) return true;
   if (life.served.id == served.id) return life.served.position >= served.position;

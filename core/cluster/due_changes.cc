@@ -24,7 +24,7 @@ std::vector<ChainOperation> due_changes(const Configuration& current, NodeNumber
     if (m.status != MemberStatus::kLeaving || !sees_to_it) continue;
     if (!has_part_in_ring(current, m.node)) add(ChainOperation::Kind::kFinishLeave, m.node);
   }
-  // This node runs, so it is not down, and the others must know its address.
+  // This node is running, so correct its status and location if they are out of date.
   if (own.status == MemberStatus::kDown) add(ChainOperation::Kind::kUp, self);
   const bool moved = own.address != options.address || own.zone != options.zone;
   if (!options.address.empty() && moved) {

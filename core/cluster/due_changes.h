@@ -1,6 +1,5 @@
-// The changes of a configuration that a member makes without being asked: it confirms that it is
-// there (C8), lets those go that have handed everything over, and tells of its own place and
-// features.
+// The configuration changes that a member proposes on its own initiative: confirming its join (C8),
+// removing members that have finished leaving, and updating its own status, location and features.
 #pragma once
 
 #include <vector>
@@ -11,7 +10,8 @@
 
 namespace vordb::cluster {
 
-// `self` takes part in `current`. `silent`: the members that do not see to it themselves.
+// `self` must be a member of `current`. The node also completes the leaves of `silent` members,
+// which cannot do so themselves.
 std::vector<ChainOperation> due_changes(const Configuration& current, NodeNumber self,
                                         const NodeOptions& options,
                                         const std::vector<NodeNumber>& silent);

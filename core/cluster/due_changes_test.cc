@@ -1,4 +1,4 @@
-// What a member changes by itself, by its own state and that of the others.
+// Tests of the changes that a member proposes on its own initiative.
 #include "core/cluster/due_changes.h"
 
 #include <doctest/doctest.h>
@@ -38,7 +38,7 @@ struct Node {
   Configuration current;
 };
 
-TEST_CASE("due changes: a joiner confirms that it is there, and nothing else (C8)") {
+TEST_CASE("automatic changes: a joiner proposes only to confirm its join (C8)") {
   Node node;
   CHECK(node.due().empty());
   node.options.address = "elsewhere:1";
@@ -47,7 +47,7 @@ TEST_CASE("due changes: a joiner confirms that it is there, and nothing else (C8
   CHECK(due_changes(node.current, 1, node.options, {})[0].nonce == 1001);
 }
 
-TEST_CASE("due changes: a member tells where it is, what its program can do, and that it is up") {
+TEST_CASE("automatic changes: a member updates its status, location and features") {
   Node node;
   node.current.members[0].status = MemberStatus::kDown;
   node.options.zone = "z";
@@ -55,7 +55,7 @@ TEST_CASE("due changes: a member tells where it is, what its program can do, and
   CHECK(node.due() == std::vector<Kind>{Kind::kUp, Kind::kSetPlace, Kind::kSetFeatures});
 }
 
-TEST_CASE("due changes: who has handed everything over is let go, by others only if it is silent") {
+TEST_CASE("automatic changes: other members finish a leave only if the leaving member is silent") {
   Node node;
   node.current.members[2].status = MemberStatus::kLeaving;
   CHECK(node.due({3}).empty());

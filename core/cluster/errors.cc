@@ -19,8 +19,8 @@ ClientError to_error(const absl::Status& status, ChainOperation::Kind kind) {
 ClientError out_of_time(bool never_proposed) {
   return ClientError{ErrorCode::kUnavailable,
                      never_proposed ? Outcome::kRejected : Outcome::kUnknown,
-                     "too few members answered in time",
-                     "a majority of the members decides on changes of the cluster"};
+                     "timed out waiting for a majority of the members",
+                     "configuration changes need a reachable majority of the members"};
 }
 
 }  // namespace vordb::cluster

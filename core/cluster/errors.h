@@ -1,4 +1,4 @@
-// The errors that clients and operators get when a change of the cluster was not made.
+// The errors returned to clients and operators when a configuration change fails.
 #pragma once
 
 #include "absl/status/status.h"
@@ -7,9 +7,10 @@
 
 namespace vordb::cluster {
 
+// Converts a failure of apply() for an operation of this kind.
 ClientError to_error(const absl::Status& status, ChainOperation::Kind kind);
 
-// No majority was reached in time.
+// No majority responded in time. The outcome is unknown unless `never_proposed`.
 ClientError out_of_time(bool never_proposed);
 
 }  // namespace vordb::cluster

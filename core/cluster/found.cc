@@ -1,5 +1,5 @@
-// A node's part in founding a cluster with the listed members (founding.h), and how the node
-// becomes a member: its identity and the founding entry become durable in one batch.
+// Membership: bootstrap. Drives the Bootstrap state machine. The node becomes a member by
+// persisting its identity and the bootstrap entry in one batch.
 #include <utility>
 
 #include "core/cluster/membership.h"
@@ -8,8 +8,8 @@
 
 namespace vordb::cluster {
 
-// A node that an operator has told to join a cluster founds none meanwhile. A node with seeds joins
-// a cluster or founds one, depending on which is possible first.
+// A join requested by an operator suspends the bootstrap. A node with seed_nodes attempts both, and
+// completes whichever becomes possible first.
 bool Membership::founds() const {
   return founding_ && !installing_ && (!join_ || join_->seeks(*current_));
 }
@@ -30,7 +30,7 @@ void Membership::receive_founding(const pb::ClusterMessage& message, Turn& turn)
   if (current_->epoch != 0) answer_founding(message, turn);
 }
 
-// The answers of a node that is a member already.
+// Responds to bootstrap messages once this node is a member.
 void Membership::answer_founding(const pb::ClusterMessage& message, Turn& turn) {
   if (!takes_part() || joins()) return;
   if (message.has_seed_call()) {
@@ -42,7 +42,7 @@ void Membership::answer_founding(const pb::ClusterMessage& message, Turn& turn) 
   if (message.has_founding_hello()) {
     const pb::FoundingHello& hello = message.founding_hello();
     pb::ClusterMessage response = answer_hello(hello, *current_, founder_, options_.address);
-    // A member that joined does not know the first member's disk, which an entry must name.
+    // A member that joined later does not know the leader's disk ID, which an entry must include.
     if (response.has_founding_entry() && founder_.empty()) return;
     return send_to(hello.reply_address(), std::move(response), turn);
   }
@@ -67,7 +67,7 @@ void Membership::perform(FoundingEffects effects, Turn& turn) {
   if (effects.chosen) store_founding(std::move(effects.chosen), turn);
 }
 
-// `node`: this node's number, once it is a member.
+// `node`: this node's member number; 0: not a member yet.
 void Membership::put_founding_record(Batch& batch, NodeNumber node) const {
   const FoundingRecord& founding = founding_->record();
   pb::NodeRecord record = node_record(options_, recognition_.life().now.boot, nonce_);

@@ -33,11 +33,11 @@ std::string settings_difference(const std::string& name, const std::string& sett
   const std::vector<std::string> lines = absl::StrSplit(settings, '\n');
   const std::vector<std::string> others = absl::StrSplit(other, '\n');
   for (size_t i = 0; i < lines.size(); ++i) {
-    const std::string theirs = i < others.size() ? others[i] : "nothing";
+    const std::string theirs = i < others.size() ? others[i] : "no such setting";
     if (lines[i] == theirs) continue;
-    return absl::StrCat("at ", name, " ", lines[i], ", at ", other_name, " ", theirs);
+    return absl::StrCat(name, " has ", lines[i], ", but ", other_name, " has ", theirs);
   }
-  return absl::StrCat(other_name, " names more than ", name, " knows of");
+  return absl::StrCat(other_name, " has settings that ", name, " does not recognize");
 }
 
 }  // namespace vordb::cluster

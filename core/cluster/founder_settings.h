@@ -1,4 +1,4 @@
-// The settings on which all founders of a cluster must agree.
+// The settings on which all initial members of a cluster must agree.
 #pragma once
 
 #include <string>
@@ -7,11 +7,10 @@
 
 namespace vordb::cluster {
 
-// One line for each setting. Lists of nodes are sorted: their order in the settings does not
-// matter.
+// Returns one line per setting. Node lists are sorted, so their configured order does not matter.
 std::string founder_settings(const NodeOptions& options);
 
-// The first line that differs, for the log. `name` and `other_name` are the ids of the two nodes.
+// Describes the first differing line, for the log. `name` and `other_name` are node IDs.
 std::string settings_difference(const std::string& name, const std::string& settings,
                                 const std::string& other_name, const std::string& other);
 

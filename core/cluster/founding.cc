@@ -36,30 +36,29 @@ absl::StatusOr<std::vector<Seed>> listed_members(const NodeOptions& options) {
     const std::optional<Seed> member = parse_initial_member(text);
     if (!member || member->address.size() > kAddressBytesMax) {
       return absl::InvalidArgumentError(
-          absl::StrCat("holds \"", text,
-                       "\": must be node_id=host:port of cluster ports, port 1 to 65535, an IPv6 "
-                       "address in brackets"));
+          absl::StrCat("contains the invalid entry \"", text,
+                       "\": expected node_id=host:port, with a cluster port from 1 to 65535 and IPv6 addresses in brackets"));
     }
     for (const Seed& other : members) {
       if (other.name == member->name || other.address == member->address) {
-        return absl::InvalidArgumentError(absl::StrCat("names ", member->name, "=", member->address,
+        return absl::InvalidArgumentError(absl::StrCat("contains both ", member->name, "=", member->address,
                                                        " and ", other.name, "=", other.address,
-                                                       ": names and addresses must differ"));
+                                                       ": names and addresses must be unique"));
       }
     }
     named |= member->name == options.node_id;
     members.push_back(*member);
   }
   if (members.size() > kFoundersMax) {
-    return absl::InvalidArgumentError(absl::StrCat("must name at most ", kFoundersMax, " members"));
+    return absl::InvalidArgumentError(absl::StrCat("must list at most ", kFoundersMax, " members"));
   }
   if (!named) {
     return absl::InvalidArgumentError(
-        absl::StrCat("must name this node, ", options.node_id, ", too"));
+        absl::StrCat("must include this node, ", options.node_id));
   }
   if (!options.seed_nodes.empty()) {
     return absl::InvalidArgumentError(
-        "and seed_nodes exclude one another: a node founds a cluster or joins one");
+        "and seed_nodes are mutually exclusive; set only one of them");
   }
   std::sort(members.begin(), members.end(),
             [](const Seed& a, const Seed& b) { return a.name < b.name; });
@@ -101,19 +100,19 @@ Founding::Founding(const NodeOptions& options, FoundingRecord record)
   if (options_.initial_members.empty()) {
     survey_.emplace(options_, record_.disk_id, settings_);
   } else {
-    // Checked when the node started.
+    // Validated at startup.
     members_ = *listed_members(options_);
   }
 }
 
-// The first member decides, unless it has answered another node that was the first then.
+// The first member by node ID leads, unless it is already bound to an earlier leader.
 bool Founding::decides() const {
   if (record_.entry) return true;
   if (members_.empty() || members_.front().name != options_.node_id) return false;
   return record_.founder.empty() || record_.founder == record_.disk_id;
 }
 
-// Answers of a member's earlier disk do not count for its present one.
+// A binding from a member's previous disk is not valid for its current disk.
 void Founding::found_with(const std::vector<Founder>& founders) {
   members_.clear();
   for (const Founder& founder : founders) {
@@ -171,7 +170,7 @@ void Founding::durable(FoundingEffects& effects) {
   choose(effects);
 }
 
-// The entry is chosen once a majority holds it: also another member than this one, if there is one.
+// The entry is chosen once a majority of the initial members have stored it.
 void Founding::choose(FoundingEffects& effects) const {
   if (!record_.entry || writing_) return;
   if (is_majority(1 + stored_.size(), record_.entry->members.size()))
@@ -185,7 +184,7 @@ void Founding::receive_hello(const pb::FoundingHello& hello, FoundingEffects& ef
     effects.letters.emplace_back(hello.reply_address(), founding_refusal(hello, std::move(why)));
   };
   if (hello.text() != settings_) {
-    return refuse("founding: " +
+    return refuse("bootstrap: settings differ: " +
                   settings_difference(options_.node_id, settings_, hello.node_id(), hello.text()));
   }
   if (hello.node_id() == options_.node_id || members_.empty()) return;
@@ -194,10 +193,8 @@ void Founding::receive_hello(const pb::FoundingHello& hello, FoundingEffects& ef
     if (record_.entry) {
       const Member* member = member_by_id(*record_.entry, hello.node_id());
       if (member && member->disk_id == hello.disk_id()) return;
-      return refuse(absl::StrCat("founding: ", hello.node_id(),
-                                 " is in the founding entry with another disk, which is lost: "
-                                 "replace it once the cluster serves. If it never does, empty the "
-                                 "data directories of all listed members and start them anew"));
+      return refuse(absl::StrCat("bootstrap: ", hello.node_id(),
+                                 " is in the initial configuration with a disk that has been lost; replace the member once the cluster is serving. If it never serves, empty the data directories of all initial members and restart them"));
     }
     answers_.erase(hello.node_id());
     if (hello.founder() == record_.disk_id) {
@@ -211,17 +208,16 @@ void Founding::receive_hello(const pb::FoundingHello& hello, FoundingEffects& ef
     record_.founder = hello.disk_id();
     writing_ = effects.record_changed = true;
   } else if (record_.founder != hello.disk_id()) {
-    refuse(absl::StrCat("founding: ", options_.node_id, " has answered another disk of ",
+    refuse(absl::StrCat("bootstrap: ", options_.node_id, " is bound to a lost disk of ",
                         hello.node_id(),
-                        ", which is lost. Unless a listed member serves, nothing was acknowledged: "
-                        "empty the data directories of all listed members and start them anew"));
+                        ". If no initial member is serving, no write was acknowledged: empty the data directories of all initial members and restart them"));
   } else if (!writing_) {
     send_hello(hello.reply_address(), effects);
   }
 }
 
-// Every member must have answered this disk: one that has not may have answered another disk, or
-// hold its entry.
+// Every member must be bound to this disk. One that is not may be bound to another disk of the
+// leader, or may have stored that disk's entry.
 void Founding::decide(Random& random, FoundingEffects& effects) {
   std::vector<Member> members;
   for (const Seed& listed : members_) {
@@ -245,15 +241,15 @@ void Founding::decide(Random& random, FoundingEffects& effects) {
 }
 
 void Founding::receive_entry(const pb::FoundingEntry& entry, FoundingEffects& effects) {
-  // The first member waits until others report that they have stored its own entry.
+  // The leader only waits for confirmations of its own entry.
   if (decides() || writing_) return;
   absl::StatusOr<Configuration> told = vordb::from_pb(entry.configuration());
   if (!told.ok() || told->ring_size != options_.ring_size) {
-    return warn_once("founding: an ill-formed entry was refused", effects);
+    return warn_once("bootstrap: rejected a malformed initial configuration", effects);
   }
   const Member* self = member_by_id(*told, options_.node_id);
   if (entry.founder() != record_.founder || !self || self->disk_id != record_.disk_id) {
-    return warn_once("founding: an entry that is not for this disk was refused", effects);
+    return warn_once("bootstrap: rejected an initial configuration that is not for this disk", effects);
   }
   effects.chosen = std::make_shared<const Configuration>(*std::move(told));
 }
@@ -265,7 +261,7 @@ void Founding::receive_stored(const pb::FoundingStored& stored) {
   }
 }
 
-// The hello names the founder only once the answer to it is durable.
+// A hello reports the binding only once it is durable.
 void Founding::send_hello(const std::string& address, FoundingEffects& effects) const {
   pb::ClusterMessage body;
   pb::FoundingHello* hello = body.mutable_founding_hello();
@@ -280,7 +276,7 @@ void Founding::send_hello(const std::string& address, FoundingEffects& effects) 
 }
 
 void Founding::send_entries(FoundingEffects& effects) const {
-  // The members may have moved to one another's addresses.
+  // The members may have swapped addresses.
   if (survey_) {
     for (const std::string& seed : survey_->seeds()) {
       effects.letters.emplace_back(
@@ -306,20 +302,19 @@ pb::ClusterMessage answer_hello(const pb::FoundingHello& hello, const Configurat
   for (const Member& m : current.members) {
     if (m.disk_id.empty() || m.disk_id != hello.disk_id()) continue;
     if (m.status == MemberStatus::kRemoved) {
-      return founding_refusal(hello, absl::StrCat("founding: the cluster has removed this disk of ",
-                                                  m.node_id, ": empty it, and join by seed_nodes"));
+      return founding_refusal(hello, absl::StrCat("bootstrap: the cluster has removed this disk of ",
+                                                  m.node_id, "; empty the data directory and join through seed_nodes"));
     }
     return entry_message(current, founder, reply_address);
   }
   if (member_by_id(current, hello.node_id())) {
     return founding_refusal(
-        hello, absl::StrCat("founding: ", hello.node_id(),
-                            " is a member with another disk, which is lost: replace it, or let "
-                            "this node join by seed_nodes"));
+        hello, absl::StrCat("bootstrap: ", hello.node_id(),
+                            " is a member with a disk that has been lost; replace the member, or join this node through seed_nodes"));
   }
   return founding_refusal(hello,
-                          absl::StrCat("founding: the cluster is there, and ", hello.node_id(),
-                                       " is none of its members: let it join by seed_nodes"));
+                          absl::StrCat("bootstrap: the cluster already exists, and ", hello.node_id(),
+                                       " is not a member; join it through seed_nodes"));
 }
 
 pb::ClusterMessage founding_refusal(const pb::FoundingHello& hello, std::string why) {

@@ -1,12 +1,12 @@
-// Founding a cluster from several empty nodes, without a join (C28): the nodes of initial_members,
-// or those that a survey of seed_nodes has found. This is one node's part in it until the node
-// holds the founding entry: a pure state machine that returns what to send and what to make
-// durable.
+// Bootstraps a new cluster from several empty nodes (C28), which are either listed in
+// initial_members or discovered through seed_nodes. Class Bootstrap is one node's part of the
+// protocol, up to the point at which it stores the first configuration (the bootstrap entry). It is
+// a pure state machine that returns the messages to send and the state to persist.
 //
-// The first member by id decides. Each other member answers one disk of the first member, durably
-// and for ever, and accepts an entry only if it comes from that disk and names the member's own
-// disk. The entry needs the answers of all, so two disks of the first member, one of them lost,
-// cannot found two clusters.
+// The initial member with the lowest node ID is the leader and creates the entry. Every other
+// member binds itself durably and permanently to one disk of the leader, and accepts only an entry
+// that comes from that disk and names its own disk. The entry requires all members to be bound, so
+// a leader that loses its disk cannot bootstrap a second cluster.
 #pragma once
 
 #include <cstdint>
@@ -32,33 +32,34 @@ namespace vordb::cluster {
 
 inline constexpr size_t kFoundersMax = 9;
 
-// The members that these settings list, by id: 1 to 9, with distinct names and addresses, of which
-// this node is one. InvalidArgument says what is wrong.
+// Parses initial_members and sorts them by node ID. Returns InvalidArgument unless there are 1 to 9
+// members with distinct names and addresses, including this node, and seed_nodes is empty. The
+// message is meant to follow the name of the setting.
 absl::StatusOr<std::vector<Seed>> listed_members(const NodeOptions& options);
 
-// The list as one text, the same on all members.
+// Formats the list canonically, so that it compares equal on all members.
 std::string members_text(const std::vector<Seed>& members);
 
-// The configuration of a first start that founds a cluster of these members.
+// Returns the first configuration of a new cluster, with a random cluster ID.
 Configuration founding_entry(const NodeOptions& options, std::vector<Member> members,
                              Random& random);
 
-// 128 random bits, and the number by which entries of the chain identify the disk.
+// A disk ID is 128 random bits. The disk's Member::nonce is derived from it.
 std::string draw_disk_id(Random& random);
 uint64_t nonce_of(std::string_view disk_id);
 
-// The durable part of a node's founding.
+// The persistent bootstrap state of a node.
 struct FoundingRecord {
   std::string disk_id;
-  std::string founder;                         // the disk of the first member that it answered
-  std::shared_ptr<const Configuration> entry;  // on the first member: its entry
+  std::string founder;  // the leader's disk that this node is bound to
+  std::shared_ptr<const Configuration> entry;  // on the leader only
   VORDB_FIELDS(FoundingRecord, disk_id, founder, entry)
 };
 
 struct FoundingEffects {
-  std::vector<std::pair<std::string, pb::ClusterMessage>> letters;  // by address
-  bool record_changed = false;                  // must be made durable; then durable()
-  std::shared_ptr<const Configuration> chosen;  // must be made durable, then used
+  std::vector<std::pair<std::string, pb::ClusterMessage>> letters;  // with destination address
+  bool record_changed = false;  // persist record(), then call on_durable()
+  std::shared_ptr<const Configuration> chosen;  // must be persisted before use
   std::vector<std::string> warnings;
 };
 
@@ -68,13 +69,13 @@ class Founding {
 
   void tick(uint64_t now_us, Random& random, FoundingEffects& effects);
   void step(const pb::ClusterMessage& message, uint64_t now_us, FoundingEffects& effects);
-  // The last change of the record is durable.
+  // Called when the last change to record() is durable.
   void durable(FoundingEffects& effects);
 
   const FoundingRecord& record() const { return record_; }
-  // The list that the members were taken from; empty if a survey found them.
+  // The formatted initial_members; empty if the members were discovered.
   std::string listed_text() const { return survey_ ? "" : members_text(members_); }
-  // Why a node with seed_nodes can neither join nor found a cluster yet.
+  // Explains why a node with seed_nodes can neither join nor bootstrap a cluster yet.
   std::string obstacle(uint64_t now_us) const { return survey_ ? survey_->obstacle(now_us) : ""; }
 
  private:
@@ -86,7 +87,7 @@ class Founding {
   };
 
   bool decides() const;
-  // The disk of the first member that this node has answered; on the first member its own.
+  // The leader's disk that this node is bound to; on the leader, its own disk.
   const std::string& founder() const { return decides() ? record_.disk_id : record_.founder; }
   void found_with(const std::vector<Founder>& founders);
   void receive_seed_call(const pb::SeedCall& call, uint64_t now_us, FoundingEffects& effects);
@@ -100,23 +101,22 @@ class Founding {
   void warn_once(const std::string& text, FoundingEffects& effects);
 
   NodeOptions options_;
-  std::string settings_;          // what all must agree on
-  std::optional<Survey> survey_;  // without initial_members
-  std::vector<Seed> members_;     // by id; none until a survey has found them
+  std::string settings_;  // must be equal on all initial members
+  std::optional<Survey> survey_;  // only without initial_members
+  std::vector<Seed> members_;  // by node ID; empty until discovery completes
   FoundingRecord record_;
   bool writing_ = false;                   // record_ is not durable yet
-  std::map<std::string, Answer> answers_;  // by id: the members that have answered this disk
-  std::set<std::string> stored_;           // disks of other members that hold the entry
-  std::set<std::string> refused_;          // ids, since the last hellos
+  std::map<std::string, Answer> answers_;  // by node ID: members bound to this disk
+  std::set<std::string> stored_;  // disks of other members that stored the entry
+  std::set<std::string> refused_;  // node IDs rejected in this round of hellos
   std::set<std::string> warned_;
   uint64_t again_us_ = 0;
   VORDB_FIELDS(Founding, options_, settings_, survey_, members_, record_, writing_, answers_,
                stored_, refused_, warned_, again_us_)
 };
 
-// The answer of a cluster's member to a node that still says hello: its configuration if that names
-// the node's disk, otherwise the reason why it does not. `founder`: the founder's disk that the
-// answering node knows.
+// Returns a member's response to a node that is still bootstrapping: the current configuration if
+// it contains the node's disk, otherwise a rejection.
 pb::ClusterMessage answer_hello(const pb::FoundingHello& hello, const Configuration& current,
                                 const std::string& founder, const std::string& reply_address);
 pb::ClusterMessage founding_refusal(const pb::FoundingHello& hello, std::string why);

@@ -1,5 +1,5 @@
-// What a member with damaged data does (healing.h): it notes that durably, leaves, gives up the
-// data and returns.
+// Rebuild after corruption (see class Rebuild): the member records the corruption, leaves, discards
+// its data and rejoins.
 #include <utility>
 
 #include "core/cluster/membership.h"
@@ -23,7 +23,7 @@ void Membership::heal(Turn& turn) {
     case Healing::Step::kRetreat:
       return retreat(turn);
     case Healing::Step::kReturn:
-      return give_up_disk("some of this disk's data was damaged", turn);
+      return give_up_disk("this disk contains corrupt data", turn);
   }
 }
 
@@ -43,8 +43,7 @@ void Membership::note_damage(bool damaged, Turn& turn) {
   Batch batch;
   if (damaged) {
     turn.env.telemetry.log(LogLevel::kError,
-                           "some of this node's data is damaged: it leaves, to come back empty, as "
-                           "soon as the other members can do without it");
+                           "corrupt data detected: this node will leave the cluster and rejoin empty as soon as the other members can take over");
     pb::DamageRecord record;
     record.set_node(self_);
     batch.put(kMetaFamily, key, seal_record(key, record));

@@ -23,7 +23,7 @@ bool Healing::retreat(uint64_t now_us, uint64_t patience_us) {
 }
 
 void Healing::check() const {
-  VORDB_ASSERT(damaged_ || !retreats_, "a member retreats for its damaged data");
+  VORDB_ASSERT(damaged_ || !retreats_, "leaving for a rebuild without recorded corruption");
 }
 
 }  // namespace vordb::cluster

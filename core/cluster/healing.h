@@ -1,6 +1,7 @@
-// How a member repairs damage in its data (I9). Nothing tells what a damaged partition held, and a
-// disk that lost one block may lose others, so the member gives up all its data. It leaves like any
-// other member, which hands over what is sound, and returns empty as another member (C23).
+// The state machine that rebuilds a member with corrupt data (I9). The contents of a corrupt
+// partition are unknown, and a disk that lost one block may lose more, so the member discards all
+// of its data. It leaves normally, which hands off the intact data, and rejoins empty as a new
+// member (C23).
 #pragma once
 
 #include <cstdint>
@@ -13,34 +14,35 @@ class Healing {
  public:
   enum class Step : uint8_t {
     kNone,
-    kNoteDamage,    // durably: the member is to leave
-    kRetreat,       // leave, with what retreat() says
-    kForgetDamage,  // durably: an operator wants the member gone, so it does not return
-    kReturn,        // give up the data, and join as another member
+    kNoteDamage,  // persist the decision to rebuild
+    kRetreat,  // propose to leave; see request_leave()
+    kForgetDamage,  // an operator requested the leave, so do not rejoin
+    kReturn,  // discard the data and join as a new member
   };
-  // The member, as the configuration has it.
+  // The member's state in the current configuration.
   struct Situation {
     bool is_up = false;
     bool takes_part = false;
     bool has_others = false;
   };
 
-  // `damaged`: the last start has noted damage.
+  // `corrupt`: an earlier start has recorded corruption.
   explicit Healing(bool damaged) : damaged_(damaged), retreats_(damaged) {}
 
-  // `met_damage`: some vnode has met damage.
+  // `found_corruption`: a local vnode has detected corruption.
   Step next(const Situation& now, bool met_damage) const;
   void note(bool damaged) { damaged_ = damaged; }
-  // The member asks to leave. True: only if no other member comes or goes. A leaving member waits
-  // until all owners hold its data, which another damaged owner never will; that is for the case
-  // that the patience is over.
+  // Records an attempt to leave. Returns true if the leave must be exclusive, that is, no other
+  // member may be joining or leaving. This restriction ends after `timeout_us`, because a leaving
+  // member waits until all owners hold its data, which another corrupt owner never will.
   bool retreat(uint64_t now_us, uint64_t patience_us);
-  // Whether the member may leave for that. An operator's order to leave counts as a refusal.
+  // Sets whether the member leaves in order to rebuild. False if the proposal was rejected or an
+  // operator requested the leave.
   void decided(bool retreats) { retreats_ = retreats; }
 
-  // The data is given up, and the node returns as another member.
+  // Whether corruption has been recorded.
   bool is_damaged() const { return damaged_; }
-  // The node leaves for that, not because an operator said so.
+  // Whether the node leaves in order to rebuild, rather than at an operator's request.
   bool retreats() const { return retreats_; }
 
   void check() const;
@@ -48,7 +50,7 @@ class Healing {
  private:
   bool damaged_;
   bool retreats_;
-  uint64_t since_us_ = 0;  // when it would first have left
+  uint64_t since_us_ = 0;  // time of the first attempt to leave
   VORDB_FIELDS(Healing, damaged_, retreats_, since_us_)
 };
 

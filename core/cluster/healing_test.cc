@@ -1,4 +1,4 @@
-// When a member with damaged data leaves, and when it returns.
+// Tests of when a member with corrupt data leaves and rejoins.
 #include "core/cluster/healing.h"
 
 #include <doctest/doctest.h>
@@ -13,7 +13,7 @@ constexpr Healing::Situation kLeaving{.is_up = false, .takes_part = true, .has_o
 constexpr Healing::Situation kGone{.is_up = false, .takes_part = false, .has_others = true};
 constexpr uint64_t kPatienceUs = 30;
 
-TEST_CASE("healing: a member leaves for damage, and returns once it has left") {
+TEST_CASE("rebuild: a corrupt member leaves, and rejoins once it has left") {
   Healing healing(false);
   CHECK(healing.next(kUp, false) == Step::kNone);
   CHECK(healing.next(kLeaving, true) == Step::kNone);
@@ -27,12 +27,12 @@ TEST_CASE("healing: a member leaves for damage, and returns once it has left") {
   healing.check();
 }
 
-TEST_CASE("healing: the only member keeps its data, damaged as it is") {
+TEST_CASE("rebuild: the only member keeps its corrupt data") {
   CHECK(Healing(false).next({.is_up = true, .takes_part = true, .has_others = false}, true) ==
         Step::kNone);
 }
 
-TEST_CASE("healing: a member that an operator wants gone does not return") {
+TEST_CASE("rebuild: a member that leaves at an operator's request does not rejoin") {
   Healing healing(true);
   CHECK(healing.next(kGone, false) == Step::kReturn);
   healing.decided(false);
@@ -40,7 +40,7 @@ TEST_CASE("healing: a member that an operator wants gone does not return") {
   CHECK(healing.next(kUp, false) == Step::kRetreat);
 }
 
-TEST_CASE("healing: a member leaves alone at first, and with others once that took too long") {
+TEST_CASE("rebuild: the leave is exclusive until the timeout expires") {
   Healing healing(true);
   CHECK(healing.retreat(100, kPatienceUs));
   CHECK(healing.retreat(129, kPatienceUs));

@@ -95,9 +95,9 @@ bool Heartbeats::update_suspects(const Configuration& current, NodeNumber self,
 }
 
 void Heartbeats::check() const {
-  VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "a node starts, then sends");
+  VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "heartbeats were scheduled before the start");
   VORDB_ASSERT(std::is_sorted(suspected().begin(), suspected().end()),
-               "equal lists have equal orders");
+               "the suspected members are not sorted");
 }
 
 }  // namespace vordb::cluster

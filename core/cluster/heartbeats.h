@@ -1,5 +1,5 @@
-// The failure detector: when each other member last sent a message, which configuration it uses,
-// and which members are suspected as a result.
+// The heartbeat-based failure detector. For each other member it tracks the time of the last
+// message, the epoch in use and the reported health, and derives the set of suspected members.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace vordb::cluster {
 
-// What a member reports about itself in each heartbeat (pb::Heartbeat).
+// The health that a member reports in each heartbeat (pb::Heartbeat).
 struct HealthReport {
   bool disk_stalled = false;
   bool slow = false;
@@ -30,37 +30,38 @@ struct HealthReport {
 
 class Heartbeats {
  public:
-  // Called often. The first call is the start of the node.
+  // Records the node's start time. Later calls have no effect.
   void begin(uint64_t now_us);
-  // The node is another member now, and starts as such.
+  // Forgets all peers after the node has become a new member.
   void begin_anew(uint64_t now_us);
   uint64_t started_us() const { return started_us_; }
-  // Whether members that are up have had the time to send a message since this node started.
+  // Whether live members have had enough time to send a message since this node started.
   bool is_past_start(uint64_t now_us, const Patience& patience) const;
 
-  // Whether this node is to send heartbeats now. If so, the next ones are due after the interval.
+  // Whether heartbeats are due. If so, also schedules the next round.
   bool is_due(uint64_t now_us, const Patience& patience);
-  // The next heartbeats are due at once.
+  // Makes the next heartbeats due immediately.
   void hurry() { due_us_ = 0; }
 
-  // A message of the member, which uses this epoch. `counts`: it is a sign of life (C24, C27).
+  // Records a message from a member that uses `epoch`. The message proves liveness only if
+  // `is_verified`: it is from the accepted start and addressed to this member (C24, C27).
   void heard(NodeNumber from, uint64_t epoch, bool counts, uint64_t now_us);
   bool hears(NodeNumber node, uint64_t now_us, const Patience& patience) const;
   bool is_silent(NodeNumber node, uint64_t now_us, const Patience& patience) const {
     return is_past_start(now_us, patience) && !hears(node, now_us, patience);
   }
-  // A life of the member has answered that is not followed.
+  // Records a handshake from a start of the member that was rejected.
   void met_rival(NodeNumber node, uint64_t now_us) { peers_[node].rival_us = now_us; }
-  // Whether any life of the member was heard lately: a node that asks for the member's place must
-  // wait for longer than a restart of the member takes.
+  // Whether any start of the member, accepted or not, was seen within `timeouts.wait_us`. A node
+  // that would replace the member must wait longer than a restart takes.
   bool was_there_lately(NodeNumber node, uint64_t now_us, const Patience& patience) const;
-  // The highest epoch that the member was heard to use; 0: it was not heard.
+  // The highest epoch that the member has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const;
-  // C9: whether a majority of the present acceptors hold the present configuration.
+  // Whether a majority of the acceptors of `current` have stored it (C9).
   bool majority_holds(const Configuration& current, NodeNumber self) const;
 
-  // Whether a configuration, or a request for one, may be sent to the member: not more often than
-  // once in this interval. If so, it counts as sent.
+  // Limits configuration updates and requests for them to one per member and interval. A true
+  // result counts as a send.
   bool may_send_news(NodeNumber to, uint64_t now_us, uint64_t interval_us);
 
   void record_health(NodeNumber from, HealthReport report) {
@@ -77,10 +78,10 @@ class Heartbeats {
 
  private:
   struct Peer {
-    uint64_t epoch = 0;  // of its configuration, when last heard of
+    uint64_t epoch = 0;  // highest reported
     uint64_t heard_us = 0;
-    uint64_t news_us = 0;   // when news was last sent to it or requested from it
-    uint64_t rival_us = 0;  // when a life of it answered that is not followed
+    uint64_t news_us = 0;  // last configuration update or request sent
+    uint64_t rival_us = 0;  // last handshake from a rejected start
     HealthReport health;
     VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us, health)
   };

@@ -1,4 +1,4 @@
-// When a member counts as silent, and whose clock is right.
+// Tests of the failure detector.
 #include "core/cluster/heartbeats.h"
 
 #include <doctest/doctest.h>
@@ -30,7 +30,7 @@ Heartbeats started() {
   return heartbeats;
 }
 
-TEST_CASE("heartbeats: a member is silent after some time without a message, not at the start") {
+TEST_CASE("failure detector: a member is silent after a timeout, but not during the grace period") {
   Heartbeats heartbeats = started();
   heartbeats.begin(140);
   CHECK_FALSE(heartbeats.is_silent(2, 150, kLimits));
@@ -39,11 +39,11 @@ TEST_CASE("heartbeats: a member is silent after some time without a message, not
   CHECK_FALSE(heartbeats.is_silent(2, 201, kLimits));
   CHECK(heartbeats.is_silent(2, 202, kLimits));
   heartbeats.heard(2, 5, false, 202);
-  CHECK_MESSAGE(heartbeats.is_silent(2, 202, kLimits), "another process sent that");
+  CHECK_MESSAGE(heartbeats.is_silent(2, 202, kLimits), "the message came from another process");
   heartbeats.check();
 }
 
-TEST_CASE("heartbeats: they are sent once an interval, or at once if that matters") {
+TEST_CASE("failure detector: heartbeats are due once per interval, or immediately on demand") {
   Heartbeats heartbeats = started();
   CHECK(heartbeats.is_due(100, kLimits));
   CHECK_FALSE(heartbeats.is_due(109, kLimits));
@@ -52,7 +52,7 @@ TEST_CASE("heartbeats: they are sent once an interval, or at once if that matter
   CHECK(heartbeats.is_due(111, kLimits));
 }
 
-TEST_CASE("heartbeats: a member's place is free once no life of it was heard for long") {
+TEST_CASE("failure detector: a member can be replaced once none of its starts was seen recently") {
   Heartbeats heartbeats = started();
   CHECK_FALSE(heartbeats.was_there_lately(2, 100, kLimits));
   heartbeats.heard(2, 5, true, 100);
@@ -62,7 +62,7 @@ TEST_CASE("heartbeats: a member's place is free once no life of it was heard for
   CHECK(heartbeats.was_there_lately(2, 239, kLimits));
 }
 
-TEST_CASE("heartbeats: a majority of the acceptors holds what two of three have told of (C9)") {
+TEST_CASE("failure detector: two of three acceptors at the current epoch are a majority (C9)") {
   const Configuration current = members(3);
   Heartbeats heartbeats = started();
   CHECK_FALSE(heartbeats.majority_holds(current, 1));
@@ -73,7 +73,7 @@ TEST_CASE("heartbeats: a majority of the acceptors holds what two of three have 
   CHECK(heartbeats.majority_holds(current, 1));
 }
 
-TEST_CASE("heartbeats: a configuration is sent to one member once an interval") {
+TEST_CASE("failure detector: configuration updates are rate-limited per member") {
   Heartbeats heartbeats = started();
   CHECK(heartbeats.may_send_news(2, 100, 20));
   CHECK_FALSE(heartbeats.may_send_news(2, 119, 20));
@@ -81,7 +81,7 @@ TEST_CASE("heartbeats: a configuration is sent to one member once an interval") 
   CHECK(heartbeats.may_send_news(2, 120, 20));
 }
 
-TEST_CASE("heartbeats: as another member the node starts with no knowledge of the others") {
+TEST_CASE("failure detector: a reset forgets all peers") {
   Heartbeats heartbeats = started();
   CHECK(heartbeats.is_due(200, kLimits));
   heartbeats.heard(2, 5, true, 200);
@@ -91,10 +91,10 @@ TEST_CASE("heartbeats: as another member the node starts with no knowledge of th
   CHECK(heartbeats.suspected().empty());
   CHECK_FALSE(heartbeats.hears(2, 205, kLimits));
   CHECK(heartbeats.started_us() == 205);
-  CHECK_MESSAGE(!heartbeats.is_due(205, kLimits), "the others were told a moment ago");
+  CHECK_MESSAGE(!heartbeats.is_due(205, kLimits), "heartbeats were sent recently");
 }
 
-TEST_CASE("heartbeats: a member that is not silent may still be unable to serve (C34)") {
+TEST_CASE("failure detector: a member that is not silent may still be unable to serve (C34)") {
   using Nodes = std::vector<NodeNumber>;
   Heartbeats heartbeats = started();
   heartbeats.record_health(2, {.disk_stalled = true});

@@ -1,9 +1,9 @@
-// Joining a cluster, and admitting others. A node joins at its first start if it has seeds, at an
-// operator's command while it runs, and when its disk turns out to be an older copy.
+// Membership: joining a cluster and admitting other nodes. A node joins at its first start if it
+// has seeds, at an operator's request, and after it has discarded a stale or corrupt disk.
 //
-// A node gives up its store only for a configuration that names the node as a member, in one batch
-// with that configuration. Before that batch nothing has changed; after it the node confirms that
-// it is there, and only then votes and owns partitions (C8).
+// A node erases its store only in the batch that persists the configuration that admits it. Nothing
+// changes before that batch. After it, the node confirms its join, and only then votes and owns
+// partitions (C8).
 #include <algorithm>
 #include <utility>
 
@@ -28,67 +28,66 @@ ClientError conflict(std::string message) {
 
 ClientError not_empty(std::string message) {
   return ClientError{ErrorCode::kNotEmpty, Outcome::kRejected, std::move(message),
-                     "join with an empty node"};
+                     "only an empty node can join a cluster"};
 }
 
 }  // namespace
 
-// ---- the joiner
+// ---- Joining node
 
 void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   const auto refuse = [&](ClientError error) {
     reply_operator(change.request, std::move(error), turn);
   };
   if (join_ && (join_->request() || !join_->is_undecided())) {
-    return refuse(conflict("the node is joining already"));
+    return refuse(conflict("the node is already joining a cluster"));
   }
   const std::optional<Seed> seed = parse_seed(change.node);
   if (!seed) {
     return refuse(ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
-                              "a seed is host:port or name@host[:port]", ""});
+                              "invalid seed: expected host:port or name@host[:port]", ""});
   }
   const std::string& address = seed->address;
   if (address == options_.address) return refuse(conflict("a node cannot be its own seed"));
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (current_->epoch == 0) {
     if (installing_ || (founding_ && founding_->record().entry)) {
-      return refuse(conflict("the node founds a cluster"));
+      return refuse(conflict("the node is bootstrapping a cluster"));
     }
     join_.emplace(options_, *seed, nonce_, change.request, now_us);
     return;
   }
-  // To join is to erase the disk. It may be a copy of one that is still wanted.
+  // Joining erases the disk, and a clone may hold data that is still needed.
   if (is_without_vnodes(recognition_.service())) {
-    return refuse(not_empty("the node holds data that it does not serve"));
+    return refuse(not_empty("the node holds data that it is not serving"));
   }
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved || !takes_part()) continue;
     if (m.address == address) return reply_operator(change.request, std::nullopt, turn);
-    return refuse(not_empty("the node is a member of a cluster with others"));
+    return refuse(not_empty("the node already belongs to a cluster with other members"));
   }
   if (takes_part() && current_->buckets.size() > 3) {
-    return refuse(not_empty("the node has buckets of its own"));
+    return refuse(not_empty("the node has non-default buckets"));
   }
   if (takes_part() && !current_->users.empty()) {
-    return refuse(not_empty("the node has users of its own"));
+    return refuse(not_empty("the node has users"));
   }
   if (installing_ || !changes_.is_empty()) {
-    return refuse(conflict("a change of the cluster is under way"));
+    return refuse(conflict("a configuration change is in progress"));
   }
   join_.emplace(options_, *seed, turn.env.random.next() | 1, change.request, now_us);
   join_->pause();
   change_service(Service::kReading, turn);
 }
 
-// Others have relied on data that this disk lacks. The node records that before it becomes another
-// member: after a crash the disk might not be recognized as a copy again, because it has grown
-// meanwhile.
+// Other members have relied on data that this disk lacks. The node persists that fact before it
+// rejoins: after a crash, the disk might have advanced too far to be detected as stale again.
 void Membership::give_up_disk(const char* why, Turn& turn) {
   if (join_ || !may_return()) return;
   turn.env.telemetry.log(LogLevel::kError,
-                         absl::StrCat(why, ": what it holds is given up and fetched anew"));
+                         absl::StrCat(why, "; discarding its data and fetching it again from the other members"));
   chain_->abandon();
-  // A restart must repeat the same request, which may have been granted already.
+  // After a restart the node must repeat the same request, which may already have been granted.
   nonce_ = turn.env.random.next() | 1;
   pb::NodeRecord record = node_record(options_, recognition_.life().now.boot, nonce_);
   record.set_node(self_);
@@ -99,8 +98,8 @@ void Membership::give_up_disk(const char* why, Turn& turn) {
   renew(turn);
 }
 
-// The node returns as another member. Its vnodes end first: no commit of theirs may reach the disk
-// after the batch that empties it.
+// Starts to rejoin as a new member. The vnodes stop first, so that none of their commits can follow
+// the batch that erases the disk.
 void Membership::renew(Turn& turn) {
   if (join_ || !may_return()) return;
   std::vector<std::string> others;
@@ -111,16 +110,16 @@ void Membership::renew(Turn& turn) {
   change_service(Service::kNothing, turn);
 }
 
-// Whether the node may return as another member: no operator has removed it. Its request may have
-// been granted though it has not heard the answer, perhaps because it crashed.
+// Whether the node may rejoin, that is, it was not removed by an operator. Its old member may also
+// have been removed by its own join request, if the response was lost.
 bool Membership::may_return() const {
   if (takes_part() || healing_.retreats()) return true;
   const Member* namesake = member_by_id(*current_, options_.node_id);
   return namesake && namesake->node != self_ && namesake->nonce == nonce_;
 }
 
-// Repeated reports of every shard, after mutations were refused: nothing is under way, and there is
-// no data.
+// A node may join only after every shard has repeatedly reported that it rejects mutations, has
+// none in flight, and holds no data.
 void Membership::see_whether_empty(const ShardReport& report, Turn& turn) {
   if (!join_ || !join_->waits_for(report)) return;
   if (report.has_data) return end_join(not_empty("the node holds data"), turn);
@@ -134,7 +133,7 @@ void Membership::tick_join(Turn& turn) {
     if (has_status(MemberStatus::kUp) && changes_.in_use() == current_->epoch) {
       return end_join(std::nullopt, turn);
     }
-    if (!takes_part()) return end_join(conflict("the node was removed again"), turn);
+    if (!takes_part()) return end_join(conflict("the node was removed before its join completed"), turn);
   }
   const JoinAttempt::Now now{turn.env.clock.monotonic_us(), turn.env.random,
                              turn.env.knobs.membership};
@@ -148,11 +147,10 @@ void Membership::perform(JoinEffects effects, Turn& turn) {
   if (effects.admission) store_rebirth(std::move(effects.admission), effects.node, turn);
 }
 
-// One batch removes all that was there, and stores the new identity with the configuration that
-// admits it.
+// Erases the old state and stores the new identity and the admitting configuration in one batch.
 void Membership::store_rebirth(std::shared_ptr<const Configuration> admission, NodeNumber node,
                                Turn& turn) {
-  // Another configuration is being stored: the node asks again later.
+  // Another configuration is being stored. The node will retry its request.
   if (installing_) return;
   join_->store();
   if (chain_) chain_->abandon();
@@ -184,7 +182,7 @@ void Membership::reborn(NodeNumber node, Turn& turn) {
   healing_ = Healing(false);
 }
 
-// The chosen configuration is durable, and with it this node's number in it.
+// Assumes the identity `node`, once it is durable together with the configuration.
 void Membership::become(NodeNumber node, Turn& turn) {
   current_ = std::exchange(installing_, nullptr);
   self_ = node;
@@ -214,7 +212,7 @@ void Membership::end_join(std::optional<ClientError> error, Turn& turn) {
     join_ = JoinAttempt::by_seeds(options_, nonce_);
 }
 
-// ---- the member that admits
+// ---- Admitting member
 
 void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -223,14 +221,14 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
                     ClientError{code, Outcome::kRejected, std::move(message), ""}, turn);
   };
   if (!takes_part() || has_status(MemberStatus::kJoining) || join_) {
-    return refuse(ErrorCode::kNotReady, "the seed is no member of a cluster yet, or any more");
+    return refuse(ErrorCode::kNotReady, "the seed is not currently a member of a cluster");
   }
   if (!request.seed().empty() && request.seed() != options_.node_id) {
     return refuse(ErrorCode::kConflict,
-                  absl::StrCat("the seed is ", options_.node_id, ", not ", request.seed()));
+                  absl::StrCat("the seed's name is ", options_.node_id, ", not ", request.seed()));
   }
   if (request.returns_to() != 0 && request.returns_to() != current_->cluster_hash()) {
-    return refuse(ErrorCode::kConflict, "the seed is a member of another cluster now");
+    return refuse(ErrorCode::kConflict, "the seed now belongs to a different cluster");
   }
   const Member* namesake = member_by_id(*current_, request.node_id());
   if (namesake && namesake->nonce == request.nonce()) {
@@ -239,11 +237,11 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
   if (namesake && namesake->address != request.address() &&
       (namesake->node == self_ || !silent(namesake->node, turn))) {
     return refuse(ErrorCode::kUnavailable,
-                  absl::StrCat("a member of this name is alive at ", namesake->address));
+                  absl::StrCat("a member with this name is running at ", namesake->address));
   }
   if (namesake && request.returns_to() != 0 &&
       heartbeats_.was_there_lately(namesake->node, now_us, patience(turn))) {
-    return refuse(ErrorCode::kUnavailable, "a member of this name was heard a moment ago");
+    return refuse(ErrorCode::kUnavailable, "a member with this name was active recently");
   }
   if (changes_.admits(request.nonce())) return;
   const pb::Invitation& invitation = request.invitation();
@@ -260,8 +258,8 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
   deliver_to_self(turn);
 }
 
-// Lets the joiner ask once more from its address. A request may have been under way for long: its
-// sender may be gone, and a member may have its address.
+// Makes the joiner repeat its request from its address. The request may have been delayed for so
+// long that its sender is gone and a member has taken over the address.
 void Membership::invite(const pb::JoinRequest& request, NodeNumber replaces, Turn& turn) {
   pb::ClusterMessage body;
   body.mutable_join_reply()->set_nonce(request.nonce());

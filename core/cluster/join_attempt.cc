@@ -11,7 +11,7 @@ namespace vordb::cluster {
 namespace {
 
 constexpr uint64_t kJoinUs = 28'000'000;
-// The log says what a joiner waits for after this time, and then once in each such interval.
+// Delay and interval for logging the reason why a join is still waiting.
 constexpr uint64_t kTellAfterUs = 3'000'000;
 constexpr uint64_t kTellEveryUs = 60'000'000;
 
@@ -69,7 +69,7 @@ JoinEffects JoinAttempt::tick(const Now& now, const Node& node) {
   if (deadline_us_ != 0 && now.us >= deadline_us_ && may_give_up) {
     effects.failure = ClientError{
         ErrorCode::kUnavailable, phase_ == Phase::kPausing ? Outcome::kRejected : Outcome::kUnknown,
-        "the seed did not answer in time", ""};
+        "timed out waiting for the seed", ""};
     return effects;
   }
   if (phase_ != Phase::kAsking) return effects;
@@ -83,7 +83,7 @@ JoinEffects JoinAttempt::tick(const Now& now, const Node& node) {
 }
 
 std::string JoinAttempt::find_obstacle(uint64_t now_us, const Node& node) const {
-  if (!refusal_.empty()) return "a seed refuses: " + refusal_;
+  if (!refusal_.empty()) return "rejected by a seed: " + refusal_;
   if (node.founding && seeks(node.current)) return node.founding->obstacle(now_us);
   return silence_text(absl::StrJoin(seeds_, ", "), options_.address);
 }
@@ -110,7 +110,7 @@ pb::ClusterMessage JoinAttempt::join_request(const Node& node) const {
   request->set_reply_address(options_.address);
   request->mutable_features()->Assign(options_.features.begin(), options_.features.end());
   if (lost_disk_) request->set_returns_to(node.current.cluster_hash());
-  // Others may have the entry that this node has founded a cluster with.
+  // Other nodes may already have stored this node's bootstrap entry.
   if (node.founding && node.founding->record().entry)
     request->set_returns_to(node.founding->record().entry->cluster_hash());
   return body;
@@ -128,7 +128,7 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
   if (reply.failed()) {
     const ErrorCode code =
         ErrorCode(std::min<uint32_t>(reply.error().code(), uint32_t(ErrorCode::kUndecodable)));
-    // The survey tells whether another seed is in a cluster.
+    // Discovery reports on seeds that are not in a cluster.
     refusal_ = code == ErrorCode::kNotReady ? "" : reply.error().message();
     const bool for_now = code == ErrorCode::kUnavailable || code == ErrorCode::kNotReady;
     if (request_ && !for_now)
@@ -137,7 +137,7 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
   }
   absl::StatusOr<Configuration> configuration = vordb::from_pb(reply.configuration());
   if (!configuration.ok() || configuration->ring_size != options_.ring_size) return effects;
-  // Who returns to its own cluster may have heard of a newer one meanwhile.
+  // A rejoining node may have received a newer configuration of its cluster meanwhile.
   const Configuration& current = node.current;
   const bool older =
       configuration->cluster_id == current.cluster_id && configuration->epoch < current.epoch;
@@ -153,10 +153,10 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
 }
 
 void JoinAttempt::check() const {
-  VORDB_ASSERT(request_.has_value() == (deadline_us_ != 0), "an operator does not wait for ever");
+  VORDB_ASSERT(request_.has_value() == (deadline_us_ != 0), "a join must have a deadline exactly if an operator requested it");
   VORDB_ASSERT(phase_ != Phase::kPausing || clean_reports_.size() == options_.shards,
-               "every shard of this node reports");
-  VORDB_ASSERT(phase_ != Phase::kConfirming || !lost_disk_, "a member has data that counts");
+               "the number of report counters differs from the number of shards");
+  VORDB_ASSERT(phase_ != Phase::kConfirming || !lost_disk_, "an admitted node is still marked as rejoining");
 }
 
 }  // namespace vordb::cluster

@@ -1,6 +1,6 @@
-// This node's attempt to become a member of a cluster: whom it asks, what they answer, and how far
-// it has come (C8). A node joins through its seeds at a first start, at an operator's command while
-// it runs, and to return to its cluster when its data does not count.
+// The state machine for one attempt of this node to join a cluster (C8): it sends join requests to
+// the seeds in turn and processes the replies. A node joins at its first start, at an operator's
+// request, or to rejoin its cluster after discarding its data.
 #pragma once
 
 #include <cstddef>
@@ -25,21 +25,21 @@
 namespace vordb::cluster {
 
 struct JoinEffects {
-  std::optional<std::pair<std::string, pb::ClusterMessage>> letter;  // by address
+  std::optional<std::pair<std::string, pb::ClusterMessage>> letter;  // with destination address
   std::string warning;
-  std::optional<ClientError> failure;  // the attempt is over
-  // This configuration has the node as this member; it must be made durable.
+  std::optional<ClientError> failure;  // ends the attempt
+  // The configuration that admits this node as member `node`. It must be persisted.
   std::shared_ptr<const Configuration> admission;
   NodeNumber node = 0;
 };
 
 class JoinAttempt {
  public:
-  // What else the node is and does.
+  // The node state that the attempt depends on.
   struct Node {
     const Configuration& current;
     const std::optional<Founding>& founding;
-    bool stores = false;  // what the attempt may depend on is on its way to the disk
+    bool stores = false;  // a membership write is not durable yet
   };
   struct Now {
     uint64_t us = 0;
@@ -47,19 +47,19 @@ class JoinAttempt {
     const MembershipKnobs& knobs;
   };
 
-  // `nonce` names the disk. At a first start: asks the seeds of the settings until one of them
-  // admits the node.
+  // For a first start: tries seed_nodes until one admits the node. `nonce` identifies the disk.
   static JoinAttempt by_seeds(const NodeOptions& options, uint64_t nonce);
-  // The data in the store does not count: the node returns through these members of its cluster.
+  // For a node that discards its data and rejoins its cluster through these member addresses.
   static JoinAttempt without_data(const NodeOptions& options, std::vector<std::string> members,
                                   uint64_t nonce);
-  // An operator has told the node to join through this one, and waits for the outcome.
+  // For a join that an operator has requested through `seed`. It fails after a timeout.
   JoinAttempt(const NodeOptions& options, const Seed& seed, uint64_t nonce, uint64_t request,
               uint64_t now_us);
 
-  // The node asks once every shard has reported that nothing is under way there.
+  // Holds back join requests until every shard has reported that it is paused and empty.
   void pause();
-  // Whether the report is one of those. If it says that the shard is empty, that is counted.
+  // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller
+  // passes it to count_empty().
   bool waits_for(const ShardReport& report) const {
     return phase_ == Phase::kPausing && report.paused;
   }
@@ -68,21 +68,21 @@ class JoinAttempt {
 
   JoinEffects tick(const Now& now, const Node& node);
   JoinEffects receive(const pb::JoinReply& reply, const Node& node);
-  // The admission is on its way to the disk.
+  // Called when the admission is being persisted.
   void store() { phase_ = Phase::kStoring; }
-  // It is durable. The node is a member, and has yet to confirm that it is there.
+  // Called when the admission is durable. The new member must still confirm its join.
   void confirm();
 
   uint64_t nonce() const { return nonce_; }
-  // The operator's request; nullopt: no operator waits.
+  // The operator's request ID; nullopt: not requested by an operator.
   std::optional<uint64_t> request() const { return request_; }
-  // Why the node is no member yet, for its operator.
+  // Explains to the operator why the node has not been admitted yet.
   const std::string& obstacle() const { return obstacle_; }
   bool is_without_data() const { return lost_disk_; }
   bool is_confirming() const { return phase_ == Phase::kConfirming; }
-  // Nothing has changed at the node but its service.
+  // Whether the attempt can still be abandoned by restoring the service level.
   bool is_undecided() const { return phase_ == Phase::kPausing || phase_ == Phase::kAsking; }
-  // Whether the node looks for a cluster through its seeds, and none has admitted it yet.
+  // Whether this is a first start that no seed has admitted yet.
   bool seeks(const Configuration& current) const {
     return !request_ && current.epoch == 0 && phase_ == Phase::kAsking;
   }
@@ -106,11 +106,11 @@ class JoinAttempt {
   size_t next_seed_ = 0;
   uint64_t again_us_ = 0;
   uint64_t nonce_ = 0;
-  std::string refusal_;  // the last
+  std::string refusal_;  // from the last reply
   std::string obstacle_;
-  uint64_t tell_us_ = 0;  // when the log names the obstacle next
+  uint64_t tell_us_ = 0;  // next time to log wait_reason_
   bool lost_disk_ = false;
-  std::vector<uint8_t> clean_reports_;  // by shard, since mutations are refused
+  std::vector<uint8_t> clean_reports_;  // by shard, since the pause
   VORDB_FIELDS(JoinAttempt, options_, phase_, request_, deadline_us_, seeds_, seed_name_,
                next_seed_, again_us_, nonce_, refusal_, obstacle_, tell_us_, lost_disk_,
                clean_reports_)

@@ -1,4 +1,4 @@
-// Whom a node asks to admit it, which answers count, and when it gives up.
+// Tests of JoinAttempt: seed selection, reply handling and timeouts.
 #include "core/cluster/join_attempt.h"
 
 #include <doctest/doctest.h>
@@ -29,7 +29,7 @@ NodeOptions options() {
   return options;
 }
 
-// A cluster of n1 that has admitted n3.
+// Returns a configuration in which n1 has admitted n3.
 Configuration with_joiner(uint64_t epoch, MemberStatus status = MemberStatus::kJoining) {
   Member first, joiner;
   first.node = 1;
@@ -73,7 +73,7 @@ struct Joining {
   }
   std::string asked(uint64_t now_us) {
     const JoinEffects effects = tick(now_us);
-    return effects.letter ? effects.letter->first : "nobody";
+    return effects.letter ? effects.letter->first : "none";
   }
 
   NoChance chance;
@@ -86,19 +86,19 @@ Joining by_operator() {
   return Joining(JoinAttempt(options(), {"", "h1:1"}, kNonce, kRequest, kSecondUs));
 }
 
-TEST_CASE("join: a node asks its seeds in turn, and never itself") {
+TEST_CASE("join: a node tries its seeds in turn and skips itself") {
   Joining node(JoinAttempt::by_seeds(options(), kNonce));
   CHECK(node.attempt.seeks(node.current));
   CHECK(node.asked(0) == "h1:1");
-  CHECK(node.asked(kKnobs.join_again_us - 1) == "nobody");
+  CHECK(node.asked(kKnobs.join_again_us - 1) == "none");
   CHECK(node.asked(kKnobs.join_again_us) == "h2:1");
   CHECK(node.asked(2 * kKnobs.join_again_us) == "h1:1");
 }
 
-TEST_CASE("join: a node that holds shards asks once each has been empty several times") {
+TEST_CASE("join: a running node sends a request only after repeated empty reports from all shards") {
   Joining node = by_operator();
   node.attempt.pause();
-  CHECK(node.asked(kSecondUs) == "nobody");
+  CHECK(node.asked(kSecondUs) == "none");
   ShardReport report;
   CHECK_FALSE(node.attempt.waits_for(report));
   report.paused = true;
@@ -106,27 +106,27 @@ TEST_CASE("join: a node that holds shards asks once each has been empty several 
   for (const uint16_t shard : {0, 0, 1}) node.attempt.count_empty(shard, 2);
   node.attempt.forget_empty(0);
   node.attempt.count_empty(1, 2);
-  CHECK(node.asked(kSecondUs) == "nobody");
+  CHECK(node.asked(kSecondUs) == "none");
   for (const uint16_t shard : {0, 0}) node.attempt.count_empty(shard, 2);
   CHECK_FALSE(node.attempt.waits_for(report));
   CHECK(node.asked(kSecondUs) == "h1:1");
 }
 
-TEST_CASE("join: an operator hears of a refusal that stands, and of a seed that is silent") {
+TEST_CASE("join: a requested join fails on a permanent rejection or a timeout") {
   Joining node = by_operator();
   CHECK_FALSE(node.receive(refusal(ErrorCode::kUnavailable)).failure);
   node.tick(kSecondUs);
-  CHECK(node.attempt.obstacle() == "a seed refuses: no");
+  CHECK(node.attempt.obstacle() == "rejected by a seed: no");
   CHECK(node.receive(refusal(ErrorCode::kConflict)).failure);
   CHECK_FALSE(node.tick(28 * kSecondUs).failure);
   REQUIRE(node.tick(29 * kSecondUs).failure);
   node.attempt.store();
-  CHECK_MESSAGE(!node.tick(29 * kSecondUs).failure, "it is a member already");
+  CHECK_MESSAGE(!node.tick(29 * kSecondUs).failure, "the node has already been admitted");
   Joining seeker(JoinAttempt::by_seeds(options(), kNonce));
   CHECK_FALSE(seeker.receive(refusal(ErrorCode::kConflict)).failure);
 }
 
-TEST_CASE("join: an admission names this node and this attempt") {
+TEST_CASE("join: an admission must match this node and this attempt") {
   Joining node = by_operator();
   CHECK_FALSE(node.receive(admission(with_joiner(20), kNonce + 1)).admission);
   CHECK_FALSE(node.receive(admission(with_joiner(20, MemberStatus::kRemoved))).admission);
@@ -141,7 +141,7 @@ TEST_CASE("join: an admission names this node and this attempt") {
   node.attempt.check();
 }
 
-TEST_CASE("join: who returns to its cluster names it, and keeps what it knows of later (C23)") {
+TEST_CASE("join: a rejoining node names its cluster and keeps a newer configuration (C23)") {
   Joining node(JoinAttempt::without_data(options(), {"h1:1"}, kNonce));
   node.current = with_joiner(21);
   for (const uint16_t shard : {0, 1}) node.attempt.count_empty(shard, 1);
@@ -153,7 +153,7 @@ TEST_CASE("join: who returns to its cluster names it, and keeps what it knows of
   CHECK(effects.admission->epoch == 21);
 }
 
-TEST_CASE("join: the log names the obstacle after a while, and then once a minute") {
+TEST_CASE("join: the wait reason is logged after a delay, and then once a minute") {
   Joining node = by_operator();
   const auto told = [&](uint64_t second) { return !node.tick(second * kSecondUs).warning.empty(); };
   CHECK_FALSE(told(1));

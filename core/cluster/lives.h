@@ -1,9 +1,8 @@
-// Which start ("life") of each other member this node follows, and at which address that life
-// answers (C24).
+// Tracks which start of each other member this node accepts, and that start's address (C24).
 //
-// Two processes may claim to be one member: a disk and its copy. If members were known by their
-// numbers alone, the messages of both would count. So a member follows one life of each other
-// member at a time, until that life is gone, and ignores messages of any other.
+// A disk and its clone can run as two processes with the same member number. To avoid counting
+// both, a node accepts one start per member until that start is gone, and ignores messages from any
+// other.
 #pragma once
 
 #include <cstdint>
@@ -19,11 +18,11 @@
 namespace vordb::cluster {
 
 struct FollowedLife {
-  uint64_t taken = 0;  // the id of the life that is followed
+  uint64_t taken = 0;  // start ID
   std::string taken_at;
-  LifePoint served;  // the life last heard serving
+  LifePoint served;  // last start seen serving
   std::string served_at;
-  bool gone = false;  // the life that is followed is gone
+  bool gone = false;  // the accepted start has ended
   VORDB_FIELDS(FollowedLife, taken, taken_at, served, served_at, gone)
 };
 
@@ -31,12 +30,13 @@ class Lives {
  public:
   Lives() = default;
   explicit Lives(const pb::LivesRecord& record);
-  // Writes what must be durable before a member is told that its life is followed.
+  // Serializes the state that must be durable before a member is notified of its acceptance.
   void add_to(pb::LivesRecord& record) const;
 
-  // Whether messages of this life count. 0: the life of a program that does not name its lives.
+  // Whether messages from this start are accepted. Also true if no start of the member is known, or
+  // if `start_id` is 0 (a version without start IDs).
   bool follows(NodeNumber node, uint64_t life) const;
-  // Null if no life of this member was ever met.
+  // Returns null if no start of the member is known.
   const FollowedLife* find(NodeNumber node) const;
   std::map<NodeNumber, FoundMember> found() const;
 
@@ -45,17 +45,18 @@ class Lives {
     DiskLife life;
     std::string address;
     bool serves = false;
-    bool silent = false;  // nothing was heard lately of the life that is followed
+    bool silent = false;  // the accepted start has sent nothing recently
   };
-  // A life has answered at its address. It is followed if its disk holds what the life last heard
-  // serving had told of, and the life followed so far is gone.
+  // Considers a start whose address has been verified. It replaces the accepted start if that one
+  // is gone and the candidate's disk descends from the last start seen serving. After kUpdated, the
+  // state must be persisted.
   enum class Verdict { kKnown, kFollowed, kRefused };
   Verdict meet(const Met& met);
-  // Notes a message of the life that is followed. True: the life serves, which was not known
-  // before.
+  // Records a heartbeat of the accepted start. Returns true if it is seen serving for the first
+  // time.
   bool heard(NodeNumber node, const LifePoint& life, bool serves);
-  // This life says that its disk is a copy: the life last heard serving is awaited again. True:
-  // this one was followed.
+  // Records that a start has identified its disk as a clone. If it was the accepted start, reverts
+  // to the last start seen serving and returns true.
   bool is_copy(NodeNumber node, uint64_t life);
 
  private:

@@ -15,11 +15,11 @@ namespace vordb::cluster {
 
 namespace {
 
-// Between two log messages which say that the program is too old.
+// Minimum interval between log messages about an outdated binary.
 constexpr uint64_t kLackingAgainUs = 10'000'000;
 
 const ClientError kNotAMember{ErrorCode::kNotReady, Outcome::kRejected,
-                              "the node is in no cluster yet", ""};
+                              "the node is not in a cluster yet", ""};
 const ClientError kIsJoining{ErrorCode::kNotReady, Outcome::kRejected,
                              "the node is joining another cluster", ""};
 const ClientError kHasLeft{ErrorCode::kLeft, Outcome::kRejected, "the node has left its cluster",
@@ -56,7 +56,7 @@ void Membership::greet(Turn& turn) {
   send_heartbeats(turn);
 }
 
-// ---- requests to this node
+// ---- Requests
 
 void Membership::step(BucketChange change, Turn& turn) {
   ChainOperation operation;
@@ -81,7 +81,7 @@ void Membership::step(ClusterChange change, Turn& turn) {
                              ? self()
                              : member_by_id(*current_, change.node);
   if (!member) {
-    const ClientError unknown{ErrorCode::kBadRequest, Outcome::kRejected, "there is no such member",
+    const ClientError unknown{ErrorCode::kBadRequest, Outcome::kRejected, "no such member",
                               ""};
     return reply_operator(change.request, unknown, turn);
   }
@@ -108,7 +108,7 @@ void Membership::enqueue_own(ChainOperation operation, Turn& turn) {
   if (!changes_.has_own(operation.kind, operation.node)) enqueue(std::move(operation), {}, turn);
 }
 
-// One change after another.
+// Proposes the next queued change, unless a proposal is in progress.
 void Membership::pump(Turn& turn) {
   while (takes_part() && recognition_.votes() && !installing_ && !chain_->proposing() &&
          changes_.has_next()) {
@@ -149,7 +149,7 @@ void Membership::reply_operator(uint64_t request, std::optional<ClientError> err
   turn.env.network.reply_to_operator(ClusterChangeReply{request, std::move(error)});
 }
 
-// ---- what the chain asks for
+// ---- Consensus and persistence
 
 void Membership::store(Batch batch, Pending then, Turn& turn) {
   then.op = ++last_op_;
@@ -182,7 +182,7 @@ void Membership::perform(ChainEffects effects, Turn& turn) {
   if (effects.chosen) install(std::move(effects.chosen), true, turn);
 }
 
-// Delivers the messages of this node to itself, as proposer and acceptor.
+// Delivers the Paxos messages between this node's own proposer and acceptor.
 void Membership::deliver_to_self(Turn& turn) {
   while (!to_self_.empty()) {
     const pb::ClusterMessage message = std::move(to_self_.front());
@@ -194,7 +194,7 @@ void Membership::deliver_to_self(Turn& turn) {
   }
 }
 
-// Makes a chosen configuration durable; every shard is told after that. Until then this node
+// Persists a chosen configuration. The shards are notified once it is durable; until then this node
 // neither votes nor proposes.
 void Membership::install(std::shared_ptr<const Configuration> chosen, bool chosen_here,
                          Turn& turn) {
@@ -207,9 +207,8 @@ void Membership::install(std::shared_ptr<const Configuration> chosen, bool chose
   store(std::move(batch), {.kind = Pending::Kind::kInstall, .chosen_here = chosen_here}, turn);
 }
 
-// A program older than the one that this member last ran cannot follow features that the cluster
-// has switched on meanwhile. The node keeps the configuration that it knows, like one that hears no
-// news.
+// A downgraded binary may lack features that the cluster has enabled since this member last ran.
+// The node then keeps its current configuration, as if it had received no update.
 bool Membership::lacks_features(const Configuration& chosen, Turn& turn) {
   const Member* own = chosen.member(self_);
   const Features lacks = lacking(chosen.features_on, options_.features);
@@ -231,16 +230,14 @@ void Membership::tell_removal(Turn& turn) {
   turn.env.telemetry.log(
       LogLevel::kWarning,
       replaced
-          ? "another disk has taken this member's place under its name: what this one holds is "
-            "kept and not served"
-          : "this node is no member of its cluster any more: what it holds is kept and not "
-            "served");
+          ? "this member was replaced by another disk with the same name; its data is kept but no longer served"
+          : "this node is no longer a member of its cluster; its data is kept but no longer served");
 }
 
 void Membership::step(const DiskEvent& event, Turn& turn) {
   VORDB_ASSERT(event.kind == DiskEvent::Kind::kCommitted && !pending_.empty() &&
                    pending_.front().op == event.op,
-               "commits become durable in order");
+               "commits completed out of order");
   Pending done = std::move(pending_.front());
   pending_.pop_front();
   if (done.kind == Pending::Kind::kInstall) installed(done.chosen_here, turn);
@@ -288,18 +285,17 @@ void Membership::step(ConfigurationInUse in_use, Turn& turn) {
   perform(changes_.use(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()), turn);
 }
 
-// C10: a majority of the acceptors is lost for good. Begins a new generation of the cluster with
-// this node as its only member. The other members do not belong to it, and what only they hold is
-// lost.
+// Recovers from the permanent loss of a majority (C10). Creates a new cluster ID with this node as
+// the only member. Data that only the other members hold is lost.
 void Membership::force(const ClusterChange& change, Turn& turn) {
   if (!change.node.empty() && (!self() || self()->node_id != change.node)) {
     const ClientError other{ErrorCode::kBadRequest, Outcome::kRejected,
-                            "only the node that is asked can go on alone", "ask that node itself"};
+                            "force applies only to the node that receives the request", "send the request to the named node"};
     return reply_operator(change.request, other, turn);
   }
   if (!change.accept_loss || installing_ || !takes_part()) {
     const ClientError refused{ErrorCode::kConflict, Outcome::kRejected,
-                              "what only other members hold would be lost", "accept_loss"};
+                              "data that only other members hold would be lost", "accept_loss"};
     return reply_operator(change.request, refused, turn);
   }
   std::string cluster_id = current_->cluster_id;
@@ -318,7 +314,7 @@ void Membership::tick(Turn& turn) {
   if (recognition_.service() == Service::kNothing && !join_) renew(turn);
   if (recognition_.service() == Service::kCopy &&
       recognition_.is_in_place(options_.address, now_us, patience(turn)))
-    give_up_disk("this disk is an older copy, put in the place of the one that served", turn);
+    give_up_disk("this disk is a stale backup that replaced the member's current disk", turn);
   if (join_) tick_join(turn);
   tick_founding(turn);
   check_own_health(turn);
@@ -349,11 +345,11 @@ void Membership::check() const {
   healing_.check();
   moves_.check();
   if (join_) join_->check();
-  VORDB_ASSERT((current_->epoch == 0) == !chain_, "a node votes in the cluster that it knows");
-  VORDB_ASSERT(!installing_ || !pending_.empty(), "a configuration is used once it is durable");
+  VORDB_ASSERT((current_->epoch == 0) == !chain_, "Paxos must be active exactly while the node is in a cluster");
+  VORDB_ASSERT(!installing_ || !pending_.empty(), "a configuration is being installed without a pending write");
   const DiskLife& life = recognition_.life();
   VORDB_ASSERT(!chain_ || !recognition_.serves() || life.served.id == life.now.id,
-               "the others tell a disk from its copies by the last life that served");
+               "a serving node has not recorded its start as the last serving one");
 }
 
 }  // namespace vordb::cluster

@@ -1,18 +1,16 @@
-// The membership actor of a node. It owns the configuration chain: it proposes changes one at a
-// time, makes chosen configurations durable, tells every shard, and answers the requester once
-// every shard uses them. It keeps in touch with the other members, joins and leaves, and brings
-// moves to their end. Its sources, by concern:
+// The membership actor, one per node. It proposes configuration changes, persists the chosen
+// configurations and distributes them to the shards. It also exchanges heartbeats with the other
+// members, joins and leaves clusters, and completes partition moves.
 //
-//   membership.cc  changes and their way through the chain: chain.h, change_queue.h
-//   peers.cc       heartbeats, news, silence: heartbeats.h
-//   calls.cc       finding members that are missing: contacts.h, lives.h, recognition.h
-//   join.cc        becoming a member, admitting others: join_attempt.h
-//   found.cc       founding a cluster with the listed members: founding.h
-//   progress.cc    moves, leaving, housekeeping: move_tracker.h, due_changes.h
-//   heal.cc        damaged data: healing.h
+// The protocol logic is in state machines that return effects; the actor performs the I/O. Its
+// implementation is split by subject:
 //
-// The rules are in the headers after the colon: values that answer what is to be done. The actor
-// sends, stores and proposes it.
+// - core/cluster/membership.cc: configuration changes (Paxos, ChangeQueue)
+// - core/cluster/peers.cc: messages and health (FailureDetector, ClockMonitor)
+// - core/cluster/calls.cc: handshakes (AddressProber, StartTracker, CloneDetector)
+// - core/cluster/join.cc: joining and admission (JoinAttempt)
+// - core/cluster/found.cc: creating a cluster (Bootstrap)
+// - core/cluster/progress.cc: periodic maintenance (MoveTracker, Rebuild)
 #pragma once
 
 #include <cstdint>
@@ -56,7 +54,7 @@ struct Turn {
   std::vector<Envelope>& outbox;
 };
 
-// A message of another node, and how it was addressed.
+// A message from another node, with its addressing.
 struct Letter {
   Delivery by;
   const pb::PeerMessage& message;
@@ -66,42 +64,41 @@ class Membership {
  public:
   Membership(const StartState& start, const NodeOptions& options);
 
-  // The node has started: the other members are to follow this life.
+  // Called once at startup. Sends the first heartbeats and handshakes.
   void greet(Turn& turn);
   void step(BucketChange change, Turn& turn);
   void step(ConfigurationInUse in_use, Turn& turn);
   void step(ShardReport report, Turn& turn);
   void step(ClusterChange change, Turn& turn);
   void step(const Letter& letter, Turn& turn);
-  // The actor's state as the receiver of this letter.
+  // Classifies the actor's state as the receiver of this message.
   ReceiverState state_for(const Letter& letter) const;
   void step(const DiskEvent& event, Turn& turn);
-  // A message of this member, sent under this epoch, reached the node.
+  // Records that the node has received a message of any kind from a member that uses `epoch`.
   void heard(const Delivery& by, NodeNumber from, uint64_t epoch, Turn& turn);
   void tick(Turn& turn);
-  // How far this node's wall clock is ahead of each other member's, in ms, by that member's last
-  // report.
+  // The local wall clock minus each other member's, in ms, as of that member's last report.
   std::vector<std::pair<NodeNumber, int64_t>> clock_leads() const;
-  // The highest epoch that another member was heard to use; 0: it was not heard.
+  // The highest epoch that another member has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const { return heartbeats_.epoch_of(node); }
 
-  // The members that this start of the node waits for before it serves.
+  // The members that must still accept this start before the node serves.
   const std::vector<NodeNumber>& awaited() const { return recognition_.awaited(); }
 
-  // Why the node is no member yet, if it is to become one.
+  // Explains why a join has not completed; empty if the node is not joining.
   std::string why_joining() const { return join_ ? join_->obstacle() : ""; }
 
-  // Whether the node's data is damaged, and the node leaves to return without it.
+  // Whether the node has corrupt data and is leaving in order to rejoin empty.
   bool heals() const { return healing_.is_damaged(); }
 
-  // No commit is in flight, and no client waits for a change of a bucket.
+  // Whether no commit is in flight and no client is waiting for a bucket change.
   bool idle() const;
 
-  // Asserts what this node alone brings about. Called after every step.
+  // Asserts the local invariants. Called after every step.
   void check() const;
 
  private:
-  // One call of an exchange (proto/peer.proto).
+  // One message of a handshake (pb::Handshake) that is yet to be sent.
   struct NextCall {
     std::string address;
     NodeNumber to = 0;  // the member expected at the address; 0: unknown
@@ -109,7 +106,7 @@ class Membership {
     uint64_t answers = 0;
     VORDB_FIELDS(NextCall, address, to, step, answers)
   };
-  // A write that is not durable yet, and what follows it.
+  // A commit in flight, and the actions to take once it is durable.
   struct Pending {
     enum class Kind : uint8_t {
       kNote,
@@ -122,15 +119,15 @@ class Membership {
       kServes
     };
     Kind kind = Kind::kNote;
-    std::vector<ClusterLetter> answers = {};      // sent once it is durable
-    NodeNumber node = 0;                          // the number that this node gets by it
-    bool chosen_here = false;                     // the others may not know the configuration yet
-    std::optional<NextCall> call = std::nullopt;  // made once it is durable
+    std::vector<ClusterLetter> answers = {};  // to be sent
+    NodeNumber node = 0;  // the member number that this node assumes
+    bool chosen_here = false;  // the other members must be notified
+    std::optional<NextCall> call = std::nullopt;  // to be sent
     OpId op = 0;
     VORDB_FIELDS(Pending, kind, answers, node, chosen_here, call, op)
   };
 
-  // ---- membership.cc
+  // ---- Configuration changes
   void enqueue(ChainOperation operation, Requester requester, Turn& turn);
   void enqueue_own(ChainOperation operation, Turn& turn);
   void pump(Turn& turn);
@@ -149,11 +146,11 @@ class Membership {
   const Member* self() const { return current_->member(self_); }
   bool has_status(MemberStatus status) const { return self() && self()->status == status; }
   void change_service(Service service, Turn& turn);
-  // Whether the node is to become a member, of another cluster or anew.
+  // Whether the node is trying to join or rejoin a cluster and has not been admitted yet.
   bool joins() const { return join_ && !join_->is_confirming(); }
   bool takes_part() const { return current_->epoch != 0 && current_->is_member(self_); }
 
-  // ---- peers.cc
+  // ---- Messages and health
   ReceiverState receiver_state() const;
   void send(NodeNumber to, pb::ClusterMessage body, Turn& turn);
   void send_to(const std::string& address, pb::ClusterMessage body, Turn& turn);
@@ -175,7 +172,7 @@ class Membership {
   bool is_quarantined() const { return clocks_.verdict() == ClockMonitor::Verdict::kQuarantined; }
   bool silent(NodeNumber node, const Turn& turn) const;
 
-  // ---- calls.cc
+  // ---- Handshakes
   Patience patience(const Turn& turn) const;
   const std::string& address_of(const Member& member) const;
   bool is_missing(const Member& member, const Turn& turn) const;
@@ -193,7 +190,7 @@ class Membership {
   void note_lives(std::optional<NextCall> then, Turn& turn);
   bool is_under_way(Pending::Kind kind) const;
 
-  // ---- join.cc
+  // ---- Joining and admission
   void begin_join(const ClusterChange& change, Turn& turn);
   void give_up_disk(const char* why, Turn& turn);
   void renew(Turn& turn);
@@ -210,7 +207,7 @@ class Membership {
   void become(NodeNumber node, Turn& turn);
   void end_join(std::optional<ClientError> error, Turn& turn);
 
-  // ---- found.cc
+  // ---- Bootstrap
   bool founds() const;
   void tick_founding(Turn& turn);
   void receive_founding(const pb::ClusterMessage& message, Turn& turn);
@@ -221,7 +218,7 @@ class Membership {
   void founding_durable(Turn& turn);
   void founded(NodeNumber node, Turn& turn);
 
-  // ---- progress.cc
+  // ---- Periodic maintenance
   void send_moves(Turn& turn);
   NodeNumber one_of_all(uint64_t since_us, const Turn& turn) const;
   void propose_progress(Turn& turn);
@@ -229,7 +226,7 @@ class Membership {
   void propose_features(Turn& turn);
   void tell_who_holds_up(Turn& turn);
 
-  // ---- heal.cc
+  // ---- Rebuild
   void heal(Turn& turn);
   void retreat(Turn& turn);
   void note_damage(bool damaged, Turn& turn);
@@ -239,15 +236,15 @@ class Membership {
   Healing healing_;
   uint64_t nonce_ = 0;
   std::shared_ptr<const Configuration> current_;  // durable
-  std::optional<Chain> chain_;                    // none while the node is in no cluster
+  std::optional<Chain> chain_;  // nullopt while the node is not in a cluster
 
   ChangeQueue changes_;
   std::shared_ptr<const Configuration> installing_;
-  std::deque<Pending> pending_;  // in order
+  std::deque<Pending> pending_;  // in commit order
   OpId last_op_ = 0;
   std::deque<pb::ClusterMessage> to_self_;
-  // By proposer: its last request for a vote that has to wait until the entry before is durable
-  // here.
+  // The last Paxos request of each proposer that must wait until the preceding configuration is
+  // durable here.
   std::map<NodeNumber, pb::ClusterMessage> early_;
 
   Heartbeats heartbeats_;
@@ -259,12 +256,12 @@ class Membership {
   Contacts contacts_;
 
   std::optional<JoinAttempt> join_;
-  std::optional<Founding> founding_;  // until this node holds the founding entry
-  std::string founder_;               // the disk that founded its cluster with the listed members
+  std::optional<Founding> founding_;  // until the node becomes a member
+  std::string founder_;  // disk ID; known to initial members only
 
   MoveTracker moves_;
-  uint64_t features_seen_us_ = 0;  // when there was last no feature to switch on
-  uint64_t lacking_told_us_ = 0;   // when the log last said that this program is too old
+  uint64_t features_seen_us_ = 0;  // last time that no feature could be enabled
+  uint64_t lacking_told_us_ = 0;
   bool removal_told_ = false;
   VORDB_FIELDS(Membership, options_, self_, healing_, nonce_, current_, chain_, changes_,
                installing_, pending_, last_op_, to_self_, early_, heartbeats_, clocks_, health_,

@@ -10,7 +10,7 @@ namespace vordb::cluster {
 
 namespace {
 
-// A member that restarts is back within this time.
+// Long enough for a member to restart.
 constexpr uint64_t kHeldUpUs = 30'000'000;
 constexpr uint64_t kHeldUpAgainUs = 60'000'000;
 
@@ -29,7 +29,7 @@ void MoveTracker::become(NodeNumber self) {
 }
 
 void MoveTracker::report(ShardReport report) {
-  VORDB_ASSERT(report.shard < reports_.size(), "a shard of this node");
+  VORDB_ASSERT(report.shard < reports_.size(), "shard index out of range");
   reports_[report.shard] = std::move(report);
 }
 
@@ -39,7 +39,7 @@ bool MoveTracker::has_damage() const {
 }
 
 void MoveTracker::receive(NodeNumber from, const pb::MoveReport& report, uint32_t ring_size) {
-  VORDB_ASSERT(from != self_, "this node's own report comes from its shards");
+  VORDB_ASSERT(from != self_, "received a move report from this node itself");
   Evidence evidence;
   evidence.epoch = report.epoch();
   for (const pb::MoveReport::Counted& c : report.counted()) {
@@ -102,8 +102,8 @@ bool MoveTracker::counts(NodeNumber node, PlacementId placement, uint64_t move) 
   return at != counted.end() && at->placement == placement && at->move == move;
 }
 
-// C20. Once enough owners count, the others get some time to catch up: one more copy is worth the
-// wait.
+// Once a cutover quorum is caught up (C20), the other pending owners get a grace period, because an
+// additional replica is worth the wait.
 bool MoveTracker::may_cut_over(const Configuration& current, uint16_t partition,
                                const std::vector<NodeNumber>& silent, const Now& now) {
   const uint64_t move = current.partitions[partition].move;
@@ -154,11 +154,11 @@ std::vector<NodeNumber> MoveTracker::held_up_by(const Configuration& current,
 }
 
 void MoveTracker::check() const {
-  VORDB_ASSERT(reported_us_ == 0 || progress_seen_us_ != 0, "the first report is a progress");
+  VORDB_ASSERT(reported_us_ == 0 || progress_seen_us_ != 0, "a report was sent before any progress was recorded");
   const auto own = evidence_.find(self_);
   VORDB_ASSERT(
       own == evidence_.end() || !own->second.counted.empty() || !own->second.drained.empty(),
-      "a report that says nothing is not sent");
+      "an empty report was recorded");
 }
 
 }  // namespace vordb::cluster

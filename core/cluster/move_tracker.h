@@ -1,6 +1,6 @@
-// How far the moves of partitions are, by the reports of the members on their vnodes (C19, C22):
-// which moves may end, what was handed over, and when to report and propose that. Reports are
-// complete and repeated.
+// Tracks the progress of partition moves from the members' reports (C19, C22), and decides which
+// cutovers and completed handoffs to propose. Each report carries the sender's full state and is
+// repeated, so reports may be lost.
 #pragma once
 
 #include <cstdint>
@@ -26,38 +26,40 @@ class MoveTracker {
   };
 
   MoveTracker(NodeNumber self, uint16_t shards) : self_(self), reports_(shards) {}
-  // The node is another member now: no report counts any more.
+  // Discards all reports after the node has become a new member.
   void become(NodeNumber self);
 
-  // The last report of a shard of this node.
+  // Records the latest report of a local shard.
   void report(ShardReport report);
-  // Whether some vnode of this node has met damage.
+  // Whether any local vnode has detected corruption.
   bool has_damage() const;
-  // The report of another member.
+  // Records the latest report of another member.
   void receive(NodeNumber from, const pb::MoveReport& report, uint32_t ring_size);
 
   bool is_report_due(const Now& now) const;
-  // This node's report to the other members; nullopt: there is nothing to tell.
+  // Builds and records this node's report; nullopt: there is nothing to report.
   std::optional<pb::MoveReport> make_report(uint64_t now_us);
-  // When this node's reports last had an effect.
+  // The last time that this node's report changed or was empty.
   uint64_t progress_seen_us() const { return progress_seen_us_; }
 
   bool is_proposal_due(const Now& now) const;
-  // All that moves have reached since `current`. `silent`: members that are not waited for.
+  // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
+  // Cutovers do not wait for `silent` members.
   ChainOperation propose(const Configuration& current, const std::vector<NodeNumber>& silent,
                          const Now& now);
 
-  // The silent members that moves have waited for since long; none if that was told lately.
+  // Returns the silent members that have blocked moves for 30 s. Returns them at most once a
+  // minute, and an empty list otherwise.
   std::vector<NodeNumber> held_up_by(const Configuration& current,
                                      const std::vector<NodeNumber>& silent, uint64_t now_us);
 
   void check() const;
 
  private:
-  // A member's last report on its vnodes.
+  // A member's latest report.
   struct Evidence {
-    uint64_t epoch = 0;                         // the lowest that a shard of it used
-    std::vector<ShardReport::Counted> counted;  // in order of placement
+    uint64_t epoch = 0;  // lowest epoch among its shards
+    std::vector<ShardReport::Counted> counted;  // sorted by placement
     std::vector<uint16_t> drained;
     bool operator==(const Evidence&) const = default;
     VORDB_FIELDS(Evidence, epoch, counted, drained)
@@ -74,13 +76,13 @@ class MoveTracker {
                     const std::vector<NodeNumber>& silent, const Now& now);
 
   NodeNumber self_;
-  std::vector<ShardReport> reports_;  // by shard: the last
+  std::vector<ShardReport> reports_;  // latest, by shard
   std::map<NodeNumber, Evidence> evidence_;
-  std::map<uint16_t, Countable> countable_;  // by partition: moves of which enough owners count
+  std::map<uint16_t, Countable> countable_;  // by partition: moves with a cutover quorum
   uint64_t reported_us_ = 0;
   uint64_t proposed_us_ = 0;
   uint64_t progress_seen_us_ = 0;
-  uint64_t held_up_us_ = 0;  // when an operator is to hear of silent members that moves wait for
+  uint64_t held_up_us_ = 0;  // next time to report blocking members
   VORDB_FIELDS(MoveTracker, self_, reports_, evidence_, countable_, reported_us_, proposed_us_,
                progress_seen_us_, held_up_us_)
 };

@@ -1,4 +1,4 @@
-// Which moves may end by the reports of the members, and who hears of those that cannot.
+// Tests of cutover decisions and of reports on blocked moves.
 #include "core/cluster/move_tracker.h"
 
 #include <doctest/doctest.h>
@@ -48,7 +48,7 @@ struct Tracker {
     moves.check();
     return moves.propose(current, silent, {now_us, kKnobs}).ended;
   }
-  // A report of this node's only shard.
+  // Reports the only local shard as caught up.
   void count(uint64_t move) {
     ShardReport report;
     report.epoch = kMove;
@@ -60,7 +60,7 @@ struct Tracker {
   MoveTracker moves{kSelf, 1};
 };
 
-TEST_CASE("moves: one ends once enough owners count and the others had time (C20)") {
+TEST_CASE("moves: a cutover needs a quorum of caught-up owners and a grace period (C20)") {
   Tracker tracker;
   tracker.moves.receive(2, counted(kMove), 1);
   CHECK(tracker.ended(1).empty());
@@ -70,26 +70,26 @@ TEST_CASE("moves: one ends once enough owners count and the others had time (C20
   CHECK(tracker.ended(2 + kKnobs.move_laggards_us) == std::vector<EndedMove>{{0, kMove}});
 }
 
-TEST_CASE("moves: one ends at once if all owners count that are not silent") {
+TEST_CASE("moves: a cutover is immediate if all reachable pending owners are caught up") {
   Tracker tracker;
   tracker.moves.receive(2, counted(kMove), 1);
   tracker.moves.receive(4, counted(kMove), 1);
   CHECK(tracker.ended(1, {1}).size() == 1);
   CHECK(tracker.ended(1).empty());
   tracker.count(kMove);
-  CHECK_MESSAGE(tracker.ended(1).empty(), "it was not reported yet");
+  CHECK_MESSAGE(tracker.ended(1).empty(), "the local progress has not been reported yet");
   CHECK(tracker.moves.make_report(1));
   CHECK(tracker.ended(1).size() == 1);
 }
 
-TEST_CASE("moves: what counts for an earlier move does not count for this one") {
+TEST_CASE("moves: progress in an earlier move does not apply to the current one") {
   Tracker tracker;
   tracker.moves.receive(2, counted(kMove - 1), 1);
   tracker.moves.receive(4, counted(kMove), 1);
   CHECK(tracker.ended(1, {1, 2}).empty());
 }
 
-TEST_CASE("moves: the wait for the others begins anew with the next move") {
+TEST_CASE("moves: the grace period restarts with each move") {
   Tracker tracker;
   tracker.moves.receive(2, counted(kMove), 1);
   tracker.moves.receive(4, counted(kMove), 1);
@@ -101,7 +101,7 @@ TEST_CASE("moves: the wait for the others begins anew with the next move") {
   CHECK(tracker.ended(2 * kKnobs.move_laggards_us).size() == 1);
 }
 
-TEST_CASE("moves: data is handed over as of the epoch that all shards of the member use (C22)") {
+TEST_CASE("moves: a handoff report is ignored if it predates the partition version (C22)") {
   Tracker tracker;
   tracker.current.partitions[0].draining = {3};
   pb::MoveReport report;
@@ -115,7 +115,7 @@ TEST_CASE("moves: data is handed over as of the epoch that all shards of the mem
         std::vector<Drained>{{3, 0, kMove}});
 }
 
-TEST_CASE("moves: a report has an effect as long as the next one differs") {
+TEST_CASE("moves: the progress time advances only when the report changes") {
   Tracker tracker;
   CHECK_FALSE(tracker.moves.make_report(1));
   tracker.count(kMove);
@@ -127,7 +127,7 @@ TEST_CASE("moves: a report has an effect as long as the next one differs") {
   CHECK(tracker.moves.progress_seen_us() == 4);
 }
 
-TEST_CASE("moves: an operator hears of silent members that do not come back") {
+TEST_CASE("moves: silent members that block a move are reported periodically") {
   Tracker tracker;
   constexpr uint64_t kSecondUs = 1'000'000;
   const auto told = [&](uint64_t second, const std::vector<NodeNumber>& silent) {

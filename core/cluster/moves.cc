@@ -37,8 +37,8 @@ bool same_owners(const Configuration& configuration, const Nodes& a, const Nodes
   return true;
 }
 
-// Marks the members as draining that may hold data as owners in `before` and are neither owners nor
-// owners to be any more.
+// Marks as draining the members of `before` that may hold data and are no longer owners or pending
+// owners.
 void drain(Configuration& next, Partition& partition, const Nodes& before) {
   for (size_t n = 1; n <= kReplicationMax; ++n) {
     if (!in_use(next, n)) continue;
@@ -137,7 +137,7 @@ void lengthen_owners(Configuration& next, size_t before) {
 
 void cut_over(Configuration& next, uint16_t partition) {
   Partition& p = next.partitions[partition];
-  VORDB_ASSERT(p.move != 0 && !p.next.empty(), "a partition that moves");
+  VORDB_ASSERT(p.move != 0 && !p.next.empty(), "cutover of a partition that is not moving");
   const Nodes before = std::exchange(p.owners, std::move(p.next));
   p.next.clear();
   p.move = 0;

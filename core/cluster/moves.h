@@ -1,5 +1,5 @@
-// What configuration entries do to the owners of partitions: begin a move, end it, change its
-// target, cancel it (C17 to C20). The epoch of an entry names the moves that it begins.
+// Functions that change partition ownership in a configuration: they begin, retarget, cancel and
+// complete moves (C17 to C20). A move is identified by the epoch at which it began.
 #pragma once
 
 #include <cstddef>
@@ -11,38 +11,40 @@
 
 namespace vordb::cluster {
 
-// The members that may own partitions.
+// Returns the members that may own partitions: those that are up or down.
 std::vector<RingMember> ring_members(const Configuration& configuration);
 
-// The number of owners of a partition if there are enough members: the largest replication in use.
+// The largest replication_n ever used. A partition has this many owners if there are enough
+// members.
 size_t replication_in_use(const Configuration& configuration);
 
-// The owners of each partition, or, while it moves, its owners to be.
+// Returns the owners that each partition will have once its current move, if any, completes.
 OwnerLists owners_to_come(const Configuration& configuration);
 
-// Moves one partition to these owners: begins a move, changes the target of the running one, or
-// cancels it if the partition is theirs already.
+// Begins a move to `target`, retargets the current move, or cancels it if `target` already owns the
+// partition.
 void move_partition(Configuration& next, uint16_t partition, std::vector<NodeNumber> target);
 
-// Moves every partition to where the ring function puts it among the present members. Moves with
-// that target go on, and a partition needs no move if none of its placements changes hands.
+// Moves every partition to the owners that assign_owners() selects among the current members. Moves
+// that already have this target continue, and a partition does not move if none of its placements
+// changes owners.
 void move_to_members(Configuration& next);
 
-// Lengthens the lists of owners after a bucket was created with more replicas than any before it,
-// which had at most `before`. The new places hold no data, so nothing moves. Lists that were
-// shorter than they could be stay so until their move is over: their last places would not be new.
+// Extends the owner lists after a bucket has raised the largest replication_n above `before`. The
+// new positions hold no data, so nothing moves. Lists shorter than `before` are left unchanged
+// until their move completes, because their missing positions already have data.
 void lengthen_owners(Configuration& next, size_t before);
 
-// Makes the owners to be the owners. Earlier owners that are none any more drain.
+// Promotes the pending owners to owners. Former owners start draining.
 void cut_over(Configuration& next, uint16_t partition);
 
-// The member's disk is lost: nothing waits any more for what it would hand over.
+// Stops waiting for handoffs from a member whose disk is lost.
 void stop_draining(Configuration& next, NodeNumber node);
 
-// Whether some partition names the node: as owner, as owner to be, or as draining.
+// Whether the node is an owner, pending owner or draining owner of any partition.
 bool has_part_in_ring(const Configuration& configuration, NodeNumber node);
 
-// The silent members that partitions may wait for, while they move or are handed over.
+// Returns the `silent` members that have a role in a moving or draining partition.
 std::vector<NodeNumber> holding_up(const Configuration& configuration,
                                    const std::vector<NodeNumber>& silent);
 

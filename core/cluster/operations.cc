@@ -20,8 +20,8 @@ Member* find(Configuration& configuration, NodeNumber node) {
   return nullptr;
 }
 
-absl::Status unknown_member() { return absl::NotFoundError("there is no such member"); }
-absl::Status already_removed() { return absl::AlreadyExistsError("the member is removed already"); }
+absl::Status unknown_member() { return absl::NotFoundError("no such member"); }
+absl::Status already_removed() { return absl::AlreadyExistsError("the member has already been removed"); }
 
 Result admit(const Joiner& joiner, const Configuration& current) {
   if (joiner.ring_size != current.ring_size) {
@@ -29,29 +29,29 @@ Result admit(const Joiner& joiner, const Configuration& current) {
         absl::StrCat("the cluster's ring_size is ", current.ring_size, ", not ", joiner.ring_size));
   }
   if (joiner.node_id.empty() || joiner.address.empty()) {
-    return absl::InvalidArgumentError("a joiner has a name and an address");
+    return absl::InvalidArgumentError("a joining node needs a name and an address");
   }
-  // The same disk: a retry finds its first attempt, and a removed disk stays out.
+  // For a known disk, a retry is a no-op, and a removed disk cannot return.
   for (const Member& m : current.members) {
     if (m.nonce != joiner.nonce || m.node_id != joiner.node_id) continue;
     if (m.status != MemberStatus::kRemoved) {
-      return absl::AlreadyExistsError("this disk has been admitted");
+      return absl::AlreadyExistsError("this disk has already been admitted");
     }
     return absl::FailedPreconditionError("this disk was removed from the cluster");
   }
   if (current.last_node >= kNodesMax) {
-    return absl::FailedPreconditionError("the cluster has given all of its node numbers");
+    return absl::FailedPreconditionError("the cluster has run out of member numbers");
   }
   if (const Features lacks = lacking(current.features_on, joiner.features); !lacks.empty()) {
     return absl::FailedPreconditionError(switched_on_text(lacks));
   }
-  // If the member of this name was admitted after the joiner had asked, the joiner may be the lost
-  // disk.
+  // If the member with this name was admitted after the request was sent, the request may come from
+  // the disk that it replaced.
   const Member* before = member_by_id(current, joiner.node_id);
   if (before && before->node != joiner.replaces)
-    return absl::UnavailableError("another disk of this name was admitted meanwhile");
+    return absl::UnavailableError("another disk with this node name was admitted concurrently");
   Configuration next = successor(current);
-  // The same node with another disk: the earlier disk is lost, and no longer counts.
+  // The node has a new disk, so its previous disk is considered lost.
   if (before) remove_member(next, before->node);
   Member member;
   member.node = ++next.last_node;
@@ -70,10 +70,10 @@ Result confirm(NodeNumber node, uint64_t nonce, const Configuration& current) {
   const Member* member = current.member(node);
   if (!member || member->nonce != nonce) return unknown_member();
   if (member->status == MemberStatus::kRemoved) {
-    return absl::FailedPreconditionError("the joiner was removed again");
+    return absl::FailedPreconditionError("the node was removed before its join completed");
   }
   if (member->status != MemberStatus::kJoining) {
-    return absl::AlreadyExistsError("the joiner is up already");
+    return absl::AlreadyExistsError("the node has already confirmed its join");
   }
   Configuration next = successor(current);
   find(next, node)->status = MemberStatus::kUp;
@@ -92,7 +92,7 @@ Result leave(NodeNumber node, const Configuration& current) {
   if (!member) return unknown_member();
   if (member->status == MemberStatus::kRemoved) return already_removed();
   if (member->status == MemberStatus::kLeaving) {
-    return absl::AlreadyExistsError("the member is leaving already");
+    return absl::AlreadyExistsError("the member is already leaving");
   }
   if (others_that_own(current, node) == 0) {
     return absl::FailedPreconditionError("the last member cannot leave");
@@ -103,17 +103,17 @@ Result leave(NodeNumber node, const Configuration& current) {
   return next;
 }
 
-// Two that left at once could leave a partition with one owner.
+// Two members that leave at the same time could leave a partition with a single owner.
 Result retreat(NodeNumber node, bool alone, const Configuration& current) {
   for (const Member& m : current.members) {
     const bool stays = m.status == MemberStatus::kUp || m.status == MemberStatus::kRemoved;
     if (m.node == node || stays || (!alone && m.status != MemberStatus::kDown)) continue;
     return absl::FailedPreconditionError(
-        absl::StrCat(m.node_id, " is ", to_string(m.status), ": one after the other"));
+        absl::StrCat(m.node_id, " is ", to_string(m.status), "; the rebuild must wait"));
   }
   for (const Partition& p : current.partitions) {
     if (p.move != 0 || (alone && !p.draining.empty()))
-      return absl::FailedPreconditionError("partitions move: one after the other");
+      return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
   return leave(node, current);
 }
@@ -126,7 +126,7 @@ Result finish_leave(NodeNumber node, const Configuration& current) {
     return absl::FailedPreconditionError("the member is not leaving");
   }
   if (has_part_in_ring(current, node)) {
-    return absl::FailedPreconditionError("the member has not handed everything over");
+    return absl::FailedPreconditionError("the member has not finished its handoff");
   }
   Configuration next = successor(current);
   remove_member(next, node);
@@ -138,7 +138,7 @@ Result set_status(NodeNumber node, MemberStatus from, MemberStatus to,
   const Member* member = current.member(node);
   if (!member) return unknown_member();
   if (member->status == to) {
-    return absl::AlreadyExistsError(absl::StrCat("the member is ", to_string(to), " already"));
+    return absl::AlreadyExistsError(absl::StrCat("the member is already ", to_string(to)));
   }
   if (member->status != from) {
     return absl::FailedPreconditionError(
@@ -149,7 +149,7 @@ Result set_status(NodeNumber node, MemberStatus from, MemberStatus to,
   return next;
 }
 
-// Whether some placement would have too few owners left to hold all that was acknowledged (C25).
+// Whether any placement has too few remaining owners to hold all acknowledged writes (C25).
 bool loses_data(const Configuration& next) {
   for (uint8_t n = 1; n <= kReplicationMax; ++n) {
     const bool used = std::any_of(next.buckets.begin(), next.buckets.end(), [&](const auto& each) {
@@ -175,13 +175,13 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
   for (const Partition& p : current.partitions) width = std::max(width, p.owners.size());
   if (to_be_replaced && others < width) {
     return absl::FailedPreconditionError(
-        "no other member could take its place; join one first, or remove it");
+        "no other member can take its place; add a member first, or use remove instead");
   }
   Configuration next = successor(current);
   remove_member(next, node);
   if (!accept_loss && loses_data(next)) {
     return absl::FailedPreconditionError(
-        "acknowledged writes may be lost: too few of their owners would be left; accept_loss");
+        "acknowledged writes may be lost because too few of their owners would remain; set accept_loss to proceed");
   }
   move_to_members(next);
   return next;
@@ -199,21 +199,21 @@ Result progress(const ChainOperation& operation, const Configuration& current) {
   for (const Drained& drained : operation.drained) {
     if (drained.partition >= next.ring_size) continue;
     Partition& partition = next.partitions[drained.partition];
-    // The report is older than the partition's version: since then there may be more to hand over.
+    // The report predates the partition's version, so there may be more data to hand off.
     if (partition.pv > drained.epoch) continue;
     changed |= std::erase(partition.draining, drained.node) > 0;
   }
-  if (!changed) return absl::AlreadyExistsError("nothing of it is open");
+  if (!changed) return absl::AlreadyExistsError("the reported progress is already applied or obsolete");
   return next;
 }
 
-// Members that have swapped their addresses report it one after the other: meanwhile two have the
-// same address here.
+// Members that have swapped addresses report them one at a time, so duplicate addresses are
+// allowed.
 Result set_place(const ChainOperation& operation, const Configuration& current) {
   const Member* member = current.member(operation.node);
   if (!member || member->status == MemberStatus::kRemoved) return unknown_member();
   if (member->address == operation.address && member->zone == operation.zone)
-    return absl::AlreadyExistsError("the place is known");
+    return absl::AlreadyExistsError("the address and zone are unchanged");
   Configuration next = successor(current);
   Member& moved = *find(next, operation.node);
   moved.address = operation.address;
@@ -224,7 +224,7 @@ Result set_place(const ChainOperation& operation, const Configuration& current) 
 Result set_features(NodeNumber node, const Features& features, const Configuration& current) {
   const Member* member = current.member(node);
   if (!member || member->status == MemberStatus::kRemoved) return unknown_member();
-  if (member->features == features) return absl::AlreadyExistsError("the features are known");
+  if (member->features == features) return absl::AlreadyExistsError("the features are unchanged");
   const Features lacks = lacking(current.features_on, features);
   if (!lacks.empty() && member->status != MemberStatus::kLeaving) {
     return absl::FailedPreconditionError(switched_on_text(lacks));
@@ -236,11 +236,11 @@ Result set_features(NodeNumber node, const Features& features, const Configurati
 
 Result switch_on(const Features& features, const Configuration& current) {
   const Features off = lacking(features, current.features_on);
-  if (off.empty()) return absl::AlreadyExistsError("the features are on already");
+  if (off.empty()) return absl::AlreadyExistsError("the features are already enabled");
   for (const Member* m : staying_members(current)) {
     const Features lacks = lacking(off, m->features);
     if (lacks.empty()) continue;
-    return absl::FailedPreconditionError(absl::StrCat(m->node_id, " does not have ", lacks[0]));
+    return absl::FailedPreconditionError(absl::StrCat(m->node_id, " does not support the feature ", lacks[0]));
   }
   Configuration next = successor(current);
   next.features_on.insert(next.features_on.end(), off.begin(), off.end());
@@ -284,12 +284,11 @@ Result applied_to(const ChainOperation& operation, const Configuration& current)
     case Kind::kUser:
       return change_user(current, operation.user);
   }
-  return absl::InvalidArgumentError("no such operation");
+  return absl::InvalidArgumentError("unknown operation");
 }
 
-// If another owner than before answers request tokens, it does so from this epoch on, and under a
-// new version: owners and coordinators that disagree on the answerer disagree on the version too
-// (D17).
+// A new idempotency owner also changes the partition version, so nodes that disagree on the
+// idempotency owner also disagree on the version (D17).
 void note_answerers(const Configuration& current, Configuration& next) {
   for (uint32_t p = 0; p < next.ring_size; ++p) {
     const PlacementId widest{kReplicationMax, uint16_t(p)};

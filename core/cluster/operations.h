@@ -1,6 +1,6 @@
-// The operations on a configuration: pure functions from one configuration to the next. Each
-// operation has a precondition (C7): if another one was chosen meanwhile, it is applied to the
-// result, or found void.
+// Configuration operations: pure functions from one configuration to the next. Members propose
+// operations rather than results (C7). If a competing operation is chosen first, the loser is
+// reapplied to the new configuration, where its precondition may no longer hold.
 #pragma once
 
 #include <cstddef>
@@ -15,17 +15,16 @@
 
 namespace vordb::cluster {
 
-// q(O) of C18, over the quorums of the buckets of this placement: how many of its owners an owner
-// to be must cover before it counts. Lost owners do not count. If an operator has accepted that
-// more are lost than the rule allows, all that are left must be covered.
+// The number of current owners whose data a pending owner must hold to be caught up: q of C18, over
+// all buckets of the placement. It is capped at the number of owners that have not been removed,
+// which matters after an operator has accepted data loss.
 size_t owners_to_hold(const Configuration& configuration, PlacementId placement);
-// The same if no owner were lost.
+// The same number without the cap.
 size_t owners_needed(const Configuration& configuration, PlacementId placement);
 
-// C20: how many owners to be must count before the move may end.
+// The number of pending owners that must be caught up before the cutover (C20).
 size_t owners_to_count(const Configuration& configuration, PlacementId placement);
-// Whether so many owners to be count, in every placement of the partition that is in use. `counts`
-// tells it of one member.
+// Whether every placement of the partition that is in use has a cutover quorum.
 using Counts = std::function<bool(NodeNumber node, PlacementId placement)>;
 bool enough_count(const Configuration& configuration, uint16_t partition, const Counts& counts);
 
@@ -34,13 +33,13 @@ struct Joiner {
   std::string address;
   std::string zone;
   uint32_t ring_size = 0;
-  uint64_t nonce = 0;  // names the disk
+  uint64_t nonce = 0;  // identifies the disk
   Features features;
   NodeNumber replaces = 0;  // the lost member with the same name; 0: none
   VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaces)
 };
 
-// A move that may end, since enough of its owners to be count.
+// A move that has a cutover quorum.
 struct EndedMove {
   uint16_t partition = 0;
   uint64_t move = 0;
@@ -48,7 +47,7 @@ struct EndedMove {
   VORDB_FIELDS(EndedMove, partition, move)
 };
 
-// `node` holds nothing more of a partition that it had to hand over, as of this epoch.
+// As of `epoch`, `node` has handed off and deleted its data of the partition.
 struct Drained {
   NodeNumber node = 0;
   uint16_t partition = 0;
@@ -58,32 +57,33 @@ struct Drained {
 };
 
 struct ChainOperation {
+  // The comment on each kind lists the fields that it uses.
   enum class Kind : uint8_t {
     kCreateBucket,  // bucket
     kDeleteBucket,  // bucket.name
-    kAdmit,         // joiner: a member that takes no part yet
-    kConfirm,       // node, nonce: it holds the configuration durably and takes its share
-    kLeave,         // node: it gives away what it owns
-    kRetreat,       // node, alone: the same, to come back; not while partitions move
-    kFinishLeave,   // node: it has given everything away
-    kDown,          // node: known to be away
-    kUp,            // node: it is back
+    kAdmit,  // joiner: adds a member without partitions or a vote
+    kConfirm,  // node, nonce: the joiner has stored its admission and takes partitions
+    kLeave,  // node: starts handing off its partitions
+    kRetreat,  // node, exclusive: like kLeave, but rejected while partitions move
+    kFinishLeave,  // node: removes it after its handoff
+    kDown,  // node: marks it as down
+    kUp,  // node: marks it as up again
     kRemove,        // node, accept_loss: its disk is lost
-    kReplace,       // the same, and others must be able to take its place
-    kProgress,      // ended, drained: what moves have reached
-    kSetPlace,      // node, address, zone: where it runs now
-    kSetFeatures,   // node, features: of the program that it runs now
-    kSwitchOn,      // features: all members that stay have them
+    kReplace,  // like kRemove, but requires a member that can take its place
+    kProgress,  // completed, drained: cutovers and finished handoffs
+    kSetPlace,  // node, address, zone
+    kSetFeatures,  // node, features: those that its binary supports
+    kSwitchOn,  // features: all staying members must support them
     kUser,          // user
   };
   Kind kind = Kind::kProgress;
-  uint64_t id = 0;  // drawn at random by the requester: the same for all attempts
+  uint64_t id = 0;  // random; the same for all attempts
   BucketConfig bucket;
   Joiner joiner;
   NodeNumber node = 0;
   uint64_t nonce = 0;
   bool accept_loss = false;
-  bool alone = false;  // no other member comes or goes
+  bool alone = false;  // fail if another member is joining or leaving
   std::string address;
   std::string zone;
   Features features;
@@ -94,25 +94,28 @@ struct ChainOperation {
                zone, features, ended, drained, user)
 };
 
-// The next configuration. AlreadyExists: the operation is done already, or there is nothing to do
-// (a bucket of the name exists); NotFound: its subject is unknown; InvalidArgument,
-// PermissionDenied and FailedPrecondition: it is not allowed, and why; Unavailable: not now.
+// Returns the next configuration, or:
+// - AlreadyExists: the operation is already in effect, or the bucket name is taken.
+// - NotFound: the member, bucket or user is unknown.
+// - InvalidArgument, PermissionDenied, FailedPrecondition: the operation is not allowed.
+// - Unavailable: a retry may succeed.
 absl::StatusOr<Configuration> apply(const ChainOperation& operation, const Configuration& current);
 
-// The member's disk no longer counts, and nothing waits any more for what it would hand over.
+// Marks the member as removed and stops waiting for its handoffs.
 void remove_member(Configuration& next, NodeNumber node);
 
-// The others may go on choosing epochs that this member never hears of. The new generation skips
-// that many epochs, so that no epoch of theirs, and so no bucket's id, is used again here (C26).
+// The number of epochs that a forced change skips. The other members may have chosen epochs unknown
+// to this one, and bucket IDs, which are epochs, must not be reused (C26).
 inline constexpr uint64_t kForcedEpochs = 1 << 20;
-// A new generation of the cluster with this member alone: all others are removed, and what only
-// they hold is lost (C10). Not part of apply(), since no other member votes on it.
+// Returns a configuration with a new cluster ID and `node` as the only member. Data that only the
+// other members hold is lost (C10). This is not part of apply(), because it bypasses consensus.
 Configuration alone(const Configuration& current, NodeNumber node, std::string cluster_id);
 
-// The member with this id that was not removed.
+// Returns the member with this node ID, ignoring removed members; null if there is none.
 const Member* member_by_id(const Configuration& configuration, std::string_view node_id);
 
-// A dry run: the moves that a change of the members would cause.
+// plan() is a dry run: it returns the moves that a membership change would cause, or the error of
+// apply(). `zone` applies to kJoin only.
 struct PlannedMove {
   uint16_t partition = 0;
   std::vector<NodeNumber> from;

@@ -1,4 +1,4 @@
-// The operations on a configuration, one by one and in random sequences.
+// Tests of configuration operations, individually and in random sequences.
 #include "core/cluster/operations.h"
 
 #include <algorithm>
@@ -59,7 +59,7 @@ Configuration joined(const Configuration& current, const std::string& id, uint64
   return must(confirm, admitted);
 }
 
-// Ends every open move, and lets every draining member finish.
+// Completes every move and every handoff.
 Configuration settled(Configuration current) {
   for (int round = 0; round < 2; ++round) {
     ChainOperation progress = of(ChainOperation::Kind::kProgress, 0);
@@ -94,7 +94,7 @@ absl::StatusCode refusal(const ChainOperation& operation, const Configuration& c
 
 }  // namespace
 
-TEST_CASE("operations: a joiner owns nothing and votes for nothing until it is confirmed") {
+TEST_CASE("operations: a joiner has no partitions and no vote until it is confirmed") {
   const Configuration admitted = must(admission("n2", 7), founded());
   REQUIRE(admitted.member(2));
   CHECK(admitted.member(2)->status == MemberStatus::kJoining);
@@ -116,7 +116,7 @@ TEST_CASE("operations: a joiner owns nothing and votes for nothing until it is c
   CHECK(refusal(confirm, up) == absl::StatusCode::kAlreadyExists);
 }
 
-TEST_CASE("operations: another ring size is refused, with both sizes named") {
+TEST_CASE("operations: a different ring size is rejected, and the error names both sizes") {
   ChainOperation other = admission("n2", 7);
   other.joiner.ring_size = 8;
   const absl::Status status = apply(other, founded()).status();
@@ -125,10 +125,10 @@ TEST_CASE("operations: another ring size is refused, with both sizes named") {
 }
 
 TEST_CASE(
-    "operations: a node with another disk is another member, and takes the lost one's place") {
+    "operations: a node with a new disk is a new member that replaces the lost one") {
   const Configuration three = cluster_of(3);
   ChainOperation again = admission("n2", 99);
-  // The joiner asked before the member of this name was admitted.
+  // The request predates the admission of the member with this name.
   CHECK(refusal(again, three) == absl::StatusCode::kUnavailable);
   again.joiner.replaces = 2;
   const Configuration admitted = must(again, three);
@@ -145,13 +145,13 @@ TEST_CASE(
   const Configuration over = settled(up);
   for (const Partition& p : over.partitions) {
     CHECK(set_of(p.owners) == std::set<NodeNumber>{1, 3, 4});
-    CHECK(p.draining.empty());  // the lost disk has nothing to hand over
+    CHECK(p.draining.empty());  // the lost disk has nothing to hand off
   }
-  // The earlier disk has lost its place for good.
+  // The previous disk is permanently excluded.
   CHECK(refusal(admission("n2", 1002), over) == absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_CASE("operations: silent members are named while partitions that they have a part in move") {
+TEST_CASE("operations: silent members block only moves of partitions in which they have a role") {
   const Configuration three = cluster_of(3);
   CHECK(holding_up(three, {2, 3}).empty());
   const Configuration leaving = must(of(ChainOperation::Kind::kLeave, 1), cluster_of(4));
@@ -176,7 +176,7 @@ TEST_CASE("operations: a cutover belongs to one move and leaves the old owners d
   CHECK(p.pv == next.epoch);
   REQUIRE(p.draining.size() == 1);
   CHECK_FALSE(set_of(p.owners).contains(p.draining[0]));
-  // A report from before the cutover does not cover what must be handed over since.
+  // A report that predates the cutover does not cover the handoff that the cutover requires.
   ChainOperation drained = of(ChainOperation::Kind::kProgress, 0);
   drained.drained.push_back({p.draining[0], moving, up.epoch});
   CHECK(refusal(drained, next) == absl::StatusCode::kAlreadyExists);
@@ -184,7 +184,7 @@ TEST_CASE("operations: a cutover belongs to one move and leaves the old owners d
   CHECK(must(drained, next).partitions[moving].draining.empty());
 }
 
-TEST_CASE("operations: an owner to be that dies gives the move another end") {
+TEST_CASE("operations: removing a pending owner retargets the move") {
   Configuration up = joined(cluster_of(3), "n4", 1004);
   up = joined(up, "n5", 1005);
   ChainOperation removal = of(ChainOperation::Kind::kRemove, 4);
@@ -198,7 +198,7 @@ TEST_CASE("operations: an owner to be that dies gives the move another end") {
   }
 }
 
-TEST_CASE("operations: leaving is over when nothing of the leaver is left, and not before") {
+TEST_CASE("operations: a leave finishes only when the member has no role in any partition") {
   const Configuration four = cluster_of(4);
   const Configuration leaving = must(of(ChainOperation::Kind::kLeave, 1), four);
   CHECK(leaving.member(1)->status == MemberStatus::kLeaving);
@@ -214,7 +214,7 @@ TEST_CASE("operations: leaving is over when nothing of the leaver is left, and n
         absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_CASE("operations: a removal that would lose acknowledged writes must be asked for") {
+TEST_CASE("operations: a removal that could lose acknowledged writes requires accept_loss") {
   const Configuration three = cluster_of(3);
   const Configuration two = must(of(ChainOperation::Kind::kRemove, 3), three);
   ChainOperation another = of(ChainOperation::Kind::kRemove, 2);
@@ -222,7 +222,7 @@ TEST_CASE("operations: a removal that would lose acknowledged writes must be ask
   another.accept_loss = true;
   const Configuration one = must(another, two);
   for (const Partition& p : one.partitions) {
-    CHECK(p.owners.size() == 3);  // quorums are not lowered while it moves
+    CHECK(p.owners.size() == 3);  // quorums are not lowered during the move
     CHECK(p.next == std::vector<NodeNumber>{1});
   }
   CHECK(owners_to_hold(one, {3, 0}) == 1);
@@ -234,7 +234,7 @@ TEST_CASE("operations: a removal that would lose acknowledged writes must be ask
   CHECK(apply(of(ChainOperation::Kind::kReplace, 3), cluster_of(4)).ok());
 }
 
-TEST_CASE("operations: down and back") {
+TEST_CASE("operations: a member can be marked down and up again") {
   const Configuration two = cluster_of(2);
   const Configuration down = must(of(ChainOperation::Kind::kDown, 2), two);
   CHECK(down.member(2)->status == MemberStatus::kDown);
@@ -244,7 +244,7 @@ TEST_CASE("operations: down and back") {
   CHECK(refusal(of(ChainOperation::Kind::kUp, 9), down) == absl::StatusCode::kNotFound);
 }
 
-TEST_CASE("operations: quorums that overlap decide how much a move must see") {
+TEST_CASE("operations: overlapping bucket quorums determine the handoff and cutover quorums") {
   Configuration c = cluster_of(4);
   CHECK(owners_to_hold(c, {3, 0}) == 2);
   CHECK(owners_to_hold(c, {1, 0}) == 1);
@@ -267,7 +267,7 @@ TEST_CASE("operations: quorums that overlap decide how much a move must see") {
   CHECK(owners_to_count(moving, {3, p}) == 2);
 }
 
-TEST_CASE("operations: more replicas than any bucket had lengthen the lists, and nothing moves") {
+TEST_CASE("operations: a higher replication_n extends the owner lists without moving data") {
   const Configuration six = cluster_of(6);
   ChainOperation create = of(ChainOperation::Kind::kCreateBucket, 0);
   create.bucket.name = "wide";
@@ -279,13 +279,13 @@ TEST_CASE("operations: more replicas than any bucket had lengthen the lists, and
     CHECK(std::equal(six.partitions[p].owners.begin(), six.partitions[p].owners.end(),
                      next.partitions[p].owners.begin()));
   }
-  // Places that a running move is to fill are not new ones.
+  // Positions that a current move will fill are not new.
   const Configuration growing = joined(founded(), "n2", 5);
   const Configuration wide = must(create, growing);
   for (const Partition& p : wide.partitions) CHECK(p.owners == std::vector<NodeNumber>{1});
 }
 
-TEST_CASE("operations: a plan says what would move and changes nothing") {
+TEST_CASE("operations: a plan lists the moves without changing the configuration") {
   const Configuration three = cluster_of(3);
   const auto join = plan(three, PlannedChange::kJoin, "n9", "");
   REQUIRE(join.ok());
@@ -297,7 +297,7 @@ TEST_CASE("operations: a plan says what would move and changes nothing") {
   CHECK(absl::IsNotFound(plan(three, PlannedChange::kLeave, "n7", "").status()));
 }
 
-TEST_CASE("operations: random sequences keep every configuration sound, and settle") {
+TEST_CASE("operations: random sequences keep every configuration valid and settle") {
   uint64_t random = 3;
   const auto below = [&](uint64_t n) {
     random = random * 6364136223846793005u + 1442695040888963407u;

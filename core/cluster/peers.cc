@@ -1,5 +1,6 @@
-// Contact between members: heartbeats, the configuration for members that are behind, and the
-// detection of silent members. Every message here may be lost and is repeated.
+// Membership: messages and health. Covers message dispatch, heartbeats, configuration updates for
+// lagging members, failure detection and clock checks. Any of these messages may be lost, so all
+// are repeated.
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -20,8 +21,7 @@ constexpr uint64_t kSlowDiskDivisor = 4;
 // recovered.
 constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
 
-// Whether the message is of nodes that found a cluster: one to another, or a question to a node
-// that may be in a cluster already.
+// Whether the message belongs to bootstrap or discovery, whose senders need not be members.
 bool is_of_founders(const pb::ClusterMessage& body) {
   return body.has_founding_hello() || body.has_founding_entry() || body.has_founding_stored() ||
          body.has_founding_refusal() || body.has_seed_call();
@@ -81,23 +81,24 @@ void Membership::step(const Letter& letter, Turn& turn) {
   }
   if (is_of_founders(body)) return receive_founding(body, turn);
   const NodeNumber from = message.from_node();
-  // This node or the sender is in no cluster, or they are in different clusters or generations.
+  // Ignore the message unless both nodes are in the same cluster.
   if (current_->epoch == 0 || message.cluster() != current_->cluster_hash()) return;
   if (from == 0) return;
   if (body.has_call()) return receive_call(message, turn);
   if (from == self_) return;
   if (!current_->member(from)) {
-    // An entry that this node lacks has admitted the sender: it may bring the configuration, and
-    // nothing else counts. Until then a node that has just started goes on waiting, since all
-    // members that know its disk may be gone.
+    // The sender was admitted by a configuration that this node lacks, so only a configuration
+    // update is processed. Meanwhile a starting node keeps waiting, because all members that know
+    // its disk may have been replaced.
     if (body.body_case() == Body::kNews) receive_news(body.news(), message.epoch(), from, turn);
     if (is_held(recognition_.service()) && message.epoch() > current_->epoch)
       recognition_.begin_anew(turn.env.clock.monotonic_us());
     return;
   }
   heard(letter.by, from, message.epoch(), turn);
-  // What was chosen holds for every member, whoever tells it. Nothing else counts that was sent to
-  // a member that had this address before, or by a life that this node does not follow.
+  // A chosen configuration is valid regardless of its sender. All other messages are ignored if
+  // they were meant for a previous member at this address, or come from a start that is not
+  // accepted.
   if (body.has_news()) receive_news(body.news(), message.epoch(), from, turn);
   if (letter.by.to != self_ || !lives_.follows(from, letter.by.life)) return;
   if (body.body_case() == Body::kHeartbeat) {
@@ -149,8 +150,8 @@ ReceiverState Membership::receiver_state() const {
   return ReceiverState::kRemoved;
 }
 
-// A sender that addresses a member which was here before does not know where this node is: the
-// sender counts as missing, and is called.
+// A sender that addresses a previous member at this address does not know where this node is. It is
+// treated as missing, which triggers a handshake.
 void Membership::heard(const Delivery& by, NodeNumber from, uint64_t epoch, Turn& turn) {
   if (current_->epoch == 0 || from == self_ || !current_->member(from)) return;
   const bool counts = by.to == self_ && lives_.follows(from, by.life);
@@ -160,7 +161,8 @@ void Membership::heard(const Delivery& by, NodeNumber from, uint64_t epoch, Turn
   } else if (epoch < current_->epoch) {
     if (may_send_news(from, turn)) send(from, news(false), turn);
   } else if (!current_->is_member(from) && may_send_news(from, turn)) {
-    // The sender knows that it was removed, and waits to hear that others know it too (C9).
+    // The sender was removed, and is waiting for confirmation that the others have stored that
+    // (C9).
     send_heartbeat(from, turn);
   }
 }
@@ -184,20 +186,20 @@ void Membership::receive_news(const pb::ConfigurationNews& body, uint64_t epoch,
   absl::StatusOr<Configuration> told = vordb::from_pb(body.configuration());
   if (!told.ok() || told->cluster_id != current_->cluster_id || !told->member(self_) ||
       told->ring_size != current_->ring_size) {
-    turn.env.telemetry.log(LogLevel::kWarning, "an ill-formed configuration was refused");
+    turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed configuration update");
     return;
   }
   const bool forked =
       told->epoch == current_->epoch + 1 && told->previous_checksum != checksum(*current_);
   if (forked) {
-    turn.env.telemetry.log(LogLevel::kError, "a configuration that does not follow ours");
+    turn.env.telemetry.log(LogLevel::kError, "rejected a configuration update: its predecessor checksum does not match the local configuration");
     return;
   }
   install(std::make_shared<const Configuration>(*std::move(told)), false, turn);
 }
 
-// An acceptor that knows the outcome answers with it. One that is behind asks first (C5), and votes
-// once the entry before is durable here.
+// An acceptor that already has the chosen configuration responds with it. A lagging acceptor first
+// fetches the preceding configuration, and votes once that is durable (C5).
 void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message, Turn& turn) {
   uint64_t epoch = 0;
   if (message.has_prepare()) epoch = message.prepare().epoch();
@@ -260,11 +262,11 @@ void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
 void Membership::send_heartbeats(Turn& turn) {
   if (!heartbeats_.is_due(turn.env.clock.monotonic_us(), patience(turn))) return;
   if (!takes_part() && !changes_.has_leavers()) return;
-  // A heartbeat would make the others wait for this node to follow them.
+  // A heartbeat would make other members wait for this node to accept their starts.
   if (is_without_vnodes(recognition_.service())) return call_missing(turn);
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
-    // It may have been away for so long that nobody is left of those whom it could ask.
+    // A silent member may have been down for so long that all members known to it are gone.
     const bool away = silent(m.node, turn) && may_send_news(m.node, turn);
     if (away || turn.env.buggify(MembershipSite::kTellsNews)) send(m.node, news(false), turn);
     if (turn.env.buggify(MembershipSite::kAsksForNews)) send(m.node, news(true), turn);

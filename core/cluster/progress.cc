@@ -1,6 +1,6 @@
-// The progress of moves (move_tracker.h), leaving members, and periodic duties of a member. Each
-// member reports the progress of its vnodes to one member, which proposes the next entry. Any
-// member may propose, and if the one that gets the reports does nothing, the next one gets them.
+// Membership: periodic maintenance. Completes moves and leaves, and enables features. Each member
+// reports its move progress to one proposer. Any member can be the proposer, and the reports fail
+// over to the next one if they have no effect.
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,7 +17,8 @@ void Membership::step(ShardReport report, Turn& turn) {
   moves_.report(std::move(report));
 }
 
-// The first member that is not silent; after each move_next_one_us since `since_us` the next one.
+// Picks the first member that is not silent, and fails over to the next one after every
+// move_failover_us since `since_us`.
 NodeNumber Membership::one_of_all(uint64_t since_us, const Turn& turn) const {
   std::vector<NodeNumber> candidates;
   for (const Member& m : current_->members) {
@@ -55,7 +56,7 @@ void Membership::propose_progress(Turn& turn) {
   enqueue_own(std::move(operation), turn);
 }
 
-// The duties that no request triggers.
+// Runs the periodic tasks that no request triggers.
 void Membership::keep_house(Turn& turn) {
   if (changes_.has_leavers() && heartbeats_.majority_holds(*current_, self_))
     perform(changes_.finish_leaves(*current_), turn);
@@ -73,8 +74,7 @@ void Membership::keep_house(Turn& turn) {
   if (confirmed) propose_features(turn);
 }
 
-// One member proposes features, as with moves; after each interval without effect the next one
-// does.
+// As with moves, one member at a time proposes to enable features.
 void Membership::propose_features(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   ChainOperation operation;
@@ -87,7 +87,7 @@ void Membership::propose_features(Turn& turn) {
   }
 }
 
-// Tells the operator which silent members are needed before others can leave or be replaced.
+// Logs the silent members that block moves, and fails the leave requests that are waiting.
 void Membership::tell_who_holds_up(Turn& turn) {
   const std::vector<NodeNumber> silent =
       moves_.held_up_by(*current_, heartbeats_.suspected(), turn.env.clock.monotonic_us());
@@ -95,11 +95,11 @@ void Membership::tell_who_holds_up(Turn& turn) {
   std::vector<std::string> names;
   for (const NodeNumber node : silent) names.push_back(current_->member(node)->node_id);
   const std::string what =
-      "partitions that move wait for silent members: " + absl::StrJoin(names, ", ");
-  const std::string advice = "start them, or take them out with `vordb-cli cluster remove`";
+      "partition moves are blocked by unreachable members: " + absl::StrJoin(names, ", ");
+  const std::string advice = "start them, or remove them with `vordb-cli cluster remove`";
   turn.env.telemetry.log(LogLevel::kWarning, absl::StrCat(what, "; ", advice));
   perform(changes_.refuse_leaves({ErrorCode::kUnavailable, Outcome::kUnknown,
-                                  "the node is leaving, and " + what, advice}),
+                                  "the node is leaving, but " + what, advice}),
           turn);
 }
 

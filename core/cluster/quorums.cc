@@ -1,6 +1,6 @@
-// How many owners must hold data before a move may end, over all buckets of a placement (C18 and
-// C20). Buckets with quorums that do not overlap promise readers nothing: for them a majority is
-// required. A bucket with overlapping quorums may need more.
+// Quorums for partition moves, over all buckets of a placement (C18, C20). A majority is always
+// required, even for buckets whose read and write quorums do not overlap. A bucket with overlapping
+// quorums may need more.
 #include <algorithm>
 
 #include "core/cluster/operations.h"
@@ -11,7 +11,7 @@ namespace vordb::cluster {
 namespace {
 
 struct Quorums {
-  size_t lowest = 0;  // the lowest of W and R of any bucket
+  size_t lowest = 0;  // lowest W or R of any bucket
   size_t lowest_read = 0;
   size_t highest_write = 0;
 };
@@ -65,7 +65,7 @@ bool enough_count(const Configuration& configuration, uint16_t partition, const 
       last = node;
       counted += counts(node, placement);
     }
-    // A member that is alone with the placement has no other owner to learn from.
+    // A sole remaining owner has no other replica to catch up from.
     const auto owners = configuration.owners(placement);
     const bool alone = living == 1 && configuration.partition(placement).draining.empty() &&
                        std::all_of(owners.begin(), owners.end(), [&](NodeNumber node) {

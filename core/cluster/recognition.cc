@@ -11,9 +11,9 @@ namespace vordb::cluster {
 
 namespace {
 
-// After so many heartbeats without a turn, the process counts as having stood still.
+// A process that has not run for this many heartbeat intervals is considered to have been paused.
 constexpr uint64_t kStoodStillBeats = 3;
-// Requests wait for so long, and are refused after that: other nodes may serve them sooner.
+// Requests are held for this long and then rejected, because other nodes may serve them sooner.
 constexpr uint64_t kRequestsWaitUs = 2'000'000;
 
 bool is_fresh(const Recognition::Word& word, uint64_t now_us, const Patience& patience) {
@@ -55,7 +55,7 @@ void Recognition::hear(NodeNumber from, NodeNumber self, const pb::Call& call,
                        std::optional<uint64_t> asked_us, uint64_t now_us) {
   if (call.is_copy()) return;
   const pb::KnownLife& said = call.receiver();
-  // The report may be meant for another member that had this address before.
+  // The report may be meant for a previous member at this address.
   if (said.node() != self) return;
   if (asked_us) record_response(from, now_us);
   if (asked_us && said.taken() == life_.now.id) follows(from, *asked_us);
@@ -65,16 +65,16 @@ void Recognition::hear(NodeNumber from, NodeNumber self, const pb::Call& call,
 Recognition::Step Recognition::judge(const Configuration& configuration, NodeNumber self,
                                      const std::string& address, const Now& now) {
   if (is_without_vnodes(service_)) return Step::kNone;
-  // A removed member need not be followed: it only hands over the data that it holds.
+  // A removed member needs no acceptance, because it only hands off its data.
   if (!configuration.is_member(self)) return is_held(service_) ? Step::kServes : Step::kNone;
   const Verdict verdict = this->verdict(configuration, self, now.us, now.patience);
   if (verdict == Verdict::kIsCopy) return Step::kIsCopy;
-  // A start that has to wait for its clock goes on asking whether the others follow it.
+  // While it waits for its clock, a start must keep renewing its acceptances.
   const bool is_early = is_held(service_) && gives_early_times(now);
   if (verdict == Verdict::kServes && !is_early) votes_ = true;
   if (!is_held(service_)) return Step::kNone;
   awaited_ = find_awaited(configuration, self, now.us, now.patience);
-  // Without the others it serves only at the address where they will look for it.
+  // Without a majority, it serves only at the address where the other members will probe for it.
   const bool may_serve =
       verdict == Verdict::kServes ||
       (verdict == Verdict::kServesData && configuration.member(self)->address == address);
@@ -83,9 +83,10 @@ Recognition::Step Recognition::judge(const Configuration& configuration, NodeNum
   return service_ == Service::kHeld && is_late ? Step::kRefusesRequests : Step::kNone;
 }
 
-// The times of writes begin above the upper bound (core/vnode/state/hlc_upper_bound.h), which is
-// ahead of the clock: later writes through another member would lose against them. So the node
-// waits until its clock has passed the upper bound, unless the clock was set back.
+// New timestamps start above the HLC upper bound (core/vnode/state/hlc_upper_bound.h), which is
+// ahead of the wall clock, so they would win over later writes through other members. The node
+// therefore waits for its clock to pass the bound. The wait is limited, in case the clock was set
+// back.
 bool Recognition::gives_early_times(const Now& now) const {
   const uint64_t waited_ms = (now.us - now.started_us) / 1000;
   return now.wall_ms < given_ms_ && waited_ms < now.clock_wait_ms_max;
@@ -95,7 +96,7 @@ Recognition::Stand Recognition::stand_of(const Member& member, uint64_t now_us,
                                          const Patience& patience) const {
   if (is_followed_by(member.node, now_us, patience)) return Stand::kFollows;
   const auto at = others_.find(member.node);
-  // A member that cannot receive calls, or cannot store their result, may send heartbeats
+  // A member that cannot receive handshakes, or cannot store their result, may send heartbeats
   // indefinitely. Only its responses extend the wait.
   const uint64_t responded_us = at == others_.end() ? 0 : at->second.responded_us;
   const bool is_silent = now_us >= std::max(responded_us, since_us_) + patience.patience_us;
@@ -143,7 +144,7 @@ const Recognition::Word* Recognition::denial(uint64_t now_us, const Patience& pa
 
 bool Recognition::is_in_place(const std::string& address, uint64_t now_us,
                               const Patience& patience) {
-  // A member that was down at the time may not know of the last life and its address.
+  // A member that was down at the time may not know the last start and its address.
   uint64_t last_boot = 0;
   for (const auto& [node, other] : others_) {
     if (is_fresh(other.word, now_us, patience))

@@ -1,14 +1,12 @@
-// Whether this start of the node may serve, or its disk is a copy (C24). The other members report
-// which start of the node they follow (core/cluster/lives.h): its disk may be an older copy, or a
-// copy of one that serves elsewhere.
+// Clone detection: decides whether this start of the node may serve, or its disk is a stale clone,
+// such as a restored backup or a copy of a running machine (C24). The decision is based on the
+// other members' reports of which start of this node they accept (see StartTracker).
 //
-// A start serves once all other members follow it. Members that respond to no call within the
-// timeout are not waited for, even if their heartbeats arrive, but a majority of the acceptors,
-// this node included, must follow the start before it votes. If fewer were enough, a disk and its
-// copy could both reach that number.
+// A start serves once all other members accept it. Members that respond to no handshake within the
+// timeout are skipped, even if their heartbeats arrive. A start votes only after a majority of the
+// acceptors, including itself, has accepted it; with fewer, a disk and its clone could both vote.
 //
-// A start that serves also waits for its clock: the times of its writes begin above those that were
-// given before (D2).
+// Before it serves, a start also waits for its wall clock to pass the stored HLC upper bound (D2).
 #pragma once
 
 #include <cstdint>
@@ -28,30 +26,30 @@ namespace vordb::cluster {
 
 struct Patience {
   uint64_t heartbeat_us = 0;
-  uint64_t silence_us = 0;   // without a message for so long, a member counts as missing
-  uint64_t patience_us = 0;  // after so long, which is longer, it is not waited for
+  uint64_t silence_us = 0;  // without a message for this long, a member is silent
+  uint64_t patience_us = 0;  // longer than silence_us: after this, a member is no longer awaited
 };
 
 class Recognition {
  public:
-  // `life`: this start. `given_ms`: above all times that its vnodes gave before it.
+  // `hlc_bound_ms`: an upper bound of all timestamps that the node issued before this start.
   Recognition(const DiskLife& life, Service service, uint64_t given_ms)
       : life_(life), service_(service), votes_(!is_held(service)), given_ms_(given_ms) {}
 
   const DiskLife& life() const { return life_; }
   Service service() const { return service_; }
   bool serves() const { return !is_held(service_) && !is_without_vnodes(service_); }
-  // Whether enough acceptors follow this start, or did once: then it votes as long as it serves.
+  // Whether a majority of the acceptors has accepted this start. It never reverts to false.
   bool is_accepted() const { return votes_; }
   bool votes() const { return votes_ && serves(); }
-  // The members that this start waits for before it serves.
+  // The members that must still accept this start before it serves.
   const std::vector<NodeNumber>& awaited() const { return awaited_; }
 
   void change(Service service) { service_ = service; }
-  // Once that is durable, this life is the last one that served.
+  // Makes this the last serving start. The caller must persist history().
   void serve() { life_.served = life_.now; }
 
-  // What the node does now.
+  // The action that the caller must take.
   enum class Step { kNone, kServes, kRefusesRequests, kIsCopy };
   struct Now {
     uint64_t us = 0;
@@ -60,29 +58,32 @@ class Recognition {
     uint64_t clock_wait_ms_max = 0;
     Patience patience;
   };
-  // `address`: where the node is.
+  // `address`: the node's current address.
   Step judge(const Configuration& configuration, NodeNumber self, const std::string& address,
              const Now& now);
 
   enum class Verdict {
-    kWaits,       // for members that answer but do not follow this start yet
-    kServesData,  // too few acceptors follow it, the others are silent: it may not vote
+    kWaits,  // for reachable members that have not accepted this start
+    kServesData,  // no majority accepts it, and the other members are silent
     kServes,
     kIsCopy,
   };
 
-  // Called often. True: the process stood still. Earlier reports of the other members then no
-  // longer count, nor do answers that are still on their way.
+  // Must be called frequently. Returns true if the process was paused since the last call, or on
+  // the first call. Earlier acceptances are then void, and the caller must drop responses in
+  // flight.
   bool stood_still(uint64_t now_us, const Patience& patience);
-  // Waits as if the node had just started.
+  // Waits for acceptance again, as if the node had just started.
   void begin_anew(uint64_t now_us);
 
-  // The member responded to a call and named the start that it follows, this one or another.
+  // Records a handshake response from the member, whichever start it accepts.
   void record_response(NodeNumber node, uint64_t now_us) { others_[node].responded_us = now_us; }
-  // The member's call. `asked_us`: when this node asked the question that it answers.
+  // Records a member's handshake. `nonce_sent_us`: when this node sent the nonce that it echoes;
+  // nullopt if it echoes none.
   void hear(NodeNumber from, NodeNumber self, const pb::Call& call,
             std::optional<uint64_t> asked_us, uint64_t now_us);
-  // A member's report: which life of this node it follows, and which one it last heard serving.
+  // A member's report on this node: the start that it accepts, and the last one that it saw
+  // serving.
   struct Word {
     uint64_t taken = 0;
     LifePoint served;
@@ -91,21 +92,21 @@ class Recognition {
     VORDB_FIELDS(Word, taken, served, served_at, said_us)
   };
   void told(NodeNumber node, Word word);
-  // The member follows this life, and said so in answer to a question of `asked_us`.
+  // Records that the member accepted this start in response to a nonce sent at `nonce_sent_us`.
   void follows(NodeNumber node, uint64_t asked_us);
   bool is_followed_by(NodeNumber node, uint64_t now_us, const Patience& patience) const;
 
-  // Only a majority can declare a start that serves already a copy.
+  // One conflicting report marks a waiting start as a clone. A serving start requires a majority.
   Verdict verdict(const Configuration& configuration, NodeNumber self, uint64_t now_us,
                   const Patience& patience) const;
-  // The report of the member that knows the latest life which this disk lacks; null if none does.
+  // Returns the recent report with the latest start that this disk lacks; null if there is none.
   const Word* denial(uint64_t now_us, const Patience& patience) const;
 
-  // Called with each heartbeat of a copy. True: the life that served last was at this address, as
-  // all members report that know of it, and was not heard of for the whole patience. So a backup
-  // was restored in its place.
+  // Called periodically on a clone. Returns true if the disk is a backup that was restored in place
+  // of the original: all members that know the last serving start locate it at `address`, and it
+  // has not been seen for `timeouts.wait_us`.
   bool is_in_place(const std::string& address, uint64_t now_us, const Patience& patience);
-  // Another life with this node's number has answered.
+  // Records a handshake from another process with this node's member number.
   void met_namesake(uint64_t now_us) { namesake_us_ = now_us; }
 
  private:
@@ -117,7 +118,7 @@ class Recognition {
 
   struct Other {
     uint64_t responded_us = 0;
-    uint64_t followed_us = 0;  // when it was asked
+    uint64_t followed_us = 0;  // when the echoed nonce was sent
     Word word;
     VORDB_FIELDS(Other, responded_us, followed_us, word)
   };
@@ -128,9 +129,9 @@ class Recognition {
   std::vector<NodeNumber> awaited_;
   std::map<NodeNumber, Other> others_;
   uint64_t since_us_ = 0;
-  uint64_t ran_us_ = 0;  // when the process was last seen running
+  uint64_t ran_us_ = 0;
   uint64_t namesake_us_ = 0;
-  uint64_t in_place_us_ = 0;  // since when the disk seems to be in place; 0: it does not
+  uint64_t in_place_us_ = 0;  // first evidence of a restored backup; 0: none
   VORDB_FIELDS(Recognition, life_, service_, votes_, given_ms_, awaited_, others_, since_us_,
                ran_us_, namesake_us_, in_place_us_)
 };

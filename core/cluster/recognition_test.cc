@@ -37,7 +37,7 @@ struct Members {
   Recognition recognition;
 };
 
-TEST_CASE("recognition: a start serves at once when all others follow it") {
+TEST_CASE("clone detector: a start serves as soon as all other members accept it") {
   Members of(3);
   CHECK(of.at(101) == Verdict::kWaits);
   of.recognition.follows(2, 101);
@@ -46,7 +46,7 @@ TEST_CASE("recognition: a start serves at once when all others follow it") {
   CHECK(of.at(103) == Verdict::kServes);
 }
 
-TEST_CASE("recognition: who is silent is waited for, and then a majority must follow the start") {
+TEST_CASE("clone detector: silent members are awaited until a timeout, then a majority decides") {
   Members of(5);
   CHECK(of.at(189) == Verdict::kWaits);
   CHECK(of.at(190) == Verdict::kServesData);
@@ -54,11 +54,11 @@ TEST_CASE("recognition: who is silent is waited for, and then a majority must fo
   CHECK(of.at(190) == Verdict::kServesData);
   of.recognition.follows(3, 180);
   CHECK(of.at(190) == Verdict::kServes);
-  of.recognition.record_response(4, 150);  // it is there, and follows another start
+  of.recognition.record_response(4, 150);  // reachable, but accepts another start
   CHECK(of.at(190) == Verdict::kWaits);
 }
 
-TEST_CASE("recognition: that a start is followed counts if it was asked lately, and not before") {
+TEST_CASE("clone detector: an acceptance expires, and a pause invalidates it") {
   Members of(2);
   of.recognition.follows(2, 110);
   CHECK(of.at(159) == Verdict::kServes);
@@ -70,7 +70,7 @@ TEST_CASE("recognition: that a start is followed counts if it was asked lately, 
   CHECK(of.at(163) == Verdict::kWaits);
 }
 
-TEST_CASE("recognition: one word makes a copy of who waits, and a majority of who serves") {
+TEST_CASE("clone detector: one conflict marks a waiting start as a clone, a majority a serving one") {
   Members of(3);
   of.say(2, kKnowsMore, 110);
   CHECK(of.at(111) == Verdict::kIsCopy);
@@ -79,10 +79,10 @@ TEST_CASE("recognition: one word makes a copy of who waits, and a majority of wh
   CHECK(of.recognition.denial(111, kLimits)->served_at == "h:1");
   of.say(3, kKnowsMore, 111);
   CHECK(of.at(112, true) == Verdict::kIsCopy);
-  CHECK(of.at(300, true) != Verdict::kIsCopy);  // it was long ago
+  CHECK(of.at(300, true) != Verdict::kIsCopy);  // the reports have expired
 }
 
-TEST_CASE("recognition: a copy is in place where the life was that nobody hears any more") {
+TEST_CASE("clone detector: a clone at the address of a vanished start is a restored backup") {
   Members of(3);
   CHECK_FALSE(of.recognition.is_in_place("h:1", 110, kLimits));
   of.say(2, kKnowsMore, 110);
@@ -93,8 +93,9 @@ TEST_CASE("recognition: a copy is in place where the life was that nobody hears 
   CHECK_FALSE(of.recognition.is_in_place("h:1", 201, kLimits));
 }
 
-// Found by seed 130 of membership-churn: the member was down while this one moved back.
-TEST_CASE("recognition: of two lives the later one says where a backup is in place") {
+// Found by seed 130 of membership-churn: one member was down while this node returned to its
+// earlier address.
+TEST_CASE("clone detector: the latest reported start determines the address of a restored backup") {
   Members of(3, {.now = {9, 2, 50}, .served = {8, 1, 40}});
   of.say(2, kKnowsMore, 105);
   of.say(3, {.taken = 30, .served = {30, 3, 94}, .served_at = "before:1"}, 105);
@@ -111,7 +112,7 @@ struct Start : Members {
   }
 };
 
-TEST_CASE("recognition: a start serves, and votes, once the others follow it") {
+TEST_CASE("clone detector: a start serves and votes once the other members accept it") {
   Start start;
   CHECK(start.judge(101) == Step::kNone);
   CHECK(start.recognition.awaited() == std::vector<NodeNumber>{2, 3});
@@ -124,7 +125,7 @@ TEST_CASE("recognition: a start serves, and votes, once the others follow it") {
   CHECK(start.judge(103) == Step::kNone);
 }
 
-TEST_CASE("recognition: alone, a start serves where it is looked for, and does not vote") {
+TEST_CASE("clone detector: an isolated start serves only at its known address and does not vote") {
   Start start;
   CHECK(start.judge(200) == Step::kNone);
   start.configuration.members[0].address = "h:1";
@@ -134,7 +135,7 @@ TEST_CASE("recognition: alone, a start serves where it is looked for, and does n
   CHECK_FALSE(start.recognition.votes());
 }
 
-TEST_CASE("recognition: a start waits for its clock, unless that was set back (D2)") {
+TEST_CASE("clone detector: a start waits a limited time for its clock to pass the HLC bound (D2)") {
   Start start;
   start.recognition.follows(2, 101);
   start.recognition.follows(3, 101);
@@ -147,7 +148,7 @@ TEST_CASE("recognition: a start waits for its clock, unless that was set back (D
   CHECK(set_back.judge(5100, 1) == Step::kServes);
 }
 
-TEST_CASE("recognition: requests are refused once a start has waited for long") {
+TEST_CASE("clone detector: requests are rejected once a start has waited too long") {
   Start start;
   const auto judge = [&](uint64_t now_us) {
     start.recognition.record_response(2, now_us);

@@ -1,5 +1,5 @@
-// Partitioning: which partition a key belongs to, and which members own a partition. The owners are
-// a pure function of the previous owners and the present members.
+// Partitioning: maps keys to partitions, and partitions to their owners. The assignment is a pure
+// function of the previous owners and the current members.
 #pragma once
 
 #include <cstdint>
@@ -26,12 +26,13 @@ struct RingMember {
 // The owners of each partition, in ring order.
 using OwnerLists = std::vector<std::vector<NodeNumber>>;
 
-// The owners of every partition among `members`, which are ascending by node: `replication` of
-// them, or as many as there are. Owners of a partition are distinct, and the first k of them lie in
-// distinct zones for every k up to the number of zones. Every member's load is within floor(0.85)
-// and ceil(1.15) of its fair share, which is the mean unless zones forbid that, and so is the load
-// of being first, second and so on. Previous owners stay unless one of these rules requires
-// another: little more moves than what a new member must receive or a leaving one gives up.
+// Assigns `replication` distinct owners to every partition, or all members if there are fewer.
+// `members` must be ascending by node.
+// - The first k owners are in distinct zones, for every k up to the number of zones.
+// - Each member's load is between 85% (rounded down) and 115% (rounded up) of its fair share, which
+//   is the mean unless zones prevent that. The same holds for each position in the owner lists.
+// - Previous owners are kept unless these rules require a change, so data movement is close to the
+//   minimum.
 OwnerLists assign_owners(OwnerLists previous, const std::vector<RingMember>& members,
                          size_t replication);
 

@@ -1,5 +1,5 @@
-// The ring's hash decides where every key lies, for ever: pinned by values computed elsewhere
-// (XXH3-64 of the bucket id, 8 bytes big endian, and the key).
+// The ring hash determines where every key is stored and must never change. The expected values
+// were computed independently, as XXH3-64 of the bucket ID (8 bytes, big endian) and the key.
 #include "core/cluster/ring.h"
 
 #include <string>

@@ -16,20 +16,20 @@ namespace {
 
 constexpr uint32_t kFormat = 2;
 
-// Reads the message of a record, or returns NotFound.
+// Returns NotFound if the record does not exist.
 absl::Status read_record(Env& env, const std::string& key, google::protobuf::Message* message) {
   ReadRequest request;
   request.begin = key;
   const ReadResult result = env.disk.read_at_start(request);
   if (!result.status.ok()) return result.status;
-  if (result.records.empty()) return absl::NotFoundError("no such record");
+  if (result.records.empty()) return absl::NotFoundError("record not found");
   const absl::Status status = open_record(key, result.records[0].value, message);
   if (!status.ok() || !has_unknown_fields(*message)) return status;
   return absl::FailedPreconditionError(
-      "a newer program has written to this disk what this one would lose: start the newer one");
+      "data directory was written by a newer version; upgrade VorDB");
 }
 
-// The lives of this disk and of the other members, as this start finds them.
+// Loads the start history of this disk and the accepted starts of the other members.
 absl::Status read_lives(Env& env, const pb::NodeRecord& node, StartState* state) {
   const uint64_t position = env.disk.position();
   pb::LivesRecord record;
@@ -38,8 +38,7 @@ absl::Status read_lives(Env& env, const pb::NodeRecord& node, StartState* state)
   state->lives = cluster::Lives(record);
   state->life.now = {record.life(), node.boot(), position};
   if (record.boot() != node.boot()) {
-    // The program that ran last does not write this record: its life counts as the last that
-    // served.
+    // The previous version did not write this record, so assume that its start served.
     state->life.served = {0, node.boot(), position};
   } else if (record.serves()) {
     state->life.served = {record.life(), record.boot(), position};
@@ -69,7 +68,7 @@ Configuration founding_alone(const NodeOptions& options, uint64_t nonce, Env& en
   return cluster::founding_entry(options, {first}, env.random);
 }
 
-// Names the disk, for as long as it may be one of a founder.
+// Assigns a disk ID, which a node needs while it may still become an initial member.
 void name_disk(Env& env, pb::NodeRecord* node) {
   node->set_disk_id(cluster::draw_disk_id(env.random));
   node->set_nonce(cluster::nonce_of(node->disk_id()));
@@ -80,7 +79,7 @@ void begin_life(uint64_t boot, Env& env, StartState* state) {
   state->life.now.boot = boot;
 }
 
-// The first start on an empty disk.
+// Initializes an empty disk.
 absl::Status begin(const NodeOptions& options, Env& env, pb::NodeRecord* node, StartState* state) {
   *node = node_record(options, 1, 0);
   begin_life(1, env, state);
@@ -97,7 +96,7 @@ absl::Status begin(const NodeOptions& options, Env& env, pb::NodeRecord* node, S
 absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& node) {
   if (node.format() != kFormat) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the data is of format ", node.format(), ", this program reads ", kFormat));
+        absl::StrCat("the data directory has format version ", node.format(), ", but this binary supports only version ", kFormat));
   }
   if (node.node_id() != options.node_id) {
     return absl::FailedPreconditionError(absl::StrCat("the data directory belongs to node ",
@@ -122,13 +121,13 @@ absl::Status read_configuration(Env& env, StartState* state) {
   absl::StatusOr<Configuration> configuration = from_pb(record);
   if (!configuration.ok()) return configuration.status();
   const Member* self = configuration->member(state->node);
-  if (!self) return absl::DataLossError("the configuration does not know this node");
+  if (!self) return absl::DataLossError("the stored configuration does not contain this node");
   state->incarnation = self->admitted;
   state->configuration = std::make_shared<const Configuration>(*std::move(configuration));
   return absl::OkStatus();
 }
 
-// A leaving member takes no part in what is new.
+// A leaving or removed member need not support newly enabled features.
 absl::Status check_features(const NodeOptions& options, const StartState& state) {
   const Member* own = state.configuration->member(state.node);
   if (!own || own->status == MemberStatus::kLeaving || own->status == MemberStatus::kRemoved) {
@@ -139,13 +138,12 @@ absl::Status check_features(const NodeOptions& options, const StartState& state)
   return absl::FailedPreconditionError(switched_on_text(lacks));
 }
 
-// The setting has an effect at a first start only.
+// initial_members takes effect only at the first start.
 void warn_of_other_members(const std::vector<Seed>& listed, const pb::NodeRecord& node, Env& env) {
   if (node.node() == 0 || listed.empty()) return;
   if (node.founded_with() == cluster::members_text(listed)) return;
   env.telemetry.log(LogLevel::kWarning,
-                    "initial_members is ignored: this node is a member already, and was not "
-                    "founded with that list");
+                    "initial_members is ignored: this node is already a member, and was not bootstrapped with this list");
 }
 
 absl::Status read_founding(const pb::NodeRecord& node, StartState* state) {
@@ -176,7 +174,7 @@ absl::Status read_hlc_upper_bound(Env& env, StartState* state) {
   return vnode::decode_hlc_upper_bounds(rows.records, &state->hlc_upper_bound);
 }
 
-// A record of another member that this disk once was does not count.
+// Ignores a record that this disk wrote under a previous member number.
 absl::Status read_damage(Env& env, StartState* state) {
   pb::DamageRecord record;
   const absl::Status status = read_record(env, vnode::damage_record_key(), &record);

@@ -1,5 +1,5 @@
-// The start of a shard: what it reads and writes before it serves, which is the node's identity,
-// the configuration and its votes.
+// Node startup: loads and updates the persistent identity, configuration and Paxos votes before a
+// shard begins to serve.
 #pragma once
 
 #include <memory>
@@ -21,37 +21,38 @@
 namespace vordb {
 
 struct StartState {
-  // Epoch 0: the node has joined no cluster yet; then its number and incarnation are 0 too.
+  // Has epoch 0 if the node is not in a cluster yet; `node` and `incarnation` are then 0 too.
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
   uint64_t incarnation = 0;
   cluster::DiskLife life;
-  cluster::Lives lives;  // of the other members
-  uint64_t nonce = 0;    // names this disk to the cluster that it is to join
+  cluster::Lives lives;  // accepted starts of the other members
+  uint64_t nonce = 0;  // identifies this disk in join requests
   uint16_t column_families = 0;
-  Service service = Service::kFull;  // at first
-  Hlc hlc_upper_bound;               // above all times that its vnodes gave before
-  bool damaged = false;              // the node gives up its data and returns
+  Service service = Service::kFull;  // initial service level
+  Hlc hlc_upper_bound;  // above all timestamps issued before this start
+  bool damaged = false;  // corruption was recorded: the node must rebuild
   cluster::Votes votes;
-  cluster::FoundingRecord founding;  // of a node that was started with initial_members
+  cluster::FoundingRecord founding;  // empty unless started with initial_members or seed_nodes
   VORDB_FIELDS(StartState, configuration, node, incarnation, life, lives, nonce, column_families,
                service, hlc_upper_bound, damaged, votes, founding)
 };
 
-// A node's record of itself; the node's number is 0 until it is a member.
+// Returns the node's identity record, with member number 0.
 pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t nonce);
 
-// Writes the records of the node, of the lives that it knows, and of the configuration that it
-// uses.
+// The put_ functions add a record to `batch`.
 void put_node(const pb::NodeRecord& node, Batch* batch);
-// `life` counts as serving if it is the last life of the disk that served.
+// The current start is recorded as serving if it is also `history.last_serving`.
 void put_lives(const cluster::DiskLife& life, const cluster::Lives& others, Batch* batch);
 void put_configuration(const Configuration& configuration, Batch* batch);
 
-// On an empty disk shard 0 founds a cluster of one node. If there are seeds or initial members, it
-// instead records that the node is to join their cluster, or to found one with them. Shard 0 raises
-// the boot number, durably; the other shards, which start after it, read what it wrote.
-// FailedPrecondition: the disk belongs to another node or ring. DataLoss: its records are damaged.
+// Loads the state for one shard. On an empty disk, shard 0 creates a single-node cluster, unless
+// seed_nodes or initial_members is set. Shard 0 also increments the boot number durably, so it must
+// start before the other shards.
+//
+// Returns FailedPrecondition if initial_members is invalid, or if the disk belongs to another node,
+// ring size or version, and DataLoss if a record is corrupt. Disk errors are passed on.
 absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options, Env& env);
 
 }  // namespace vordb

@@ -13,10 +13,10 @@ namespace vordb::cluster {
 
 namespace {
 
-// A member that was called has admitted the node by then.
+// Delays the first probe, so that an existing member has time to admit the node.
 constexpr uint64_t kFirstUs = 1'000'000;
 constexpr uint64_t kAgainUs = 300'000;
-// How long an answer counts: several calls, some of which may be lost.
+// Spans several probes, because some may be lost.
 constexpr uint64_t kAnsweredUs = 3'000'000;
 
 pb::ClusterMessage call_to(const std::string& seed, const std::string& answers, const Founder& by,
@@ -93,7 +93,7 @@ std::vector<std::string> Survey::seeds() const {
 
 std::string Survey::obstacle(uint64_t now_us) const {
   std::vector<std::string> silent;
-  std::map<std::string, std::string> seed_of;  // disk
+  std::map<std::string, std::string> seed_of;  // by disk ID
   std::string problem;
   const auto note = [&](std::string text) {
     if (problem.empty()) problem = std::move(text);
@@ -105,7 +105,7 @@ std::string Survey::obstacle(uint64_t now_us) const {
       continue;
     }
     const std::string& name = said->from.node_id;
-    if (said->from.disk_id.empty()) return absl::StrCat(name, " at ", seed, " has yet to admit it");
+    if (said->from.disk_id.empty()) return absl::StrCat(name, " at ", seed, " is in a cluster, but has not admitted this node yet");
     if (said->settings != settings_)
       note(settings_difference(self_.node_id, settings_, name, said->settings));
     const auto [other, is_new] = seed_of.emplace(said->from.disk_id, seed);
@@ -113,20 +113,20 @@ std::string Survey::obstacle(uint64_t now_us) const {
   }
   const bool lists_itself = seed_of.contains(self_.disk_id);
   if (lists_itself && answers_.size() == 1)
-    return "seed_nodes names nobody but this node: name a member, or nobody to found a cluster";
+    return "seed_nodes lists only this node; list a member to join, or leave it empty to create a cluster";
   if (!silent.empty())
-    return silence_text(absl::StrJoin(silent, ", ") + " of seed_nodes", self_.address);
-  if (!lists_itself) note(absl::StrCat("seed_nodes does not name this node, ", self_.address));
+    return silence_text(absl::StrJoin(silent, ", ") + " (seed_nodes)", self_.address);
+  if (!lists_itself) note(absl::StrCat("seed_nodes does not list this node, ", self_.address));
   if (answers_.size() > kFoundersMax)
-    note(absl::StrCat("seed_nodes names more than ", kFoundersMax, " nodes"));
-  if (problem.empty()) return "it founds a cluster with the others of seed_nodes";
-  return absl::StrCat("no node of seed_nodes is in a cluster, and they cannot found one: ", problem,
-                      ". All must have the same list, with each of them in it, or initial_members");
+    note(absl::StrCat("seed_nodes lists more than ", kFoundersMax, " nodes"));
+  if (problem.empty()) return "bootstrapping a cluster with the other seed nodes";
+  return absl::StrCat("no seed node is in a cluster, and they cannot bootstrap one: ", problem,
+                      ". Give every node the same seed_nodes, listing all of them, or use initial_members");
 }
 
 std::string silence_text(const std::string& silent, const std::string& address) {
-  return absl::StrCat("no answer from ", silent, "; they answer to ", address,
-                      ", which they must be able to reach");
+  return absl::StrCat("no response from ", silent,
+                      "; check that they are running and can reach this node at ", address);
 }
 
 pb::ClusterMessage answer_to(const pb::SeedCall& call, const Founder& by, std::string settings) {

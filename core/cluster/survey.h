@@ -1,7 +1,7 @@
-// Discovery at the addresses of a node's seed_nodes: a member to join, or other nodes that are in
-// no cluster either. Empty nodes found a cluster by themselves once each address was answered by
-// another one of them with the same list (C28). Behind a silent address there could be a cluster,
-// and a second one would be founded beside it.
+// Discovery probes the addresses in seed_nodes to find either an existing cluster or other empty
+// nodes. Empty nodes bootstrap a cluster only when a distinct empty node with the same settings has
+// responded at every address (C28). A silent address could belong to an existing cluster, and a
+// second one must not be created beside it.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace vordb::cluster {
 
-// An empty node that may found a cluster together with others.
+// A node that responded to a probe. `disk_id` is empty if it is already a member of a cluster.
 struct Founder {
   std::string node_id;
   std::string address;
@@ -27,21 +27,21 @@ struct Founder {
 
 class Survey {
  public:
-  // `settings`: the settings on which all founders must agree.
+  // `settings`: the result of bootstrap_settings().
   Survey(const NodeOptions& options, std::string disk_id, std::string settings);
 
-  // Calls the addresses when it is time. `letters` are pairs of an address and the message for it.
+  // When probes are due, appends them to `messages` as pairs of address and message.
   void tick(uint64_t now_us, Random& random,
             std::vector<std::pair<std::string, pb::ClusterMessage>>* letters);
-  // An answer, or this node's own question.
+  // Handles a response, or a probe that this node has sent to itself.
   void hear(const pb::SeedCall& call, uint64_t now_us);
 
-  // The nodes at all addresses, this one among them, by id; none while any address is silent,
-  // belongs to a member, or has other settings.
+  // Returns the nodes at all addresses, including this one, sorted by node ID. Returns none while
+  // any address is silent, belongs to a member, or has different settings.
   std::vector<Founder> founders(uint64_t now_us) const;
-  // The addresses that are called.
+  // The addresses in seed_nodes, except this node's.
   std::vector<std::string> seeds() const;
-  // Why this node can neither join nor found a cluster yet, as a text for its operator.
+  // Explains to the operator why this node can neither join nor bootstrap a cluster yet.
   std::string obstacle(uint64_t now_us) const;
 
  private:
@@ -61,11 +61,10 @@ class Survey {
   VORDB_FIELDS(Survey, self_, settings_, answers_, again_us_)
 };
 
-// A text for the operator of the node at `address`: the nodes `silent` do not answer it.
+// Returns a message for the operator of the node at `address`, naming the `silent` nodes.
 std::string silence_text(const std::string& silent, const std::string& address);
 
-// A node's answer to another node's question. `by` has no disk_id if the answering node is a
-// member.
+// Builds the response to a probe.
 pb::ClusterMessage answer_to(const pb::SeedCall& call, const Founder& by, std::string settings);
 
 }  // namespace vordb::cluster

@@ -11,20 +11,20 @@ namespace vordb::cluster {
 
 namespace {
 
-// A leaving member does not hold a feature up, but it still proposes entries, and a program without
-// the feature would leave the users out of them.
+// A leaving member does not block enabling a feature, but it still proposes configurations, and a
+// version without the feature would drop the users from them.
 absl::Status check_users_are_on(const Configuration& current) {
   for (const Member& m : current.members) {
     if (m.status == MemberStatus::kRemoved || has(m.features, kUsers)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        "the program of ", m.node_id, " does not have the feature users: upgrade every member"));
+        "member ", m.node_id, " does not support the feature users; upgrade all members"));
   }
   if (has(current.features_on, kUsers)) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "the feature users is not switched on yet: retry once all members are up");
+      "the feature users is not enabled yet; retry once all members are up");
 }
 
-// Counts two hashes for each user, so that a rotation always finds room.
+// Counts two hashes per user, so that a rotation never exceeds the limit.
 absl::Status check_room(const std::vector<User>& users) {
   pb::Configuration message;
   for (User user : users) {
@@ -33,14 +33,14 @@ absl::Status check_room(const std::vector<User>& users) {
   }
   if (message.ByteSizeLong() <= kUsersBytesMax) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "all users together take at most 64 KiB: delete users, or replace grants by a prefix");
+      "the total size of all users is limited to 64 KiB; delete users, or combine grants with a prefix pattern");
 }
 
 absl::Status check_change(const UserChange& change) {
   using Kind = UserChange::Kind;
   if (absl::Status name = check_user_name(change.name); !name.ok()) return name;
   if ((change.kind == Kind::kGrant || change.kind == Kind::kRevoke) && change.grants.empty())
-    return absl::InvalidArgumentError("no grant was given: name one, such as read:cart*");
+    return absl::InvalidArgumentError("no grant was given; specify at least one, such as read:cart*");
   for (const Grant& grant : change.grants) {
     if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;
   }
@@ -59,7 +59,7 @@ void add_grants(const std::vector<Grant>& grants, User& user) {
   }
 }
 
-// Each grant must take something away: a mistyped one would leave a right in place unnoticed.
+// Every grant must revoke something; otherwise a typo would silently leave a right in place.
 absl::Status revoke_grants(const std::vector<Grant>& grants, User& user) {
   const std::vector<Grant> before = user.grants;
   for (const Grant& grant : grants) {
@@ -81,10 +81,10 @@ absl::Status revoke_grants(const std::vector<Grant>& grants, User& user) {
 absl::Status begin_rotation(const std::string& secret_hash, User& user) {
   if (user.secret_hashes.size() == 2) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "a rotation is under way: end it with vordb-cli user rotate ", user.name, " --finish"));
+        "a rotation is already in progress; finish it with vordb-cli user rotate ", user.name, " --finish"));
   }
   if (user.secret_hashes == std::vector{secret_hash})
-    return absl::InvalidArgumentError("the new secret is the old one: take another");
+    return absl::InvalidArgumentError("the new secret must differ from the current one");
   user.secret_hashes.push_back(secret_hash);
   return check_user(user);
 }
@@ -92,7 +92,7 @@ absl::Status begin_rotation(const std::string& secret_hash, User& user) {
 absl::Status finish_rotation(User& user) {
   if (user.secret_hashes.size() != 2) {
     return absl::FailedPreconditionError(
-        absl::StrCat("no rotation is under way: begin one with vordb-cli user rotate ", user.name));
+        absl::StrCat("no rotation is in progress; start one with vordb-cli user rotate ", user.name));
   }
   user.secret_hashes.erase(user.secret_hashes.begin());
   return absl::OkStatus();
@@ -104,12 +104,12 @@ absl::Status edit_users(const UserChange& change, Configuration& next) {
   auto user = std::find_if(users.begin(), users.end(),
                            [&](const User& each) { return each.name == change.name; });
   if (user == users.end() && change.kind != Kind::kCreate)
-    return absl::NotFoundError(absl::StrCat("there is no user ", change.name));
+    return absl::NotFoundError(absl::StrCat("no such user: ", change.name));
   switch (change.kind) {
     case Kind::kCreate:
       if (absl::Status on = check_users_are_on(next); !on.ok()) return on;
       if (user != users.end())
-        return absl::FailedPreconditionError(absl::StrCat("the user ", change.name, " exists"));
+        return absl::FailedPreconditionError(absl::StrCat("the user ", change.name, " already exists"));
       user = users.insert(user, User{next.epoch, change.name, {}, {}});
       if (!change.secret_hash.empty()) user->secret_hashes.push_back(change.secret_hash);
       [[fallthrough]];

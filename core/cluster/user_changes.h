@@ -1,5 +1,5 @@
-// Changes of users as operations of the chain (C30). An operation is the change, not the record
-// that results, so that of two concurrent grants neither is lost.
+// Configuration operations on users (C30). An operation describes the change rather than the
+// resulting record, so concurrent grants do not overwrite each other.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,13 @@
 
 namespace vordb::cluster {
 
-// Of all users together: every entry of the chain carries them to every member.
+// Limit on the total size of all users, which every configuration carries to every member.
 inline constexpr size_t kUsersBytesMax = 64 << 10;
 
-// The next configuration. InvalidArgument: the change is ill-formed; NotFound: the user is unknown;
-// FailedPrecondition: the present state does not allow it. Never AlreadyExists, which counts as
-// done without a majority: `current` may be stale, so a grant that adds nothing is an entry too.
+// Returns the next configuration, or InvalidArgument for a malformed change, NotFound for an
+// unknown user, or FailedPrecondition if the current state does not allow it. Never returns
+// AlreadyExists, which would report success without consensus: `current` may be stale, so even a
+// redundant grant creates an entry.
 absl::StatusOr<Configuration> change_user(const Configuration& current, const UserChange& change);
 
 }  // namespace vordb::cluster

@@ -22,7 +22,7 @@ struct Users {
     }
     now = found_cluster("cluster", 2, members, {});
   }
-  // "ok", or the error's word and message.
+  // Applies the change. Returns "ok", or the error code and message.
   std::string make(const UserChange& change) {
     absl::StatusOr<Configuration> next = change_user(now, change);
     if (!next.ok()) {
@@ -45,14 +45,14 @@ struct Users {
   Configuration now;
 };
 
-TEST_CASE("users: a name that is created again is another user") {
+TEST_CASE("users: a user recreated with the same name has a new ID") {
   Users users;
   REQUIRE(users.make(Kind::kCreate, "shop", {"admin"}) == "ok");
   const UserId first = users.now.epoch;
   CHECK(may(users.now, first, Right::kMonitor));
-  CHECK(users.make(Kind::kCreate, "shop", {"admin"}) == "conflict: the user shop exists");
+  CHECK(users.make(Kind::kCreate, "shop", {"admin"}) == "conflict: the user shop already exists");
   REQUIRE(users.make(Kind::kDelete, "shop") == "ok");
-  CHECK(users.make(Kind::kDelete, "shop") == "bad_request: there is no user shop");
+  CHECK(users.make(Kind::kDelete, "shop") == "bad_request: no such user: shop");
   REQUIRE(users.make(Kind::kCreate, "shop", {"admin"}) == "ok");
   CHECK_FALSE(may(users.now, first, Right::kMonitor));
 }
@@ -66,10 +66,10 @@ TEST_CASE("users: admin is built in, and only anonymous has no secret") {
   for (const char* hash : {"", "short"})
     CHECK(users.make({Kind::kCreate, "shop", hash, {}}).starts_with("bad_request"));
   CHECK(users.make({Kind::kCreate, "anonymous", "", {}}) == "ok");
-  CHECK(users.make(Kind::kRotate, "anonymous") == "bad_request: anonymous has no secret");
+  CHECK(users.make(Kind::kRotate, "anonymous") == "bad_request: the user anonymous cannot have a secret");
 }
 
-TEST_CASE("users: grants add up, and each one that is revoked must take something away") {
+TEST_CASE("users: grants accumulate, and every revoked grant must remove a right") {
   Users users;
   REQUIRE(users.make(Kind::kCreate, "shop", {"read:cart*", "monitor"}) == "ok");
   REQUIRE(users.make(Kind::kGrant, "shop", {"write:cart*"}) == "ok");
@@ -94,7 +94,7 @@ TEST_CASE("users: two secrets are valid during a rotation, and the new one after
   CHECK(users.now.users[0].secret_hashes == std::vector{new_hash});
 }
 
-TEST_CASE("users: at the limit of their size all can still rotate, and be revoked and deleted") {
+TEST_CASE("users: rotation, revocation and deletion still work at the size limit") {
   Users users;
   std::vector<std::string> grants;
   for (size_t i = 0; i < kGrantsMax; ++i)
@@ -115,28 +115,28 @@ TEST_CASE("users: at the limit of their size all can still rotate, and be revoke
   CHECK(users.make(Kind::kDelete, "u1") == "ok");
 }
 
-TEST_CASE("users: none is created while the feature is off, or a leaving member lacks it") {
+TEST_CASE("users: creation fails while the feature is disabled or a leaving member lacks it") {
   Users users;
   users.now.features_on.clear();
   CHECK(users.make(Kind::kCreate, "shop").starts_with("conflict: the feature users is not"));
   users.now.features_on = program_features();
   users.now.members[1].features.clear();
   users.now.members[1].status = MemberStatus::kLeaving;
-  CHECK(users.make(Kind::kCreate, "shop").starts_with("conflict: the program of n2"));
+  CHECK(users.make(Kind::kCreate, "shop").starts_with("conflict: member n2 does not support"));
 }
 
-TEST_CASE("users: a configuration with ill-formed ones is refused") {
+TEST_CASE("users: a configuration with malformed users is rejected") {
   Users users;
   for (const char* name : {"a", "b"}) REQUIRE(users.make(Kind::kCreate, name, {"read:*"}) == "ok");
   pb::Configuration record = users.record();
   REQUIRE(vordb::from_pb(record).ok());
   pb::UserRecord& user = *record.mutable_users(0);
-  SUBCASE("the id of admin") { user.set_id(kAdminUser); }
-  SUBCASE("the id of nobody") { user.set_id(kNoUser); }
-  SUBCASE("a name twice") { user.set_name("b"); }
+  SUBCASE("ID of admin") { user.set_id(kAdminUser); }
+  SUBCASE("ID kNoUser") { user.set_id(kNoUser); }
+  SUBCASE("duplicate name") { user.set_name("b"); }
   SUBCASE("no secret") { user.clear_secret_hashes(); }
-  SUBCASE("admin of a bucket") { user.mutable_grants(0)->set_rights(bit_of(Right::kAdmin)); }
-  SUBCASE("the feature is off") { record.clear_features_on(); }
+  SUBCASE("admin right on a bucket") { user.mutable_grants(0)->set_rights(bit_of(Right::kAdmin)); }
+  SUBCASE("feature disabled") { record.clear_features_on(); }
   CHECK_FALSE(vordb::from_pb(record).ok());
 }
 

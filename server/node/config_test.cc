@@ -243,12 +243,12 @@ TEST_CASE("initial_members must include this node and excludes seed_nodes") {
     return only_error(load(flags));
   };
   CHECK(refusal({"--initial_members", "b=h:1"}) ==
-        "flag --initial_members: initial_members must name this node, a, too");
+        "flag --initial_members: initial_members must include this node, a");
   CHECK(refusal({"--initial_members", "a=h:1", "--seed_nodes", "h:1"}) ==
-        "flag --initial_members: initial_members and seed_nodes exclude one another: a node founds "
-        "a cluster or joins one");
+        "flag --initial_members: initial_members and seed_nodes are mutually exclusive; set only "
+        "one of them");
   CHECK(boost::algorithm::contains(refusal({"--initial_members", "a=h"}),
-                                   "must be node_id=host:port"));
+                                   "expected node_id=host:port"));
 }
 
 TEST_CASE("IPv6 addresses in seed_nodes require brackets") {

@@ -187,7 +187,7 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
   CHECK(cluster.node(2).http("GET", "/readyz").status == 503);
   CHECK(answers(cluster.node(2), "/readyz", "this node was replaced by another with the same node_id"));
   CHECK(poll_until(kAgreeMs, [&] {
-    return has(cluster.node(2).log(), "another disk has taken this member's place");
+    return has(cluster.node(2).log(), "this member was replaced by another disk");
   }));
 }
 
@@ -217,7 +217,7 @@ TEST_CASE("three nodes: a node restored from an old backup rejoins as a new memb
   CHECK(poll_until(kAgreeMs,
                    [&] { return answers(cluster.node(1), "/admin/members", R"("node":4)"); }));
   cluster.settle({1, 2, 3});
-  CHECK(has(cluster.node(3).log(), "this disk is an older copy"));
+  CHECK(has(cluster.node(3).log(), "this disk is a stale backup"));
   check_ledger(cluster, {1, 2, 3}, ledger);
 }
 

@@ -111,7 +111,7 @@ TEST_CASE("scenarios: an error identifies the offending setting") {
       {R"({"name": "x", "buckets": [{"name": ")" + std::string(65, 'b') + R"("}]})",
        "/buckets/0/name: must be a string of 1 to 64 characters"},
       {R"({"name": "x", "buckets": [{"name": ")" + two_bytes_each + R"("}]})",
-       "/buckets/0/name: a bucket's name has 1 to 64 bytes"},
+       "/buckets/0/name: bucket name must be 1 to 64 bytes"},
       {R"({"name": "x", "buckets": [{"name": "__default_set__", "type": "orswot"}]})",
        "/buckets/0/name: is reserved for a default bucket"},
       {R"({"name": "x", "buckets": [{"name": "__default_set__", "default": true}]})",
