@@ -1,4 +1,4 @@
-// Copies of a member's disk that are started beside it, after it, or in its place.
+// Tests of clones of a member's disk that start beside the original, after it, or in its place.
 #include <algorithm>
 #include <string>
 
@@ -12,7 +12,7 @@ using lab::Lab;
 
 constexpr size_t kOriginal = 2;
 
-// Three members; the other two follow the third one's start.
+// Returns a cluster of three members that have accepted each other's starts.
 std::unique_ptr<Lab> cluster_of_three(uint64_t seed) {
   auto lab = std::make_unique<Lab>(seed);
   grow_to(*lab, 3);
@@ -20,7 +20,7 @@ std::unique_ptr<Lab> cluster_of_three(uint64_t seed) {
   return lab;
 }
 
-// The machine on which a copy of the disk is started, at an address of its own.
+// Starts a clone of the disk on a new machine with its own address, and returns its index.
 size_t start_copy(Lab& lab, const lab::DiskImage& disk) {
   const size_t copy = lab.place(lab.nodes[kOriginal]->options.node_id);
   lab.nodes[copy]->disk = disk;
@@ -38,17 +38,17 @@ bool says(const Lab& lab, size_t node, const std::string& text) {
 void check_original_serves(const Lab& lab) {
   CHECK_FALSE(lab.nodes[kOriginal]->paused);
   CHECK(lab.nodes[kOriginal]->status() == MemberStatus::kUp);
-  CHECK_FALSE(says(lab, kOriginal, "copy"));
+  CHECK_FALSE(says(lab, kOriginal, "stale"));
   CHECK(lab.used(0).last_node == 3);
 }
 
-TEST_CASE("copies: one that starts beside its member serves nothing and erases nothing") {
+TEST_CASE("clones: a clone started beside the original serves nothing and erases nothing") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
     lab->loss_percent = 5;
     const lab::DiskImage backup = lab->nodes[kOriginal]->disk;
-    if (seed % 2 == 0) {  // an older one
+    if (seed % 2 == 0) {  // an older clone
       lab->create(0, "since");
       lab->run_ms(1'000);
     }
@@ -58,15 +58,15 @@ TEST_CASE("copies: one that starts beside its member serves nothing and erases n
       REQUIRE(lab->nodes[copy]->paused);
     }
     check_original_serves(*lab);
-    CHECK(says(*lab, copy, "this disk is a copy: member n3 has served at h2:1"));
+    CHECK(says(*lab, copy, "this disk is a stale clone: member n3 has served at h2:1"));
     CHECK(lab->nodes[copy]->disk.records.size() >= backup.records.size());
   }
 }
 
-TEST_CASE("copies: one whose member was removed joins no cluster, and erases nothing") {
+TEST_CASE("clones: a clone of a removed member cannot join and erases nothing") {
   const auto lab = cluster_of_three(1);
   const size_t copy = start_copy(*lab, lab->nodes[kOriginal]->disk);
-  const auto says_copy = [&] { return says(*lab, copy, "this disk is a copy"); };
+  const auto says_copy = [&] { return says(*lab, copy, "this disk is a stale clone"); };
   REQUIRE(lab->run_until(10'000, says_copy));
   lab->crash(kOriginal);
   const uint64_t removal = lab->change(0, ClusterChange::Kind::kRemove, "n3");
@@ -82,14 +82,14 @@ TEST_CASE("copies: one whose member was removed joins no cluster, and erases not
   CHECK(lab->nodes[copy]->disk.records.size() >= records);
 }
 
-TEST_CASE("copies: one that was tried while its member was off does not harm it") {
+TEST_CASE("clones: briefly starting a clone while the original is down does not affect the original") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
     const lab::DiskImage backup = lab->nodes[kOriginal]->disk;
     lab->crash(kOriginal);
     const size_t copy = start_copy(*lab, backup);
-    lab->run_ms(lab->below(900));  // it may be followed by then, and does not serve
+    lab->run_ms(lab->below(900));  // the clone may be accepted by then, but is not serving
     if (lab->nodes[copy]->paused) {
       lab->crash(copy);
       lab->start(kOriginal);
@@ -99,8 +99,8 @@ TEST_CASE("copies: one that was tried while its member was off does not harm it"
   }
 }
 
-// The others cannot tell this from a move of the disk.
-TEST_CASE("copies: a complete one takes its member's place, which then yields and keeps its data") {
+// To the other members this is indistinguishable from moving the disk.
+TEST_CASE("clones: an up-to-date clone takes over, and the original stops but keeps its data") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
@@ -115,14 +115,14 @@ TEST_CASE("copies: a complete one takes its member's place, which then yields an
     lab->run_ms(10'000);
     CHECK(lab->nodes[kOriginal]->paused);
     CHECK(lab->nodes[kOriginal]->disk.records.size() >= records);
-    CHECK(says(*lab, kOriginal, "this disk is a copy: member n3 has served at h3:1"));
+    CHECK(says(*lab, kOriginal, "this disk is a stale clone: member n3 has served at h3:1"));
     CHECK_FALSE(lab->nodes[copy]->paused);
     CHECK(lab->used(0).last_node == 3);
   }
 }
 
-// By then all other members follow the copy.
-TEST_CASE("copies: a member that was cut off while its copy took its place yields to the others") {
+// By the time the partition heals, all other members have accepted the clone.
+TEST_CASE("clones: a member that was isolated while its clone took over stops serving") {
   const auto lab = cluster_of_three(1);
   const lab::DiskImage backup = lab->nodes[kOriginal]->disk;
   lab->isolate(kOriginal, true);
@@ -132,11 +132,11 @@ TEST_CASE("copies: a member that was cut off while its copy took its place yield
   REQUIRE(lab->run_until(10'000, [&] { return !lab->nodes[copy]->paused; }));
   lab->isolate(kOriginal, false);
   REQUIRE(lab->run_until(10'000, [&] { return lab->nodes[kOriginal]->paused; }));
-  CHECK(says(*lab, kOriginal, "this disk is a copy"));
+  CHECK(says(*lab, kOriginal, "this disk is a stale clone"));
   CHECK(lab->nodes[kOriginal]->disk.records.size() >= backup.records.size());
 }
 
-TEST_CASE("copies: a member that starts often before it serves stays the one that it is") {
+TEST_CASE("clones: repeated restarts before serving do not mark a disk as a clone") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
@@ -150,7 +150,7 @@ TEST_CASE("copies: a member that starts often before it serves stays the one tha
   }
 }
 
-TEST_CASE("copies: a member that is there is not replaced by who asks for its place") {
+TEST_CASE("clones: a join request does not replace a running member") {
   for (const bool returns : {false, true}) {
     CAPTURE(returns);
     const auto lab = cluster_of_three(1);
@@ -161,21 +161,21 @@ TEST_CASE("copies: a member that is there is not replaced by who asks for its pl
     request->set_reply_address(lab->address(kOriginal));
     request->set_ring_size(Lab::kRing);
     request->set_nonce(5);
-    // Otherwise the request is of a first start, and may have been sent before this member was
-    // admitted.
+    // Without this field the request is from a first start, and may predate this member's
+    // admission.
     if (returns) request->set_returns_to(lab->used(0).cluster_hash());
     const Features features = program_features();
     request->mutable_features()->Assign(features.begin(), features.end());
     lab->with(0, [&](Membership& m, Turn& turn) { m.step({{}, message}, turn); });
-    // A disk that returns is told to wait; a new one gets an invitation.
+    // A rejoining disk is rejected temporarily; a new one gets a join challenge.
     CHECK(lab->last_to_address.cluster_message().join_reply().failed() == returns);
     lab->run_ms(5'000);
     check_original_serves(*lab);
   }
 }
 
-// Such a node can serve data, but may not decide for the others.
-TEST_CASE("copies: who starts alone serves after a while, where the others look for it") {
+// Such a node can serve data, but may not vote.
+TEST_CASE("clones: a node that starts alone serves after a timeout, but only at its known address") {
   for (const bool moved : {false, true}) {
     CAPTURE(moved);
     const auto lab = cluster_of_three(1);

@@ -1,4 +1,4 @@
-// A disk for tests of the membership: its records in order, and how many batches it has taken.
+// An in-memory disk for membership tests: sorted records and a count of the batches written.
 #pragma once
 
 #include <cstdint>

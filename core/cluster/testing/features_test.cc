@@ -1,4 +1,5 @@
-// Features of programs: reported by each member, switched on for all by an entry, and never off.
+// Tests of feature gates: each member reports its features, and a configuration entry enables them
+// permanently for the whole cluster.
 #include "core/api/features.h"
 
 #include <doctest/doctest.h>
@@ -59,7 +60,7 @@ ChainOperation of_features(ChainOperation::Kind kind, NodeNumber node, Features 
 
 }  // namespace
 
-TEST_CASE("features: a cluster begins with what its first node has") {
+TEST_CASE("features: a new cluster enables the features of its first node") {
   Lab lab(1);
   grow_to(lab, 3, kNew);
   CHECK(lab.used(0).features_on == kNew);
@@ -67,7 +68,7 @@ TEST_CASE("features: a cluster begins with what its first node has") {
   CHECK(lab.used(2).member(3)->features == kNew);
 }
 
-TEST_CASE("features: switched on once the last member that stays has it, over bad links") {
+TEST_CASE("features: a feature is enabled once all staying members support it, over lossy links") {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -75,7 +76,7 @@ TEST_CASE("features: switched on once the last member that stays has it, over ba
     grow_to(lab, 4, {});
     for (size_t index = 0; index < 4; ++index) {
       CHECK(lab.used(index).features_on.empty());
-      // The leaving member keeps its program.
+      // The leaving member is not upgraded.
       if (index == 2) lab.change(2, ClusterChange::Kind::kLeave, "");
       if (index != 2) restart(lab, index, kNew);
       lab.run_ms(2'000);
@@ -87,7 +88,7 @@ TEST_CASE("features: switched on once the last member that stays has it, over ba
   }
 }
 
-TEST_CASE("features: whoever is away holds them up, and none is switched on without it") {
+TEST_CASE("features: a member that is down blocks features that it has not reported") {
   Lab lab(3);
   grow_to(lab, 3, {});
   restart(lab, 0, kNew);
@@ -102,7 +103,7 @@ TEST_CASE("features: whoever is away holds them up, and none is switched on with
   REQUIRE(lab.run_until(30'000, [&] { return lab.used(0).features_on == kNew; }));
 }
 
-TEST_CASE("features: a joiner that lacks what is on is refused by its name") {
+TEST_CASE("features: a joiner that lacks an enabled feature is rejected with the feature's name") {
   Lab lab(4);
   grow_to(lab, 2, kNew);
   const size_t old = add(lab, "old", kSome);
@@ -113,7 +114,7 @@ TEST_CASE("features: a joiner that lacks what is on is refused by its name") {
   REQUIRE(lab.run_until(30'000, [&] { return lab.nodes[old]->status() == MemberStatus::kUp; }));
 }
 
-TEST_CASE("features: a member that comes back without what is on does not start") {
+TEST_CASE("features: a member that lacks an enabled feature fails to start") {
   Lab lab(5);
   grow_to(lab, 2, kNew);
   lab.crash(1);
@@ -125,15 +126,15 @@ TEST_CASE("features: a member that comes back without what is on does not start"
         "the cluster has enabled later, which this node's version does not support; upgrade VorDB");
 }
 
-// The member was the last to have the feature, went away, and came back with the older program.
-TEST_CASE("features: a member that hears of one that it lacks says so and goes no further") {
+// The member was upgraded last, crashed, and restarted with the older version.
+TEST_CASE("features: a downgraded member logs an error and does not install the configuration") {
   Lab lab(6);
   grow_to(lab, 3, kSome);
   for (size_t index = 0; index < 3; ++index) restart(lab, index, kNew);
   REQUIRE(lab.run_until(30'000, [&] { return lab.used(0).member(3)->features == kNew; }));
   lab.crash(2);
   REQUIRE(lab.run_until(30'000, [&] { return lab.used(0).features_on == kNew; }));
-  lab.run_ms(500);  // what was sent to it before is over
+  lab.run_ms(500);  // lets messages in flight expire
   lab.nodes[2]->options.features = kSome;
   lab.start(2);
   const uint64_t before = lab.used(2).epoch;
@@ -144,7 +145,7 @@ TEST_CASE("features: a member that hears of one that it lacks says so and goes n
   CHECK(lab.used(0).features_on == kNew);
 }
 
-TEST_CASE("features: operations know who must have what") {
+TEST_CASE("features: operations enforce which members must support a feature") {
   using Kind = ChainOperation::Kind;
   Member first, second;
   first.node = 1;
@@ -157,7 +158,7 @@ TEST_CASE("features: operations know who must have what") {
   CHECK(both.features_on == kSome);
   CHECK(to_switch_on(both).empty());
   const auto early = apply(of_features(Kind::kSwitchOn, 0, {"later"}), both);
-  CHECK(early.status().message() == "b does not have later");
+  CHECK(early.status().message() == "b does not support the feature later");
   CHECK(absl::IsAlreadyExists(apply(of_features(Kind::kSwitchOn, 0, kSome), both).status()));
   const auto back = apply(of_features(Kind::kSetFeatures, 2, {}), both);
   CHECK(absl::IsFailedPrecondition(back.status()));

@@ -1,5 +1,5 @@
-// Disks that are lost while the listed members found their cluster: this never makes two clusters,
-// and the node that lost its disk is told what to do.
+// Tests of disk loss during bootstrap. It must never create two clusters, and the affected node
+// must log a remedy.
 #include <doctest/doctest.h>
 
 #include "core/cluster/testing/founding_lab_test.h"
@@ -10,7 +10,7 @@ using namespace vordb;
 using namespace vordb::cluster;
 using namespace vordb::cluster::lab;
 
-TEST_CASE("founding: a member wiped before it answered is founded with its new disk") {
+TEST_CASE("bootstrap: a member wiped before it binds takes part with its new disk") {
   Lab lab(7);
   lab.place_founders(3);
   lab.start(1);
@@ -24,7 +24,7 @@ TEST_CASE("founding: a member wiped before it answered is founded with its new d
   CHECK(lab.used(0).members[1].disk_id == record_of(lab, 1).disk_id());
 }
 
-TEST_CASE("founding: a member wiped after it answered, before the entry, answers anew") {
+TEST_CASE("bootstrap: a member wiped after it binds, but before the entry exists, binds again") {
   Lab lab(7);
   lab.place_founders(3);
   lab.start(0);
@@ -32,7 +32,7 @@ TEST_CASE("founding: a member wiped after it answered, before the entry, answers
   REQUIRE(lab.run_until(5'000, [&] { return has_answered(lab, 1); }));
   lab.run_ms(1'000);
   crash_and_wipe(lab, 1);
-  // What the founder heard of the lost disk does not count.
+  // The leader must discard the binding of the lost disk.
   lab.start(1);
   lab.run_ms(1'500);
   lab.start(2);
@@ -40,7 +40,7 @@ TEST_CASE("founding: a member wiped after it answered, before the entry, answers
   CHECK(lab.used(0).members[1].disk_id == record_of(lab, 1).disk_id());
 }
 
-TEST_CASE("founding: a member wiped after the entry named its disk is lost, and is replaced") {
+TEST_CASE("bootstrap: a member wiped after the entry names its disk must be replaced") {
   for (const bool stored : {false, true}) {
     CAPTURE(stored);
     Lab lab(9);
@@ -57,7 +57,7 @@ TEST_CASE("founding: a member wiped after the entry named its disk is lost, and 
     CHECK(serves(lab, 0));
     CHECK(serves(lab, 2));
     CHECK_FALSE(serves(lab, 1));
-    CHECK(says(lab, 1, "n2 is a member with another disk, which is lost: replace it"));
+    CHECK(says(lab, 1, "n2 is a member with a disk that has been lost; replace"));
     const uint64_t join = lab.change(1, ClusterChange::Kind::kJoin, lab.address(2));
     REQUIRE(lab.run_until(20'000, [&] { return lab.answered(join); }));
     CHECK(lab.ok(join));
@@ -68,7 +68,7 @@ TEST_CASE("founding: a member wiped after the entry named its disk is lost, and 
   }
 }
 
-TEST_CASE("founding: the first member wiped before anybody holds the entry founds nothing again") {
+TEST_CASE("bootstrap: a leader wiped before any member stores the entry does not bootstrap again") {
   for (const bool decided : {false, true}) {
     CAPTURE(decided);
     Lab lab(4);
@@ -89,13 +89,13 @@ TEST_CASE("founding: the first member wiped before anybody holds the entry found
     crash_and_wipe(lab, 0);
     lab.start(0);
     lab.run_ms(20'000);
-    // An entry from before may still have arrived: then the members that had answered the lost disk
-    // form its cluster.
+    // An earlier entry may still have arrived. The members bound to the lost disk then form its
+    // cluster.
     check_one_cluster(lab);
     CHECK_FALSE(serves(lab, 0));
     if (serving(lab) == 0) {
-      CHECK(says(lab, 0, "n2 has answered another disk of n1, which is lost"));
-      CHECK(says(lab, 0, "start them anew"));
+      CHECK(says(lab, 0, "n2 is bound to a lost disk of n1"));
+      CHECK(says(lab, 0, "restart them"));
       for (size_t i = 0; i < 3; ++i) crash_and_wipe(lab, i);
       start_all(lab);
       CHECK(all_serve(lab));
@@ -103,7 +103,7 @@ TEST_CASE("founding: the first member wiped before anybody holds the entry found
   }
 }
 
-TEST_CASE("founding: the first member wiped after another holds the entry is lost, and joins") {
+TEST_CASE("bootstrap: a leader wiped after another member stores the entry must join") {
   Lab lab(12);
   lab.place_founders(3);
   start_all(lab);
@@ -112,18 +112,18 @@ TEST_CASE("founding: the first member wiped after another holds the entry is los
   lab.start(0);
   lab.run_ms(8'000);
   CHECK(serves(lab, 1));
-  CHECK(serves(lab, 2));  // it had answered that disk, and got the entry from the one that holds it
+  CHECK(serves(lab, 2));  // bound to the lost disk; got the entry from n2
   CHECK_FALSE(serves(lab, 0));
-  CHECK(says(lab, 0, "n1 is a member with another disk, which is lost: replace it"));
+  CHECK(says(lab, 0, "n1 is a member with a disk that has been lost; replace"));
   const uint64_t join = lab.change(0, ClusterChange::Kind::kJoin, lab.address(1));
   REQUIRE(lab.run_until(20'000, [&] { return lab.answered(join) && lab.settled(); }));
   CHECK(lab.ok(join));
   check_one_cluster(lab);
 }
 
-// n3 answers the founder, loses its disk, and answers the founder's next disk, while the founder's
-// first entry is still on its way to n3.
-TEST_CASE("founding: a late entry of a wiped founder does not split the cluster") {
+// n3 binds to the leader, loses its disk, and binds to the leader's next disk while the leader's
+// first entry is still in flight to n3.
+TEST_CASE("bootstrap: a delayed entry from a wiped leader does not split the cluster") {
   size_t refused = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);

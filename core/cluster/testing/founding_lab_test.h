@@ -1,4 +1,4 @@
-// Helpers for tests of founding, in a lab of memberships.
+// Helpers for bootstrap tests that use MembershipHarness.
 #pragma once
 
 #include <memory>
@@ -29,7 +29,7 @@ inline size_t serving(const Lab& lab) {
   return count;
 }
 
-// All nodes that serve are in one cluster.
+// Checks that all serving nodes are in the same cluster.
 inline void check_one_cluster(const Lab& lab) {
   std::set<std::string> clusters;
   for (size_t i = 0; i < lab.nodes.size(); ++i) {
@@ -68,11 +68,11 @@ inline bool has_answered(const Lab& lab, size_t index) {
 }
 inline bool has_decided(const Lab& lab) { return record_of(lab, 0).has_founding_entry(); }
 
-// Nodes crash, are cut off and come back while they found a cluster; then all are left alone.
-// `swaps`: a node that is down may come back at the address of another.
+// Random crashes, restarts and partitions during bootstrap, followed by a fault-free period.
+// `swaps`: a stopped node may restart at the address of another.
 struct Storm {
   int rounds = 40;
-  uint64_t pause_ms = 400;  // at most, between two of them
+  uint64_t pause_ms = 400;  // maximum between rounds
   uint64_t patience_ms = 30'000;
   bool swaps = false;
 };

@@ -1,5 +1,5 @@
-// The listed members found one cluster: which lists are valid, and how the members get there, with
-// crashes at each step.
+// Tests of bootstrap from initial_members: validation of the list, and the protocol with crashes at
+// each step.
 #include "core/cluster/founding.h"
 
 #include <doctest/doctest.h>
@@ -41,7 +41,7 @@ const std::string kDiskB(16, 'B');
 
 }  // namespace
 
-TEST_CASE("founding: a member names the disk that it answers only once that is durable") {
+TEST_CASE("bootstrap: a member reports its binding only once it is durable") {
   Numbers numbers;
   Founding first = founding_of("a", kDiskA);
   Founding member = founding_of("b", kDiskB);
@@ -59,7 +59,7 @@ TEST_CASE("founding: a member names the disk that it answers only once that is d
   member.tick(1'000'000, numbers, early);
   REQUIRE(early.letters.size() == 2);
   CHECK(early.letters[0].second.founding_hello().founder() == "");
-  // No entry that comes now is for this member yet.
+  // The member accepts no entry until its binding is durable.
   NodeOptions options;
   Member own;
   own.node = 1;
@@ -80,7 +80,7 @@ TEST_CASE("founding: a member names the disk that it answers only once that is d
   FoundingEffects taken;
   member.step(entry, 1, taken);
   CHECK(taken.chosen);
-  // From another founder's disk, and for a lost disk of this member.
+  // Entries from another disk of the leader, or for a lost disk of this member, are rejected.
   entry.mutable_founding_entry()->set_founder(kDiskB);
   FoundingEffects refused;
   member.step(entry, 1, refused);
@@ -91,7 +91,7 @@ TEST_CASE("founding: a member names the disk that it answers only once that is d
   CHECK_FALSE(refused.chosen);
 }
 
-TEST_CASE("founding: what the first member heard of a disk does not stand once that is lost") {
+TEST_CASE("bootstrap: the leader discards the binding of a lost disk") {
   Numbers numbers;
   Founding first = founding_of("a", kDiskA);
   const auto hear = [&](const std::string& id, const std::string& disk_id, bool answers) {
@@ -112,12 +112,12 @@ TEST_CASE("founding: what the first member heard of a disk does not stand once t
   CHECK(first.record().entry->members[1].disk_id == std::string(16, 'D'));
 }
 
-TEST_CASE("founding: a list names one to nine distinct members, this node among them") {
+TEST_CASE("bootstrap: the list must have one to nine distinct members, including this node") {
   CHECK(refusal_of({"n1=h1:1", "n2=h2:1"}) == "");
   CHECK(refusal_of({"n1=[::1]:1"}) == "");
-  CHECK(refusal_of({"n2=h2:1"}).find("must name this node, n1") != std::string::npos);
-  CHECK(refusal_of({"n1=h1:1", "n1=h2:1"}).find("must differ") != std::string::npos);
-  CHECK(refusal_of({"n1=h1:1", "n2=h1:1"}).find("must differ") != std::string::npos);
+  CHECK(refusal_of({"n2=h2:1"}).find("must include this node, n1") != std::string::npos);
+  CHECK(refusal_of({"n1=h1:1", "n1=h2:1"}).find("must be unique") != std::string::npos);
+  CHECK(refusal_of({"n1=h1:1", "n2=h1:1"}).find("must be unique") != std::string::npos);
   CHECK(refusal_of({"n1=h1:1"}, {"h2:1"}).find("seed_nodes") != std::string::npos);
   for (const char* text : {"n1", "n1=", "n1=h1", "=h1:1", "n1=h1:0", "n1=0.0.0.0:1", "n 1=h1:1"}) {
     CAPTURE(text);
@@ -130,7 +130,7 @@ TEST_CASE("founding: a list names one to nine distinct members, this node among 
   CHECK(refusal_of(ten).find("at most 9") != std::string::npos);
 }
 
-TEST_CASE("founding: one to nine nodes found one cluster of them all, with no join") {
+TEST_CASE("bootstrap: one to nine nodes form a single cluster without a join") {
   for (size_t count = 1; count <= 9; ++count) {
     CAPTURE(count);
     Lab lab(count);
@@ -161,7 +161,7 @@ TEST_CASE("founding: one to nine nodes found one cluster of them all, with no jo
   }
 }
 
-TEST_CASE("founding: the copies of a partition go to different zones") {
+TEST_CASE("bootstrap: the replicas of a partition are placed in different zones") {
   Lab lab(3);
   lab.place_founders(6);
   for (size_t i = 0; i < 6; ++i) lab.nodes[i]->options.zone = "z" + std::to_string(i % 3);
@@ -174,7 +174,7 @@ TEST_CASE("founding: the copies of a partition go to different zones") {
   }
 }
 
-TEST_CASE("founding: nothing is decided before every listed member has answered") {
+TEST_CASE("bootstrap: no entry is created until every initial member is bound") {
   Lab lab(5);
   lab.place_founders(3);
   lab.start(0);
@@ -188,14 +188,15 @@ TEST_CASE("founding: nothing is decided before every listed member has answered"
   CHECK(all_serve(lab));
 }
 
-TEST_CASE("founding: the first member serves only once another has stored the entry") {
+TEST_CASE("bootstrap: the leader serves only after another member has stored the entry") {
   Lab lab(6);
   lab.place_founders(3);
   start_all(lab);
   REQUIRE(lab.run_until(10'000, [&] { return has_decided(lab); }));
   lab.isolate(0, true);
   lab.run_ms(10'000);
-  // The entry may have been sent before: members that have it serve, and the founder does not know.
+  // The entry may already have been sent. Members that have it serve without the leader's
+  // knowledge.
   CHECK_FALSE(serves(lab, 0));
   lab.crash(0);
   lab.start(0);
@@ -206,7 +207,7 @@ TEST_CASE("founding: the first member serves only once another has stored the en
   check_one_cluster(lab);
 }
 
-TEST_CASE("founding: two of five that store the entry are no majority with the first, three are") {
+TEST_CASE("bootstrap: the leader of five serves once three members have stored the entry") {
   Lab lab(8);
   lab.place_founders(5);
   start_all(lab);
@@ -228,7 +229,7 @@ TEST_CASE("founding: two of five that store the entry are no majority with the f
   CHECK(all_serve(lab));
 }
 
-TEST_CASE("founding: with crashes at any moment, lost and late letters, one cluster is founded") {
+TEST_CASE("bootstrap: one cluster forms despite crashes and lost or delayed messages") {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -239,14 +240,14 @@ TEST_CASE("founding: with crashes at any moment, lost and late letters, one clus
   }
 }
 
-TEST_CASE("founding: a member whose list or defaults differ is refused, and the difference named") {
+TEST_CASE("bootstrap: a member with different settings is rejected, and the difference is logged") {
   Lab lab(13);
   lab.place_founders(3);
   lab.nodes[1]->options.replication_n = 2;
   start_all(lab);
   lab.run_ms(5'000);
   CHECK(serving(lab) == 0);
-  CHECK(says(lab, 1, "at n1 replication_n = 3, at n2 replication_n = 2"));
+  CHECK(says(lab, 1, "n1 has replication_n = 3, but n2 has replication_n = 2"));
   CHECK(says(lab, 0, "replication_n = 2"));
   lab.crash(1);
   lab.nodes[1]->options.replication_n = 3;
@@ -255,22 +256,21 @@ TEST_CASE("founding: a member whose list or defaults differ is refused, and the 
   lab.run_ms(5'000);
   CHECK(serving(lab) == 0);
   CHECK(says(lab, 1,
-             "at n1 initial_members = n1=h0:1,n2=h1:1,n3=h2:1, at n2 initial_members = "
-             "n1=h0:1,n2=h1:1"));
+             "n1 has initial_members = n1=h0:1,n2=h1:1,n3=h2:1, but n2 has initial_members = n1=h0:1,n2=h1:1"));
   lab.crash(1);
   lab.nodes[1]->options.initial_members = {"n3=h2:1", "n1=h0:1", "n2=h1:1"};  // in any order
   lab.start(1);
   CHECK(all_serve(lab));
 }
 
-TEST_CASE("founding: who joins by seeds, or is not listed, is told so") {
+TEST_CASE("bootstrap: a node that uses seed_nodes or is not listed is rejected with a reason") {
   Lab lab(14);
   lab.place_founders(3);
   lab.nodes[1]->options.seed_nodes = lab.nodes[1]->options.initial_members = {};
   lab.nodes[1]->options.seed_nodes = {"nowhere:1"};
   start_all(lab);
   lab.run_ms(3'000);
-  CHECK(says(lab, 0, "at n2 seed_nodes = nowhere:1"));
+  CHECK(says(lab, 0, "n2 has seed_nodes = nowhere:1"));
   CHECK(serving(lab) == 0);
 
   Lab founded(15);
@@ -281,11 +281,11 @@ TEST_CASE("founding: who joins by seeds, or is not listed, is told so") {
   founded.nodes[late]->options.initial_members = {"n1=h0:1", "n2=h1:1", "n3=h2:1"};
   founded.start(late);
   founded.run_ms(3'000);
-  CHECK(says(founded, late, "n3 is none of its members"));
+  CHECK(says(founded, late, "n3 is not a member"));
   CHECK_FALSE(serves(founded, late));
 }
 
-TEST_CASE("founding: a start with the entry asks nobody, and warns of a changed list") {
+TEST_CASE("bootstrap: a restarted member needs no peers and warns about a changed list") {
   Lab lab(16);
   lab.place_founders(3);
   start_all(lab);
@@ -298,14 +298,14 @@ TEST_CASE("founding: a start with the entry asks nobody, and warns of a changed 
   lab.nodes[1]->options.initial_members.pop_back();
   lab.start(1);
   CHECK(serves(lab, 1));
-  CHECK(says(lab, 1, "was not founded with that list"));
+  CHECK(says(lab, 1, "was not bootstrapped with this list"));
   lab.nodes[2]->options.initial_members.clear();
   lab.start(2);
   CHECK(all_serve(lab));
   CHECK(lab.nodes[2]->warnings.empty());
 }
 
-TEST_CASE("founding: a member that was away is given the entry's successor") {
+TEST_CASE("bootstrap: a member that missed the entry receives a later configuration") {
   Lab lab(17);
   lab.place_founders(3);
   start_all(lab);
@@ -324,7 +324,7 @@ TEST_CASE("founding: a member that was away is given the entry's successor") {
   check_one_cluster(lab);
 }
 
-TEST_CASE("founding: a node that waits to found may be told to join instead") {
+TEST_CASE("bootstrap: an operator can make a waiting node join a cluster instead") {
   Lab lab(18);
   lab.add("other");
   const size_t at = lab.place("n1");
@@ -338,7 +338,7 @@ TEST_CASE("founding: a node that waits to found may be told to join instead") {
   CHECK(lab.used(at).cluster_id == lab.used(0).cluster_id);
 }
 
-TEST_CASE("founding: initial and joining members compare clocks before they serve (C33)") {
+TEST_CASE("bootstrap: initial and joining members compare clocks before they serve (C33)") {
   Lab lab(3);
   const auto check_detected = [&](size_t index) {
     lab.nodes[index]->wall_ahead_ms = 600'000;

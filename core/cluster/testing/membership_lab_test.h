@@ -1,7 +1,7 @@
-// A test harness for several memberships: lossy, reordering links, disks that lose what was not
-// durable, and simulated time and randomness. Vnodes are simulated too: an owner to be counts once
-// it knows of its move, and a draining one is done at once. The lab checks that no epoch has two
-// configurations.
+// A test harness that runs several Membership actors with lossy, reordering links, disks that lose
+// writes that are not yet durable, and simulated time and randomness. Vnodes are stubbed: a pending
+// owner is caught up as soon as it learns of its move, and a draining owner finishes immediately.
+// The harness checks that no epoch has two configurations.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +38,7 @@ class Lab {
 
   struct Node;
 
-  // The environment of one node: all five interfaces.
+  // Implements all five environment interfaces for one node.
   struct Interfaces final : Clock, Random, Disk, Network, Telemetry {
     Interfaces(Lab& owner, size_t at) : lab(owner), index(at) {}
     Lab& lab;
@@ -117,7 +117,7 @@ class Lab {
     bool paused = false;
     bool has_data = false;
     bool damaged = false;
-    bool counts = true;  // its vnodes reach what moves ask for
+    bool counts = true;  // whether its vnodes catch up in moves
     uint64_t ticks = 0;
     std::vector<std::string> warnings;
 
@@ -137,7 +137,7 @@ class Lab {
     return index;
   }
 
-  // Nodes n1, n2, ... that are to found one cluster. None of them runs yet.
+  // Creates nodes n1, n2, ... with the same initial_members, without starting them.
   void place_founders(size_t count) {
     std::vector<std::string> listed;
     for (size_t i = 0; i < count; ++i) {
@@ -148,7 +148,7 @@ class Lab {
     for (size_t i = 0; i < count; ++i) nodes[i]->options.initial_members = listed;
   }
 
-  // The same with one list of seeds.
+  // Like create_initial_members(), but with the same seed_nodes instead.
   void place_seekers(size_t count) {
     place_founders(count);
     for (const auto& node : nodes) {
@@ -157,7 +157,7 @@ class Lab {
     }
   }
 
-  // A node that does not run yet.
+  // Creates a node without starting it, and returns its index.
   size_t place(const std::string& id) {
     const size_t index = nodes.size();
     nodes.push_back(std::make_unique<Node>());
@@ -190,7 +190,7 @@ class Lab {
     note(*node.used);
   }
 
-  // Loses the commits that were not durable, except for a random number of the first ones.
+  // Keeps a random prefix of the commits in flight and loses the rest.
   void crash(size_t index) {
     Node& node = *nodes[index];
     uint64_t kept = below(node.pending.size() + 1);
@@ -227,7 +227,7 @@ class Lab {
   void run_ms(uint64_t ms) {
     for (const uint64_t end = now_us + ms * 1000; now_us < end;) step();
   }
-  // False if the condition did not become true within this time.
+  // Returns false on timeout.
   template <typename Condition>
   bool run_until(uint64_t ms, Condition condition) {
     for (const uint64_t end = now_us + ms * 1000; now_us < end; step()) {
@@ -236,7 +236,8 @@ class Lab {
     return condition();
   }
 
-  // Every node that is up uses one configuration, in which nothing moves or drains.
+  // Whether all running members use the same configuration, with no join, leave or move in
+  // progress.
   bool settled() {
     uint64_t epoch = 0;
     for (const auto& node : nodes) {
@@ -275,12 +276,12 @@ class Lab {
   std::vector<std::unique_ptr<Node>> nodes;
   std::map<uint64_t, std::optional<ClientError>> answers;
   uint64_t last_request = 0;
-  Features features = program_features();  // of the programs that are placed from now on
+  Features features = program_features();  // for nodes created from now on
   const Knobs* knobs = &kDefaultKnobs;
   uint64_t loss_percent = 0;
   uint64_t delay_us = 20'000;
   std::set<std::pair<size_t, size_t>> cut;  // from, to
-  pb::PeerMessage last_to_address;          // that was sent to an address, not to a member
+  pb::PeerMessage last_to_address;  // last message sent with send_to()
 
   void isolate(size_t index, bool isolated) {
     for (size_t other = 0; other < nodes.size(); ++other) {
@@ -417,7 +418,7 @@ class Lab {
 
   uint64_t state_;
   std::vector<UnderWay> letters_;
-  std::map<std::pair<std::string, uint64_t>, uint64_t> chosen_;  // cluster and epoch: checksum
+  std::map<std::pair<std::string, uint64_t>, uint64_t> chosen_;  // checksum by cluster ID and epoch
 };
 
 inline size_t owned(const Configuration& configuration, NodeNumber node) {
@@ -428,7 +429,7 @@ inline size_t owned(const Configuration& configuration, NodeNumber node) {
   return count;
 }
 
-// n1 founds a cluster, and the others join through it.
+// Grows the cluster to `size` members. n1 creates it, and the others join through n1.
 inline void grow_to(Lab& lab, size_t size) {
   if (lab.nodes.empty()) lab.add("n1");
   while (lab.nodes.size() < size) {

@@ -1,5 +1,5 @@
-// Memberships against each other: joining, leaving, removal, lost disks and buckets, over links and
-// disks that fail.
+// Multi-node membership tests: joins, leaves, removals and bucket changes with faulty links and
+// disks.
 #include "core/cluster/testing/membership_lab_test.h"
 
 #include <doctest/doctest.h>
@@ -14,12 +14,12 @@ using lab::Lab;
 using lab::owned;
 using Kind = ClusterChange::Kind;
 
-TEST_CASE("membership: a node alone changes its buckets with one commit each") {
+TEST_CASE("membership: a single node changes its buckets with one commit each") {
   Lab lab(1);
   lab.add("n1");
   const uint64_t first = lab.create(0, "b");
   const uint64_t again = lab.create(0, "b");
-  CHECK_FALSE(lab.answered(first));  // durable first
+  CHECK_FALSE(lab.answered(first));  // not durable yet
   CHECK(lab.nodes[0]->pending.size() == 1);
   lab.run_ms(100);
   CHECK(lab.ok(first));
@@ -31,7 +31,7 @@ TEST_CASE("membership: a node alone changes its buckets with one commit each") {
   CHECK(lab.used(0).bucket("b"));
 }
 
-TEST_CASE("membership: first starts with seeds join at once, several in parallel, over bad links") {
+TEST_CASE("membership: several new nodes join through seeds concurrently over lossy links") {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -46,7 +46,7 @@ TEST_CASE("membership: first starts with seeds join at once, several in parallel
   }
 }
 
-TEST_CASE("membership: an operator lets a running node join, which gives up its own cluster") {
+TEST_CASE("membership: a running node joins on request and abandons its own cluster") {
   Lab lab(7);
   lab.add("n1");
   lab.add("n2");
@@ -62,12 +62,12 @@ TEST_CASE("membership: an operator lets a running node join, which gives up its 
   lab.crash(1);
   lab.start(1);
   CHECK(lab.nodes[1]->number == 2);
-  // Once more: the node is a member already.
+  // Joining again succeeds, because the node is already a member.
   const uint64_t again = lab.change(1, Kind::kJoin, "h0:1");
   CHECK(lab.ok(again));
 }
 
-TEST_CASE("membership: who holds data, or has no seed, is refused and goes on as before") {
+TEST_CASE("membership: a join with data or a bad seed fails and leaves the node unchanged") {
   Lab lab(3);
   lab.add("n1");
   lab.add("n2");
@@ -92,7 +92,7 @@ TEST_CASE("membership: who holds data, or has no seed, is refused and goes on as
   CHECK(lab.answers[buckets]->code == ErrorCode::kNotEmpty);
 }
 
-TEST_CASE("membership: a leaver is answered when nothing of it is left and the others know") {
+TEST_CASE("membership: a leave completes once the handoff is done and a majority has stored it") {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -102,7 +102,7 @@ TEST_CASE("membership: a leaver is answered when nothing of it is left and the o
     REQUIRE(lab.run_until(60'000, [&] { return lab.answered(leave); }));
     REQUIRE(lab.ok(leave));
     CHECK(lab.nodes[0]->status() == MemberStatus::kRemoved);
-    // n1 is switched off at once, and the others can still decide.
+    // The other members can still reach consensus if n1 shuts down immediately.
     lab.crash(0);
     lab.loss_percent = 0;
     const uint64_t create = lab.create(1, "after");
@@ -113,7 +113,7 @@ TEST_CASE("membership: a leaver is answered when nothing of it is left and the o
   }
 }
 
-TEST_CASE("membership: of two, the founder may leave, and the one left decides alone") {
+TEST_CASE("membership: the first of two members can leave, and the other then decides alone") {
   Lab lab(5);
   grow_to(lab, 2);
   const uint64_t leave = lab.change(1, Kind::kLeave, "n1");
@@ -125,7 +125,7 @@ TEST_CASE("membership: of two, the founder may leave, and the one left decides a
   CHECK(lab.ok(create));
 }
 
-TEST_CASE("membership: a node whose clock is far ahead of the others' says so, and only that one") {
+TEST_CASE("membership: only the node whose clock is far ahead reports a clock error") {
   Lab lab(12);
   grow_to(lab, 3);
   const auto ahead = [&] {
@@ -142,11 +142,11 @@ TEST_CASE("membership: a node whose clock is far ahead of the others' says so, a
   pass(3'000);
   CHECK(ahead() == std::vector<bool>{false, true, false});
   CHECK(lab.nodes[1]->warnings.back().find("max_clock_drift_ms") != std::string::npos);
-  // If one clock differs from two others, the two are right.
+  // If one clock differs from two others, the majority is right.
   lab.nodes[2]->wall_ahead_ms = limit_ms + 1000;
   pass(3'000);
   CHECK(ahead() == std::vector<bool>{false, false, false});
-  // A node that hears no other cannot know.
+  // An isolated node cannot detect that it is ahead.
   lab.nodes[2]->wall_ahead_ms = 0;
   pass(3'000);
   CHECK(lab.nodes[1]->clock_ahead);
@@ -156,7 +156,7 @@ TEST_CASE("membership: a node whose clock is far ahead of the others' says so, a
   CHECK_FALSE(lab.nodes[1]->clock_ahead);
 }
 
-TEST_CASE("membership: a minority changes nothing, and says that it is unknown") {
+TEST_CASE("membership: a minority cannot make changes and reports an unknown outcome") {
   Lab lab(11);
   grow_to(lab, 3);
   lab.crash(1);
@@ -179,7 +179,7 @@ TEST_CASE("membership: a minority changes nothing, and says that it is unknown")
   const uint64_t alone = lab.create(0, "c");
   lab.run_ms(200);
   CHECK(lab.ok(alone));
-  // The other members do not belong to the new generation, and n1 not to theirs.
+  // The other members keep the old cluster ID, so the two clusters stay separate.
   lab.start(1);
   lab.start(2);
   lab.run_ms(3'000);
@@ -187,7 +187,7 @@ TEST_CASE("membership: a minority changes nothing, and says that it is unknown")
   CHECK_FALSE(lab.used(1).bucket("c"));
 }
 
-TEST_CASE("membership: down members vote on, are not asked, and come back with a start") {
+TEST_CASE("membership: a member marked down is suspected, and is up again after a restart") {
   Lab lab(10);
   grow_to(lab, 3);
   lab.crash(2);
@@ -201,7 +201,7 @@ TEST_CASE("membership: down members vote on, are not asked, and come back with a
       10'000, [&] { return lab.settled() && lab.nodes[2]->status() == MemberStatus::kUp; }));
 }
 
-TEST_CASE("membership: a bucket and a member at once are two entries, whoever wins (C1)") {
+TEST_CASE("membership: concurrent bucket and member changes are separate entries (C1)") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -224,8 +224,7 @@ TEST_CASE("membership: a bucket and a member at once are two entries, whoever wi
   }
 }
 
-// Both propose the same configuration, except for the id of the request.
-TEST_CASE("membership: a change waits for answers, not for a request to be sent again") {
+TEST_CASE("membership: consecutive changes complete without Paxos resends") {
   Lab lab(9);
   grow_to(lab, 3);
   Knobs patient;
@@ -240,7 +239,8 @@ TEST_CASE("membership: a change waits for answers, not for a request to be sent 
   }
 }
 
-TEST_CASE("membership: of those who make or drop one bucket alike, one is told that it did") {
+// All members propose the same configuration, except for the operation ID.
+TEST_CASE("membership: exactly one of several identical bucket changes succeeds") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -264,7 +264,7 @@ TEST_CASE("membership: of those who make or drop one bucket alike, one is told t
   }
 }
 
-TEST_CASE("membership: churn with crashes at any moment never forks and always settles") {
+TEST_CASE("membership: churn with random crashes never forks and always settles") {
   for (uint64_t seed = 1; seed <= 25; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);

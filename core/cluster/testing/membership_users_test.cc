@@ -1,4 +1,4 @@
-// Changes of users on their way through the chain.
+// Tests of user changes in a cluster of several members.
 #include <doctest/doctest.h>
 
 #include "core/cluster/testing/membership_lab_test.h"
@@ -22,7 +22,7 @@ bool succeeds(Lab& lab, uint64_t request) {
   return lab.ok(request);
 }
 
-TEST_CASE("users: of concurrent creations one succeeds, and of concurrent grants none is lost") {
+TEST_CASE("users: one of two concurrent creations succeeds, and concurrent grants all apply") {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     Lab lab(seed);
     grow_to(lab, 3);
@@ -37,7 +37,7 @@ TEST_CASE("users: of concurrent creations one succeeds, and of concurrent grants
   }
 }
 
-TEST_CASE("users: a member that is cut off keeps a deleted one, and the others know that") {
+TEST_CASE("users: an isolated member keeps a deleted user, and the others see that it lags") {
   Lab lab(1);
   grow_to(lab, 3);
   REQUIRE(succeeds(lab, ask(lab, 2, Kind::kCreate, {"read:a"})));
@@ -56,7 +56,7 @@ TEST_CASE("users: a member that is cut off keeps a deleted one, and the others k
   CHECK(lab.used(2).users.empty());
 }
 
-TEST_CASE("users: a fresh node creates one at once, and is then not empty for a join") {
+TEST_CASE("users: a new node can create a user immediately, and then cannot join a cluster") {
   Lab lab(1);
   lab.add("n1");
   lab.add("n2");

@@ -1,4 +1,4 @@
-// Members that come back at other addresses, and must find one another.
+// Tests of members that restart at different addresses and must find each other.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -30,7 +30,7 @@ void restart(Lab& lab, const std::vector<std::pair<size_t, std::string>>& moves)
   }
 }
 
-// Every node has the true address of every other, in the chain too, and suspects none.
+// Whether every node's configuration has the correct addresses, and no member is suspected.
 bool in_touch(Lab& lab) {
   if (!lab.settled()) return false;
   for (const auto& node : lab.nodes) {
@@ -42,7 +42,7 @@ bool in_touch(Lab& lab) {
   return true;
 }
 
-TEST_CASE("membership: a member that comes back elsewhere is found") {
+TEST_CASE("membership: a member that restarts at a new address is found") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
@@ -65,9 +65,10 @@ TEST_CASE("membership: two members that have swapped their addresses are found")
   }
 }
 
-// The two that swapped addresses and n3 are the majority. All that n3 sends to one of the two
-// reaches the other, and the chain cannot correct that without n3. Their first calls are lost.
-TEST_CASE("membership: who has swapped addresses is found by one that has stayed, without others") {
+// The two members that swapped addresses and n3 form the majority. Every message from n3 to one of
+// them reaches the other, and the configuration cannot be corrected without n3. Their first
+// handshakes are lost.
+TEST_CASE("membership: a bare majority recovers after two of its members swap addresses") {
   const auto lab = cluster_of(5, 1);
   lab->crash(3);
   lab->crash(4);
@@ -86,8 +87,8 @@ TEST_CASE("membership: who has swapped addresses is found by one that has stayed
   }));
 }
 
-// n1 and n2 hear each other soon, which is a majority: n3 must be looked for all the same.
-TEST_CASE("membership: all move at once, and one of them knows another's address") {
+// n1 and n2 soon form a majority, but must keep probing for n3.
+TEST_CASE("membership: all members change addresses, and one seed list reconnects them") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
@@ -98,8 +99,8 @@ TEST_CASE("membership: all move at once, and one of them knows another's address
   }
 }
 
-// n1 and n3 have the address of n2, but not each other's: n2 tells them.
-TEST_CASE("membership: a member is found at an address that another one names") {
+// n1 and n3 know only the address of n2, which reports each one's address to the other.
+TEST_CASE("membership: a member is found at an address that another member reports") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
@@ -110,7 +111,7 @@ TEST_CASE("membership: a member is found at an address that another one names") 
   }
 }
 
-// A message of the second member to the first.
+// Returns an empty message from the second member.
 pb::PeerMessage message_of_second(const Lab& lab) {
   pb::PeerMessage message;
   message.set_from_node(lab.nodes[1]->number);
@@ -123,8 +124,8 @@ void hand(Lab& lab, const Delivery& by, const pb::PeerMessage& message) {
   lab.with(0, [&](Membership& m, Turn& turn) { m.step({by, message}, turn); });
 }
 
-// The address may be mistyped, behind a translation of addresses, or forged.
-TEST_CASE("membership: an address counts only once the member has answered there") {
+// The claimed address may be mistyped, behind NAT, or forged.
+TEST_CASE("membership: an address is accepted only after the member has responded there") {
   const auto lab = cluster_of_three(1);
   lab->run_ms(3'000);
   lab->crash(1);
@@ -147,7 +148,7 @@ TEST_CASE("membership: an address counts only once the member has answered there
   CHECK(in_touch(*lab));
 }
 
-TEST_CASE("membership: what was sent to a member that had this address before does not count") {
+TEST_CASE("membership: messages for a previous member at this address are ignored") {
   const auto lab = cluster_of_three(1);
   lab->run_ms(3'000);
   lab->crash(1);
@@ -172,9 +173,9 @@ TEST_CASE("membership: what was sent to a member that had this address before do
   CHECK(lab->nodes[0]->pending.empty());  // nothing was promised
 }
 
-// Otherwise later writes through other members would lose against this member's earlier ones.
-TEST_CASE("membership: a start serves once its clock has passed every time that it gave") {
-  for (const uint64_t ahead_ms : {400, 8'000}) {  // the clock was set back meanwhile
+// Otherwise later writes through other members would lose to this member's writes.
+TEST_CASE("membership: a start serves once its clock has passed the stored HLC upper bound") {
+  for (const uint64_t ahead_ms : {400, 8'000}) {  // 8 s: the clock was set back
     CAPTURE(ahead_ms);
     const auto lab = cluster_of_three(1);
     lab->crash(0);

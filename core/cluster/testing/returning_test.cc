@@ -1,5 +1,5 @@
-// Nodes that come back: with an empty disk, with an older copy of their disk, or after the cluster
-// has gone on without them.
+// Tests of nodes that return with an empty, stale or corrupt disk, or after the cluster has changed
+// in their absence.
 #include <algorithm>
 
 #include "core/cluster/testing/membership_lab_test.h"
@@ -12,7 +12,7 @@ using lab::Lab;
 using lab::owned;
 using Kind = ClusterChange::Kind;
 
-TEST_CASE("membership: a wiped node comes back as another member, and the lost one is removed") {
+TEST_CASE("membership: a wiped node rejoins as a new member, and the lost member is removed") {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -22,7 +22,7 @@ TEST_CASE("membership: a wiped node comes back as another member, and the lost o
     lab.crash(1);
     lab.wipe(1);
     lab.nodes[1]->options.seed_nodes = {};
-    lab.start(1);  // it founds a cluster of its own first, as `vordb` does without seeds
+    lab.start(1);  // without seeds, it first creates its own cluster
     lab.run_ms(300);
     const uint64_t join = lab.change(1, Kind::kJoin, lab.address(2));
     REQUIRE(lab.run_until(20'000, [&] { return lab.answered(join); }));
@@ -37,7 +37,7 @@ TEST_CASE("membership: a wiped node comes back as another member, and the lost o
   }
 }
 
-TEST_CASE("membership: of two nodes, either may lose the disk that has no vote") {
+TEST_CASE("membership: a cluster of two survives the loss of the non-voting disk") {
   Lab lab(4);
   grow_to(lab, 2);
   lab.crash(1);
@@ -48,7 +48,7 @@ TEST_CASE("membership: of two nodes, either may lose the disk that has no vote")
   CHECK(lab.nodes[1]->number == 3);
 }
 
-// The last of three members starts on a copy of its disk that lacks what the cluster has seen.
+// Starts the last of three members on a stale backup of its disk.
 void start_on_older_copy(Lab& lab) {
   grow_to(lab, 3);
   const auto backup = lab.nodes[2]->disk;
@@ -59,7 +59,7 @@ void start_on_older_copy(Lab& lab) {
   lab.start(2);
 }
 
-TEST_CASE("membership: a restored backup is found out and returns as another member") {
+TEST_CASE("membership: a restored backup is detected and rejoins as a new member") {
   for (int starts_since = 0; starts_since <= 2; ++starts_since) {
     CAPTURE(starts_since);
     Lab lab(6);
@@ -68,7 +68,7 @@ TEST_CASE("membership: a restored backup is found out and returns as another mem
     const NodeNumber before = lab.nodes[2]->number;
     const uint64_t create = lab.create(0, "since");
     REQUIRE(lab.run_until(5'000, [&] { return lab.answered(create) && lab.settled(); }));
-    lab.run_ms(1'000);  // n3 reports how far its disk got
+    lab.run_ms(1'000);  // n3 reports its disk position
     for (int i = 0; i < starts_since; ++i) {
       lab.crash(2);
       lab.start(2);
@@ -85,8 +85,9 @@ TEST_CASE("membership: a restored backup is found out and returns as another mem
   }
 }
 
-// The lab checks this: the answer that admits the node may be older than what others told it since.
-TEST_CASE("membership: who returns does not go back to a configuration before the one it uses") {
+// The admission may be older than a configuration that the node has received since. The harness
+// checks that the epoch never decreases.
+TEST_CASE("membership: a rejoining node never reverts to an older configuration") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -106,7 +107,7 @@ size_t leaving(const Configuration& configuration) {
                               [](const Member& m) { return m.status == MemberStatus::kLeaving; }));
 }
 
-TEST_CASE("membership: damaged nodes leave one after the other, and return as other members") {
+TEST_CASE("membership: corrupt nodes leave one at a time and rejoin as new members") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);
@@ -115,7 +116,7 @@ TEST_CASE("membership: damaged nodes leave one after the other, and return as ot
     size_t most = 0;
     const auto healed = [&] {
       most = std::max(most, leaving(lab.used(2)));
-      // The node dies at any moment, and finds the damage again only much later.
+      // The node crashes at random, and takes a long time to detect the corruption again.
       if (lab.below(500) == 0 && lab.nodes[0]->up()) {
         lab.crash(0);
         lab.nodes[0]->damaged = lab.nodes[0]->status() == MemberStatus::kUp;
@@ -129,10 +130,10 @@ TEST_CASE("membership: damaged nodes leave one after the other, and return as ot
   }
 }
 
-TEST_CASE("membership: a damaged node that an operator tells to leave stays away") {
+TEST_CASE("membership: a corrupt node that leaves at an operator's request does not rejoin") {
   Lab lab(3);
   grow_to(lab, 3);
-  lab.isolate(2, true);  // no member leaves by itself while another is away
+  lab.isolate(2, true);  // a rebuild waits while any member is unreachable
   lab.run_ms(2'000);
   lab.nodes[1]->damaged = true;
   lab.run_ms(5'000);
@@ -145,7 +146,7 @@ TEST_CASE("membership: a damaged node that an operator tells to leave stays away
   CHECK(lab.nodes[1]->status() == MemberStatus::kRemoved);
 }
 
-TEST_CASE("membership: a node alone keeps what it has, damaged or not") {
+TEST_CASE("membership: a single node keeps its data even if it is corrupt") {
   Lab lab(3);
   grow_to(lab, 1);
   lab.nodes[0]->damaged = true;
@@ -154,8 +155,8 @@ TEST_CASE("membership: a node alone keeps what it has, damaged or not") {
   CHECK(lab.nodes[0]->number == 1);
 }
 
-// One of the cluster's machines was set up anew, and is a cluster of its own.
-TEST_CASE("membership: who returns asks for its own cluster, whoever sits at the addresses") {
+// One of the cluster's machines was wiped and now forms its own cluster.
+TEST_CASE("membership: a rejoining node joins only its own cluster") {
   Lab lab(6);
   grow_to(lab, 5);
   const auto backup = lab.nodes[2]->disk;
@@ -174,7 +175,7 @@ TEST_CASE("membership: who returns asks for its own cluster, whoever sits at the
   CHECK(lab.used(2).cluster_id == cluster);
 }
 
-TEST_CASE("membership: a disk that was found outdated stays so over a crash") {
+TEST_CASE("membership: a disk detected as stale remains stale after a crash") {
   Lab lab(6);
   start_on_older_copy(lab);
   const auto gives_up = [&] {
@@ -182,13 +183,13 @@ TEST_CASE("membership: a disk that was found outdated stays so over a crash") {
   };
   REQUIRE(lab.run_until(2'000, gives_up));
   lab.crash(2);
-  // As if the copy had taken in more from others, before it was recognized, than it lacked.
+  // Simulates a clone that advanced past the original's position before it was detected.
   lab.nodes[2]->disk.batches += 1'000;
   lab.start(2);
   REQUIRE(lab.run_until(20'000, [&] { return lab.nodes[2]->number == 4 && lab.settled(); }));
 }
 
-TEST_CASE("membership: a copy of a disk that nothing was written to since is that disk") {
+TEST_CASE("membership: an up-to-date copy of a disk keeps the member's identity") {
   Lab lab(6);
   grow_to(lab, 3);
   lab.run_ms(2'000);
@@ -202,8 +203,8 @@ TEST_CASE("membership: a copy of a disk that nothing was written to since is tha
   CHECK(lab.nodes[2]->status() == MemberStatus::kUp);
 }
 
-// What the third member reports of one's disk reaches the other, which has that address now.
-TEST_CASE("membership: two members that come back at each other's addresses keep their disks") {
+// The third member's report on one disk reaches the other member, which now has that address.
+TEST_CASE("membership: two members that swap addresses keep their data") {
   Lab lab(6);
   grow_to(lab, 3);
   lab.create(0, "since");
@@ -216,11 +217,11 @@ TEST_CASE("membership: two members that come back at each other's addresses keep
     CHECK(lab.nodes[node]->number == node + 1);
     CHECK_FALSE(lab.nodes[node]->paused);
     for (const std::string& warning : lab.nodes[node]->warnings)
-      CHECK(warning.find("older copy") == std::string::npos);
+      CHECK(warning.find("stale") == std::string::npos);
   }
 }
 
-TEST_CASE("membership: a removed node that was away is told so") {
+TEST_CASE("membership: a node removed while isolated learns of its removal") {
   Lab lab(9);
   grow_to(lab, 4);
   lab.isolate(3, true);
@@ -229,7 +230,7 @@ TEST_CASE("membership: a removed node that was away is told so") {
   REQUIRE(lab.run_until(20'000, [&] { return lab.answered(removal); }));
   CHECK(lab.ok(removal));
   lab.run_ms(3'000);
-  CHECK(lab.nodes[3]->status() == MemberStatus::kUp);  // it cannot know
+  CHECK(lab.nodes[3]->status() == MemberStatus::kUp);  // not notified yet
   lab.isolate(3, false);
   REQUIRE(lab.run_until(5'000, [&] { return lab.nodes[3]->status() == MemberStatus::kRemoved; }));
   const uint64_t create = lab.create(3, "b");
@@ -237,18 +238,17 @@ TEST_CASE("membership: a removed node that was away is told so") {
   lab.run_ms(1'000);
   const std::vector<std::string>& warnings = lab.nodes[3]->warnings;
   CHECK(std::count_if(warnings.begin(), warnings.end(), [](const std::string& text) {
-          return text.starts_with("this node is no member of its cluster any more");
+          return text.starts_with("this node is no longer a member of its cluster");
         }) == 1);
 }
 
-// The node was off meanwhile, or comes back with a disk that is as old: no member that it knows is
-// left to ask.
-TEST_CASE("membership: who was away while all others were replaced is told of the new ones") {
+// The node was down, or returns with an equally old disk, so all members that it knows are gone.
+TEST_CASE("membership: a node that missed the replacement of all other members catches up") {
   for (const bool restored : {false, true}) {
     CAPTURE(restored);
     Lab lab(9);
     lab.place("n1");
-    // Partitions must move without it.
+    // Partitions must be able to move while n3 is down.
     lab.nodes[0]->options.default_write_quorum = lab.nodes[0]->options.default_read_quorum = 2;
     lab.start(0);
     grow_to(lab, 3);

@@ -1,4 +1,4 @@
-// Empty nodes with one list of seeds found a cluster by themselves, and never a second one.
+// Tests of bootstrap from seed_nodes: empty nodes with the same list form exactly one cluster.
 #include "core/cluster/survey.h"
 
 #include <algorithm>
@@ -11,7 +11,7 @@ using namespace vordb;
 using namespace vordb::cluster;
 using namespace vordb::cluster::lab;
 
-TEST_CASE("survey: empty nodes with the same seeds found one cluster of them all") {
+TEST_CASE("discovery: empty nodes with the same seeds form a single cluster") {
   for (size_t count = 2; count <= 9; ++count) {
     CAPTURE(count);
     Lab lab(count);
@@ -24,7 +24,7 @@ TEST_CASE("survey: empty nodes with the same seeds found one cluster of them all
   }
 }
 
-TEST_CASE("survey: nothing is founded while one address is silent, and the log names it") {
+TEST_CASE("discovery: a silent address prevents the bootstrap and is logged") {
   Lab lab(1);
   lab.place_seekers(3);
   lab.start(0);
@@ -34,13 +34,12 @@ TEST_CASE("survey: nothing is founded while one address is silent, and the log n
   CHECK_FALSE(has_decided(lab));
   CHECK(lab.nodes[0]->warnings ==
         std::vector<std::string>(2,
-                                 "still joining: no answer from h2:1 of seed_nodes; they answer "
-                                 "to h0:1, which they must be able to reach"));
+                                 "still joining: no response from h2:1 (seed_nodes); check that they are running and can reach this node at h0:1"));
   lab.start(2);
   CHECK(all_serve(lab));
 }
 
-TEST_CASE("survey: who finds a member among the seeds joins it") {
+TEST_CASE("discovery: a node joins an existing member among its seeds") {
   Lab lab(2);
   lab.place_seekers(3);
   lab.nodes[2]->options.seed_nodes.clear();
@@ -50,7 +49,7 @@ TEST_CASE("survey: who finds a member among the seeds joins it") {
   CHECK(lab.used(0).members.front().node_id == "n3");
 }
 
-TEST_CASE("survey: nodes whose seeds cannot found a cluster say why") {
+TEST_CASE("discovery: nodes log why their seeds cannot bootstrap a cluster") {
   const auto said = [](auto change) {
     Lab lab(3);
     lab.place_seekers(3);
@@ -69,19 +68,19 @@ TEST_CASE("survey: nodes whose seeds cannot found a cluster say why") {
           lab.nodes[i]->options.seed_nodes.erase(lab.nodes[i]->options.seed_nodes.begin() +
                                                  long(i));
       }),
-      "at n1 seed_nodes = h1:1,h2:1, at n2 seed_nodes = h0:1,h2:1. All must have the same list");
+      "n1 has seed_nodes = h1:1,h2:1, but n2 has seed_nodes = h0:1,h2:1. Give every node the same seed_nodes");
   has(said([](Lab& lab) { lab.nodes[1]->options.replication_n = 2; }),
-      "at n1 replication_n = 3, at n2 replication_n = 2");
+      "n1 has replication_n = 3, but n2 has replication_n = 2");
   has(said([](Lab& lab) { lab.nodes[0]->options.seed_nodes = {"h0:1"}; }),
-      "seed_nodes names nobody but this node");
+      "seed_nodes lists only this node");
   has(said([](Lab& lab) {
         for (size_t i = 0; i < 3; ++i) lab.nodes[i]->options.seed_nodes.push_back("nowhere:1");
       }),
-      "no answer from nowhere:1");
+      "no response from nowhere:1");
 }
 
-// The addresses of a founder may change before it has founded: none of them is ever made durable.
-TEST_CASE("survey: with crashes, swapped addresses and lost letters one cluster is founded") {
+// A node's address may change during the bootstrap, so bindings refer to disks, not addresses.
+TEST_CASE("discovery: one cluster forms despite crashes, swapped addresses and lost messages") {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     CAPTURE(seed);
     Lab lab(seed);

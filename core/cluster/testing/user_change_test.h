@@ -1,4 +1,4 @@
-// Changes of users for tests, with grants as an operator writes them.
+// Builds UserChange values for tests, with grants in their command-line syntax.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace vordb {
 
-// The hash of a created user's secret is all 'a', that of a rotation all 'b'.
+// The secret hash is all 'a' for a creation and all 'b' for a rotation.
 inline UserChange user_change(UserChange::Kind kind, const std::string& name,
                               const std::vector<std::string>& grants = {}) {
   UserChange change{kind, name, "", {}};
