@@ -150,7 +150,8 @@ Complaints include_complaints(const SourceFile& file) {
     const std::string included = included_by(file.lines[i]);
     if (included.empty()) continue;
     if (contains(included, "..")) {
-      found.push_back(complaint(file, i, "include path must be relative to the repository root: " + included));
+      found.push_back(
+          complaint(file, i, "include path must be relative to the repository root: " + included));
     }
     for (const std::string& folder : closed_folders(file)) {
       if (matches(included, folder)) {
@@ -189,12 +190,14 @@ std::string objection_to(const std::string& path, const std::string& name) {
     return name + " differs between standard libraries; use core/env/random.h";
   }
   if (name == "double" || name == "float") {
-    return name + ": floating point is not allowed, because results depend on the compiler and its flags";
+    return name +
+           ": floating point is not allowed, because results depend on the compiler and its flags";
   }
   if ((name.starts_with("absl::flat_hash_") || name.starts_with("absl::node_hash_")) &&
       std::find(kLooksUpOnly.begin(), kLooksUpOnly.end(), path) == kLooksUpOnly.end()) {
     return name +
-           " has a nondeterministic iteration order; use absl::btree_*, or add the file to kLookupOnlyFiles if it never iterates over the container";
+           " has a nondeterministic iteration order; use absl::btree_*, or add the file to "
+           "kLookupOnlyFiles if it never iterates over the container";
   }
   return "";
 }

@@ -169,7 +169,8 @@ TEST_CASE("architecture: the symbol rule detects violations") {
 #ifndef VORDB_LTO
 TEST_CASE("architecture: libvordb_core.a accesses the system only through env.h") {
   std::istringstream symbols(output_of("nm -C '" VORDB_LIB_DIR "/libvordb_core.a' 2>/dev/null"));
-  REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"), "the output of nm contains no vordb function");
+  REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"),
+                  "the output of nm contains no vordb function");
   for (const std::string& text : symbol_complaints("libvordb_core.a", symbols)) FAIL_CHECK(text);
 }
 #endif

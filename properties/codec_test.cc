@@ -90,7 +90,8 @@ TEST_CASE("any entry round-trips through its record and re-encodes to the same b
   });
 }
 
-TEST_CASE("a record is rejected if it is corrupt, truncated, extended or stored under another key") {
+TEST_CASE(
+    "a record is rejected if it is corrupt, truncated, extended or stored under another key") {
   check_property("entry corruption", [] {
     const Entry entry = any_entry();
     const std::string key = any_bytes(30);

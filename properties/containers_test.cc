@@ -96,7 +96,9 @@ TEST_CASE("a join of vnode clocks is the union of their dots") {
 
 // ---- time
 
-TEST_CASE("an hlc strictly increases, never lags the wall clock and keeps advancing under any wall clock") {
+TEST_CASE(
+    "an hlc strictly increases, never lags the wall clock and keeps advancing under any wall "
+    "clock") {
   check_property("hlc", [] {
     HlcClock clock;
     Hlc last;

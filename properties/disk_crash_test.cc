@@ -95,7 +95,8 @@ TEST_CASE("disk, rocks: a WAL truncated at any offset leaves a prefix of whole g
   CHECK(kept_some);
 }
 
-TEST_CASE("disk, rocks: a flipped WAL byte is reported, and accepting the loss truncates the WAL there") {
+TEST_CASE(
+    "disk, rocks: a flipped WAL byte is reported, and accepting the loss truncates the WAL there") {
   bool lost_some = false;
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     INFO("seed " << seed);

@@ -20,7 +20,7 @@ namespace {
 struct Lane {
   std::vector<DiskModel> states{DiskModel(DiskSide::kFamilies)};
   size_t handed_over = 0;                            // batches whose turn has ended
-  size_t durable = 0;  // batches known to be durable
+  size_t durable = 0;                                // batches known to be durable
   std::vector<std::pair<SnapshotId, size_t>> views;  // with `durable` at the time of opening
 };
 

@@ -33,9 +33,11 @@ class SimSide : public DiskSide {
   void wait() override {
     std::vector<sim::SimDiskEvent> events;
     while (events.empty()) {
-      VORDB_ASSERT(image_.writing() || image_.reading(), "waiting for a disk event, but no operation is in flight");
+      VORDB_ASSERT(image_.writing() || image_.reading(),
+                   "waiting for a disk event, but no operation is in flight");
       now_us_ = image_.next_due_us();
-      VORDB_ASSERT(image_.advance(events), "the simulated disk failed although no fault is enabled");
+      VORDB_ASSERT(image_.advance(events),
+                   "the simulated disk failed although no fault is enabled");
     }
     for (sim::SimDiskEvent& event : events) {
       arrived_.push_back({event.shard, std::move(event.event)});
@@ -91,7 +93,8 @@ ReadResult DiskSide::read(uint16_t shard, const ReadRequest& request) {
       wait();
       continue;
     }
-    VORDB_ASSERT(at->shard == shard && at->event.kind == DiskEvent::Kind::kRead, "the event does not belong to this read");
+    VORDB_ASSERT(at->shard == shard && at->event.kind == DiskEvent::Kind::kRead,
+                 "the event does not belong to this read");
     ReadResult result = std::move(at->event.result);
     arrived_.erase(at);
     return result;

@@ -34,7 +34,7 @@ struct Operation {
   Dot dot;
   Hlc hlc;
   bool takes_away = false;  // a set removal, register deletion or counter reset
-  int64_t by = 0;  // counters only
+  int64_t by = 0;           // counters only
   std::set<size_t> knew;
 };
 

@@ -48,7 +48,8 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->check(CLI::IsMember({"tcp", "http", "both", "redis"}))
       ->capture_default_str();
   declare_connection_options(app, arguments.connection);
-  app.add_option("--redis-port", spec.redis_port, "Connect to Redis on this port")->capture_default_str();
+  app.add_option("--redis-port", spec.redis_port, "Connect to Redis on this port")
+      ->capture_default_str();
   app.add_option("--clients", spec.clients, "Open this many connections")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();
@@ -107,7 +108,8 @@ void declare(CLI::App& app, Arguments& arguments) {
   app.add_option("--threads", spec.threads, "Use this many client threads")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
-  app.add_option("--seed", spec.seed, "Set the random seed for key selection")->capture_default_str();
+  app.add_option("--seed", spec.seed, "Set the random seed for key selection")
+      ->capture_default_str();
   app.add_option("--ring-size", arguments.options.ring_size,
                  "Set the number of partitions for the run balance; 0 = query the node")
       ->check(CLI::Range(0, 4096))
@@ -124,7 +126,8 @@ void declare(CLI::App& app, Arguments& arguments) {
            for (const std::string& text : texts)
              arguments.options.nodes.push_back(node("--node", text));
          },
-         "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster and join default to the three nodes of `make cluster`")
+         "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster "
+         "and join default to the three nodes of `make cluster`")
       ->type_name("NODE");
   app.add_option("--start-nodes", arguments.start_nodes,
                  "Start this many temporary nodes and measure them")
@@ -145,9 +148,11 @@ void declare(CLI::App& app, Arguments& arguments) {
   app.add_flag("--quiet-join", arguments.options.quiet_join,
                "Generate no client load during the join");
   app.add_option("--away-pid", arguments.options.away_pid,
-                 "Pause this process (the last --node) during writes in the run cluster, and measure its catch-up")
+                 "Pause this process (the last --node) during writes in the run cluster, and "
+                 "measure its catch-up")
       ->check(CLI::Range(1, 1 << 30));
-  app.add_option("--away-writes", arguments.options.away_writes, "Send this many writes during the pause")
+  app.add_option("--away-writes", arguments.options.away_writes,
+                 "Send this many writes during the pause")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
   app.add_option("--cache-mb", arguments.options.cache_mb,

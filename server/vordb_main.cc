@@ -70,7 +70,8 @@ absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
   absl::StatusOr<io::DescriptorShares> shares = io::share_descriptors(wish);
   if (shares.ok() && shares->cut) {
     log.warn(
-        "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} and {}; raise it to {} (ulimit -n, or LimitNOFILE= in systemd)",
+        "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} "
+        "and {}; raise it to {} (ulimit -n, or LimitNOFILE= in systemd)",
         wish.limit, shares->tcp_connections, shares->http_connections, wish.tcp_connections,
         wish.http_connections, shares->limit_for_all);
   }
@@ -162,7 +163,8 @@ void guard(const Settings& settings, spdlog::logger& log) {
 void read_again(const std::vector<std::string>& arguments, Settings* running, spdlog::logger& log) {
   const Config config = load_config(arguments, process_environment());
   for (const std::string& error : config.errors) log.error("SIGHUP: {}", error);
-  if (!config.errors.empty()) return log.error("SIGHUP: reload failed; keeping the current settings");
+  if (!config.errors.empty())
+    return log.error("SIGHUP: reload failed; keeping the current settings");
   running->log_level = config.settings.log_level;
   log.set_level(spdlog::level::from_str(running->log_level));
   std::vector<std::string> waiting;
@@ -170,9 +172,10 @@ void read_again(const std::vector<std::string>& arguments, Settings* running, sp
     if (toml_value(*running, setting) != toml_value(config.settings, setting))
       waiting.push_back(setting.name);
   }
-  log.warn(
-      "SIGHUP: settings reloaded, log_level is {}{}", running->log_level,
-      waiting.empty() ? "" : fmt::format("; restart required to apply {}", fmt::join(waiting, ", ")));
+  log.warn("SIGHUP: settings reloaded, log_level is {}{}", running->log_level,
+           waiting.empty()
+               ? ""
+               : fmt::format("; restart required to apply {}", fmt::join(waiting, ", ")));
 }
 
 // Blocks until SIGTERM, SIGINT or a hangup of the terminal on stderr, and returns the signal.
@@ -256,15 +259,15 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   if (exempt && (scope != AddressScope::kPublic || exposure.insecure.empty()))
     guard(settings, *log);
   log->info(
-      "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, durability {}, cluster port {}",
+      "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, "
+      "durability {}, cluster port {}",
       version(), settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
       format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
       settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
   const int signal = wait_to_stop(arguments, settings, runtime, *log);
-  log->info("{}: draining requests and shutting down", signal == SIGTERM ? "SIGTERM"
-                                                              : signal == SIGINT
-                                                                  ? "SIGINT"
-                                                                  : "terminal closed");
+  log->info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
+                                                       : signal == SIGINT ? "SIGINT"
+                                                                          : "terminal closed");
   if (!runtime.drain(kDrainMs))
     log->warn("requests or disk writes were still in flight after {} ms", kDrainMs);
   return 0;

@@ -46,11 +46,11 @@ struct ClientRequest {
   std::string value;                  // put
   std::vector<std::string> elements;  // set_add, set_remove; one for set_contains
   uint64_t amount = 1;                // increments and decrements, 1..2^63-1
-  std::string context;  // causal token from an earlier reply, or empty
-  std::string request_token;  // idempotency key, valid for ten minutes, or empty
-  uint32_t w = 0;  // 0: the bucket's write quorum
+  std::string context;                // causal token from an earlier reply, or empty
+  std::string request_token;          // idempotency key, valid for ten minutes, or empty
+  uint32_t w = 0;                     // 0: the bucket's write quorum
   uint32_t r = 0;
-  uint32_t limit = 0;  // page size for a set or keys; 0: all (keys: 1,000)
+  uint32_t limit = 0;                // page size for a set or keys; 0: all (keys: 1,000)
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
   BucketConfig config;  // create_bucket; 0 for replication_n or a quorum: the node's default
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, by_bucket_type, bucket, key,
@@ -69,18 +69,18 @@ enum class ErrorCode : uint8_t {
   kBucketExists,
   kTypeMismatch,
   kOverflow,     // a counter would leave the range of int64
-  kTooLarge,  // a request or reply exceeds a size limit
+  kTooLarge,     // a request or reply exceeds a size limit
   kTokenReused,  // the idempotency key was used for a different request
   kUnavailable,  // too few replicas, or a timeout
   kDiskFull,
-  kCorrupt,  // the local data is corrupt and is not served
-  kPurging,  // an expired key is still being purged
+  kCorrupt,          // the local data is corrupt and is not served
+  kPurging,          // an expired key is still being purged
   kNotReady,         // this node is starting, joining, has left or is stopping
-  kForbidden,  // the user lacks a right, or tried to delete a default bucket
+  kForbidden,        // the user lacks a right, or tried to delete a default bucket
   kLeft,             // this node has left its cluster
   kNotEmpty,         // a node that holds data cannot join another cluster
-  kConflict,  // the cluster's current state does not allow this change
-  kUndecodable,  // the bytes cannot be parsed as a request
+  kConflict,         // the cluster's current state does not allow this change
+  kUndecodable,      // the bytes cannot be parsed as a request
   kUnauthenticated,  // credentials are missing or wrong; never sent between nodes
 };
 
@@ -91,8 +91,8 @@ const char* http_word(ErrorCode code);
 struct ClientError {
   ErrorCode code = ErrorCode::kBadRequest;
   Outcome outcome = Outcome::kRejected;
-  std::string message;  // the problem; contains no user data
-  std::string hint;  // the remedy, or empty
+  std::string message;        // the problem; contains no user data
+  std::string hint;           // the remedy, or empty
   std::string expected = {};  // for kTypeMismatch: the bucket's type
   VORDB_FIELDS(ClientError, code, outcome, message, hint, expected)
 };
@@ -119,7 +119,7 @@ struct ClientReply {
   bool contains = false;
   int64_t counter = 0;
   bool saturated = false;  // the counter's true value is outside int64
-  std::string context;  // causal token for the client's next request
+  std::string context;     // causal token for the client's next request
   std::vector<BucketConfig> buckets;
   ClientError error;
 

@@ -36,7 +36,7 @@ struct CausalToken;
 struct KeyMutation {
   OpId op = 0;
   NodeNumber from = 0;  // the coordinator's node; 0: this node
-  uint16_t shard = 0;  // the coordinator's shard
+  uint16_t shard = 0;   // the coordinator's shard
   uint64_t pv = 0;
   bool wants_acks = false;  // the other owners must send a KeyAck
   PlacementId placement;
@@ -62,7 +62,7 @@ struct KeyMutationReply {
   uint64_t timestamp_ms = 0;
   std::string context;
   NodeNumber node = 0;  // the vnode's node; 0: this node
-  crdt::Dot dot;  // the mutation's dot; counter 0: the mutation was a no-op
+  crdt::Dot dot;        // the mutation's dot; counter 0: the mutation was a no-op
   // The mutation is durable, but the placement version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool moved = false;
@@ -81,7 +81,7 @@ struct KeyRead {
   std::string key;
   std::vector<std::string> subkeys;  // the entries to read, sorted; empty: all
   std::optional<std::string> after;  // read set elements after this one
-  uint32_t limit = 0;  // maximum number of entries; 0: all
+  uint32_t limit = 0;                // maximum number of entries; 0: all
   uint64_t now_ms = 0;               // as in KeyMutation
   // Only this replica is read, so it must reject the read if its data is incomplete.
   bool alone = false;
@@ -94,13 +94,13 @@ struct KeyReadReply {
   OpId op = 0;
   std::optional<ClientError> error;
   std::shared_ptr<const KeyState> state;  // the requested entries; null: none
-  bool more = false;  // the set continues after this page
+  bool more = false;                      // the set continues after this page
   std::string context;
   // The vnode's time. A key that had expired by then stays expired for every later read (D14).
   uint64_t now_ms = 0;
-  NodeNumber node = 0;  // the vnode's node; 0: this node
+  NodeNumber node = 0;       // the vnode's node; 0: this node
   crdt::VersionVector base;  // the vnode clock's base (D6); only if several replicas are read
-  bool moved = false;  // the placement version differs: ignore this reply (C14)
+  bool moved = false;        // the placement version differs: ignore this reply (C14)
   bool stale = false;        // the replica is catching up (D18)
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, moved, stale)
 };
@@ -150,7 +150,7 @@ struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;    // 0: this node
   NodeNumber source = 0;  // the sender of the acknowledged delta or push
-  bool refused = false;  // the version differs, or the node could not store the entries
+  bool refused = false;   // the version differs, or the node could not store the entries
   VORDB_FIELDS(KeyAck, op, node, source, refused)
 };
 
@@ -174,7 +174,7 @@ struct ClusterChange {
   enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce, kUser };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;  // request ID, echoed in the reply
-  std::string node;  // a node ID; for kJoin, the seed's host:port or name@host[:port]
+  std::string node;      // a node ID; for kJoin, the seed's host:port or name@host[:port]
   bool accept_loss = false;
   UserChange user = {};  // for kUser, which does not use `node`
   VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user)
@@ -209,7 +209,7 @@ struct ClockJudged {
   // Cluster time minus local monotonic time; nullopt: only the local clock is available.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
   bool uncompared = false;  // the node started while no peer was reachable
-  bool muted = false;  // no peer has confirmed the HLC yet: only membership may send (C35)
+  bool muted = false;       // no peer has confirmed the HLC yet: only membership may send (C35)
   VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms, uncompared, muted)
 };
 
@@ -231,7 +231,7 @@ struct ServiceChanged {
 struct ShardReport {
   uint16_t shard = 0;
   uint16_t shards = 1;  // the node's shard count
-  uint64_t epoch = 0;  // of the configuration that the shard uses
+  uint64_t epoch = 0;   // of the configuration that the shard uses
   bool paused = false;  // mutations are rejected, and none is in flight
   struct Counted {
     PlacementId placement;
@@ -243,7 +243,7 @@ struct ShardReport {
   // Partitions that list this node as draining and have no data left on it.
   std::vector<uint16_t> drained;
   bool has_data = false;  // some vnode holds a live entry
-  bool damaged = false;  // a vnode or the disk has detected corruption
+  bool damaged = false;   // a vnode or the disk has detected corruption
   VORDB_FIELDS(ShardReport, shard, shards, epoch, paused, counted, drained, has_data, damaged)
 };
 

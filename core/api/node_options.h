@@ -15,7 +15,7 @@ struct NodeOptions {
   std::string node_id = "node1";
   std::string address;  // host:port at which peers reach the node
   std::string zone;
-  Features features;  // supported by the binary, sorted
+  Features features;                    // supported by the binary, sorted
   std::vector<std::string> seed_nodes;  // first start only: the node joins through one of these
   // First start only, as an alternative to seeds: the members, including this node, that bootstrap
   // a new cluster together (C28).
@@ -33,10 +33,10 @@ struct NodeOptions {
   uint64_t sync_interval_ms = 1000;
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t ttl_sweep_interval_ms = 60000;
-  uint64_t scrub_interval_ms = 86'400'000;  // between scrubs of a placement; 0: on request only
+  uint64_t scrub_interval_ms = 86'400'000;   // between scrubs of a placement; 0: on request only
   uint64_t handoff_bytes_per_s = 32u << 20;  // 0: unlimited
   uint64_t max_clock_drift_ms = 5000;
-  uint64_t cache_bytes = 256ull << 20;  // key cache size per shard
+  uint64_t cache_bytes = 256ull << 20;     // key cache size per shard
   uint64_t max_reply_bytes = 16ull << 20;  // larger replies are rejected with a hint to paginate
   bool durability_buffered = false;
   // The interval between two heartbeats to each other member.

@@ -37,10 +37,10 @@ inline constexpr int kOperations = 16;
 
 struct BucketTypeRow {
   BucketType type;
-  const char* name;  // the name in the client API
+  const char* name;            // the name in the client API
   const char* default_bucket;  // the built-in bucket of this type
-  Operation read;  // the operation for a GET of a whole key
-  Operation write;  // the typical write operation for this type
+  Operation read;              // the operation for a GET of a whole key
+  Operation write;             // the typical write operation for this type
 };
 
 inline constexpr BucketTypeRow kBucketTypes[] = {
@@ -61,7 +61,7 @@ struct OperationRow {
   bool mutates;
   BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any
 
-  const char* verb = nullptr;  // last segment of the HTTP path; nullptr: implied by the method
+  const char* verb = nullptr;     // last segment of the HTTP path; nullptr: implied by the method
   const char* command = nullptr;  // vordb-cli command; nullptr: not generated from this table
   const char* meaning = nullptr;  // help text of the command
 };

@@ -10,41 +10,41 @@ namespace vordb {
 
 enum class ReceiverState : uint8_t {
   // ---- determined before dispatch: the message does not reach the actor
-  kIllFormed,  // violates the schema, or its sender differs from the envelope's
-  kFromSelf,  // from this node's own number, or from none where a member is required
-  kMisplaced,  // for a placement or shard that does not exist in this cluster
-  kHeld,  // this node has just started and is not serving yet
-  kNoCluster,  // this node is not in a cluster yet
-  kForeign,  // from another cluster
-  kMisaddressed,  // for another member, which previously had this node's address
-  kNoMember,  // the sender is not a member in this node's configuration
-  kUnknownSender,  // membership: the sender is not even a removed member
+  kIllFormed,         // violates the schema, or its sender differs from the envelope's
+  kFromSelf,          // from this node's own number, or from none where a member is required
+  kMisplaced,         // for a placement or shard that does not exist in this cluster
+  kHeld,              // this node has just started and is not serving yet
+  kNoCluster,         // this node is not in a cluster yet
+  kForeign,           // from another cluster
+  kMisaddressed,      // for another member, which previously had this node's address
+  kNoMember,          // the sender is not a member in this node's configuration
+  kUnknownSender,     // membership: the sender is not even a removed member
   kUnfollowedSender,  // from a start of the sender that this node has not accepted
-  kUnrelatedSender,  // vnode: the sender has no role in the placement
-  kRetiredSender,  // vnode: a newer generation of the sender is known
-  kNamesFuture,  // vnode: refers to dots that the receiver has not issued yet (D7)
+  kUnrelatedSender,   // vnode: the sender has no role in the placement
+  kRetiredSender,     // vnode: a newer generation of the sender is known
+  kNamesFuture,       // vnode: refers to dots that the receiver has not issued yet (D7)
 
   // ---- vnode states
   kAbsent,      // no vnode, and this node does not serve the placement
-  kUnmade,  // the vnode has not been created yet
-  kDropped,  // all data was handed off and erased
-  kDropping,  // the batch that erases the data is in flight
-  kCorrupt,  // has detected corruption
+  kUnmade,      // the vnode has not been created yet
+  kDropped,     // all data was handed off and erased
+  kDropping,    // the batch that erases the data is in flight
+  kCorrupt,     // has detected corruption
   kSuperseded,  // a newer generation of this vnode is known
-  kUnfenced,  // has not yet learned which generations are retired (D8)
-  kDraining,  // a former owner that is handing off its data
-  kUncalled,  // a former owner whose data no owner is waiting for
-  kReceiving,  // a pending owner
-  kCounting,  // a pending owner that is caught up (C19)
+  kUnfenced,    // has not yet learned which generations are retired (D8)
+  kDraining,    // a former owner that is handing off its data
+  kUncalled,    // a former owner whose data no owner is waiting for
+  kReceiving,   // a pending owner
+  kCounting,    // a pending owner that is caught up (C19)
   kIncomplete,  // an owner that lacks data and cannot yet be a source for others
   kOwner,
   kShard,  // the message is for all vnodes of the shard
 
   // ---- coordinator states: the stage of the operation that the message refers to
-  kNoOperation,  // the operation has ended, or belongs to an earlier start
+  kNoOperation,     // the operation has ended, or belongs to an earlier start
   kLocalOperation,  // waits for a reply from a local actor
-  kListing,  // waits for the keys of one partition
-  kAsking,  // this and the following values mirror coordinator::Stage
+  kListing,         // waits for the keys of one partition
+  kAsking,          // this and the following values mirror coordinator::Stage
   kGathering,
   kRepairingOwner,
   kWaiting,
@@ -53,12 +53,12 @@ enum class ReceiverState : uint8_t {
   kWritingBack,
 
   // ---- membership states
-  kSeeking,  // not in a cluster: requesting admission
-  kFounding,  // not in a cluster: bootstrapping one with the initial members
-  kStoring,  // persisting the configuration that admits it
+  kSeeking,     // not in a cluster: requesting admission
+  kFounding,    // not in a cluster: bootstrapping one with the initial members
+  kStoring,     // persisting the configuration that admits it
   kMovingOver,  // a single-node cluster that an operator has ordered to join another
-  kRenewing,  // its disk is a stale clone: requesting admission as a new member
-  kJoining,  // this and the following values: a member with that status
+  kRenewing,    // its disk is a stale clone: requesting admission as a new member
+  kJoining,     // this and the following values: a member with that status
   kUp,
   kLeaving,
   kDown,

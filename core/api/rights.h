@@ -7,8 +7,8 @@ namespace vordb {
 
 // These values are stored in the configuration. Add new ones at the end.
 enum class Right : uint8_t {
-  kNone,  // no right is required, not even authentication
-  kRead,  // read the keys of a bucket
+  kNone,     // no right is required, not even authentication
+  kRead,     // read the keys of a bucket
   kWrite,    // does not include kRead
   kBuckets,  // create and delete buckets
   kMonitor,  // read metrics, status and the settings of all buckets

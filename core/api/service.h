@@ -14,7 +14,7 @@ enum class Service : uint8_t {
   kFull,
   kReading,  // the node may be about to discard its data to join another cluster
   kNothing,  // the data was discarded: no vnodes until the node rejoins as a new member
-  kCopy,  // the disk is a clone of one that is serving elsewhere, or has served since
+  kCopy,     // the disk is a clone of one that is serving elsewhere, or has served since
   // Like kUnconfirmed, because the node's HLC is too far ahead of the other members' (C35).
   kQuarantined,
 };

@@ -27,7 +27,8 @@ absl::Status check_pattern(std::string_view pattern) {
   if (pattern.find('*') != std::string_view::npos)
     return absl::InvalidArgumentError("* is allowed only at the end of a grant, as in read:cart*");
   if (pattern.size() > kBucketNameBytesMax || !is_utf8(pattern))
-    return absl::InvalidArgumentError("a grant's bucket or prefix must be at most 64 bytes of UTF-8");
+    return absl::InvalidArgumentError(
+        "a grant's bucket or prefix must be at most 64 bytes of UTF-8");
   return absl::OkStatus();
 }
 
@@ -72,7 +73,8 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
   if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;
   // "admin:$BUCKET" with an empty variable must not grant admin rights.
   if (colon != std::string_view::npos && grant.pattern.empty())
-    return absl::InvalidArgumentError(absl::StrCat(to_string(grant), " must not be followed by a colon"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(to_string(grant), " must not be followed by a colon"));
   return grant;
 }
 

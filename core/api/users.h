@@ -57,8 +57,8 @@ struct UserChange {
   enum class Kind : uint8_t {
     kCreate,          // secret_hash, grants
     kGrant,           // grants
-    kRevoke,  // grants: each removes rights from the user's grant with the same pattern
-    kRotate,  // secret_hash: valid in addition to the old one
+    kRevoke,          // grants: each removes rights from the user's grant with the same pattern
+    kRotate,          // secret_hash: valid in addition to the old one
     kFinishRotation,  // invalidates the old secret
     kDelete,
   };

@@ -6,8 +6,7 @@ namespace lag_histogram_test {
 
 using vordb::LagHistogram;
 
-TEST_CASE(
-    "lag histogram: bounds are inclusive, and larger values go to the overflow bucket") {
+TEST_CASE("lag histogram: bounds are inclusive, and larger values go to the overflow bucket") {
   LagHistogram lags;
   lags.record(0);
   lags.record(1);

@@ -203,7 +203,8 @@ void Membership::become_copy(const std::string& other_at, Turn& turn) {
       LogLevel::kError,
       absl::StrCat("this disk is a stale clone: member ", options_.node_id, " has served at ",
                    other_at.empty() ? "another address" : other_at,
-                   " since the two disks diverged, and those writes are missing here. This process will not serve requests or erase any data"));
+                   " since the two disks diverged, and those writes are missing here. This process "
+                   "will not serve requests or erase any data"));
   chain_->abandon();
   change_service(Service::kCopy, turn);
 }

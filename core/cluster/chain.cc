@@ -111,7 +111,8 @@ void Chain::accept(const pb::Accept& accept, NodeNumber from, ChainEffects& effe
 
 void Chain::propose(std::shared_ptr<const Configuration> value, const Now& now,
                     ChainEffects& effects) {
-  VORDB_ASSERT(!proposing() && follows_current(*value), "already proposing, or the value is not a successor of the current configuration");
+  VORDB_ASSERT(!proposing() && follows_current(*value),
+               "already proposing, or the value is not a successor of the current configuration");
   // A sole acceptor decides by storing the value. Any value that it has accepted is already chosen.
   if (acceptors_.size() == 1 && acceptors_[0] == self_) {
     effects.chosen = votes_.value ? votes_.value : std::move(value);

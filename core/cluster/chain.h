@@ -35,9 +35,9 @@ struct ClusterLetter {
 };
 
 struct ChainEffects {
-  std::vector<ClusterLetter> requests;  // may be sent immediately
-  std::vector<ClusterLetter> answers;  // may be sent once votes() is durable
-  bool votes_changed = false;  // votes() must be persisted
+  std::vector<ClusterLetter> requests;          // may be sent immediately
+  std::vector<ClusterLetter> answers;           // may be sent once votes() is durable
+  bool votes_changed = false;                   // votes() must be persisted
   std::shared_ptr<const Configuration> chosen;  // must be persisted before use
 };
 
@@ -73,7 +73,7 @@ class Chain {
   enum class Phase : uint8_t { kNone, kWaiting, kPreparing, kAccepting };
   struct Proposal {
     Phase phase = Phase::kNone;
-    std::shared_ptr<const Configuration> own;  // this node's proposal
+    std::shared_ptr<const Configuration> own;    // this node's proposal
     std::shared_ptr<const Configuration> value;  // the value of this ballot
     Ballot ballot;
     Ballot accepted;  // highest accepted ballot in any promise

@@ -195,7 +195,8 @@ bool ChangeQueue::has_clients() const {
 }
 
 void ChangeQueue::check() const {
-  VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed == 0, "more than one change is being proposed");
+  VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed == 0,
+               "more than one change is being proposed");
   VORDB_ASSERT(done_.empty() || done_.front().epoch > in_use(),
                "a change that all shards use has no response");
   VORDB_ASSERT(leavers_.empty() || leavers_.front().requester.kind == Requester::Kind::kOperator,

@@ -21,8 +21,8 @@ namespace vordb::cluster {
 struct Requester {
   enum class Kind : uint8_t { kNobody, kClient, kOperator, kJoiner };
   Kind kind = Kind::kNobody;
-  uint64_t request = 0;  // client op ID, operator request ID or joiner nonce
-  uint16_t shard = 0;  // kClient only
+  uint64_t request = 0;      // client op ID, operator request ID or joiner nonce
+  uint16_t shard = 0;        // kClient only
   std::string address = {};  // kJoiner only
   VORDB_FIELDS(Requester, kind, request, shard, address)
 };
@@ -33,11 +33,11 @@ struct ChangeEffects {
     std::optional<ClientError> error;
   };
   std::vector<Answer> answers;  // to be sent in this order
-  std::string refusal;  // why an internal change was rejected
+  std::string refusal;          // why an internal change was rejected
   // Set when a kLeaveForRebuild operation is decided: whether it succeeded.
   std::optional<bool> retreats;
   std::shared_ptr<const Configuration> successor;  // to be proposed
-  bool gives_up = false;  // the current proposal has timed out
+  bool gives_up = false;                           // the current proposal has timed out
 };
 
 class ChangeQueue {
@@ -95,7 +95,7 @@ class ChangeQueue {
   struct Done {
     Requester requester;
     std::optional<ClientError> refusal;
-    uint64_t epoch = 0;  // must be in use before the response
+    uint64_t epoch = 0;     // must be in use before the response
     NodeNumber leaves = 0;  // member that starts leaving; 0: none
     VORDB_FIELDS(Done, requester, refusal, epoch, leaves)
   };

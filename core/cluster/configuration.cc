@@ -184,8 +184,8 @@ absl::Status check_bucket_config(const BucketConfig& config) {
   }
   const auto check_quorum = [&](const char* name, uint8_t quorum) {
     if (quorum >= 1 && quorum <= config.replication_n) return absl::OkStatus();
-    return absl::InvalidArgumentError(
-        absl::StrCat(name, " must be between 1 and replication_n, which is ", int(config.replication_n)));
+    return absl::InvalidArgumentError(absl::StrCat(
+        name, " must be between 1 and replication_n, which is ", int(config.replication_n)));
   };
   if (absl::Status w = check_quorum("write_quorum", config.write_quorum); !w.ok()) return w;
   return check_quorum("read_quorum", config.read_quorum);

@@ -49,9 +49,9 @@ struct Member {
   std::string zone;
   MemberStatus status = MemberStatus::kUp;
   uint64_t admitted = 0;  // epoch of its admission
-  uint64_t nonce = 0;  // random ID of its join attempt
-  std::string disk_id;  // initial members only
-  Features features;  // as last reported by its binary
+  uint64_t nonce = 0;     // random ID of its join attempt
+  std::string disk_id;    // initial members only
+  Features features;      // as last reported by its binary
   bool operator==(const Member&) const = default;
   VORDB_FIELDS(Member, node, node_id, address, zone, status, admitted, nonce, disk_id, features)
 };
@@ -59,7 +59,7 @@ struct Member {
 // The owners of one partition. The first n of `owners` hold the placement with n replicas. During a
 // move, the first n of `next` are that placement's pending owners.
 struct Partition {
-  uint64_t pv = 0;  // version: epoch of the last change to its owner sets or idempotency owner
+  uint64_t pv = 0;    // version: epoch of the last change to its owner sets or idempotency owner
   uint64_t move = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next;

@@ -19,7 +19,8 @@ absl::Status check_members(const Configuration& configuration) {
     }
     before = m.node;
     if (m.admitted < kFirstEpoch || m.admitted > configuration.epoch || m.node_id.empty()) {
-      return absl::DataLossError("invalid configuration: a member has an empty name or a bad epoch");
+      return absl::DataLossError(
+          "invalid configuration: a member has an empty name or a bad epoch");
     }
     if (m.status == MemberStatus::kRemoved) continue;
     for (const Member& other : configuration.members) {
@@ -99,7 +100,8 @@ absl::Status check_user_name(std::string_view name) {
   if (!is_node_id(name))
     return absl::InvalidArgumentError("user name must be 1 to 64 letters, digits, '.', '_' or '-'");
   if (name == kAdminName)
-    return absl::InvalidArgumentError("the user admin is built in; its secret is a file on each node");
+    return absl::InvalidArgumentError(
+        "the user admin is built in; its secret is a file on each node");
   return absl::OkStatus();
 }
 
@@ -107,14 +109,15 @@ absl::Status check_user(const User& user) {
   if (absl::Status name = check_user_name(user.name); !name.ok()) return name;
   const std::vector<std::string>& hashes = user.secret_hashes;
   if (user.name == kAnonymousName) {
-    if (!hashes.empty()) return absl::InvalidArgumentError("the user anonymous cannot have a secret");
+    if (!hashes.empty())
+      return absl::InvalidArgumentError("the user anonymous cannot have a secret");
   } else if (hashes.empty() || hashes.size() > 2 || hashes.front().size() != kSecretHashBytes ||
              hashes.back().size() != kSecretHashBytes) {
-    return absl::InvalidArgumentError(
-        "a user needs a secret, given as its 32-byte SHA-256 hash");
+    return absl::InvalidArgumentError("a user needs a secret, given as its 32-byte SHA-256 hash");
   }
   if (user.grants.size() > kGrantsMax)
-    return absl::InvalidArgumentError("a user can have at most 32 grants; combine some with a prefix pattern");
+    return absl::InvalidArgumentError(
+        "a user can have at most 32 grants; combine some with a prefix pattern");
   for (size_t i = 0; i < user.grants.size(); ++i) {
     if (absl::Status valid = check_grant(user.grants[i]); !valid.ok()) return valid;
     if (i > 0 && user.grants[i - 1].pattern >= user.grants[i].pattern)
@@ -146,7 +149,8 @@ absl::Status check_configuration(const Configuration& configuration) {
   }
   for (const auto& [id, bucket] : configuration.buckets) {
     if (configuration.replication_since[bucket.config.replication_n - 1] == 0) {
-      return absl::DataLossError("invalid configuration: a bucket's replication_n is not marked as in use");
+      return absl::DataLossError(
+          "invalid configuration: a bucket's replication_n is not marked as in use");
     }
   }
   return absl::OkStatus();

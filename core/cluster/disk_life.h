@@ -15,8 +15,8 @@ namespace vordb::cluster {
 
 // Identifies a start and how far its disk has advanced.
 struct LifePoint {
-  uint64_t id = 0;  // random start ID; 0: none, or a version without start IDs
-  uint64_t boot = 0;  // incremented durably at every start
+  uint64_t id = 0;        // random start ID; 0: none, or a version without start IDs
+  uint64_t boot = 0;      // incremented durably at every start
   uint64_t position = 0;  // highest known Disk::position()
   bool operator==(const LifePoint&) const = default;
   VORDB_FIELDS(LifePoint, id, boot, position)

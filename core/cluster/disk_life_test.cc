@@ -11,7 +11,7 @@ TEST_CASE("start history: a disk descends from a start only if it has all report
   CHECK(goes_on_from({{22, 4, 91}, {11, 3, 95}}, kServed));
   CHECK_FALSE(goes_on_from({{22, 4, 91}, {11, 3, 89}}, kServed));  // cloned during that start
   CHECK_FALSE(goes_on_from({{22, 9, 99}, {10, 2, 99}}, kServed));  // cloned before it
-  CHECK(goes_on_from({{22, 6, 99}, {12, 5, 95}}, kServed));  // a later start has served
+  CHECK(goes_on_from({{22, 6, 99}, {12, 5, 95}}, kServed));        // a later start has served
 }
 
 TEST_CASE("start history: starts that never served are ignored") {

@@ -37,13 +37,14 @@ absl::StatusOr<std::vector<Seed>> listed_members(const NodeOptions& options) {
     if (!member || member->address.size() > kAddressBytesMax) {
       return absl::InvalidArgumentError(
           absl::StrCat("contains the invalid entry \"", text,
-                       "\": expected node_id=host:port, with a cluster port from 1 to 65535 and IPv6 addresses in brackets"));
+                       "\": expected node_id=host:port, with a cluster port from 1 to 65535 and "
+                       "IPv6 addresses in brackets"));
     }
     for (const Seed& other : members) {
       if (other.name == member->name || other.address == member->address) {
-        return absl::InvalidArgumentError(absl::StrCat("contains both ", member->name, "=", member->address,
-                                                       " and ", other.name, "=", other.address,
-                                                       ": names and addresses must be unique"));
+        return absl::InvalidArgumentError(
+            absl::StrCat("contains both ", member->name, "=", member->address, " and ", other.name,
+                         "=", other.address, ": names and addresses must be unique"));
       }
     }
     named |= member->name == options.node_id;
@@ -53,8 +54,7 @@ absl::StatusOr<std::vector<Seed>> listed_members(const NodeOptions& options) {
     return absl::InvalidArgumentError(absl::StrCat("must list at most ", kFoundersMax, " members"));
   }
   if (!named) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("must include this node, ", options.node_id));
+    return absl::InvalidArgumentError(absl::StrCat("must include this node, ", options.node_id));
   }
   if (!options.seed_nodes.empty()) {
     return absl::InvalidArgumentError(
@@ -193,8 +193,11 @@ void Founding::receive_hello(const pb::FoundingHello& hello, FoundingEffects& ef
     if (record_.entry) {
       const Member* member = member_by_id(*record_.entry, hello.node_id());
       if (member && member->disk_id == hello.disk_id()) return;
-      return refuse(absl::StrCat("bootstrap: ", hello.node_id(),
-                                 " is in the initial configuration with a disk that has been lost; replace the member once the cluster is serving. If it never serves, empty the data directories of all initial members and restart them"));
+      return refuse(
+          absl::StrCat("bootstrap: ", hello.node_id(),
+                       " is in the initial configuration with a disk that has been lost; replace "
+                       "the member once the cluster is serving. If it never serves, empty the data "
+                       "directories of all initial members and restart them"));
     }
     answers_.erase(hello.node_id());
     if (hello.founder() == record_.disk_id) {
@@ -210,7 +213,8 @@ void Founding::receive_hello(const pb::FoundingHello& hello, FoundingEffects& ef
   } else if (record_.founder != hello.disk_id()) {
     refuse(absl::StrCat("bootstrap: ", options_.node_id, " is bound to a lost disk of ",
                         hello.node_id(),
-                        ". If no initial member is serving, no write was acknowledged: empty the data directories of all initial members and restart them"));
+                        ". If no initial member is serving, no write was acknowledged: empty the "
+                        "data directories of all initial members and restart them"));
   } else if (!writing_) {
     send_hello(hello.reply_address(), effects);
   }
@@ -249,7 +253,8 @@ void Founding::receive_entry(const pb::FoundingEntry& entry, FoundingEffects& ef
   }
   const Member* self = member_by_id(*told, options_.node_id);
   if (entry.founder() != record_.founder || !self || self->disk_id != record_.disk_id) {
-    return warn_once("bootstrap: rejected an initial configuration that is not for this disk", effects);
+    return warn_once("bootstrap: rejected an initial configuration that is not for this disk",
+                     effects);
   }
   effects.chosen = std::make_shared<const Configuration>(*std::move(told));
 }
@@ -302,19 +307,21 @@ pb::ClusterMessage answer_hello(const pb::FoundingHello& hello, const Configurat
   for (const Member& m : current.members) {
     if (m.disk_id.empty() || m.disk_id != hello.disk_id()) continue;
     if (m.status == MemberStatus::kRemoved) {
-      return founding_refusal(hello, absl::StrCat("bootstrap: the cluster has removed this disk of ",
-                                                  m.node_id, "; empty the data directory and join through seed_nodes"));
+      return founding_refusal(
+          hello, absl::StrCat("bootstrap: the cluster has removed this disk of ", m.node_id,
+                              "; empty the data directory and join through seed_nodes"));
     }
     return entry_message(current, founder, reply_address);
   }
   if (member_by_id(current, hello.node_id())) {
-    return founding_refusal(
-        hello, absl::StrCat("bootstrap: ", hello.node_id(),
-                            " is a member with a disk that has been lost; replace the member, or join this node through seed_nodes"));
+    return founding_refusal(hello,
+                            absl::StrCat("bootstrap: ", hello.node_id(),
+                                         " is a member with a disk that has been lost; replace the "
+                                         "member, or join this node through seed_nodes"));
   }
-  return founding_refusal(hello,
-                          absl::StrCat("bootstrap: the cluster already exists, and ", hello.node_id(),
-                                       " is not a member; join it through seed_nodes"));
+  return founding_refusal(
+      hello, absl::StrCat("bootstrap: the cluster already exists, and ", hello.node_id(),
+                          " is not a member; join it through seed_nodes"));
 }
 
 pb::ClusterMessage founding_refusal(const pb::FoundingHello& hello, std::string why) {

@@ -51,14 +51,14 @@ uint64_t nonce_of(std::string_view disk_id);
 // The persistent bootstrap state of a node.
 struct FoundingRecord {
   std::string disk_id;
-  std::string founder;  // the leader's disk that this node is bound to
+  std::string founder;                         // the leader's disk that this node is bound to
   std::shared_ptr<const Configuration> entry;  // on the leader only
   VORDB_FIELDS(FoundingRecord, disk_id, founder, entry)
 };
 
 struct FoundingEffects {
   std::vector<std::pair<std::string, pb::ClusterMessage>> letters;  // with destination address
-  bool record_changed = false;  // persist record(), then call on_durable()
+  bool record_changed = false;                  // persist record(), then call on_durable()
   std::shared_ptr<const Configuration> chosen;  // must be persisted before use
   std::vector<std::string> warnings;
 };
@@ -101,14 +101,14 @@ class Founding {
   void warn_once(const std::string& text, FoundingEffects& effects);
 
   NodeOptions options_;
-  std::string settings_;  // must be equal on all initial members
+  std::string settings_;          // must be equal on all initial members
   std::optional<Survey> survey_;  // only without initial_members
-  std::vector<Seed> members_;  // by node ID; empty until discovery completes
+  std::vector<Seed> members_;     // by node ID; empty until discovery completes
   FoundingRecord record_;
   bool writing_ = false;                   // record_ is not durable yet
   std::map<std::string, Answer> answers_;  // by node ID: members bound to this disk
-  std::set<std::string> stored_;  // disks of other members that stored the entry
-  std::set<std::string> refused_;  // node IDs rejected in this round of hellos
+  std::set<std::string> stored_;           // disks of other members that stored the entry
+  std::set<std::string> refused_;          // node IDs rejected in this round of hellos
   std::set<std::string> warned_;
   uint64_t again_us_ = 0;
   VORDB_FIELDS(Founding, options_, settings_, survey_, members_, record_, writing_, answers_,

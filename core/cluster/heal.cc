@@ -43,7 +43,8 @@ void Membership::note_damage(bool damaged, Turn& turn) {
   Batch batch;
   if (damaged) {
     turn.env.telemetry.log(LogLevel::kError,
-                           "corrupt data detected: this node will leave the cluster and rejoin empty as soon as the other members can take over");
+                           "corrupt data detected: this node will leave the cluster and rejoin "
+                           "empty as soon as the other members can take over");
     pb::DamageRecord record;
     record.set_node(self_);
     batch.put(kMetaFamily, key, seal_record(key, record));

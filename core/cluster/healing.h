@@ -14,10 +14,10 @@ class Healing {
  public:
   enum class Step : uint8_t {
     kNone,
-    kNoteDamage,  // persist the decision to rebuild
-    kRetreat,  // propose to leave; see request_leave()
+    kNoteDamage,    // persist the decision to rebuild
+    kRetreat,       // propose to leave; see request_leave()
     kForgetDamage,  // an operator requested the leave, so do not rejoin
-    kReturn,  // discard the data and join as a new member
+    kReturn,        // discard the data and join as a new member
   };
   // The member's state in the current configuration.
   struct Situation {

@@ -80,7 +80,7 @@ class Heartbeats {
   struct Peer {
     uint64_t epoch = 0;  // highest reported
     uint64_t heard_us = 0;
-    uint64_t news_us = 0;  // last configuration update or request sent
+    uint64_t news_us = 0;   // last configuration update or request sent
     uint64_t rival_us = 0;  // last handshake from a rejected start
     HealthReport health;
     VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us, health)

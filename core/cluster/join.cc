@@ -84,8 +84,9 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
 // rejoins: after a crash, the disk might have advanced too far to be detected as stale again.
 void Membership::give_up_disk(const char* why, Turn& turn) {
   if (join_ || !may_return()) return;
-  turn.env.telemetry.log(LogLevel::kError,
-                         absl::StrCat(why, "; discarding its data and fetching it again from the other members"));
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      absl::StrCat(why, "; discarding its data and fetching it again from the other members"));
   chain_->abandon();
   // After a restart the node must repeat the same request, which may already have been granted.
   nonce_ = turn.env.random.next() | 1;
@@ -133,7 +134,8 @@ void Membership::tick_join(Turn& turn) {
     if (has_status(MemberStatus::kUp) && changes_.in_use() == current_->epoch) {
       return end_join(std::nullopt, turn);
     }
-    if (!takes_part()) return end_join(conflict("the node was removed before its join completed"), turn);
+    if (!takes_part())
+      return end_join(conflict("the node was removed before its join completed"), turn);
   }
   const JoinAttempt::Now now{turn.env.clock.monotonic_us(), turn.env.random,
                              turn.env.knobs.membership};

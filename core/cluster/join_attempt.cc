@@ -153,10 +153,12 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
 }
 
 void JoinAttempt::check() const {
-  VORDB_ASSERT(request_.has_value() == (deadline_us_ != 0), "a join must have a deadline exactly if an operator requested it");
+  VORDB_ASSERT(request_.has_value() == (deadline_us_ != 0),
+               "a join must have a deadline exactly if an operator requested it");
   VORDB_ASSERT(phase_ != Phase::kPausing || clean_reports_.size() == options_.shards,
                "the number of report counters differs from the number of shards");
-  VORDB_ASSERT(phase_ != Phase::kConfirming || !lost_disk_, "an admitted node is still marked as rejoining");
+  VORDB_ASSERT(phase_ != Phase::kConfirming || !lost_disk_,
+               "an admitted node is still marked as rejoining");
 }
 
 }  // namespace vordb::cluster

@@ -95,7 +95,8 @@ TEST_CASE("join: a node tries its seeds in turn and skips itself") {
   CHECK(node.asked(2 * kKnobs.join_again_us) == "h1:1");
 }
 
-TEST_CASE("join: a running node sends a request only after repeated empty reports from all shards") {
+TEST_CASE(
+    "join: a running node sends a request only after repeated empty reports from all shards") {
   Joining node = by_operator();
   node.attempt.pause();
   CHECK(node.asked(kSecondUs) == "none");

@@ -81,8 +81,7 @@ void Membership::step(ClusterChange change, Turn& turn) {
                              ? self()
                              : member_by_id(*current_, change.node);
   if (!member) {
-    const ClientError unknown{ErrorCode::kBadRequest, Outcome::kRejected, "no such member",
-                              ""};
+    const ClientError unknown{ErrorCode::kBadRequest, Outcome::kRejected, "no such member", ""};
     return reply_operator(change.request, unknown, turn);
   }
   if (change.kind == Kind::kLeave && member->node == self_) healing_.decided(false);
@@ -227,11 +226,11 @@ void Membership::tell_removal(Turn& turn) {
   if (removal_told_ || takes_part() || join_ || healing_.retreats()) return;
   removal_told_ = true;
   const bool replaced = member_by_id(*current_, options_.node_id) != nullptr;
-  turn.env.telemetry.log(
-      LogLevel::kWarning,
-      replaced
-          ? "this member was replaced by another disk with the same name; its data is kept but no longer served"
-          : "this node is no longer a member of its cluster; its data is kept but no longer served");
+  turn.env.telemetry.log(LogLevel::kWarning,
+                         replaced ? "this member was replaced by another disk with the same name; "
+                                    "its data is kept but no longer served"
+                                  : "this node is no longer a member of its cluster; its data is "
+                                    "kept but no longer served");
 }
 
 void Membership::step(const DiskEvent& event, Turn& turn) {
@@ -290,7 +289,8 @@ void Membership::step(ConfigurationInUse in_use, Turn& turn) {
 void Membership::force(const ClusterChange& change, Turn& turn) {
   if (!change.node.empty() && (!self() || self()->node_id != change.node)) {
     const ClientError other{ErrorCode::kBadRequest, Outcome::kRejected,
-                            "force applies only to the node that receives the request", "send the request to the named node"};
+                            "force applies only to the node that receives the request",
+                            "send the request to the named node"};
     return reply_operator(change.request, other, turn);
   }
   if (!change.accept_loss || installing_ || !takes_part()) {
@@ -345,8 +345,10 @@ void Membership::check() const {
   healing_.check();
   moves_.check();
   if (join_) join_->check();
-  VORDB_ASSERT((current_->epoch == 0) == !chain_, "Paxos must be active exactly while the node is in a cluster");
-  VORDB_ASSERT(!installing_ || !pending_.empty(), "a configuration is being installed without a pending write");
+  VORDB_ASSERT((current_->epoch == 0) == !chain_,
+               "Paxos must be active exactly while the node is in a cluster");
+  VORDB_ASSERT(!installing_ || !pending_.empty(),
+               "a configuration is being installed without a pending write");
   const DiskLife& life = recognition_.life();
   VORDB_ASSERT(!chain_ || !recognition_.serves() || life.served.id == life.now.id,
                "a serving node has not recorded its start as the last serving one");

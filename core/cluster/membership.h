@@ -119,9 +119,9 @@ class Membership {
       kServes
     };
     Kind kind = Kind::kNote;
-    std::vector<ClusterLetter> answers = {};  // to be sent
-    NodeNumber node = 0;  // the member number that this node assumes
-    bool chosen_here = false;  // the other members must be notified
+    std::vector<ClusterLetter> answers = {};      // to be sent
+    NodeNumber node = 0;                          // the member number that this node assumes
+    bool chosen_here = false;                     // the other members must be notified
     std::optional<NextCall> call = std::nullopt;  // to be sent
     OpId op = 0;
     VORDB_FIELDS(Pending, kind, answers, node, chosen_here, call, op)
@@ -236,7 +236,7 @@ class Membership {
   Healing healing_;
   uint64_t nonce_ = 0;
   std::shared_ptr<const Configuration> current_;  // durable
-  std::optional<Chain> chain_;  // nullopt while the node is not in a cluster
+  std::optional<Chain> chain_;                    // nullopt while the node is not in a cluster
 
   ChangeQueue changes_;
   std::shared_ptr<const Configuration> installing_;
@@ -257,7 +257,7 @@ class Membership {
 
   std::optional<JoinAttempt> join_;
   std::optional<Founding> founding_;  // until the node becomes a member
-  std::string founder_;  // disk ID; known to initial members only
+  std::string founder_;               // disk ID; known to initial members only
 
   MoveTracker moves_;
   uint64_t features_seen_us_ = 0;  // last time that no feature could be enabled

@@ -154,7 +154,8 @@ std::vector<NodeNumber> MoveTracker::held_up_by(const Configuration& current,
 }
 
 void MoveTracker::check() const {
-  VORDB_ASSERT(reported_us_ == 0 || progress_seen_us_ != 0, "a report was sent before any progress was recorded");
+  VORDB_ASSERT(reported_us_ == 0 || progress_seen_us_ != 0,
+               "a report was sent before any progress was recorded");
   const auto own = evidence_.find(self_);
   VORDB_ASSERT(
       own == evidence_.end() || !own->second.counted.empty() || !own->second.drained.empty(),

@@ -58,7 +58,7 @@ class MoveTracker {
  private:
   // A member's latest report.
   struct Evidence {
-    uint64_t epoch = 0;  // lowest epoch among its shards
+    uint64_t epoch = 0;                         // lowest epoch among its shards
     std::vector<ShardReport::Counted> counted;  // sorted by placement
     std::vector<uint16_t> drained;
     bool operator==(const Evidence&) const = default;

@@ -21,7 +21,9 @@ Member* find(Configuration& configuration, NodeNumber node) {
 }
 
 absl::Status unknown_member() { return absl::NotFoundError("no such member"); }
-absl::Status already_removed() { return absl::AlreadyExistsError("the member has already been removed"); }
+absl::Status already_removed() {
+  return absl::AlreadyExistsError("the member has already been removed");
+}
 
 Result admit(const Joiner& joiner, const Configuration& current) {
   if (joiner.ring_size != current.ring_size) {
@@ -181,7 +183,8 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
   remove_member(next, node);
   if (!accept_loss && loses_data(next)) {
     return absl::FailedPreconditionError(
-        "acknowledged writes may be lost because too few of their owners would remain; set accept_loss to proceed");
+        "acknowledged writes may be lost because too few of their owners would remain; set "
+        "accept_loss to proceed");
   }
   move_to_members(next);
   return next;
@@ -203,7 +206,8 @@ Result progress(const ChainOperation& operation, const Configuration& current) {
     if (partition.pv > drained.epoch) continue;
     changed |= std::erase(partition.draining, drained.node) > 0;
   }
-  if (!changed) return absl::AlreadyExistsError("the reported progress is already applied or obsolete");
+  if (!changed)
+    return absl::AlreadyExistsError("the reported progress is already applied or obsolete");
   return next;
 }
 
@@ -240,7 +244,8 @@ Result switch_on(const Features& features, const Configuration& current) {
   for (const Member* m : staying_members(current)) {
     const Features lacks = lacking(off, m->features);
     if (lacks.empty()) continue;
-    return absl::FailedPreconditionError(absl::StrCat(m->node_id, " does not support the feature ", lacks[0]));
+    return absl::FailedPreconditionError(
+        absl::StrCat(m->node_id, " does not support the feature ", lacks[0]));
   }
   Configuration next = successor(current);
   next.features_on.insert(next.features_on.end(), off.begin(), off.end());

@@ -61,19 +61,19 @@ struct ChainOperation {
   enum class Kind : uint8_t {
     kCreateBucket,  // bucket
     kDeleteBucket,  // bucket.name
-    kAdmit,  // joiner: adds a member without partitions or a vote
-    kConfirm,  // node, nonce: the joiner has stored its admission and takes partitions
-    kLeave,  // node: starts handing off its partitions
-    kRetreat,  // node, exclusive: like kLeave, but rejected while partitions move
-    kFinishLeave,  // node: removes it after its handoff
-    kDown,  // node: marks it as down
-    kUp,  // node: marks it as up again
+    kAdmit,         // joiner: adds a member without partitions or a vote
+    kConfirm,       // node, nonce: the joiner has stored its admission and takes partitions
+    kLeave,         // node: starts handing off its partitions
+    kRetreat,       // node, exclusive: like kLeave, but rejected while partitions move
+    kFinishLeave,   // node: removes it after its handoff
+    kDown,          // node: marks it as down
+    kUp,            // node: marks it as up again
     kRemove,        // node, accept_loss: its disk is lost
-    kReplace,  // like kRemove, but requires a member that can take its place
-    kProgress,  // completed, drained: cutovers and finished handoffs
-    kSetPlace,  // node, address, zone
-    kSetFeatures,  // node, features: those that its binary supports
-    kSwitchOn,  // features: all staying members must support them
+    kReplace,       // like kRemove, but requires a member that can take its place
+    kProgress,      // completed, drained: cutovers and finished handoffs
+    kSetPlace,      // node, address, zone
+    kSetFeatures,   // node, features: those that its binary supports
+    kSwitchOn,      // features: all staying members must support them
     kUser,          // user
   };
   Kind kind = Kind::kProgress;

@@ -124,8 +124,7 @@ TEST_CASE("operations: a different ring size is rejected, and the error names bo
   CHECK(status.message() == "the cluster's ring_size is 16, not 8");
 }
 
-TEST_CASE(
-    "operations: a node with a new disk is a new member that replaces the lost one") {
+TEST_CASE("operations: a node with a new disk is a new member that replaces the lost one") {
   const Configuration three = cluster_of(3);
   ChainOperation again = admission("n2", 99);
   // The request predates the admission of the member with this name.

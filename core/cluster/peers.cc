@@ -192,7 +192,9 @@ void Membership::receive_news(const pb::ConfigurationNews& body, uint64_t epoch,
   const bool forked =
       told->epoch == current_->epoch + 1 && told->previous_checksum != checksum(*current_);
   if (forked) {
-    turn.env.telemetry.log(LogLevel::kError, "rejected a configuration update: its predecessor checksum does not match the local configuration");
+    turn.env.telemetry.log(LogLevel::kError,
+                           "rejected a configuration update: its predecessor checksum does not "
+                           "match the local configuration");
     return;
   }
   install(std::make_shared<const Configuration>(*std::move(told)), false, turn);

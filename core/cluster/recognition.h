@@ -26,7 +26,7 @@ namespace vordb::cluster {
 
 struct Patience {
   uint64_t heartbeat_us = 0;
-  uint64_t silence_us = 0;  // without a message for this long, a member is silent
+  uint64_t silence_us = 0;   // without a message for this long, a member is silent
   uint64_t patience_us = 0;  // longer than silence_us: after this, a member is no longer awaited
 };
 
@@ -63,7 +63,7 @@ class Recognition {
              const Now& now);
 
   enum class Verdict {
-    kWaits,  // for reachable members that have not accepted this start
+    kWaits,       // for reachable members that have not accepted this start
     kServesData,  // no majority accepts it, and the other members are silent
     kServes,
     kIsCopy,

@@ -70,7 +70,8 @@ TEST_CASE("clone detector: an acceptance expires, and a pause invalidates it") {
   CHECK(of.at(163) == Verdict::kWaits);
 }
 
-TEST_CASE("clone detector: one conflict marks a waiting start as a clone, a majority a serving one") {
+TEST_CASE(
+    "clone detector: one conflict marks a waiting start as a clone, a majority a serving one") {
   Members of(3);
   of.say(2, kKnowsMore, 110);
   CHECK(of.at(111) == Verdict::kIsCopy);

@@ -96,7 +96,8 @@ absl::Status begin(const NodeOptions& options, Env& env, pb::NodeRecord* node, S
 absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& node) {
   if (node.format() != kFormat) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the data directory has format version ", node.format(), ", but this binary supports only version ", kFormat));
+        absl::StrCat("the data directory has format version ", node.format(),
+                     ", but this binary supports only version ", kFormat));
   }
   if (node.node_id() != options.node_id) {
     return absl::FailedPreconditionError(absl::StrCat("the data directory belongs to node ",
@@ -143,7 +144,8 @@ void warn_of_other_members(const std::vector<Seed>& listed, const pb::NodeRecord
   if (node.node() == 0 || listed.empty()) return;
   if (node.founded_with() == cluster::members_text(listed)) return;
   env.telemetry.log(LogLevel::kWarning,
-                    "initial_members is ignored: this node is already a member, and was not bootstrapped with this list");
+                    "initial_members is ignored: this node is already a member, and was not "
+                    "bootstrapped with this list");
 }
 
 absl::Status read_founding(const pb::NodeRecord& node, StartState* state) {

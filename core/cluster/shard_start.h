@@ -27,11 +27,11 @@ struct StartState {
   uint64_t incarnation = 0;
   cluster::DiskLife life;
   cluster::Lives lives;  // accepted starts of the other members
-  uint64_t nonce = 0;  // identifies this disk in join requests
+  uint64_t nonce = 0;    // identifies this disk in join requests
   uint16_t column_families = 0;
   Service service = Service::kFull;  // initial service level
-  Hlc hlc_upper_bound;  // above all timestamps issued before this start
-  bool damaged = false;  // corruption was recorded: the node must rebuild
+  Hlc hlc_upper_bound;               // above all timestamps issued before this start
+  bool damaged = false;              // corruption was recorded: the node must rebuild
   cluster::Votes votes;
   cluster::FoundingRecord founding;  // empty unless started with initial_members or seed_nodes
   VORDB_FIELDS(StartState, configuration, node, incarnation, life, lives, nonce, column_families,

@@ -105,7 +105,9 @@ std::string Survey::obstacle(uint64_t now_us) const {
       continue;
     }
     const std::string& name = said->from.node_id;
-    if (said->from.disk_id.empty()) return absl::StrCat(name, " at ", seed, " is in a cluster, but has not admitted this node yet");
+    if (said->from.disk_id.empty())
+      return absl::StrCat(name, " at ", seed,
+                          " is in a cluster, but has not admitted this node yet");
     if (said->settings != settings_)
       note(settings_difference(self_.node_id, settings_, name, said->settings));
     const auto [other, is_new] = seed_of.emplace(said->from.disk_id, seed);
@@ -113,15 +115,17 @@ std::string Survey::obstacle(uint64_t now_us) const {
   }
   const bool lists_itself = seed_of.contains(self_.disk_id);
   if (lists_itself && answers_.size() == 1)
-    return "seed_nodes lists only this node; list a member to join, or leave it empty to create a cluster";
+    return "seed_nodes lists only this node; list a member to join, or leave it empty to create a "
+           "cluster";
   if (!silent.empty())
     return silence_text(absl::StrJoin(silent, ", ") + " (seed_nodes)", self_.address);
   if (!lists_itself) note(absl::StrCat("seed_nodes does not list this node, ", self_.address));
   if (answers_.size() > kFoundersMax)
     note(absl::StrCat("seed_nodes lists more than ", kFoundersMax, " nodes"));
   if (problem.empty()) return "bootstrapping a cluster with the other seed nodes";
-  return absl::StrCat("no seed node is in a cluster, and they cannot bootstrap one: ", problem,
-                      ". Give every node the same seed_nodes, listing all of them, or use initial_members");
+  return absl::StrCat(
+      "no seed node is in a cluster, and they cannot bootstrap one: ", problem,
+      ". Give every node the same seed_nodes, listing all of them, or use initial_members");
 }
 
 std::string silence_text(const std::string& silent, const std::string& address) {

@@ -33,14 +33,16 @@ absl::Status check_room(const std::vector<User>& users) {
   }
   if (message.ByteSizeLong() <= kUsersBytesMax) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "the total size of all users is limited to 64 KiB; delete users, or combine grants with a prefix pattern");
+      "the total size of all users is limited to 64 KiB; delete users, or combine grants with a "
+      "prefix pattern");
 }
 
 absl::Status check_change(const UserChange& change) {
   using Kind = UserChange::Kind;
   if (absl::Status name = check_user_name(change.name); !name.ok()) return name;
   if ((change.kind == Kind::kGrant || change.kind == Kind::kRevoke) && change.grants.empty())
-    return absl::InvalidArgumentError("no grant was given; specify at least one, such as read:cart*");
+    return absl::InvalidArgumentError(
+        "no grant was given; specify at least one, such as read:cart*");
   for (const Grant& grant : change.grants) {
     if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;
   }
@@ -80,8 +82,9 @@ absl::Status revoke_grants(const std::vector<Grant>& grants, User& user) {
 
 absl::Status begin_rotation(const std::string& secret_hash, User& user) {
   if (user.secret_hashes.size() == 2) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "a rotation is already in progress; finish it with vordb-cli user rotate ", user.name, " --finish"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("a rotation is already in progress; finish it with vordb-cli user rotate ",
+                     user.name, " --finish"));
   }
   if (user.secret_hashes == std::vector{secret_hash})
     return absl::InvalidArgumentError("the new secret must differ from the current one");
@@ -91,8 +94,8 @@ absl::Status begin_rotation(const std::string& secret_hash, User& user) {
 
 absl::Status finish_rotation(User& user) {
   if (user.secret_hashes.size() != 2) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("no rotation is in progress; start one with vordb-cli user rotate ", user.name));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "no rotation is in progress; start one with vordb-cli user rotate ", user.name));
   }
   user.secret_hashes.erase(user.secret_hashes.begin());
   return absl::OkStatus();
@@ -109,7 +112,8 @@ absl::Status edit_users(const UserChange& change, Configuration& next) {
     case Kind::kCreate:
       if (absl::Status on = check_users_are_on(next); !on.ok()) return on;
       if (user != users.end())
-        return absl::FailedPreconditionError(absl::StrCat("the user ", change.name, " already exists"));
+        return absl::FailedPreconditionError(
+            absl::StrCat("the user ", change.name, " already exists"));
       user = users.insert(user, User{next.epoch, change.name, {}, {}});
       if (!change.secret_hash.empty()) user->secret_hashes.push_back(change.secret_hash);
       [[fallthrough]];

@@ -66,7 +66,8 @@ TEST_CASE("users: admin is built in, and only anonymous has no secret") {
   for (const char* hash : {"", "short"})
     CHECK(users.make({Kind::kCreate, "shop", hash, {}}).starts_with("bad_request"));
   CHECK(users.make({Kind::kCreate, "anonymous", "", {}}) == "ok");
-  CHECK(users.make(Kind::kRotate, "anonymous") == "bad_request: the user anonymous cannot have a secret");
+  CHECK(users.make(Kind::kRotate, "anonymous") ==
+        "bad_request: the user anonymous cannot have a secret");
 }
 
 TEST_CASE("users: grants accumulate, and every revoked grant must remove a right") {

@@ -240,18 +240,21 @@ void Coordinator::run(Admitted&& request, Turn& turn) {
 bool Coordinator::refuse_unready(const Admitted& request, Turn& turn) {
   if (turn.configuration.epoch == 0) {
     const bool founds = !turn.options.initial_members.empty();
-    refuse(request, ErrorCode::kNotReady, founds ? "the cluster is still bootstrapping" : "the node is still joining its cluster",
+    refuse(request, ErrorCode::kNotReady,
+           founds ? "the cluster is still bootstrapping" : "the node is still joining its cluster",
            founds ? "retry once the initial members have bootstrapped the cluster"
                   : "retry once the node has joined its cluster",
            turn);
   } else if (!turn.configuration.is_member(turn.node)) {
-    refuse(request, ErrorCode::kLeft, "this node has left its cluster", "send the request to a member of the cluster",
-           turn);
+    refuse(request, ErrorCode::kLeft, "this node has left its cluster",
+           "send the request to a member of the cluster", turn);
   } else if (turn.service == Service::kWaiting) {
-    refuse(request, ErrorCode::kNotReady, "the node has just started and is waiting for other members",
-           "retry on another node", turn);
+    refuse(request, ErrorCode::kNotReady,
+           "the node has just started and is waiting for other members", "retry on another node",
+           turn);
   } else if (turn.service == Service::kQuarantined) {
-    refuse(request, ErrorCode::kNotReady, "the node is quarantined: its timestamps are too far ahead",
+    refuse(request, ErrorCode::kNotReady,
+           "the node is quarantined: its timestamps are too far ahead",
            "retry on another node; see this node's log for the remedy", turn);
   } else if (is_without_vnodes(turn.service)) {
     refuse(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",

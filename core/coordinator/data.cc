@@ -180,8 +180,8 @@ void Coordinator::access_key(Admitted&& request, Turn& turn) {
   }
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (request.key.empty()) {
-    return refuse(request, ErrorCode::kBadRequest, "the key is empty", "a key must have at least 1 byte",
-                  turn);
+    return refuse(request, ErrorCode::kBadRequest, "the key is empty",
+                  "a key must have at least 1 byte", turn);
   }
   if (!check_type(request, *bucket, turn)) return;
   if (mutates(request.operation)) {
@@ -212,8 +212,10 @@ bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, Pl
   const uint32_t asked = changes ? request.w : request.r;
   const uint8_t n = bucket.config.replication_n;
   if (asked > n) {
-    refuse(request, ErrorCode::kBadRequest, absl::StrCat(changes ? "w" : "r", " is too large: ", asked),
-           absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)), turn);
+    refuse(request, ErrorCode::kBadRequest,
+           absl::StrCat(changes ? "w" : "r", " is too large: ", asked),
+           absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)),
+           turn);
     return false;
   }
   const uint32_t own = changes ? bucket.config.write_quorum : bucket.config.read_quorum;
@@ -231,9 +233,10 @@ bool Coordinator::check_present(const Admitted& request, const Work& work, Turn&
   if (work.needed <= work.sets.present()) return true;
   const size_t have = staying_members(turn.configuration).size();
   if (work.needed <= have) return true;
-  refuse(request, ErrorCode::kUnavailable,
-         absl::StrCat("the request needs ", int(work.needed), " replicas, but the cluster has ", have),
-         "add nodes", turn);
+  refuse(
+      request, ErrorCode::kUnavailable,
+      absl::StrCat("the request needs ", int(work.needed), " replicas, but the cluster has ", have),
+      "add nodes", turn);
   return false;
 }
 
@@ -282,12 +285,14 @@ bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
   size_t bytes = 0;
   for (const std::string& element : request.elements) bytes += element.size();
   if (bytes > vnode::kDotBytesMax) {
-    refuse(request, ErrorCode::kTooLarge, "the elements of a request must not exceed 4 MiB in total",
+    refuse(request, ErrorCode::kTooLarge,
+           "the elements of a request must not exceed 4 MiB in total",
            "send them in several requests", turn);
     return false;
   }
   if (is_set_update(request.operation) && request.elements.empty()) {
-    refuse(request, ErrorCode::kBadRequest, "no element was given", "send 1 to 1,000 elements", turn);
+    refuse(request, ErrorCode::kBadRequest, "no element was given", "send 1 to 1,000 elements",
+           turn);
     return false;
   }
   const bool takes_away =

@@ -56,7 +56,8 @@ void Coordinator::list_keys(Admitted&& request, Turn& turn) {
                   "pass the `next` value of the previous page unchanged", turn);
   }
   if (request.limit > kLargestPage) {
-    return refuse(request, ErrorCode::kBadRequest, "`limit` is too large", "use a value from 1 to 10000", turn);
+    return refuse(request, ErrorCode::kBadRequest, "`limit` is too large",
+                  "use a value from 1 to 10000", turn);
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;

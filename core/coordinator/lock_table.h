@@ -88,7 +88,7 @@ class LockTable {
   struct Lock {
     // Holders per mode; some may be waiting for their other lock.
     std::array<uint32_t, 4> granted{};
-    uint8_t wanted = 0;  // bit mask of the waiters' modes
+    uint8_t wanted = 0;           // bit mask of the waiters' modes
     std::vector<Waiter> waiters;  // valid from index `first`, in arrival order
     size_t first = 0;
     VORDB_FIELDS(Lock, granted, wanted, waiters, first)

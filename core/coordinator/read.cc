@@ -174,8 +174,9 @@ void Coordinator::take_answer(OpId op, KeyReadReply&& reply, Turn& turn) {
   if (!work.sets.reached(work.answered, work.needed)) return;
   const CausalToken* seen = work.seen.get();
   if (seen && seen->placement == pending.placement && !work.known.past.covers(seen->past)) {
-    work.error = ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
-                             "the replicas have not caught up with the request's causal context", "retry"};
+    work.error =
+        ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                    "the replicas have not caught up with the request's causal context", "retry"};
     return;
   }
   gathered(op, turn);

@@ -255,7 +255,8 @@ TEST_CASE("coordinator: an r below the bucket's R reads fewer owners, without a 
   CHECK(lab.succeeded(client));
 }
 
-TEST_CASE("coordinator: a quorum read's token covers all responses, and a later read waits for it") {
+TEST_CASE(
+    "coordinator: a quorum read's token covers all responses, and a later read waits for it") {
   Lab lab({1, 2, 3});
   ClientId client = lab.submit(Operation::kGet, "lww 2,2");
   lab.answer_read(1, Lab::value("v", d1, 5), {d1, d2});
@@ -319,7 +320,8 @@ void check_page_behind_the_end(const std::string& bucket, std::vector<NodeNumber
   }
 }
 
-TEST_CASE("coordinator: a page after the last element distinguishes an existing set from a missing one") {
+TEST_CASE(
+    "coordinator: a page after the last element distinguishes an existing set from a missing one") {
   check_page_behind_the_end("orswot 1,1", {1});
   check_page_behind_the_end("orswot 2,2", {1, 2});
 }

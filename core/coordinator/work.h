@@ -22,26 +22,26 @@ namespace vordb::coordinator {
 
 // The stages of a request. Nothing is applied before kMutating.
 enum class Stage : uint8_t {
-  kAsking,  // trying one owner at a time until one responds
-  kGathering,  // waiting for the responses of a read quorum
+  kAsking,          // trying one owner at a time until one responds
+  kGathering,       // waiting for the responses of a read quorum
   kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
-  kWaiting,  // no owner has accepted the mutation; waiting to retry
-  kMutating,  // the mutation was sent to one owner; waiting for its reply
-  kCollecting,  // waiting for W acknowledgements of the mutation's dot
-  kWritingBack,  // waiting until W owners hold the state that the reply reports
+  kWaiting,         // no owner has accepted the mutation; waiting to retry
+  kMutating,        // the mutation was sent to one owner; waiting for its reply
+  kCollecting,      // waiting for W acknowledgements of the mutation's dot
+  kWritingBack,     // waiting until W owners hold the state that the reply reports
 };
 
 // The quorum state of a request that involves other replicas.
 struct Work {
   Stage stage = Stage::kAsking;
-  OwnerSets sets;  // of the current attempt
-  uint8_t needed = 1;  // read responses required per owner set
-  uint8_t w = 1;  // owners per set that must hold the result before the reply
-  bool strict = false;  // a read with W+R > N
-  bool seeks_set = false;  // the page was empty: checking whether the set exists
+  OwnerSets sets;            // of the current attempt
+  uint8_t needed = 1;        // read responses required per owner set
+  uint8_t w = 1;             // owners per set that must hold the result before the reply
+  bool strict = false;       // a read with W+R > N
+  bool seeks_set = false;    // the page was empty: checking whether the set exists
   bool reads_first = false;  // a mutation that needs a quorum read first (C16)
 
-  KeyRead read;  // the read that is sent to owners
+  KeyRead read;                             // the read that is sent to owners
   std::shared_ptr<const CausalToken> seen;  // the result must cover this token; may be null
   Box<KeyMutation> mutation;
 
@@ -54,7 +54,7 @@ struct Work {
   OwnerMask tried = 0;  // owners that were tried without success; a mutation goes to another one
   OwnerMask answered = 0;
   std::vector<OwnerAnswer> answers;
-  CausalToken known;  // join of the responses' causal tokens
+  CausalToken known;                 // join of the responses' causal tokens
   std::optional<ClientError> error;  // the last error from an owner
   void clear_answers() {
     answered = 0;
@@ -72,7 +72,7 @@ struct Work {
   // ---- the mutation
   NodeNumber mutator = 0;
   bool sent_twice = false;  // if so, a rejection does not prove that nothing was applied
-  bool void_acks = false;  // the placement version changed after the mutation was sent
+  bool void_acks = false;   // the placement version changed after the mutation was sent
   // For the deletion of a set or counter: all entries that any owner reported, and those among them
   // that the mutation's dot may not touch although other owners still have them.
   std::vector<std::string> shown;
@@ -118,12 +118,12 @@ struct Pending {
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
   PlacementId placement;
-  uint32_t limit = 0;  // page size
+  uint32_t limit = 0;        // page size
   bool uncontended = false;  // see ConcurrencyLimit
   bool released = false;     // see Coordinator::release_stuck()
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;  // reads: the time at which expiry is evaluated
-  uint64_t pv = 0;  // placement version in the message to the vnode
+  uint64_t pv = 0;      // placement version in the message to the vnode
   Box<Work> work;
   Box<Listing> listing;
   Box<ListingPart> part;

@@ -15,7 +15,7 @@ namespace vordb::crdt {
 struct ReplicaId {
   NodeNumber node = 0;
   Number incarnation = 0;  // identifies the disk: the epoch of the entry that admitted it
-  Number life = 0;  // see make_generation()
+  Number life = 0;         // see make_generation()
   constexpr auto operator<=>(const ReplicaId&) const = default;
   VORDB_FIELDS(ReplicaId, node, incarnation, life)
 };

@@ -24,9 +24,9 @@ enum class EntryKind : uint8_t { kRegister, kElement, kCounter, kMeta };
 struct Payload {
   Hlc hlc;                   // registers
   Number expires_at_ms = 0;  // registers and meta entries; 0 = never
-  Number birth = 0;  // counters: identifies this series of totals (D13)
-  CounterTotal p = 0;  // counters: cumulative increments in this counter epoch
-  CounterTotal n = 0;  // counters: cumulative decrements in this counter epoch
+  Number birth = 0;          // counters: identifies this series of totals (D13)
+  CounterTotal p = 0;        // counters: cumulative increments in this counter epoch
+  CounterTotal n = 0;        // counters: cumulative decrements in this counter epoch
   bool tombstone = false;    // registers
   std::string value;         // registers
   auto operator<=>(const Payload&) const = default;

@@ -27,7 +27,7 @@ struct Hlc {
 
 // A simultaneous reading of a machine's wall clock and monotonic clock.
 struct Instant {
-  Number wall_ms = 0;  // since the Unix epoch; may jump in either direction
+  Number wall_ms = 0;       // since the Unix epoch; may jump in either direction
   Number monotonic_us = 0;  // since an arbitrary origin; never decreases
 };
 

@@ -11,15 +11,15 @@ struct VnodeKnobs {
   // Lead of the upper bound over the HLC when the HLC is already ahead of the wall clock. A larger
   // lead would let repeated restarts push the clock further and further ahead.
   uint64_t ceiling_lead_ahead_ms = 250;
-  uint64_t own_clock_lead = 1000;  // in dots (core/vnode/state/own_clock_row.h)
-  uint64_t strips_max = 256;  // entries stripped at once
+  uint64_t own_clock_lead = 1000;     // in dots (core/vnode/state/own_clock_row.h)
+  uint64_t strips_max = 256;          // entries stripped at once
   uint64_t body_bytes_max = 1 << 20;  // an update message ends with the key that exceeds this size,
-  uint64_t body_dots_max = 1000;  // or this number of dots,
-  uint64_t body_asked_max = 128;  // or this number of requested dots
-  uint64_t entry_dots_max = 16;            // older dots per entry and replica in a causal delta
+  uint64_t body_dots_max = 1000;      // or this number of dots,
+  uint64_t body_asked_max = 128;      // or this number of requested dots
+  uint64_t entry_dots_max = 16;       // older dots per entry and replica in a causal delta
   uint64_t gossip_wanted_max = 4096;  // missing dots per gossip round
   uint64_t gossip_patience_intervals = 3;  // timeout of a catch-up request, in sync intervals
-  uint64_t gossip_large = 16;  // a backlog of more dots is sent only on request
+  uint64_t gossip_large = 16;              // a backlog of more dots is sent only on request
   uint64_t catch_ups_max = 3;              // vnodes of one shard that catch up at once
   uint64_t push_entries_max = 2000;        // a larger causal delta is left to gossip
   uint64_t fetches_max = 8;                // snapshots received at once by one shard's vnodes

@@ -77,9 +77,11 @@ FieldRule read_options(const FieldDescriptor* field) {
 
   const bool is_bytes = rule.type == FieldDescriptor::CPPTYPE_STRING;
   const bool is_message = rule.type == FieldDescriptor::CPPTYPE_MESSAGE;
-  VORDB_ASSERT(is_integer(rule.type) || rule.range.is_all(), "min and max apply only to integer fields");
+  VORDB_ASSERT(is_integer(rule.type) || rule.range.is_all(),
+               "min and max apply only to integer fields");
   VORDB_ASSERT(is_bytes || !rule.of_bytes(), "byte rules apply only to string and bytes fields");
-  VORDB_ASSERT(!rule.required || (is_message && !rule.is_repeated), "required applies only to singular message fields");
+  VORDB_ASSERT(!rule.required || (is_message && !rule.is_repeated),
+               "required applies only to singular message fields");
   VORDB_ASSERT(!rule.ascending || rule.is_repeated, "ascending applies only to repeated fields");
   return rule;
 }

@@ -184,8 +184,8 @@ bool check_message(const MessageRules& rules, const AnyMessage& message, std::st
   for (const OneofRules& choice : rules.oneofs) {
     const FieldDescriptor* set = reflection.GetOneofFieldDescriptor(message, choice.oneof);
     if (set == nullptr && choice.required) [[unlikely]] {
-      *wrong = absl::StrCat(message.GetDescriptor()->name(), ".", choice.oneof->name(),
-                            ": is required");
+      *wrong =
+          absl::StrCat(message.GetDescriptor()->name(), ".", choice.oneof->name(), ": is required");
       return false;
     }
     if (set == nullptr) continue;

@@ -89,8 +89,7 @@ TEST_CASE("constraints: valid messages pass, including at both bounds") {
   CHECK(broken_rule(pb::Request()) == "");
 }
 
-TEST_CASE(
-    "constraints: an error names the field and its range but never the value") {
+TEST_CASE("constraints: an error names the field and its range but never the value") {
   CHECK(broken_rule(put("", "v")) == "PutRequest.key: 0 bytes, must be 1..65535");
   CHECK(broken_rule(put(std::string(65536, 'k'), "v")) ==
         "PutRequest.key: 65536 bytes, must be 1..65535");

@@ -30,7 +30,7 @@ class Digests {
   using Peer = std::pair<NodeNumber, uint8_t>;  // node and replication factor
   struct Told {
     std::pair<uint64_t, uint64_t> said{0, 0};  // fingerprint of the digest
-    uint32_t unsent = 0;  // intervals since it was sent
+    uint32_t unsent = 0;                       // intervals since it was sent
     bool operator==(const Told&) const = default;
     VORDB_FIELDS(Told, said, unsent)
   };

@@ -311,8 +311,8 @@ struct Shard::Call final : LocalVnodes {
     const uint64_t times = ++s.turned_away[why];
     if (why == ReceiverState::kNoCluster || (times & (times - 1)) != 0) return;
     env.telemetry.log(LogLevel::kWarning, "rejected a message from node " + std::to_string(from) +
-                                              ": " + to_string(why) + "; total for this reason: " +
-                                              std::to_string(times));
+                                              ": " + to_string(why) +
+                                              "; total for this reason: " + std::to_string(times));
   }
 
   void refuse_peer(const absl::Status& why) {

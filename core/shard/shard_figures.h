@@ -16,7 +16,7 @@ namespace vordb {
 
 // Statistics about one peer.
 struct PeerFigures {
-  uint64_t unacknowledged_dots = 0;  // stored locally but not acknowledged by the peer
+  uint64_t unacknowledged_dots = 0;       // stored locally but not acknowledged by the peer
   std::optional<int64_t> clock_ahead_ms;  // local wall clock minus the peer's; shard 0 only
   uint64_t epoch = 0;  // last epoch received from the peer; 0: unknown; shard 0 only
 };
@@ -36,30 +36,30 @@ struct ShardFigures {
   bool heals = false;  // the node is leaving because of corruption, to rejoin empty
   uint64_t waiting_operations = 0;
   uint64_t queued_requests = 0;   // waiting for admission
-  uint64_t shed_requests = 0;  // rejected because of overload
+  uint64_t shed_requests = 0;     // rejected because of overload
   uint64_t deferred_retries = 0;  // postponed by the retry budget
   uint64_t dot_log_records = 0;   // an upper bound
   uint64_t catching_up_vnodes = 0;
-  uint64_t moving_vnodes = 0;  // current or pending owners of a moving placement
+  uint64_t moving_vnodes = 0;     // current or pending owners of a moving placement
   uint64_t receiving_vnodes = 0;  // subset of moving: pending owners that are not owners yet
-  uint64_t counting_vnodes = 0;  // subset of receiving: caught up (C19)
-  uint64_t draining_vnodes = 0;  // former owners that are still handing off their data
-  uint64_t delta_messages = 0;  // sent
+  uint64_t counting_vnodes = 0;   // subset of receiving: caught up (C19)
+  uint64_t draining_vnodes = 0;   // former owners that are still handing off their data
+  uint64_t delta_messages = 0;    // sent
   uint64_t delta_keys = 0;
   uint64_t delta_bytes = 0;
   uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
-  uint64_t repairs = 0;  // read repairs
-  uint64_t due_entries = 0;  // garbage found by the last scans that cannot be deleted yet
+  uint64_t repairs = 0;          // read repairs
+  uint64_t due_entries = 0;      // garbage found by the last scans that cannot be deleted yet
   uint64_t fetching_vnodes = 0;  // currently receiving a snapshot
   uint64_t handoff_received_bytes = 0;  // snapshot bytes
   uint64_t handoff_sent_bytes = 0;
   uint64_t handoff_received_entries = 0;
-  uint64_t scrubbing_vnodes = 0;  // with a scrub in progress
-  uint64_t scrub_ranges = 0;  // ranges found equal
-  uint64_t scrub_entries = 0;  // entries in those ranges
+  uint64_t scrubbing_vnodes = 0;   // with a scrub in progress
+  uint64_t scrub_ranges = 0;       // ranges found equal
+  uint64_t scrub_entries = 0;      // entries in those ranges
   uint64_t scrub_differences = 0;  // ranges that differ although the clocks are equal
-  uint64_t scrub_given_up = 0;  // comparisons that could not be completed
+  uint64_t scrub_given_up = 0;     // comparisons that could not be completed
   // Replication backlog: the sum over all vnodes of the unacknowledged dots of the peer that is
   // furthest behind.
   uint64_t unacknowledged_dots = 0;
@@ -70,8 +70,8 @@ struct ShardFigures {
   std::map<NodeNumber, PeerFigures> peers;
   std::vector<NodeNumber> suspected;  // members that are not expected to respond
   bool alone = false;                 // there are other members, and all are suspected
-  std::vector<NodeNumber> awaited;  // members whose confirmation is needed before serving (C24)
-  std::string why_joining;  // why the node is not a member yet
+  std::vector<NodeNumber> awaited;    // members whose confirmation is needed before serving (C24)
+  std::string why_joining;            // why the node is not a member yet
   std::map<ReceiverState, uint64_t> turned_away;  // rejected peer messages, by reason
 };
 

@@ -50,7 +50,7 @@ struct Shard::Impl {
   KeyCache cache;
   uint64_t ticks = 0;
   uint64_t configured_at = 0;  // the tick of the last configuration change
-  ShardReport reported;  // the last report sent to the membership actor
+  ShardReport reported;        // the last report sent to the membership actor
   uint64_t reported_at = 0;
 
   std::vector<Envelope> outbox;

@@ -107,10 +107,10 @@ const vnode::ScrubFigures& Shard::scrubbed() const { return impl_->vnodes.metric
 void Shard::Impl::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
-        const bool decides = name != "cache" && name != "ticks" && name != "reported_at" &&
-                             name != "configured_at" && name != "commits" &&
-                             name != "turned_away" &&
-                             (name != "configuration" || !membership);  // already covered by the membership actor
+        const bool decides =
+            name != "cache" && name != "ticks" && name != "reported_at" &&
+            name != "configured_at" && name != "commits" && name != "turned_away" &&
+            (name != "configuration" || !membership);  // already covered by the membership actor
         if (decides) add_fields(field, fingerprint);
       },
       *this);

@@ -97,7 +97,8 @@ vnode::Vnode& VnodeSet::add(PlacementId id, vnode::Turn& turn) {
   const bool born_before = last != last_lives_.end() && crdt::boot_of(last->second) == boot_;
   const uint64_t creation = born_before ? crdt::creation_of(last->second) + 1 : 0;
   birth.life = crdt::make_life(boot_, creation, turn.env.random.next());
-  VORDB_ASSERT(last == last_lives_.end() || last->second < birth.life, "vnode generation did not increase");
+  VORDB_ASSERT(last == last_lives_.end() || last->second < birth.life,
+               "vnode generation did not increase");
   VORDB_ASSERT(id.partition % turn.options.shards == shard_, "partition belongs to another shard");
   birth.first_op = ++births_ << 40;
   return vnodes_.add(id, vnode::Vnode(id, birth, turn.configuration));

@@ -35,7 +35,8 @@ class VnodeTable {
 
   // The placement must not have a vnode yet.
   vnode::Vnode& add(PlacementId id, vnode::Vnode vnode) {
-    VORDB_ASSERT(id.partition < ring_size_ && !find(id), "placement is invalid or already has a vnode");
+    VORDB_ASSERT(id.partition < ring_size_ && !find(id),
+                 "placement is invalid or already has a vnode");
     const size_t at = index_of(id);
     if (at >= slots_.size()) slots_.resize(at + 1);
     ++size_;

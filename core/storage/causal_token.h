@@ -18,7 +18,7 @@ namespace vordb {
 
 struct CausalToken {
   PlacementId placement;
-  Hlc hlc;  // requests with this token are evaluated at a later time
+  Hlc hlc;                // requests with this token are evaluated at a later time
   crdt::CausalPast past;  // may omit dots above the base (kTokenDotsMax)
   VORDB_FIELDS(CausalToken, placement, hlc, past)
 };

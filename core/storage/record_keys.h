@@ -17,12 +17,12 @@ namespace vordb::vnode {
 
 // The tables of a vnode, each described as name -> value.
 enum class Table : char {
-  kEntries = 'e',  // bucket, key, subkey -> Entry
-  kDots = 'd',     // dot -> DotRecord
-  kTouched = 't',  // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
-  kPurges = 'p',  // bucket, key, dot -> empty: a key's logged purges (D12)
+  kEntries = 'e',     // bucket, key, subkey -> Entry
+  kDots = 'd',        // dot -> DotRecord
+  kTouched = 't',     // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
+  kPurges = 'p',      // bucket, key, dot -> empty: a key's logged purges (D12)
   kUnstripped = 'x',  // bucket, key, subkey -> empty: unstripped entries (D6)
-  kDue = 'g',  // time, bucket, key, subkey -> empty: entries to sweep once the time is stable
+  kDue = 'g',      // time, bucket, key, subkey -> empty: entries to sweep once the time is stable
   kAnswers = 'a',  // idempotency key -> StoredResult
 };
 

@@ -29,7 +29,8 @@ void Agreement::learn_fence(const Fence& fence) {
   // This node runs from a cloned disk or a restored backup, and must not serve.
   change_status().fenced = false;
   turn.env.telemetry.log(LogLevel::kError,
-                         "peers report a newer generation of this node (cloned or restored disk); deactivating this vnode");
+                         "peers report a newer generation of this node (cloned or restored disk); "
+                         "deactivating this vnode");
 }
 
 void Agreement::seal() {

@@ -15,7 +15,8 @@ void Announcements::tell(std::span<const NodeNumber> to, bool ask, bool catch_up
   if (!vnode.durable.any || vnode.lifecycle.dropped() || vnode.superseded() || vnode.owes_answers())
     return;
   const PeerView view = vnode.own_view(turn.configuration);
-  VORDB_ASSERT(vnode.durable.clock.covers(view.clock), "an announced clock must contain only durable dots");
+  VORDB_ASSERT(vnode.durable.clock.covers(view.clock),
+               "an announced clock must contain only durable dots");
   pb::PeerMessage message;
   pb::Announcement* announcement = message.mutable_announcement();
   to_pb(view.clock, announcement->mutable_clock());

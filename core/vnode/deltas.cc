@@ -84,7 +84,8 @@ void Deltas::tell(const CommitGroup& group) {
     const auto at = std::lower_bound(
         changes.begin(), changes.end(), place,
         [](const Change* change, const EntryPlace& wanted) { return place_of(change) < wanted; });
-    VORDB_ASSERT(at != changes.end() && place_of(*at) == place, "every touched entry must be in the batch");
+    VORDB_ASSERT(at != changes.end() && place_of(*at) == place,
+                 "every touched entry must be in the batch");
     return *(*at)->entry;
   };
 

@@ -114,13 +114,14 @@ bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   const crdt::Payload totals = current.live.empty() ? crdt::Payload{} : current.live.back().payload;
   if (!sum.fits()) {
     Acknowledgements(*this).refuse(
-        m, rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer",
-                    ""));
+        m,
+        rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer", ""));
     return true;
   }
   if (p > crdt::kCounterTotalMax - totals.p || n > crdt::kCounterTotalMax - totals.n) {
     Acknowledgements(*this).refuse(
-        m, rejected(ErrorCode::kOverflow, "the counter's total increments or decrements would exceed 2^96",
+        m, rejected(ErrorCode::kOverflow,
+                    "the counter's total increments or decrements would exceed 2^96",
                     "delete the counter or use another key"));
     return true;
   }

@@ -25,10 +25,10 @@ struct ExchangeFigures {
 };
 
 struct ScrubFigures {
-  uint64_t ranges = 0;  // ranges that matched
-  uint64_t entries = 0;  // entries in those ranges
+  uint64_t ranges = 0;       // ranges that matched
+  uint64_t entries = 0;      // entries in those ranges
   uint64_t differences = 0;  // confirmed mismatches
-  uint64_t given_up = 0;  // peers skipped: no response, or never an equal clock
+  uint64_t given_up = 0;     // peers skipped: no response, or never an equal clock
   VORDB_FIELDS(ScrubFigures, ranges, entries, differences, given_up)
 };
 

@@ -131,9 +131,9 @@ bool Mutations::apply(KeyTask& task) {
   if (!bucket) {
     // The bucket was dropped, or its creation has not reached this node yet.
     const bool ahead = task.bucket > turn.configuration.epoch;
-    return refuse(
-        ahead ? rejected(ErrorCode::kUnavailable, "the bucket is not known to this node yet", "retry")
-              : bucket_gone());
+    return refuse(ahead ? rejected(ErrorCode::kUnavailable,
+                                   "the bucket is not known to this node yet", "retry")
+                        : bucket_gone());
   }
   if (vnode.corrupt()) return refuse(damaged());
   if (!task.load.status.ok()) return refuse(unreadable());
@@ -162,7 +162,8 @@ bool Mutations::answered_before(KeyTask& task) {
   const Answer& answer = *task.load.answer;
   if (answer.fingerprint != fingerprint_of(m)) {
     Acknowledgements(*this).refuse(
-        m, rejected(ErrorCode::kTokenReused, "the request token was already used for a different request",
+        m, rejected(ErrorCode::kTokenReused,
+                    "the request token was already used for a different request",
                     "use a new token for each request"));
     return true;
   }

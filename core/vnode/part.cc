@@ -53,10 +53,10 @@ SharedEntry Part::decode(const Record& record, absl::Status* status) {
 void Part::note_damage(const absl::Status& status) {
   if (!absl::IsDataLoss(status) || vnode.corrupt()) return;
   vnode.lifecycle.damage();
-  turn.env.telemetry.log(LogLevel::kError,
-                         "partition " + std::to_string(vnode.id.partition) +
-                             " (n=" + std::to_string(vnode.id.n) +
-                             ") is corrupt and has stopped serving: " + std::string(status.message()));
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
+          ") is corrupt and has stopped serving: " + std::string(status.message()));
 }
 
 CommitGroup& Part::open() {

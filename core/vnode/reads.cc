@@ -166,9 +166,10 @@ void Reads::answer(ReadTask& task, ReadResult result) {
   if (!status.ok() || too_large) {
     KeyReadReply reply;
     reply.op = read.op;
-    reply.error = too_large ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
-                                       "read it in pages with limit and after")
-                            : read_error(vnode.corrupt());
+    reply.error = too_large
+                      ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
+                                 "read it in pages with limit and after")
+                      : read_error(vnode.corrupt());
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
     return;
   }

@@ -50,7 +50,8 @@ absl::Status Recovery::recover_unstripped() {
     const ReadRequest entry_at = point(Table::kEntries, name);
     const ReadResult found = turn.env.disk.read_at_start(entry_at);
     if (!found.status.ok()) return found.status;
-    if (found.records.empty()) return absl::DataLossError("an entry in the unstripped index is missing");
+    if (found.records.empty())
+      return absl::DataLossError("an entry in the unstripped index is missing");
     Entry entry;
     const absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
     if (!decoded.ok()) return decoded;

@@ -21,13 +21,14 @@ ClientError unreadable() {
 }
 
 ClientError unmet() {
-  return rejected(ErrorCode::kNotReady, "this replica has not synchronized with the partition's other owners yet",
+  return rejected(ErrorCode::kNotReady,
+                  "this replica has not synchronized with the partition's other owners yet",
                   "retry on another node");
 }
 
 ClientError behind() {
-  return rejected(ErrorCode::kUnavailable, "this replica has not received all writes in the request's context yet",
-                  "retry");
+  return rejected(ErrorCode::kUnavailable,
+                  "this replica has not received all writes in the request's context yet", "retry");
 }
 
 ClientError unsure_of_token() {
@@ -38,7 +39,8 @@ ClientError unsure_of_token() {
 }
 
 ClientError clock_ahead() {
-  return rejected(ErrorCode::kNotReady, "the owner's clock is too far ahead of the other nodes' clocks",
+  return rejected(ErrorCode::kNotReady,
+                  "the owner's clock is too far ahead of the other nodes' clocks",
                   "correct the clock on that node");
 }
 

@@ -25,8 +25,8 @@ ClientError rejected(ErrorCode code, std::string message, std::string hint);
 ClientError not_owner();
 ClientError damaged();
 ClientError unreadable();  // a disk read failed without evidence of corruption
-ClientError unmet();  // the vnode lacks the fence or has not caught up yet
-ClientError behind();  // the client's causal token is ahead of this replica
+ClientError unmet();       // the vnode lacks the fence or has not caught up yet
+ClientError behind();      // the client's causal token is ahead of this replica
 ClientError unsure_of_token();
 ClientError clock_ahead();
 ClientError disk_stalled();

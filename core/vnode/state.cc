@@ -103,7 +103,8 @@ void State::add_to(Fingerprint& fingerprint) const {
 }
 
 void State::check() const {
-  VORDB_ASSERT(uncommitted.open().unlogged == 0, "every dot must be committed together with its log record");
+  VORDB_ASSERT(uncommitted.open().unlogged == 0,
+               "every dot must be committed together with its log record");
   tasks.check();
   reception.check();
   snapshot_sessions.check();

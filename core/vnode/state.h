@@ -42,7 +42,7 @@ struct Birth {
   uint64_t incarnation = 0;
   uint64_t life = 0;
   OpId first_op = 1;  // earlier vnodes of this placement used lower operation ids
-  Hlc above;  // upper bound on the timestamps of earlier generations
+  Hlc above;          // upper bound on the timestamps of earlier generations
   VORDB_FIELDS(Birth, node, incarnation, life, first_op, above)
 };
 

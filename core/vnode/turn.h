@@ -31,7 +31,7 @@ struct Turn {
   uint32_t& fetches;  // number of snapshots that this shard is receiving
   VnodeMetrics& metrics;
   BackgroundLimits& background;
-  bool clock_ahead = false;  // the local clock is too far ahead; mutations are rejected
+  bool clock_ahead = false;   // the local clock is too far ahead; mutations are rejected
   bool disk_stalled = false;  // requests are rejected
   std::span<const NodeNumber> blocked_peers = {};    // see PeersSuspected::blocked
   std::span<const NodeNumber> suspected_peers = {};  // see PeersSuspected::nodes

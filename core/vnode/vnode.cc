@@ -75,7 +75,8 @@ void Vnode::receive(const pb::PeerMessage& message, const Part& part) {
   if (names_future_of(state_.self, state_.clock.highest_of(state_.self), message)) {
     turn.env.telemetry.violated("PeerMessage: dots that the receiver has not issued");
     turn.env.telemetry.log(LogLevel::kWarning,
-                           "rejected a peer message with dots that this vnode has not issued yet; the sender's state is corrupt");
+                           "rejected a peer message with dots that this vnode has not issued yet; "
+                           "the sender's state is corrupt");
     return;
   }
   if (!Agreement(part).admit(from)) return;

@@ -19,8 +19,8 @@ absl::Status take_elements(Body* body, ClientRequest* request) {
     return absl::OkStatus();
   }
   if (!body->element().empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        Body::descriptor()->name(), ".element: must be empty if elements is set"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(Body::descriptor()->name(), ".element: must be empty if elements is set"));
   }
   request->elements.reserve(size_t(body->elements_size()));
   for (std::string& element : *body->mutable_elements())

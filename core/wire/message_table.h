@@ -21,14 +21,14 @@ class PeerMessage;
 
 enum class Effect : uint8_t {
   kImpossible,  // never occurs between correct nodes, even with network and disk faults
-  kIgnored,  // dropped; the sender retransmits if necessary
-  kRefused,  // the sender gets a negative response
-  kTaken,  // passed to its handler, which may still discard it as stale
+  kIgnored,     // dropped; the sender retransmits if necessary
+  kRefused,     // the sender gets a negative response
+  kTaken,       // passed to its handler, which may still discard it as stale
 };
 
 struct MessageRow {
   bool of_cluster = false;  // a body of the nested pb::ClusterMessage
-  int body = 0;  // field number in the oneof
+  int body = 0;             // field number in the oneof
   ActorKind from = ActorKind::kVnode;
   ActorKind to = ActorKind::kVnode;
   std::array<Effect, kReceiverStates> effects{};

@@ -124,8 +124,7 @@ TEST_CASE("message table: only requests can be rejected") {
 }
 
 // Any node with the cluster secret can connect. Messages not listed here require membership.
-TEST_CASE(
-    "message table: a non-member can send only join, bootstrap and discovery messages") {
+TEST_CASE("message table: a non-member can send only join, bootstrap and discovery messages") {
   using Names = std::set<std::string>;
   vordb::sim::ShardLab lab;
   const auto heard_of_stranger = [&](uint64_t cluster) {

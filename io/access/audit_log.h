@@ -20,10 +20,10 @@ namespace vordb::io {
 inline constexpr const char* kAuditLogger = "audit";
 
 struct AuditEntry {
-  std::string user;  // empty: unknown or unauthenticated
+  std::string user;     // empty: unknown or unauthenticated
   std::string address;  // client IP address; empty for the node's own actions
   std::string action;
-  std::string object;  // the affected bucket, user, member or file
+  std::string object;   // the affected bucket, user, member or file
   std::string outcome;  // "ok", or the error
   // After a successful change of a user: all of that user's grants.
   std::optional<std::vector<std::string>> grants = {};

@@ -12,14 +12,16 @@ namespace {
 
 ClientError unauthenticated(std::string message) {
   return {ErrorCode::kUnauthenticated, Outcome::kRejected, std::move(message),
-          "provide a user name and secret: curl -u NAME:SECRET, vordb-cli --user NAME --secret-file FILE, or an AuthRequest"};
+          "provide a user name and secret: curl -u NAME:SECRET, vordb-cli --user NAME "
+          "--secret-file FILE, or an AuthRequest"};
 }
 
 // A node that restarts with an empty disk has no users yet. Clients must not conclude that their
 // secret is wrong.
 ClientError no_users_yet() {
   return {ErrorCode::kNotReady, Outcome::kRejected,
-          "this node has not joined a cluster yet, so admin is its only user", "retry on another node"};
+          "this node has not joined a cluster yet, so admin is its only user",
+          "retry on another node"};
 }
 
 }  // namespace

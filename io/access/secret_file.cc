@@ -95,7 +95,8 @@ absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
     // Prose or the output of a failed command must not become a valid secret.
     if (secret.find_first_of(" \t") != absl::string_view::npos) {
       return absl::InvalidArgumentError(absl::StrCat(
-          path, ": line ", number, " contains white space, which is not allowed in a secret; comments must begin with #"));
+          path, ": line ", number,
+          " contains white space, which is not allowed in a secret; comments must begin with #"));
     }
     if (secret.size() < kSecretCharactersMin || secret.size() > kSecretCharactersMax) {
       return absl::InvalidArgumentError(

@@ -11,7 +11,7 @@ struct TlsAcceptor::Client {
 
   Socket socket;
   boost::asio::steady_timer deadline;
-  Done done;  // empty after it has been called
+  Done done;            // empty after it has been called
   std::string address;  // empty until the first byte, so that port probes are not logged
   std::chrono::steady_clock::time_point begun;  // start of the handshake
   UnauthenticatedPool* pool = nullptr;

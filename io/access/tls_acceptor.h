@@ -26,7 +26,7 @@ struct TlsAcceptorOptions {
   size_t handshakes_max = 64;
   std::chrono::milliseconds silence{10000};  // from accept to the first byte
   std::chrono::milliseconds timeout{10000};  // from the first byte to completion
-  std::chrono::milliseconds slow{2000};  // older handshakes yield to queued clients
+  std::chrono::milliseconds slow{2000};      // older handshakes yield to queued clients
 };
 
 class TlsAcceptor {

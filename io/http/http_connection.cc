@@ -136,7 +136,8 @@ bool HttpConnection::accept_head() {
   context_.clear();
   if (!problem && context &&
       (context->size() > 4096 || !absl::WebSafeBase64Unescape(*context, &context_))) {
-    problem = HeadProblem{400, "invalid X-Vordb-Context; send the value from an earlier response unchanged"};
+    problem = HeadProblem{
+        400, "invalid X-Vordb-Context; send the value from an earlier response unchanged"};
   }
   if (!problem && key && (key->empty() || key->size() > 64)) {
     problem = HeadProblem{400, "Idempotency-Key must be 1 to 64 bytes long"};
@@ -189,9 +190,9 @@ void HttpConnection::on_parse_error(error_code error) {
   if (error == http::error::header_limit)
     return refuse(http_error(431, "too_large", "the request line and headers are too large"));
   if (error == http::error::body_limit) {
-    return refuse(http_error(
-        413, "too_large",
-        "the request body exceeds the limit of " + std::to_string(http_.options.max_body_bytes) + " bytes"));
+    return refuse(http_error(413, "too_large",
+                             "the request body exceeds the limit of " +
+                                 std::to_string(http_.options.max_body_bytes) + " bytes"));
   }
   if (error == http::error::bad_version)
     return refuse(http_error(505, "bad_request", "only HTTP/1.0 and HTTP/1.1 are supported"));
@@ -224,7 +225,8 @@ void HttpConnection::handle_request() {
   std::optional<HttpTarget> target = parse_target(
       whole ? "/" : std::string_view(message.target().data(), message.target().size()));
   if (!target) {
-    return respond(number, http_error(400, "bad_request", "malformed request path or query string"));
+    return respond(number,
+                   http_error(400, "bad_request", "malformed request path or query string"));
   }
   request.target = std::move(*target);
 

@@ -37,7 +37,7 @@ struct HttpWaiting : WaitingRequest {
   bool counted = false;  // whether to count it in the request metrics
   bool head_only = false;
   bool keep_alive = true;
-  uint32_t bytes = 0;  // body size
+  uint32_t bytes = 0;     // body size
   uint64_t start_us = 0;  // arrival of the first byte
 
   void forget() {
@@ -81,8 +81,8 @@ class HttpConnection final : public PipelinedConnection<HttpWaiting> {
   Answer<AdminOutcome> audited_answer(const char* shown_action);
 
   const HttpShared& http_;          // *shared_
-  std::string authorization_;  // the last Authorization header that login_ accepted
-  const bool local_;  // the client connected to a loopback address
+  std::string authorization_;       // the last Authorization header that login_ accepted
+  const bool local_;                // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests
 
   // State of the request being parsed.

@@ -31,8 +31,7 @@ int status_before_close(HttpFixture& fixture, const std::string& head,
 
 }  // namespace
 
-TEST_CASE(
-    "http limits: ambiguous framing is rejected, and later input is not executed") {
+TEST_CASE("http limits: ambiguous framing is rejected, and later input is not executed") {
   HttpFixture fixture;
   for (const char* headers : {"Content-Length: 13\r\nContent-Length: 13\r\n",
                               "Content-Length: 13\r\nContent-Length: 14\r\n",
@@ -72,7 +71,8 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "http limits: garbage, bad chunks and unknown versions close the connection with a 4xx or 505") {
+    "http limits: garbage, bad chunks and unknown versions close the connection with a 4xx or "
+    "505") {
   HttpFixture fixture;
   const std::string chunked = "PUT /kv/k HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
   for (const std::string& text :

@@ -20,7 +20,7 @@ struct HttpResponse {
   std::string body;
   std::string content_type = "application/json";
   std::string context;  // encoded into X-Vordb-Context
-  std::string allow;  // the Allow header, for 405 and OPTIONS responses
+  std::string allow;    // the Allow header, for 405 and OPTIONS responses
 };
 
 // Returns a response with the body {"error": code, "message": message, "outcome": "rejected"}.

@@ -36,10 +36,10 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;  // for admin calls: the path, for the audit log
+  std::string action;    // for admin calls: the path, for the audit log
   ClusterChange change;  // for kChange
-  PlanQuestion plan;  // for kPlan
-  HttpEcho echo;  // for data requests
+  PlanQuestion plan;     // for kPlan
+  HttpEcho echo;         // for data requests
   bool counted =
       false;  // count it in the request metrics under echo.operation, even if it was rejected
 };

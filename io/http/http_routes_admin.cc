@@ -57,7 +57,8 @@ HttpRoute route_change(Kind kind, HttpRequest& request) {
   }
   const std::string* node = text_of(fields, "node_id");
   const bool optional = of_this_node && fields.find("node_id") == nullptr;
-  if (!optional && (!node || node->empty())) return bad_request("node_id must be the name of a member");
+  if (!optional && (!node || node->empty()))
+    return bad_request("node_id must be the name of a member");
   HttpRoute made = change_of(kind, node ? *node : "");
   if (const JsonFields::Field* accept = fields.find("accept_loss")) {
     if (accept->kind != JsonFields::Kind::kFlag)
@@ -184,9 +185,7 @@ Right right_of(AdminCall call) {
   return Right::kAdmin;
 }
 
-HttpRoute no_such_route() {
-  return refused(http_error(404, "not_found", "no such route"));
-}
+HttpRoute no_such_route() { return refused(http_error(404, "not_found", "no such route")); }
 
 HttpRoute wrong_method(const std::string& allow) {
   HttpResponse response = http_error(405, "method_not_allowed", "method not allowed; use " + allow);

@@ -95,7 +95,8 @@ Problem read_elements(const HttpRequest& request, Body* body) {
   if (auto problem = fields.parse_strict(request.body)) return *problem;
   JsonFields::Field* one = fields.find("element");
   JsonFields::Field* many = fields.find("elements");
-  if ((one == nullptr) == (many == nullptr)) return "exactly one of element and elements is required";
+  if ((one == nullptr) == (many == nullptr))
+    return "exactly one of element and elements is required";
   if (one != nullptr) {
     if (one->kind != JsonFields::Kind::kString) return "element must be a string";
     body->set_element(std::move(one->text));
@@ -282,11 +283,11 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
   HttpEcho echo{target.operation, target.by_bucket_type, target.key, target.bucket};
   if (target.bucket.size() > kMaxBucketNameBytes) {
     // No bucket can have such a name.
-    HttpRoute made =
-        refused(to_http(echo, ClientReply::failed({.code = ErrorCode::kBucketNotFound,
-                                                   .outcome = Outcome::kRejected,
-                                                   .message = "bucket not found: the name is longer than 64 bytes",
-                                                   .hint = {}})));
+    HttpRoute made = refused(to_http(
+        echo, ClientReply::failed({.code = ErrorCode::kBucketNotFound,
+                                   .outcome = Outcome::kRejected,
+                                   .message = "bucket not found: the name is longer than 64 bytes",
+                                   .hint = {}})));
     made.counted = true;
     made.echo = std::move(echo);
     return made;

@@ -66,10 +66,8 @@ std::optional<HeadProblem> check_web_page(const HttpHead& head, bool local,
     return HeadProblem{400, "duplicate Host header", "bad_request"};
   if (!is_navigation(head) && !is_own_page(head, names)) {
     const std::string origin(head[http::field::origin]);
-    return HeadProblem{
-        403,
-        "cross-site request rejected" + (origin.empty() ? "" : ": " + origin),
-        "cross_site"};
+    return HeadProblem{403, "cross-site request rejected" + (origin.empty() ? "" : ": " + origin),
+                       "cross_site"};
   }
   const string_view host = head[http::field::host];
   const string_view name = without_port(host);

@@ -25,15 +25,15 @@ struct FigureRow {
 constexpr FigureRow kFigures[] = {
     {&ShardFigures::cache_hits, "vordb_cache_hit_total", "Reads served from the key cache.",
      MetricType::Counter},
-    {&ShardFigures::cache_misses, "vordb_cache_miss_total",
-     "Reads that missed the key cache.", MetricType::Counter},
+    {&ShardFigures::cache_misses, "vordb_cache_miss_total", "Reads that missed the key cache.",
+     MetricType::Counter},
     {&ShardFigures::cache_bytes, "vordb_cache_bytes", "Bytes in the key cache.", MetricType::Gauge},
     {&ShardFigures::keys_purged, "vordb_keys_purged_total", "Expired keys whose data was removed.",
      MetricType::Counter},
     {&ShardFigures::contexts_withheld, "vordb_contexts_withheld_total",
-     "Responses that omitted the causal context because it exceeded 4 KiB.",
+     "Responses that omitted the causal context because it exceeded 4 KiB.", MetricType::Counter},
+    {&ShardFigures::commits, "vordb_commits_total", "Write batches committed to disk.",
      MetricType::Counter},
-    {&ShardFigures::commits, "vordb_commits_total", "Write batches committed to disk.", MetricType::Counter},
     {&ShardFigures::corrupt_vnodes, "vordb_corrupt_vnodes",
      "Vnodes that are not served because their data is corrupt.", MetricType::Gauge},
     {&ShardFigures::waiting_operations, "vordb_waiting_operations", "Requests in progress.",
@@ -52,35 +52,40 @@ constexpr FigureRow kFigures[] = {
      "Delta messages sent to replicate writes to other replicas.", MetricType::Counter},
     {&ShardFigures::delta_keys, "vordb_gossip_delta_keys_total",
      "Keys sent to other replicas in delta messages.", MetricType::Counter},
-    {&ShardFigures::delta_bytes, "vordb_gossip_delta_bytes_total", "Bytes sent to other replicas in delta messages.",
-     MetricType::Counter},
+    {&ShardFigures::delta_bytes, "vordb_gossip_delta_bytes_total",
+     "Bytes sent to other replicas in delta messages.", MetricType::Counter},
     {&ShardFigures::gossip_keys, "vordb_gossip_repair_keys_total",
      "Keys sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
-    {&ShardFigures::gossip_bytes, "vordb_gossip_repair_bytes_total", "Bytes sent by anti-entropy to replicas that were missing updates.",
-     MetricType::Counter},
+    {&ShardFigures::gossip_bytes, "vordb_gossip_repair_bytes_total",
+     "Bytes sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
     {&ShardFigures::repairs, "vordb_read_repairs_total",
-     "Read repairs: reads that found a stale replica and triggered its update.", MetricType::Counter},
+     "Read repairs: reads that found a stale replica and triggered its update.",
+     MetricType::Counter},
     {&ShardFigures::due_entries, "vordb_due_entries",
-     "Tombstones, counter resets and expiry records awaiting garbage collection, as of the last scan.",
+     "Tombstones, counter resets and expiry records awaiting garbage collection, as of the last "
+     "scan.",
      MetricType::Gauge},
     {&ShardFigures::scrubbing_vnodes, "vordb_scrubbing_vnodes",
      "Vnodes that are being scrubbed (compared with another replica).", MetricType::Gauge},
     {&ShardFigures::scrub_ranges, "vordb_scrub_ranges_total",
      "Key ranges that a scrub found identical on another replica.", MetricType::Counter},
-    {&ShardFigures::scrub_entries, "vordb_scrub_entries_total", "Entries in the key ranges that a scrub found identical.",
-     MetricType::Counter},
+    {&ShardFigures::scrub_entries, "vordb_scrub_entries_total",
+     "Entries in the key ranges that a scrub found identical.", MetricType::Counter},
     {&ShardFigures::scrub_differences, "vordb_scrub_differences_total",
-     "Key ranges that differ between replicas that have applied the same writes; should always be 0.",
+     "Key ranges that differ between replicas that have applied the same writes; should always be "
+     "0.",
      MetricType::Counter},
     {&ShardFigures::scrub_given_up, "vordb_scrubs_given_up_total",
-     "Scrubs abandoned because the other replica did not respond or was never quiescent.", MetricType::Counter},
+     "Scrubs abandoned because the other replica did not respond or was never quiescent.",
+     MetricType::Counter},
     {&ShardFigures::unacknowledged_dots, "vordb_unacknowledged_dots",
      "Mutations that another replica has not yet acknowledged.", MetricType::Gauge},
     {&ShardFigures::stable_lag_ms, "vordb_convergence_lag_seconds",
-     "Replication lag: current time minus the time up to which all replicas have all writes; 0 while they agree and nothing waits for that time to advance.",
+     "Replication lag: current time minus the time up to which all replicas have all writes; 0 "
+     "while they agree and nothing waits for that time to advance.",
      MetricType::Gauge, true, 1000},
-    {&ShardFigures::moving_vnodes, "vordb_moving_vnodes", "Vnodes on this node whose partition is moving to new owners.",
-     MetricType::Gauge},
+    {&ShardFigures::moving_vnodes, "vordb_moving_vnodes",
+     "Vnodes on this node whose partition is moving to new owners.", MetricType::Gauge},
     {&ShardFigures::receiving_vnodes, "vordb_receiving_vnodes",
      "Moving vnodes for which this node is a pending owner.", MetricType::Gauge},
     {&ShardFigures::counting_vnodes, "vordb_counting_vnodes",
@@ -141,20 +146,22 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
   append("vordb_peer_messages_sent_total", "Messages sent to other nodes.", peers.messages_sent);
   append("vordb_peer_messages_received_total", "Messages received from other nodes.",
          peers.messages_received);
-  append("vordb_peer_batches_sent_total",
-         "Message batches written to other nodes.", peers.batches_sent);
+  append("vordb_peer_batches_sent_total", "Message batches written to other nodes.",
+         peers.batches_sent);
   append("vordb_peer_connections_made_total", "Outbound connections established to other nodes.",
          peers.connections_made);
   append("vordb_peer_connections_lost_total", "Outbound connections to other nodes that were lost.",
          peers.connections_lost);
-  append("vordb_peer_connections_refused_total", "Peer connections rejected by this node or by the peer.",
-         peers.connections_refused);
-  append("vordb_peer_garbage_total", "Peer connections closed because of invalid data.", peers.garbage);
+  append("vordb_peer_connections_refused_total",
+         "Peer connections rejected by this node or by the peer.", peers.connections_refused);
+  append("vordb_peer_garbage_total", "Peer connections closed because of invalid data.",
+         peers.garbage);
   families->push_back(single("vordb_plain_links",
                              "Open connections to and from other nodes that are not encrypted.",
                              MetricType::Gauge, double(peers.plain_links)));
-  MetricFamily dropped = family("vordb_peer_messages_dropped_total",
-                                "Peer messages dropped, by reason; the protocols retransmit as needed.", kCounter);
+  MetricFamily dropped =
+      family("vordb_peer_messages_dropped_total",
+             "Peer messages dropped, by reason; the protocols retransmit as needed.", kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));
   add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_full));
   add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_arrived));
@@ -163,17 +170,18 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
 
 void append_other_members(const ShardFigures& figures, const std::vector<PeerSample>& others,
                           std::vector<MetricFamily>* families) {
-  MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.", MetricType::Gauge);
-  MetricFamily dots = family("vordb_peer_unacknowledged_dots",
-                             "Mutations that the peer has not yet acknowledged.", MetricType::Gauge);
-  MetricFamily ahead =
-      family("vordb_peer_clock_ahead_seconds",
-             "Local clock minus the peer's clock, in seconds.", MetricType::Gauge);
+  MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.",
+                           MetricType::Gauge);
+  MetricFamily dots =
+      family("vordb_peer_unacknowledged_dots", "Mutations that the peer has not yet acknowledged.",
+             MetricType::Gauge);
+  MetricFamily ahead = family("vordb_peer_clock_ahead_seconds",
+                              "Local clock minus the peer's clock, in seconds.", MetricType::Gauge);
   MetricFamily queued =
       family("vordb_peer_queue_bytes", "Bytes in the send queue for the peer.", MetricType::Gauge);
-  MetricFamily shed = family("vordb_peer_queue_shed_total",
-                             "Messages dropped because the send queue for the peer was full.",
-                             MetricType::Counter);
+  MetricFamily shed =
+      family("vordb_peer_queue_shed_total",
+             "Messages dropped because the send queue for the peer was full.", MetricType::Counter);
   for (const PeerSample& other : others) {
     const auto label = [&] { return std::vector<ClientMetric::Label>{{"peer", other.node_id}}; };
     const auto found = figures.peers.find(other.node);
@@ -190,7 +198,8 @@ void append_other_members(const ShardFigures& figures, const std::vector<PeerSam
 
 MetricFamily convergence_lags(const LagHistogram& lags) {
   MetricFamily made = family("vordb_convergence_seconds",
-                             "Time from a local commit until all replicas have acknowledged the mutation, in seconds (sampled).",
+                             "Time from a local commit until all replicas have acknowledged the "
+                             "mutation, in seconds (sampled).",
                              MetricType::Histogram);
   made.metric.emplace_back();
   made.metric.back().histogram =
@@ -266,13 +275,16 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
     families->push_back(single(name, help, kGauge, double(value)));
   };
   append("vordb_vnodes", "Vnodes (partition replicas) on this node.", figures.vnodes);
-  append("vordb_ring_version", "Version (epoch) of the cluster configuration in use.", node.ring_version);
+  append("vordb_ring_version", "Version (epoch) of the cluster configuration in use.",
+         node.ring_version);
   append("vordb_partitions_owned", "Partitions that this node owns.", node.partitions_owned);
-  append("vordb_cluster_other_members", "Cluster members other than this node.", node.others.size());
+  append("vordb_cluster_other_members", "Cluster members other than this node.",
+         node.others.size());
   append("vordb_cluster_connected", "Other members with a live connection.",
          uint64_t(std::count_if(node.others.begin(), node.others.end(),
                                 [](const PeerSample& other) { return other.connected; })));
-  append("vordb_cluster_alone", "1 if the cluster has other members and this node suspects all of them to be down.",
+  append("vordb_cluster_alone",
+         "1 if the cluster has other members and this node suspects all of them to be down.",
          !samples.empty() && samples.front().figures.alone);
   const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().figures.disk;
   families->push_back(single("vordb_disk_pending_seconds",
@@ -287,15 +299,18 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   families->push_back(single("vordb_store_compactions_aborted_total",
                              "Compactions aborted for lack of free space.", MetricType::Counter,
                              double(node.store.aborted_compactions)));
-  append("vordb_moving_partitions", "Partitions that are moving to new owners.", node.moving_partitions);
+  append("vordb_moving_partitions", "Partitions that are moving to new owners.",
+         node.moving_partitions);
   append("vordb_draining_partitions", "Partitions that former owners are still handing off.",
          node.draining_partitions);
-  append("vordb_insecure", "1 if this node is exposed to the network without full security; see /status.",
+  append("vordb_insecure",
+         "1 if this node is exposed to the network without full security; see /status.",
          node.insecure);
   if (node.certificate_seconds_left) {
-    families->push_back(single("vordb_certificate_expires_seconds",
-                               "Seconds until the TLS certificate served to clients expires; negative if expired.",
-                               kGauge, double(*node.certificate_seconds_left)));
+    families->push_back(
+        single("vordb_certificate_expires_seconds",
+               "Seconds until the TLS certificate served to clients expires; negative if expired.",
+               kGauge, double(*node.certificate_seconds_left)));
   }
   append_other_members(figures, node.others, families);
   MetricFamily turned_away =
@@ -306,16 +321,17 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
   families->push_back(std::move(turned_away));
   families->push_back(convergence_lags(figures.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
-  families->push_back(event_counts("vordb_events_received_total", "Events delivered to actors, by actor and kind.",
-                                   samples, &TelemetryCounts::received));
+  families->push_back(event_counts("vordb_events_received_total",
+                                   "Events delivered to actors, by actor and kind.", samples,
+                                   &TelemetryCounts::received));
   families->push_back(event_counts("vordb_events_sent_total",
                                    "Messages sent to actors of other shards and nodes.", samples,
                                    &TelemetryCounts::sent));
   uint64_t violated = 0;
   for (const ShardSample& sample : samples) violated += sample.telemetry.violated;
   families->push_back(single("vordb_constraints_violated_total",
-                             "Inputs rejected for violating a schema constraint.", MetricType::Counter,
-                             double(violated)));
+                             "Inputs rejected for violating a schema constraint.",
+                             MetricType::Counter, double(violated)));
 }
 
 }  // namespace vordb::io

@@ -53,7 +53,8 @@ void append_process_families(std::vector<prometheus::MetricFamily>* families) {
   append(families, "process_cpu_seconds_total", "Total user and system CPU time, in seconds.",
          MetricType::Counter, process_cpu_seconds());
   if (const double bytes = resident_bytes(); bytes > 0)
-    append(families, "process_resident_memory_bytes", "Resident memory size in bytes.", MetricType::Gauge, bytes);
+    append(families, "process_resident_memory_bytes", "Resident memory size in bytes.",
+           MetricType::Gauge, bytes);
   if (const double open = open_descriptors(); open > 0)
     append(families, "process_open_fds", "Open file descriptors.", MetricType::Gauge, open);
 }

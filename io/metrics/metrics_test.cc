@@ -53,7 +53,8 @@ TEST_CASE("metrics: shards are summed, buckets are cumulative and end at +Inf = 
   CHECK(has_line(text, "vordb_ring_version 9"));
 }
 
-TEST_CASE("metrics: each family starts with one HELP and one TYPE line, and no series is repeated") {
+TEST_CASE(
+    "metrics: each family starts with one HELP and one TYPE line, and no series is repeated") {
   const std::string text = render_metrics({sample()}, {});
   CHECK(text.back() == '\n');
   std::istringstream lines(text);

@@ -99,8 +99,9 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFi
                    &Connections::plain_ever),
       per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
-      per_protocol("vordb_connections_refused_total", "Client connections rejected because of a limit.",
-                   kCounter, sum, &Connections::refused)};
+      per_protocol("vordb_connections_refused_total",
+                   "Client connections rejected because of a limit.", kCounter, sum,
+                   &Connections::refused)};
   append_node_families(samples, node, &families);
   append_process_families(&families);
   std::ostringstream text;

@@ -198,7 +198,8 @@ absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
   }
   const absl::StatusOr<ParsedPair> signer = parse_pair(authority);
   if (!signer.ok())
-    return absl::InvalidArgumentError(absl::StrCat("invalid certificate authority: ", signer.status().message()));
+    return absl::InvalidArgumentError(
+        absl::StrCat("invalid certificate authority: ", signer.status().message()));
   return certify("VorDB node", days,
                  {{NID_basic_constraints, "critical,CA:FALSE"},
                   {NID_key_usage, "critical,digitalSignature"},
@@ -239,7 +240,8 @@ absl::Status check_usable(const std::string& text) {
 
 absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session) {
   const X509* const shown = SSL_get0_peer_certificate(session.native_handle());
-  if (shown == nullptr) return absl::FailedPreconditionError("the server did not present a certificate");
+  if (shown == nullptr)
+    return absl::FailedPreconditionError("the server did not present a certificate");
   CertificateInfo info = certificate_info(shown);
   const auto* const chain = SSL_get_peer_cert_chain(session.native_handle());
   for (int i = 0; i < sk_X509_num(chain); ++i) narrow_validity(sk_X509_value(chain, i), &info);

@@ -18,7 +18,8 @@ TEST_CASE("certificate: it has the requested names and expires no later than its
     CHECK_MESSAGE(!issue_certificate(authority, {name}, 30).ok(), std::string(name));
 }
 
-TEST_CASE("certificate: a complete matching pair loads even if expired, and other pairs are rejected") {
+TEST_CASE(
+    "certificate: a complete matching pair loads even if expired, and other pairs are rejected") {
   const CertifiedKey authority = new_authority();
   const CertifiedKey pair = issue_certificate(authority, {"a"}, -1).value();
   const auto problem = [](const std::string& certificate, const std::string& key) {
@@ -26,7 +27,8 @@ TEST_CASE("certificate: a complete matching pair loads even if expired, and othe
   };
   CHECK(problem(pair.certificate + authority.certificate, pair.key) == "");
   CHECK(problem(pair.key + pair.certificate, pair.certificate + pair.key) == "");
-  CHECK(problem(pair.certificate, authority.key) == "the private key does not match the certificate");
+  CHECK(problem(pair.certificate, authority.key) ==
+        "the private key does not match the certificate");
   CHECK(problem("", pair.key) == "no PEM certificate found");
   CHECK(problem(pair.certificate, "").starts_with("no unencrypted PEM private key"));
   CHECK(problem(pair.certificate + authority.certificate.substr(0, 200), pair.key)

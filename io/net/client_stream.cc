@@ -25,7 +25,8 @@ absl::Status wait_for(int fd, short events, int timeout_ms) {
     const int ready = poll(&poll_fd, 1, timeout_ms);
     if (ready > 0) return absl::OkStatus();
     if (ready == 0)
-      return absl::DeadlineExceededError("no response within " + std::to_string(timeout_ms) + " ms");
+      return absl::DeadlineExceededError("no response within " + std::to_string(timeout_ms) +
+                                         " ms");
     if (errno != EINTR) return absl::UnavailableError("poll: " + errno_text(errno));
   }
 }
@@ -158,12 +159,12 @@ absl::Status ClientStream::handshake(const std::string& host, const TlsContext& 
   for (;;) {
     const TlsSession::Progress progress = tls_->handshake();
     if (progress.error && !tls_->has_received())
-      return absl::UnavailableError(where_ +
-                                    " closed the connection; it may be at its connection limit or shutting down");
+      return absl::UnavailableError(
+          where_ + " closed the connection; it may be at its connection limit or shutting down");
     if (progress.error) {
-      return absl::FailedPreconditionError(absl::StrCat(where_, " does not accept TLS from clients (",
-                                                        tls_->reason(progress.error),
-                                                        "); check that tls_cert_file is set on that node"));
+      return absl::FailedPreconditionError(
+          absl::StrCat(where_, " does not accept TLS from clients (", tls_->reason(progress.error),
+                       "); check that tls_cert_file is set on that node"));
     }
     if (progress.wait == TlsSession::Wait::kNone) return absl::OkStatus();
     if (!wait_for(fd_, poll_events(progress.wait), timeout_ms_).ok())
@@ -180,8 +181,7 @@ absl::Status ClientStream::verify(const std::string& host, const Trust& trust) c
   };
   if (!trust.fingerprint.empty()) {
     if (shown->fingerprint == trust.fingerprint) return absl::OkStatus();
-    return refuse(" with fingerprint ", shown->fingerprint, "; expected ",
-                  trust.fingerprint);
+    return refuse(" with fingerprint ", shown->fingerprint, "; expected ", trust.fingerprint);
   }
   const long verdict = SSL_get_verify_result(tls_->native_handle());
   if (verdict == X509_V_OK) return absl::OkStatus();

@@ -17,7 +17,7 @@ namespace vordb::io {
 // Selects the server certificates that a client accepts. By default, the certificate must match the
 // host name and be issued by an authority in the system trust store.
 struct Trust {
-  std::string ca_file;  // trust these authorities instead of the system's
+  std::string ca_file;      // trust these authorities instead of the system's
   std::string fingerprint;  // accept only this certificate, ignoring its names and dates
 };
 
@@ -25,7 +25,7 @@ struct Trust {
 enum class Destination : uint8_t { kAny, kThisMachine, kLoopback };
 
 struct ClientOptions {
-  std::optional<Trust> tls;  // nullopt: plaintext
+  std::optional<Trust> tls;                // nullopt: plaintext
   std::optional<Credentials> credentials;  // nullopt: anonymous
   Destination destination = Destination::kAny;
 };

@@ -32,10 +32,10 @@ absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish) {
   DescriptorShares shares;
   shares.limit_for_all = reserved + kStoreFilesShare + with_closing(kPeersMax + clients);
   if (wish.limit < least) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the open file limit is ", wish.limit, ", but a node with ",
-                     wish.shards, " shards needs at least ", least, ", and ", shares.limit_for_all,
-                     " for all configured connections; raise it with ulimit -n or systemd's LimitNOFILE="));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the open file limit is ", wish.limit, ", but a node with ", wish.shards,
+        " shards needs at least ", least, ", and ", shares.limit_for_all,
+        " for all configured connections; raise it with ulimit -n or systemd's LimitNOFILE="));
   }
   const uint64_t left = wish.limit - reserved;
   const uint64_t store = std::clamp(left / 3, kStoreFilesMin, kStoreFilesShare);

@@ -17,12 +17,12 @@ struct DescriptorWish {
 };
 
 struct DescriptorShares {
-  uint32_t store_files = 0;  // files that the store keeps open
+  uint32_t store_files = 0;       // files that the store keeps open
   uint32_t peer_connections = 0;  // inbound only; outbound connections use the reserve
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
   uint64_t limit_for_all = 0;  // the lowest limit at which no share is reduced
-  bool cut = false;  // a client protocol got fewer connections than requested
+  bool cut = false;            // a client protocol got fewer connections than requested
 };
 
 // Returns FailedPrecondition, with the required limit in the message, if the limit is too low to

@@ -26,8 +26,8 @@ struct NodeStatus {
   // "quarantined", "disk_stalled" or "copy" (the disk is a stale clone).
   std::string state = "running";
   bool serving = true;  // data requests are served; reported by /readyz
-  std::string reason;  // the reason, if not serving
-  bool alone = false;  // serving, but no other member is reachable
+  std::string reason;   // the reason, if not serving
+  bool alone = false;   // serving, but no other member is reachable
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
@@ -41,9 +41,9 @@ struct MemberInfo {
   std::string status;  // "joining", "up", "leaving", "down"
   uint32_t node = 0;
   uint64_t incarnation = 0;
-  uint32_t partitions = 0;  // partitions owned
-  bool connected = false;  // this node is connected to it, or is that member
-  bool encrypted = false;  // that connection uses TLS
+  uint32_t partitions = 0;            // partitions owned
+  bool connected = false;             // this node is connected to it, or is that member
+  bool encrypted = false;             // that connection uses TLS
   std::vector<std::string> features;  // features that its binary supports
 };
 
@@ -58,7 +58,7 @@ struct RingInfo {
   struct Partition {
     uint64_t version = 0;
     std::vector<std::string> owners;  // node ids in ring order
-    std::vector<std::string> next;  // pending owners; empty unless the partition is moving
+    std::vector<std::string> next;    // pending owners; empty unless the partition is moving
   };
   uint64_t version = 0;
   uint32_t partitions_owned = 0;      // by this node
@@ -99,7 +99,7 @@ struct PlanInfo {
   std::string change = "join";
   std::string node_id;
   uint32_t partitions_moved = 0;  // partitions whose owners would change
-  uint32_t replicas_moved = 0;  // partition replicas that would be transferred
+  uint32_t replicas_moved = 0;    // partition replicas that would be transferred
   struct Load {
     std::string node_id;
     uint32_t before = 0;  // partitions owned

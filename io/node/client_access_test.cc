@@ -162,7 +162,8 @@ TEST_CASE("access: three failed logins close a connection, and the credentials a
   f.thread.run([&] { CHECK(f.metrics.connections(Protocol::kTcp).failed_logins == 3); });
 }
 
-TEST_CASE("access: frames run as the last login's user, and are unauthenticated after a failed login") {
+TEST_CASE(
+    "access: frames run as the last login's user, and are unauthenticated after a failed login") {
   FrameFixture f;
   set_users(f, {kShop});
   RawClient client(f.port);
@@ -277,7 +278,8 @@ TEST_CASE("access: at the connection limit, unauthenticated clients make room fo
   }
 }
 
-TEST_CASE("access: large unauthenticated HTTP headers share a budget, and a user's long key still fits") {
+TEST_CASE(
+    "access: large unauthenticated HTTP headers share a budget, and a user's long key still fits") {
   HttpFixture f;
   set_users(f, {kShop});
   std::string head = "PUT /kv/k HTTP/1.1\r\nContent-Length: 1\r\n";

@@ -47,7 +47,8 @@ uint32_t partitions_of(const Configuration& configuration, NodeNumber node) {
 }
 
 ClientError late() {
-  return {ErrorCode::kUnavailable, Outcome::kUnknown, "timed out waiting for the cluster to commit the change",
+  return {ErrorCode::kUnavailable, Outcome::kUnknown,
+          "timed out waiting for the cluster to commit the change",
           "it may still take effect; check /admin/members"};
 }
 
@@ -139,9 +140,11 @@ std::string NodeView::why_not_serving(const std::string& state, const Configurat
   }
   if (state == "founding") return "waiting for the other nodes in initial_members";
   if (state == "quarantined")
-    return "this node's logical clock (HLC) is too far ahead of the other members; see its log for the remedy";
+    return "this node's logical clock (HLC) is too far ahead of the other members; see its log for "
+           "the remedy";
   if (state == "copy")
-    return "the data directory is a clone or an outdated copy of one that has been in use since; its data is kept";
+    return "the data directory is a clone or an outdated copy of one that has been in use since; "
+           "its data is kept";
   if (state == "left") {
     return cluster::member_by_id(configuration, options_.node_id)
                ? "this node was replaced by another with the same node_id; its data is kept"

@@ -38,7 +38,7 @@ struct RuntimeOptions {
   uint64_t disk_stall_timeout_ms = 0;
   bool accept_log_loss = false;  // see RocksStoreOptions
 
-  DescriptorShares descriptors;  // total for all shards
+  DescriptorShares descriptors;            // total for all shards
   uint64_t max_held_bytes = 256ull << 20;  // binary protocol; total for all shards
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;

@@ -55,7 +55,7 @@ class SecurityFiles {
   spdlog::logger& log_;
   AuditLog& audit_;
   NodeSecrets secrets_;
-  CertifiedKey pair_;  // the source of secrets_.tls
+  CertifiedKey pair_;                 // the source of secrets_.tls
   std::vector<std::string> changed_;  // paths not yet reported by log_changes()
   bool unusable_logged_ = false;
 };

@@ -50,8 +50,9 @@ absl::Status ShardLoop::start() {
   const auto deadline = std::chrono::steady_clock::now() + kStartPatience;
   while (!shard_.idle()) {
     if (loop_.run_one_until(deadline) == 0) {
-      return absl::DeadlineExceededError("shard " + std::to_string(options_.index) +
-                                         ": timed out waiting for its initial writes to become durable");
+      return absl::DeadlineExceededError(
+          "shard " + std::to_string(options_.index) +
+          ": timed out waiting for its initial writes to become durable");
     }
   }
   return absl::OkStatus();

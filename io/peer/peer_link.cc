@@ -81,9 +81,8 @@ void PeerLink::meet(Greeted done) {
 void PeerLink::end_if_revoked() {
   boost::asio::dispatch(loop_, [self = shared_from_this()] {
     if (!self->shared_->security.is_revoked(self->socket_)) return;
-    self->shared_->logger->info(
-        "peer at {}: reconnecting because cluster secret {} was revoked", self->address_,
-        self->socket_.tls().key_name());
+    self->shared_->logger->info("peer at {}: reconnecting because cluster secret {} was revoked",
+                                self->address_, self->socket_.tls().key_name());
     self->close_socket();
     self->connect();
   });
@@ -205,9 +204,10 @@ void PeerLink::greet() {
 void PeerLink::greeting_failed(Error error) {
   if (!socket_.is_encrypted()) return fail("connection lost: " + error.message());
   if (socket_.tls().has_received()) {
-    return fail(absl::StrCat("the peer does not accept cluster secret ", socket_.tls().key_name(),
-                             ", which this node offered; the peer's log lists the secrets that it accepts (",
-                             socket_.reason(error), ")"));
+    return fail(absl::StrCat(
+        "the peer does not accept cluster secret ", socket_.tls().key_name(),
+        ", which this node offered; the peer's log lists the secrets that it accepts (",
+        socket_.reason(error), ")"));
   }
   // A peer that uses TLS responds before it closes, even if it rejects the handshake.
   plain_next_ = shared_->options.accept_plaintext;
@@ -358,7 +358,8 @@ void PeerLink::watch() {
 void PeerLink::check_time() {
   const uint64_t now_us = steady_us();
   const PeerOptions& options = shared_->options;
-  if (now_us > heard_us_ + options.silence_ms * 1000) return fail("no response to pings; closing the connection");
+  if (now_us > heard_us_ + options.silence_ms * 1000)
+    return fail("no response to pings; closing the connection");
   if (queue_.empty() && !write_active_ && now_us > used_us_ + options.unused_ms * 1000) {
     close_socket();
     state_ = State::kIdle;

@@ -108,7 +108,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // Used only on the loop's thread.
   State state_ = State::kIdle;
   std::optional<HostLookup> lookup_;  // in flight
-  IpAddresses addresses_;  // from the last successful lookup
+  IpAddresses addresses_;             // from the last successful lookup
   size_t first_address_ = 0;          // advances when an address does not respond
   bool lookup_failed_ = false;        // the most recent one
   bool slow_lookup_logged_ = false;

@@ -113,8 +113,7 @@ TEST_CASE("peer link: the link reconnects to a restarted peer and counts the los
   CHECK(sending.shared->counters.connections_made == 2);
 }
 
-TEST_CASE(
-    "peer link: a hung peer fills a bounded queue without blocking, then is disconnected") {
+TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then is disconnected") {
   PeerOptions options = quick();
   options.queue_bytes = 1u << 20;
   SendingSide sending(options);

@@ -144,10 +144,10 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   void on_error(error_code error) {
     if (!greeted_ && socket_.is_encrypted()) {
       const std::string& shown = socket_.tls().key_name();
-      note_refusal(
-          absl::StrCat(shown.empty() ? "it offered no cluster secret" : "it offered cluster secret ",
-                       shown, "; this node accepts ", receiver_->shared->security.known_keys(), " (",
-                       socket_.reason(error), ")"));
+      note_refusal(absl::StrCat(
+          shown.empty() ? "it offered no cluster secret" : "it offered cluster secret ", shown,
+          "; this node accepts ", receiver_->shared->security.known_keys(), " (",
+          socket_.reason(error), ")"));
     }
     close();
   }
@@ -215,11 +215,11 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     welcome.set_version(common_version(hello));
     greeted_ = true;
     if (welcome.version() == 0) {
-      welcome.set_refusal(
-          absl::StrCat("supported protocol versions are ", kPeerVersionMin, " to ", kPeerVersionMax));
-      return refuse(welcome,
-                    absl::StrCat(peer_name(hello), " requires protocol versions ", hello.version_min(), " to ",
-                                 hello.version_max(), "; ", welcome.refusal()));
+      welcome.set_refusal(absl::StrCat("supported protocol versions are ", kPeerVersionMin, " to ",
+                                       kPeerVersionMax));
+      return refuse(welcome, absl::StrCat(peer_name(hello), " requires protocol versions ",
+                                          hello.version_min(), " to ", hello.version_max(), "; ",
+                                          welcome.refusal()));
     }
     // Its handshake may have begun before the secrets changed.
     if (shared.security.is_revoked(socket_)) return end_if_revoked();

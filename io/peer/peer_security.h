@@ -16,7 +16,7 @@ class Socket;
 
 struct ClusterKey {
   std::string bytes;  // 32 bytes: HMAC-SHA256(secret, "vordb cluster v1")
-  std::string name;  // "vordb1:" and 16 hex digits of SHA-256(bytes); not secret
+  std::string name;   // "vordb1:" and 16 hex digits of SHA-256(bytes); not secret
 };
 
 ClusterKey cluster_key(std::string_view secret);

@@ -139,13 +139,15 @@ TEST_CASE("peer security: a link reflected to its own node carries no messages f
   mirror.thread.run([&] { CHECK(mirror.arrived[0].message.partition() == 7); });
 }
 
-TEST_CASE("peer security: a wrong secret does not fall back to plaintext, even if both sides allow it") {
+TEST_CASE(
+    "peer security: a wrong secret does not fall back to plaintext, even if both sides allow it") {
   ReceivingSide receiving(quick(true));
   SendingSide sending(quick(true));
   receiving.shared->security.use({kOld});
   sending.shared->security.use({kNew});
   for (int times = 0; times < 3; ++times)
-    CHECK(meet(sending, receiving.address()).starts_with("the peer does not accept cluster secret"));
+    CHECK(
+        meet(sending, receiving.address()).starts_with("the peer does not accept cluster secret"));
 }
 
 TEST_CASE("peer security: idle unauthenticated connections do not lock out a member") {

@@ -25,17 +25,17 @@ class PeerHello;
 namespace vordb::io {
 
 struct PeerOptions {
-  uint64_t queue_bytes = 64ull << 20;  // send queue limit per connected peer
-  uint64_t unconnected_bytes = 1ull << 20;  // send queue limit while not connected
-  uint32_t max_connections = 256;  // inbound connections per shard
+  uint64_t queue_bytes = 64ull << 20;        // send queue limit per connected peer
+  uint64_t unconnected_bytes = 1ull << 20;   // send queue limit while not connected
+  uint32_t max_connections = 256;            // inbound connections per shard
   uint64_t max_message_bytes = 64ull << 20;  // larger messages are not sent or accepted
-  uint64_t connect_timeout_ms = 3000;  // includes the handshake, but not DNS
+  uint64_t connect_timeout_ms = 3000;        // includes the handshake, but not DNS
   uint64_t slow_lookup_ms = 500;             // after this, the last known addresses are used
   uint64_t lookup_timeout_ms = 15000;  // without known addresses; a later result is still used
   uint64_t ping_interval_ms = 2000;
   uint64_t silence_ms = 10000;  // a connection is closed after receiving nothing for this long
   uint64_t unused_ms = 300000;  // a link is closed after sending no message for this long
-  uint64_t retry_ms = 50;  // initial backoff, doubled after each failure
+  uint64_t retry_ms = 50;       // initial backoff, doubled after each failure
   uint64_t retry_ms_max = 2000;
   Features features = {};  // supported by this binary
   // Also allows plaintext connections with peers that have no secret, so that a running cluster can
@@ -62,12 +62,12 @@ struct PeerCounters {
   std::atomic<uint64_t> batches_sent{0};
   std::atomic<uint64_t> dropped_unreachable{0};  // no address, or no connection
   std::atomic<uint64_t> dropped_full{0};         // the queue was full
-  std::atomic<uint64_t> dropped_arrived{0};  // received, but unroutable or shed under load
+  std::atomic<uint64_t> dropped_arrived{0};      // received, but unroutable or shed under load
   std::atomic<uint64_t> connections_made{0};
   std::atomic<uint64_t> connections_lost{0};
   std::atomic<uint64_t> connections_refused{0};  // by either side
-  std::atomic<uint64_t> garbage{0};  // connections closed for invalid input
-  std::atomic<uint64_t> plain_links{0};  // currently open, in either direction
+  std::atomic<uint64_t> garbage{0};              // connections closed for invalid input
+  std::atomic<uint64_t> plain_links{0};          // currently open, in either direction
 };
 
 class PeerShared {

@@ -55,9 +55,9 @@ absl::StatusOr<DataDir> DataDir::open(const std::string& path) {
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK)
       return absl::InternalError("cannot lock " + lock + ": " + std::strerror(errno));
-    return absl::FailedPreconditionError(
-        "data_dir " + path + " is in use by another vordb (process " + holder_of(fd) +
-        "); stop it first, or use a different data_dir");
+    return absl::FailedPreconditionError("data_dir " + path +
+                                         " is in use by another vordb (process " + holder_of(fd) +
+                                         "); stop it first, or use a different data_dir");
   }
   // The process ID is only used in the message above, so a failure to write it (on a full disk, for
   // example) does not prevent startup.

@@ -101,7 +101,7 @@ class GroupCommit {
   std::mutex mutex_;
   std::condition_variable wake_;
   std::vector<Commit> queue_;  // guarded by mutex_
-  bool stop_ = false;  // guarded by mutex_
+  bool stop_ = false;          // guarded by mutex_
 
   std::atomic<uint64_t> position_;
 

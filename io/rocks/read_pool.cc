@@ -14,7 +14,8 @@ constexpr size_t kMaxOvertakes = 7;
 }  // namespace
 
 ReadPool::ReadPool(size_t threads) : max_background_(threads / 2) {
-  VORDB_ASSERT(threads >= 2, "the read pool needs at least two threads, as one is reserved for clients");
+  VORDB_ASSERT(threads >= 2,
+               "the read pool needs at least two threads, as one is reserved for clients");
   while (threads_.size() < threads)
     pthread_setname_np(threads_.emplace_back([this] { run(); }).native_handle(), "read");
 }

@@ -62,7 +62,8 @@ class Inbox {
   std::vector<std::vector<DiskEvent>> deliveries_;
 };
 
-TEST_CASE("rocks: the number of families is fixed at the first open, and requesting fewer is allowed") {
+TEST_CASE(
+    "rocks: the number of families is fixed at the first open, and requesting fewer is allowed") {
   TempDir temp;
   const std::string directory = temp.path() + "/made/when/absent";
   CHECK(open_store(small_store(directory, 3))->column_families() == 3);
@@ -157,8 +158,7 @@ TEST_CASE("rocks: one process cannot open a directory twice") {
   CHECK(absl::IsFailedPrecondition(third.status()));
 }
 
-TEST_CASE(
-    "rocks: commits queued during a write form one group, with one delivery per shard") {
+TEST_CASE("rocks: commits queued during a write form one group, with one delivery per shard") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path(), 1));
   Inbox second;

@@ -63,7 +63,8 @@ void damage(RocksStore& store, Family family) {
 
 }  // namespace
 
-TEST_CASE("rocks: corruption that a compaction finds in a data family is reported, and writes continue") {
+TEST_CASE(
+    "rocks: corruption that a compaction finds in a data family is reported, and writes continue") {
   TempDir temp;
   {
     const auto store = open_store(small_store(temp.path()));

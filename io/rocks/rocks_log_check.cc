@@ -76,7 +76,7 @@ class Walk {
   }
 
   const std::optional<Damage>& damage() const { return damage_; }
-  uint64_t next() const { return next_; }  // sequence after the last valid record
+  uint64_t next() const { return next_; }      // sequence after the last valid record
   uint64_t behind() const { return behind_; }  // intact records after the corruption
   uint64_t last_behind() const { return last_behind_; }
 
@@ -103,7 +103,8 @@ absl::Status walk_log(uint64_t number, const std::filesystem::path& path,
   };
   scan_log(log, number, visitor);
   if (mark && mark->log == number && log.size() < mark->bytes)
-    walk.damage(number, log.size(), absl::StrCat("the file is truncated: ", mark->bytes, " bytes were synced"));
+    walk.damage(number, log.size(),
+                absl::StrCat("the file is truncated: ", mark->bytes, " bytes were synced"));
   return absl::OkStatus();
 }
 
@@ -159,8 +160,8 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   const Logs logs = logs_in(directory, oldest);
   if (mark && !logs.contains(mark->log)) {
     return absl::DataLossError(absl::StrFormat(
-        "%s/%06u.log is missing: all writes in it are lost, including %u synced bytes",
-        directory, mark->log, mark->bytes));
+        "%s/%06u.log is missing: all writes in it are lost, including %u synced bytes", directory,
+        mark->log, mark->bytes));
   }
   Walk walk;
   for (const auto& [number, path] : logs) {
@@ -182,9 +183,9 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   const bool had_holes =
       read.ok() ? read->buffered && (read->boot.empty() || read->boot != kernel_boot()) : buffered;
   if (walk.behind() > 0 && !had_holes) {
-    return absl::DataLossError(absl::StrCat(place, ": lost ", bytes, " bytes with ",
-                                            sequences(walk.next(), walk.last_behind()),
-                                            "; intact records after the corruption: ", walk.behind()));
+    return absl::DataLossError(absl::StrCat(
+        place, ": lost ", bytes, " bytes with ", sequences(walk.next(), walk.last_behind()),
+        "; intact records after the corruption: ", walk.behind()));
   }
   return absl::StrCat(place, ": treating it as a torn write and discarding ", bytes,
                       " bytes; intact records after the corruption: ", walk.behind());

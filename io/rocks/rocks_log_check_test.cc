@@ -105,7 +105,9 @@ TEST_CASE("log check: after a crash, every write is present and nothing is logge
   CHECK(store.open_with(3).empty());
 }
 
-TEST_CASE("log check: a bit flip before the last record is rejected, and one in it discards that record") {
+TEST_CASE(
+    "log check: a bit flip before the last record is rejected, and one in it discards that "
+    "record") {
   Crashed store(3);
   for (uint64_t at = 0; at < store.ends[2]; ++at) {
     for (int bit = 0; bit < 8; ++bit) {
@@ -123,7 +125,9 @@ TEST_CASE("log check: a bit flip before the last record is rejected, and one in 
   }
 }
 
-TEST_CASE("log check: the error names the file, offset and loss, and repeats until the loss is accepted") {
+TEST_CASE(
+    "log check: the error names the file, offset and loss, and repeats until the loss is "
+    "accepted") {
   Crashed store(3);
   store.flip(store.ends[0] + 20, 3);
   for (int start = 0; start < 2; ++start) {
@@ -132,7 +136,8 @@ TEST_CASE("log check: the error names the file, offset and loss, and repeats unt
     CHECK(contains(text, store.log()));
     CHECK(contains(text, absl::StrCat("at byte ", store.ends[0])));
     CHECK(contains(text, "checksum mismatch"));
-    CHECK(contains(text, absl::StrCat("sequence numbers ", store.sequence - 1, " to ", store.sequence)));
+    CHECK(contains(text,
+                   absl::StrCat("sequence numbers ", store.sequence - 1, " to ", store.sequence)));
     CHECK(contains(text, "intact records after the corruption: 1"));
     CHECK(contains(text, "--accept-log-loss"));
   }

@@ -25,11 +25,11 @@ class DB;
 namespace vordb::io {
 
 struct LogMark {
-  uint64_t log = 0;  // number of the active WAL file
-  uint64_t bytes = 0;  // synced length of that file; older files are fully synced
+  uint64_t log = 0;       // number of the active WAL file
+  uint64_t bytes = 0;     // synced length of that file; older files are fully synced
   uint64_t sequence = 0;  // sequence number of the last synced write
   bool buffered = false;  // records may be written before earlier ones are synced
-  std::string boot;  // kernel boot ID; empty if unknown
+  std::string boot;       // kernel boot ID; empty if unknown
 
   bool operator==(const LogMark&) const = default;
 };
@@ -70,13 +70,13 @@ class LogMarker {
   const bool buffered_;
   const Log log_;
   const std::string boot_ = kernel_boot();
-  bool failed_ = false;  // marker thread only
+  bool failed_ = false;          // marker thread only
   std::optional<LogMark> last_;  // marker thread only
 
   std::mutex mutex_;
   std::condition_variable wake_;
   std::optional<LogMark> next_;  // guarded by mutex_
-  bool stop_ = false;  // guarded by mutex_
+  bool stop_ = false;            // guarded by mutex_
   std::thread thread_;
 };
 

@@ -97,7 +97,8 @@ class Scanner {
     head_ += fragment.bytes.substr(0, kBatchHeaderBytes - head_.size());
     open_ = fragment.type == kFirst || fragment.type == kMiddle;
     if (open_) return;
-    if (head_.size() < kBatchHeaderBytes) return visitor_.damage(begin_, "too short for a write batch");
+    if (head_.size() < kBatchHeaderBytes)
+      return visitor_.damage(begin_, "too short for a write batch");
     const LogRecord record{begin_, little_endian<uint64_t>(head_),
                            little_endian<uint32_t>(std::string_view(head_).substr(8))};
     sequence_ = record.sequence;

@@ -84,7 +84,8 @@ std::vector<size_t> large() {
 
 TEST_CASE("log scan: the checksum is CRC-32C") { CHECK(crc32c("123456789") == 0xE3069283u); }
 
-TEST_CASE("log scan: all records of an intact log are found, across blocks and in both header formats") {
+TEST_CASE(
+    "log scan: all records of an intact log are found, across blocks and in both header formats") {
   for (const bool recyclable : {false, true}) {
     for (const std::vector<size_t>& sizes : {kSmall, large()}) {
       const WrittenLog log = write_log(sizes, recyclable);

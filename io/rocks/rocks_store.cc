@@ -179,16 +179,19 @@ absl::Status RocksStore::check_database() {
   const absl::StatusOr<std::string> cut = look_at_logs();
   const std::string text(cut.ok() ? *cut : cut.status().message());
   if (absl::IsDataLoss(cut.status()) && !options_.accept_log_loss) {
-    return absl::DataLossError(absl::StrCat(
-        text,
-        ". Restore the missing or corrupt file. In a cluster, replace this node (vordb-cli cluster replace) "
-        "and start it with --fresh_start. To continue without the lost writes, start once with --accept-log-loss"));
+    return absl::DataLossError(absl::StrCat(text,
+                                            ". Restore the missing or corrupt file. In a cluster, "
+                                            "replace this node (vordb-cli cluster replace) "
+                                            "and start it with --fresh_start. To continue without "
+                                            "the lost writes, start once with --accept-log-loss"));
   }
   if (!cut.ok() && !absl::IsDataLoss(cut.status())) return cut.status();
   if (text.empty() || !options_.log) return absl::OkStatus();
   options_.log(
-      cut.ok() ? text
-               : absl::StrCat("acknowledged writes are lost; continuing because of --accept-log-loss: ", text));
+      cut.ok()
+          ? text
+          : absl::StrCat("acknowledged writes are lost; continuing because of --accept-log-loss: ",
+                         text));
   return absl::OkStatus();
 }
 
@@ -250,8 +253,9 @@ absl::Status RocksStore::check_format(const std::string& format) {
         absl::StrCat(options_.directory, ": the store's metadata is corrupt"));
   }
   if (found_format != kFormat) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        options_.directory, " has store format ", found_format, ", but this version of VorDB requires format ", kFormat));
+    return absl::FailedPreconditionError(
+        absl::StrCat(options_.directory, " has store format ", found_format,
+                     ", but this version of VorDB requires format ", kFormat));
   }
   if (count < options_.column_families) {
     return absl::FailedPreconditionError(

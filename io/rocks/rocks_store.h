@@ -40,7 +40,7 @@ class SpaceGuard;
 class SpaceReclaimer;
 
 struct RocksStoreOptions {
-  std::string directory;  // created if missing
+  std::string directory;          // created if missing
   uint16_t column_families = 16;  // data families, excluding the meta family
   uint64_t cf_write_buffer_size_mb = 4;
   uint64_t block_cache_size_mb = 512;

@@ -49,14 +49,16 @@ absl::Status FrameClient::receive(pb::Response* response) {
       std::memcpy(&size, in_.data() + taken_, sizeof size);
       size = ntohl(size);
       if (size > kFrameBytesMax)
-        return absl::DataLossError("invalid frame length in the response; check that this is the node's TCP client port");
+        return absl::DataLossError(
+            "invalid frame length in the response; check that this is the node's TCP client port");
     }
     if (have >= sizeof size && have - sizeof size >= size) {
       const bool parsed = response->ParseFromArray(in_.data() + taken_ + sizeof size, int(size));
       taken_ += sizeof size + size;
       if (taken_ == in_.size()) in_.clear(), taken_ = 0;
       if (!parsed)
-        return absl::DataLossError("cannot decode the response; check that this is the node's TCP client port");
+        return absl::DataLossError(
+            "cannot decode the response; check that this is the node's TCP client port");
       return absl::OkStatus();
     }
     in_.erase(0, std::exchange(taken_, 0));

@@ -109,9 +109,10 @@ void FrameConnection::handle_frame(std::string_view frame) {
                   uint32_t(frame.size()), request.operation, true);
   }
   if (frame.size() > kLargeBytes && frames_.held_bytes > frames_.options.max_held_bytes) {
-    return refuse(request_id,
-                  short_of_memory("the memory limit for large requests is exceeded", "try again later"),
-                  uint32_t(frame.size()), request.operation, true);
+    return refuse(
+        request_id,
+        short_of_memory("the memory limit for large requests is exceeded", "try again later"),
+        uint32_t(frame.size()), request.operation, true);
   }
   const uint32_t number = ring_.push();
   FrameRequest& waiting = ring_.at(number);
@@ -175,8 +176,9 @@ void FrameConnection::write_answer(const FrameRequest& waiting, ClientReply&& re
   hold(-int64_t(waiting.bytes));
   if (closed_) return;
   if (!mutates(waiting.operation) && too_much_for_now(reply)) {
-    reply = ClientReply::failed(short_of_memory("too many large responses are buffered",
-                                                "read the pending responses before sending more requests"));
+    reply = ClientReply::failed(
+        short_of_memory("too many large responses are buffered",
+                        "read the pending responses before sending more requests"));
   }
   const size_t before = out->size();
   shared_->codec.encode(waiting.request_id, waiting.key, std::move(reply), out);

@@ -28,9 +28,9 @@ struct FrameRequest : WaitingRequest {
   bool by_bucket_type = false;
   UserId user = kNoUser;
   bool counted = true;  // whether to count it in the request metrics
-  uint32_t bytes = 0;  // request size
+  uint32_t bytes = 0;   // request size
   uint64_t start_us = 0;
-  std::string key;  // echoed in the response
+  std::string key;     // echoed in the response
   std::string bucket;  // for the audit log
 
   void forget() {

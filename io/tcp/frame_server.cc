@@ -36,7 +36,8 @@ std::string FrameServer::encode_rejection(Rejection reason) {
   ClientError error =
       reason == Rejection::kTooManyConnections
           ? ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "too many connections",
-                        "close unused connections, or raise tcp_max_connections and the open file limit"}
+                        "close unused connections, or raise tcp_max_connections and the open file "
+                        "limit"}
           : ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "this port requires TLS",
                         "connect with TLS; for vordb-cli, use --ca-file or --tls"};
   std::string frame;

@@ -134,8 +134,7 @@ TEST_CASE("frames: a rejection is sent after the responses to earlier requests")
   CHECK(client.read_to_end() == "");
 }
 
-TEST_CASE(
-    "frames: a half-closed client receives its responses, and a partial frame is ignored") {
+TEST_CASE("frames: a half-closed client receives its responses, and a partial frame is ignored") {
   FrameFixture fixture;
   fixture.backend.hold = true;
   RawClient client(fixture.port);

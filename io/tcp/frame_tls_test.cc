@@ -66,7 +66,8 @@ TEST_CASE("tls: a stopping server completes the requests in flight") {
   CHECK(absl::IsUnavailable(client.receive(&response)));
 }
 
-TEST_CASE("tls: a plaintext client is rejected, or is served and counted if plaintext is accepted") {
+TEST_CASE(
+    "tls: a plaintext client is rejected, or is served and counted if plaintext is accepted") {
   for (const bool accept_plaintext : {false, true}) {
     TlsFixture f({.accept_plaintext = accept_plaintext});
     const FrameClient encrypted = f.connect().value();

@@ -93,7 +93,8 @@ struct ClientPorts {
     node.last_change.request = 1;
     if (port_name == "--http") converse(http, parts);
     if (port_name == "--frames") converse(frames, parts);
-    VORDB_ASSERT(node.last_change.request == 1, "an unauthenticated client must not run admin commands");
+    VORDB_ASSERT(node.last_change.request == 1,
+                 "an unauthenticated client must not run admin commands");
     for (const ClientRequest& request : std::exchange(backend.seen, {})) {
       VORDB_ASSERT(request.user == kAnonymousId ||
                        (request.user == kNoUser && request.operation == Operation::kPing),
@@ -117,7 +118,10 @@ struct PeerPort {
   explicit PeerPort(bool with_secret) {
     if (with_secret) shared->security.use({new_secret()});
   }
-  void on_message() const { VORDB_ASSERT(!shared->security.is_on(), "a secured node must not accept messages from a non-member"); }
+  void on_message() const {
+    VORDB_ASSERT(!shared->security.is_on(),
+                 "a secured node must not accept messages from a non-member");
+  }
 
   std::shared_ptr<PeerShared> shared = std::make_shared<PeerShared>(PeerOptions{}, "n", kSilentLog);
   PeerReceiver receiver{
@@ -176,8 +180,7 @@ std::vector<std::pair<std::string, std::string>> seeds() {
 extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   port_name = *argc >= 3 ? (*argv)[1] : "";
   if (port_name != "--http" && port_name != "--frames" && port_name != "--peer") {
-    std::fputs("usage: vordb-fuzz --http|--frames|--peer CORPUS|INPUT [libFuzzer flags]\n",
-               stderr);
+    std::fputs("usage: vordb-fuzz --http|--frames|--peer CORPUS|INPUT [libFuzzer flags]\n", stderr);
     std::exit(2);
   }
   int number = 0;

@@ -92,7 +92,8 @@ class RawClient {
   // Reads exactly `count` bytes. Throws if the connection closes first.
   std::string read(size_t count) {
     while (received_.size() < count) {
-      if (!read_more()) throw std::runtime_error("the server closed the connection after sending: " + received_);
+      if (!read_more())
+        throw std::runtime_error("the server closed the connection after sending: " + received_);
     }
     return take(count);
   }
@@ -101,7 +102,8 @@ class RawClient {
   std::string read_through(std::string_view end) {
     size_t found;
     while ((found = received_.find(end)) == std::string::npos) {
-      if (!read_more()) throw std::runtime_error("the server closed the connection after sending: " + received_);
+      if (!read_more())
+        throw std::runtime_error("the server closed the connection after sending: " + received_);
     }
     return take(found + end.size());
   }
@@ -117,7 +119,8 @@ class RawClient {
   bool read_more() {
     char bytes[65536];
     const ssize_t count = ::recv(socket_.native_handle(), bytes, sizeof bytes, 0);
-    if (count < 0 && errno != ECONNRESET) throw std::runtime_error("reading from the server failed or timed out");
+    if (count < 0 && errno != ECONNRESET)
+      throw std::runtime_error("reading from the server failed or timed out");
     if (count <= 0) return false;
     received_.append(bytes, size_t(count));
     return true;

@@ -15,11 +15,10 @@
 namespace vordb::proofs {
 
 struct Law {
-  std::string name;  // for the command line
-  std::string
-      property;  // the simulator property that the law supports (sim/checkers/findings.h)
-  std::string text;  // the statement of the law
-  std::string bounds;  // bounds on the number of mutations; numeric values are unbounded
+  std::string name;      // for the command line
+  std::string property;  // the simulator property that the law supports (sim/checkers/findings.h)
+  std::string text;      // the statement of the law
+  std::string bounds;    // bounds on the number of mutations; numeric values are unbounded
   std::function<bool()> holds;
   bool slow = false;  // skipped unless named explicitly or --all is given
 };

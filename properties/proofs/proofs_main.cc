@@ -68,7 +68,9 @@ int run(int argc, char** argv) {
   bool slow = false;
   bool as_json = false;
   CLI::App app(
-      "Prove laws about CRDT merges, reads and clocks for all numeric values, by symbolic execution of the production sources. A violated law is reported with a counterexample.\n\n" "Exit status: 0 if all laws hold, 1 if a law is violated, 2 for a usage error.",
+      "Prove laws about CRDT merges, reads and clocks for all numeric values, by symbolic "
+      "execution of the production sources. A violated law is reported with a counterexample.\n\n"
+      "Exit status: 0 if all laws hold, 1 if a law is violated, 2 for a usage error.",
       "vordb-proofs");
   app.set_version_flag("--version", std::string("vordb-proofs ") + vordb::server::version());
   app.add_option("LAW", names, "Prove only these laws (default: all except the slow ones)");

@@ -14,7 +14,7 @@ namespace vordb::proofs {
 namespace {
 
 struct RunLeftOut {};  // an assumption does not hold
-struct NoResult {};  // overflow or division by zero
+struct NoResult {};    // overflow or division by zero
 
 std::string digits(Wide value) {
   std::string text;
@@ -221,7 +221,7 @@ class Search {
   std::vector<z3::expr> numbers_;  // drawn so far
   std::vector<z3::expr> terms_;
   std::map<unsigned, bool> known_;  // decided conditions, by Z3 expression ID
-  size_t next_ = 0;  // index into decisions_
+  size_t next_ = 0;                 // index into decisions_
   size_t drawn_ = 0;
 };
 

@@ -76,8 +76,7 @@ TEST_CASE("prover: a 64-bit overflow violates the law, also with concrete operan
   for (const std::function<bool()>& law : broken) {
     const Verdict verdict = proofs::prove(law);
     CHECK_FALSE(verdict.holds);
-    CHECK(verdict.counterexample ==
-          "  integer overflow or division by zero\n");
+    CHECK(verdict.counterexample == "  integer overflow or division by zero\n");
   }
   CHECK(proofs::prove([] {
           const Number a = any();

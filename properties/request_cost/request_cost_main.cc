@@ -110,7 +110,9 @@ class Node : Clock, Network, Random, Telemetry {
   void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
   void set_peers(const Peers& peers) override { peers_ = peers; }
-  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a node with one shard must not send local messages"); }
+  void send_local(Envelope&&) override {
+    VORDB_ASSERT(false, "a node with one shard must not send local messages");
+  }
 
   void received(ActorKind, uint8_t) override {}
   void sent(ActorKind, uint8_t) override {}

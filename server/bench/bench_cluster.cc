@@ -83,14 +83,13 @@ class ClusterBench {
         if (absl::Status status = reader->call(get, &answer); !status.ok()) return status;
         if (answer.has_error()) return absl::InternalError(answer.error().message());
         if (seconds_since(written_ns) > kBenchTimeoutMs / 1000.0)
-          return absl::DeadlineExceededError("timed out waiting for a write to become visible on the second node");
+          return absl::DeadlineExceededError(
+              "timed out waiting for a write to become visible on the second node");
       } while (answer.value().value() != value);
       delay_ns.record(now_ns() - written_ns);
     }
-    tell("replication lag, p50", double(delay_ns.quantile(0.5)) / 1000, "us",
-         "< 500");
-    tell("replication lag, p99", double(delay_ns.quantile(0.99)) / 1000, "us",
-         "< 2000");
+    tell("replication lag, p50", double(delay_ns.quantile(0.5)) / 1000, "us", "< 500");
+    tell("replication lag, p99", double(delay_ns.quantile(0.99)) / 1000, "us", "< 2000");
     return absl::OkStatus();
   }
 
@@ -201,7 +200,8 @@ class ClusterBench {
     if (!before.ok()) return before.status();
     if (kill(options_.away_pid, SIGSTOP) != 0)
       return absl::InvalidArgumentError(
-          fmt::format("cannot pause process {}; pass the last node's process ID as --away-pid", options_.away_pid));
+          fmt::format("cannot pause process {}; pass the last node's process ID as --away-pid",
+                      options_.away_pid));
     absl::Status written = write_each(nodes_[0], kAwayKeys, writes);
     const absl::StatusOr<uint64_t> owed = repair_figure(nodes_[0], "unacknowledged_dots");
     const uint64_t back_ns = now_ns();
@@ -217,8 +217,8 @@ class ClusterBench {
     if (!after.ok()) return after.status();
     const double missed = double(writes) * copy_bytes_;
     tell(fmt::format("catch-up time after {} missed writes", writes), seconds, "s", "< 10");
-    tell("traffic ratio, catch-up to normal replication", (*after - *before) / missed,
-         "x", "< 1.5");
+    tell("traffic ratio, catch-up to normal replication", (*after - *before) / missed, "x",
+         "< 1.5");
     return absl::OkStatus();
   }
 

@@ -50,13 +50,13 @@ struct LoadSpec {
   bool zipfian = false;        // the key distribution; otherwise uniform
   uint64_t rate = 0;           // requests per second of an open loop; 0 = closed loop
   uint32_t value_bytes = 100;  // registers
-  uint64_t elements = 100;  // sets: number of distinct elements to add
-  uint32_t batch = 1;  // sets: elements per add
+  uint64_t elements = 100;     // sets: number of distinct elements to add
+  uint32_t batch = 1;          // sets: elements per add
   // Writes every key (or every element of every set) once, in order, and then ends.
   bool in_order = false;
   uint64_t first_element = 0;  // ordered loads only
-  double seconds = 5;  // duration; random loads only
-  uint64_t operations = 0;  // maximum number of requests; 0 = no limit
+  double seconds = 5;          // duration; random loads only
+  uint64_t operations = 0;     // maximum number of requests; 0 = no limit
   uint64_t seed = 1;
 };
 
@@ -72,7 +72,7 @@ struct LoadResult {
   uint64_t unsent = 0;   // open loop: due, but all pipelines were full until the end
   double goodput = 0;    // successful responses per second while load was offered
   std::string first_error;
-  double seconds = 0;  // from the first request to the last response
+  double seconds = 0;      // from the first request to the last response
   double cpu_seconds = 0;  // CPU time of this process during the load
 
   uint64_t errors() const { return rejected + unknown; }

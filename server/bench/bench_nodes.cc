@@ -28,8 +28,8 @@ absl::StatusOr<BenchNode> parse_bench_node(std::string_view text) {
       colon == std::string_view::npos ? std::nullopt
                                       : parse_address("host" + std::string(text.substr(colon)));
   if (tcp && http) return BenchNode{tcp->host, tcp->port, http->port};
-  return absl::InvalidArgumentError(
-      fmt::format("invalid node \"{}\"; expected host:tcp_port:http_port, such as 127.0.0.1:5001:4001", text));
+  return absl::InvalidArgumentError(fmt::format(
+      "invalid node \"{}\"; expected host:tcp_port:http_port, such as 127.0.0.1:5001:4001", text));
 }
 
 void sleep_ms(int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); }
@@ -42,8 +42,8 @@ absl::StatusOr<std::string> ask_node(const BenchNode& node, const std::string& m
       io::http_call(node.host, node.http_port, method, target, body, kBenchTimeoutMs, node.client);
   if (!answer.ok()) return answer.status();
   if (answer->status / 100 == 2) return std::move(answer->body);
-  return absl::InternalError(fmt::format("{} {} on {}:{} returned status {}: {}", method, target, node.host,
-                                         node.http_port, answer->status, answer->body));
+  return absl::InternalError(fmt::format("{} {} on {}:{} returned status {}: {}", method, target,
+                                         node.host, node.http_port, answer->status, answer->body));
 }
 
 absl::StatusOr<uint64_t> repair_figure(const BenchNode& node, const char* name) {
@@ -124,8 +124,8 @@ absl::Status settle(const std::vector<BenchNode>& nodes) {
       if (*dots == 0) break;
       if (std::chrono::steady_clock::now() > until)
         return absl::DeadlineExceededError(
-            fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes", node.host,
-                        node.http_port, *dots));
+            fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes",
+                        node.host, node.http_port, *dots));
       sleep_ms(10);
     }
   }

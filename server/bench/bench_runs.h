@@ -17,18 +17,18 @@ namespace vordb::server {
 struct BenchOptions {
   LoadSpec spec;  // the run `load` uses all fields; the others override some
   std::vector<Protocol> protocols = {Protocol::kTcp};
-  bool no_fill = false;  // skip the load phase
+  bool no_fill = false;             // skip the load phase
   uint64_t elements_max = 1000000;  // the largest set of the run `sets`
-  uint32_t ring_size = 0;  // for the run `balance`; 0 = query the node
+  uint32_t ring_size = 0;           // for the run `balance`; 0 = query the node
   // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
       {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
   int away_pid = 0;  // local process of the last node, to be paused; 0 = none
   uint64_t away_writes = 100'000;
   std::optional<BenchNode> joiner;  // for the run `join`
-  bool quiet_join = false;  // no client load during the join
+  bool quiet_join = false;          // no client load during the join
   std::string server;               // the path of vordb, for runs that start nodes
-  uint64_t cache_mb = 8;  // for the run `soak`: block plus key cache per node
+  uint64_t cache_mb = 8;            // for the run `soak`: block plus key cache per node
 };
 
 struct BenchRow {

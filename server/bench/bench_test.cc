@@ -312,7 +312,8 @@ TEST_CASE("bench: TLS and credentials follow the rules of vordb-cli") {
   CHECK_MESSAGE(good.exit_status == 0, good.err);
   CHECK(has(bench({"--ca-file", tls + "/ca.crt", "--no-fill", "--reads", "100"}).err,
             "UNAUTHENTICATED"));
-  CHECK(has(bench({"--tls", "--secret-file", secret}).err, "cannot be verified against the system trust store"));
+  CHECK(has(bench({"--tls", "--secret-file", secret}).err,
+            "cannot be verified against the system trust store"));
   const ProgramResult remote =
       run_program("vordb-bench", {"--host", "192.0.2.1", "--secret-file", secret});
   CHECK(remote.exit_status == 2);

@@ -43,7 +43,8 @@ int not_connected(Cli& cli, const absl::Status& status) {
     return kCliRefused;
   }
   const std::string hint = fmt::format(
-      "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), and look for \"vordb started\" in its log.",
+      "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), "
+      "and look for \"vordb started\" in its log.",
       cli.host, cli.tcp_port);
   print_error(cli, "UNREACHABLE", std::string(status.message()), hint, "rejected");
   return kCliUnreachable;
@@ -125,7 +126,8 @@ int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint) {
 
 int tls_failed(Cli& cli, const absl::Status& why) {
   print_error(cli, "TLS_FAILED", std::string(why.message()),
-              "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` prints the node's certificate. A node reloads its certificate on SIGHUP and every 30 s.",
+              "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` prints the node's "
+              "certificate. A node reloads its certificate on SIGHUP and every 30 s.",
               "rejected");
   return kCliUnreachable;
 }
@@ -152,7 +154,8 @@ std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text) 
   } while (cli.in);
   if (!cli.in.bad()) return bytes;
   print_error(cli, "BAD_USAGE", "cannot read from standard input",
-              "The argument - reads standard input; redirect it from a file or a pipe.", "rejected");
+              "The argument - reads standard input; redirect it from a file or a pipe.",
+              "rejected");
   return std::nullopt;
 }
 

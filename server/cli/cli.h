@@ -26,10 +26,10 @@ namespace vordb::server {
 // Exit statuses, documented in docs/cli.md.
 enum CliExit : int {
   kCliOk = 0,
-  kCliNo = 1,  // not found, or `contains` is false
-  kCliUsage = 2,  // invalid arguments
-  kCliRefused = 3,  // rejected by the node: nothing was applied
-  kCliUnknown = 4,  // unknown outcome: it may have been applied, or may still be
+  kCliNo = 1,           // not found, or `contains` is false
+  kCliUsage = 2,        // invalid arguments
+  kCliRefused = 3,      // rejected by the node: nothing was applied
+  kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
   kCliUnreachable = 5,  // connection failed: nothing was sent
 };
 

@@ -101,17 +101,20 @@ void declare_create(CLI::App& bucket, Cli& cli) {
   command
       ->add_option_function<int64_t>(
           "--ttl", [config](int64_t v) { config->set_ttl_seconds(v); },
-          "Expire keys this many seconds after their last update; 0 = never; default: the node's default_ttl_seconds")
+          "Expire keys this many seconds after their last update; 0 = never; default: the node's "
+          "default_ttl_seconds")
       ->check(CLI::Range(int64_t{0}, int64_t{3153600000}));
   command
       ->add_option_function<int64_t>(
-          "--n", [config](int64_t v) { config->set_replication_n(v); }, "Set the number of replicas")
+          "--n", [config](int64_t v) { config->set_replication_n(v); },
+          "Set the number of replicas")
       ->check(CLI::Range(1, 9));
   CLI::Option* w = command->add_option_function<int64_t>(
       "--w", [config](int64_t v) { config->set_write_quorum(v); },
       "Set the write quorum: the replicas that must persist a write");
   CLI::Option* r = command->add_option_function<int64_t>(
-      "--r", [config](int64_t v) { config->set_read_quorum(v); }, "Set the read quorum: the replicas that must respond to a read");
+      "--r", [config](int64_t v) { config->set_read_quorum(v); },
+      "Set the read quorum: the replicas that must respond to a read");
   command
       ->add_option_function<std::string>(
           "--consistency", [config](const std::string& v) { config->set_consistency(v); },

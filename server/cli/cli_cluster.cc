@@ -113,8 +113,7 @@ void print_members(Cli& cli, const Json& answer) {
   if (!answer.contains("plain_links")) return;
   const int links = answer.value("plain_links", 0), clients = answer.value("plain_clients", 0);
   cli.out << "unencrypted connections on this node: "
-          << (links + clients == 0 ? "none"
-                                   : fmt::format("{} peer, {} client", links, clients))
+          << (links + clients == 0 ? "none" : fmt::format("{} peer, {} client", links, clients))
           << '\n';
 }
 
@@ -193,7 +192,8 @@ int watch_handoff(Cli& cli) {
     if (left == 0 && !joining.empty())
       bar = fmt::format("waiting for {} to join the cluster", fmt::join(joining, ", "));
     const auto silent = json.value("waits_for", std::vector<std::string>{});
-    if (!silent.empty()) bar += fmt::format(", blocked by unresponsive nodes: {}", fmt::join(silent, ", "));
+    if (!silent.empty())
+      bar += fmt::format(", blocked by unresponsive nodes: {}", fmt::join(silent, ", "));
     if (cli.out_is_terminal)
       cli.out << fmt::format("\r{:<{}}", printable(bar), shown.size()) << std::flush;
     if (!cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
@@ -228,8 +228,7 @@ void add_ring(CLI::App& app, Cli& cli) {
 
 void add_handoff(CLI::App& app, Cli& cli) {
   const auto watch = std::make_shared<bool>(false);
-  CLI::App* handoff =
-      app.add_subcommand("handoff", "Show the progress of partition handoffs");
+  CLI::App* handoff = app.add_subcommand("handoff", "Show the progress of partition handoffs");
   handoff->add_flag("--watch", *watch, "Show a progress bar until all handoffs are complete");
   handoff->callback([&cli, watch] {
     cli.action = [&cli, watch] {
@@ -269,7 +268,8 @@ void add_plan(CLI::App& app, Cli& cli) {
   plan->add_option("change", arguments->change, "join, leave, remove or replace")
       ->required()
       ->check(CLI::IsMember({"join", "leave", "remove", "replace"}));
-  plan->add_option("node", arguments->node, "Name of the node that would join or be removed")->required();
+  plan->add_option("node", arguments->node, "Name of the node that would join or be removed")
+      ->required();
   plan->add_option("--zone", arguments->zone, "Assume this zone for the joining node");
   plan->callback([&cli, arguments] {
     cli.action = [&cli, arguments] {
@@ -328,8 +328,9 @@ void add_removal(CLI::App& app, Cli& cli, const char* name, const char* meaning)
       Json body = {{"node_id", arguments->node}};
       if (arguments->accept_loss) {
         body["accept_loss"] = true;
-        const std::string loss = "Writes stored only on " + arguments->node +
-                                 " or on other members removed with --accept-loss will be lost permanently.";
+        const std::string loss =
+            "Writes stored only on " + arguments->node +
+            " or on other members removed with --accept-loss will be lost permanently.";
         if (!may_lose(cli, arguments->yes, loss)) return int(kCliUsage);
       }
       return show(cli, "POST", target, body.dump(), std::max(cli.timeout_ms, kChangeTimeoutMs));
@@ -345,7 +346,8 @@ void add_force(CLI::App& app, Cli& cli) {
   force->callback([&cli, yes] {
     cli.action = [&cli, yes] {
       const std::string loss =
-          "This node will become a single-node cluster. All other members will be removed, and data stored only on them will be lost permanently.";
+          "This node will become a single-node cluster. All other members will be removed, and "
+          "data stored only on them will be lost permanently.";
       if (!may_lose(cli, *yes, loss)) return int(kCliUsage);
       return show(cli, "POST", "/admin/force", Json({{"accept_loss", true}}).dump(),
                   std::max(cli.timeout_ms, kChangeTimeoutMs));
@@ -360,11 +362,12 @@ void declare_on(CLI::App& app, Cli& cli) {
   add_join(app, cli);
   add_leave(app, cli);
   add_down(app, cli);
-  add_removal(app, cli, "replace", "Remove a failed member and rebuild its replicas on other nodes");
+  add_removal(app, cli, "replace",
+              "Remove a failed member and rebuild its replicas on other nodes");
   add_force(app, cli);
   add_show(app, cli, "repair", "Show the replication backlog", "GET", "/admin/repair");
-  add_show(app, cli, "full-sync", "Start a scrub: compare all of this node's data with its peers", "POST",
-           "/admin/full-sync");
+  add_show(app, cli, "full-sync", "Start a scrub: compare all of this node's data with its peers",
+           "POST", "/admin/full-sync");
 }
 
 }  // namespace
@@ -390,8 +393,8 @@ int ask_node(Cli& cli, const std::string& method, const std::string& target,
   *json = Json::parse(answer->body, nullptr, false);
   if (answer->status != 200) return failure(cli, *answer, *json);
   if (json->is_discarded()) {
-    print_error(cli, "NO_ANSWER", "the response is not valid JSON", "Check that --http-port is the HTTP port of a VorDB node.",
-                "unknown");
+    print_error(cli, "NO_ANSWER", "the response is not valid JSON",
+                "Check that --http-port is the HTTP port of a VorDB node.", "unknown");
     return kCliUnknown;
   }
   return kCliOk;

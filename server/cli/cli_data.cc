@@ -35,8 +35,9 @@ struct KeyArguments {
 
 std::string check_base64(const std::string& text) {
   std::string ignored;
-  return from_base64(text, &ignored) ? ""
-                                     : "is not valid base64; pass the value exactly as vordb-cli printed it";
+  return from_base64(text, &ignored)
+             ? ""
+             : "is not valid base64; pass the value exactly as vordb-cli printed it";
 }
 
 // Returns 0 unless `text` is in [1, 2^63-1]. CLI11 would clamp larger numbers to 2^63-1.
@@ -93,7 +94,8 @@ void declare_fields(CLI::App* command, KeyArguments& arguments, const Body* body
         ->check(CLI::Range(1, 9));
   }
   if constexpr (requires { body->limit(); }) {
-    command->add_option("--limit", arguments.limit, "Return at most this many elements; default: all")
+    command
+        ->add_option("--limit", arguments.limit, "Return at most this many elements; default: all")
         ->check(CLI::Range(1, 1000000));
     command->add_option("--after", arguments.after, "Return only the elements after this one");
   }
@@ -177,7 +179,8 @@ int print_members(Cli& cli, const pb::SetMembersResponse& answer) {
   }
   for (const std::string& member : answer.members()) print_line(cli, member);
   if (answer.has_next())
-    cli.err << "more elements available; continue with --after '" << printable(answer.next()) << "'\n";
+    cli.err << "more elements available; continue with --after '" << printable(answer.next())
+            << "'\n";
   return kCliOk;
 }
 
@@ -190,8 +193,8 @@ int print_counter(Cli& cli, const pb::CounterValueResponse& answer) {
     set_context(json, answer.context());
     return print_json(cli, json);
   }
-  cli.out << answer.value() << (answer.saturated() ? " (saturated: the exact value exceeds 64 bits)" : "")
-          << '\n';
+  cli.out << answer.value()
+          << (answer.saturated() ? " (saturated: the exact value exceeds 64 bits)" : "") << '\n';
   return kCliOk;
 }
 

@@ -89,7 +89,8 @@ absl::StatusOr<io::CertifiedKey> authority_in(const std::string& folder) {
 
 int create_certificate(Cli& cli, const CertArguments& arguments) {
   const std::string& folder = arguments.place;
-  if (folder.empty()) return bad_usage(cli, absl::InvalidArgumentError("the directory name is empty"));
+  if (folder.empty())
+    return bad_usage(cli, absl::InvalidArgumentError("the directory name is empty"));
   const absl::StatusOr<io::CertifiedKey> authority = authority_in(folder);
   if (!authority.ok()) return bad_usage(cli, authority.status());
   const absl::StatusOr<io::CertifiedKey> pair =
@@ -100,7 +101,8 @@ int create_certificate(Cli& cli, const CertArguments& arguments) {
   if (!written.ok()) return bad_usage(cli, written);
   if (!cli.json) {
     cli.out << fmt::format(
-        "Install {0}/node.crt and {0}/node.key on the nodes, and {0}/ca.crt on the clients. Do not copy {0}/ca.key to the nodes.\n",
+        "Install {0}/node.crt and {0}/node.key on the nodes, and {0}/ca.crt on the clients. Do not "
+        "copy {0}/ca.key to the nodes.\n",
         folder);
   }
   return print_certificate(cli, *io::parse_certificate(pair->certificate));
@@ -116,7 +118,8 @@ int show_certificate(Cli& cli, const std::string& place) {
   const absl::StatusOr<std::string> text = io::read_small_file(place);
   const auto info = text.ok() ? io::parse_certificate(*text) : text.status();
   if (!info.ok())
-    return bad_usage(cli, info.status(), "Pass a certificate file, such as node.crt, or HOST:PORT.");
+    return bad_usage(cli, info.status(),
+                     "Pass a certificate file, such as node.crt, or HOST:PORT.");
   return print_certificate(cli, *info);
 }
 
@@ -134,7 +137,8 @@ void declare_security_commands(CLI::App& app, Cli& cli) {
   CLI::App* const create = cert->add_subcommand(
       "create", "Create node.crt and node.key, and a CA (ca.crt, ca.key) if there is none");
   create->add_option("directory", arguments->place, "Output directory")->required();
-  create->add_option("name", arguments->names, "Host names and IP addresses that clients connect to")
+  create
+      ->add_option("name", arguments->names, "Host names and IP addresses that clients connect to")
       ->required();
   create->add_option("--days", arguments->days, "Set the validity period in days")
       ->check(CLI::Range(1, 3650))
@@ -142,8 +146,10 @@ void declare_security_commands(CLI::App& app, Cli& cli) {
   create->callback([&cli, arguments] {
     cli.action = [&cli, arguments] { return create_certificate(cli, *arguments); };
   });
-  CLI::App* const show = cert->add_subcommand("show", "Show the names, issuer and expiry of a certificate");
-  show->add_option("certificate", arguments->place, "Certificate file, or HOST:PORT of a server")->required();
+  CLI::App* const show =
+      cert->add_subcommand("show", "Show the names, issuer and expiry of a certificate");
+  show->add_option("certificate", arguments->place, "Certificate file, or HOST:PORT of a server")
+      ->required();
   show->callback([&cli, arguments] {
     cli.action = [&cli, arguments] { return show_certificate(cli, arguments->place); };
   });

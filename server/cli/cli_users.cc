@@ -46,12 +46,14 @@ int print_change(Cli& cli, Json answer, const std::string& secret) {
   if (!secret.empty()) answer["secret"] = secret;
   if (cli.json) return print_json(cli, answer);
   print_line(cli, secret.empty() ? "ok" : secret);
-  if (!secret.empty() && cli.out_is_terminal) cli.err << "Save this secret now; it cannot be shown again.\n";
+  if (!secret.empty() && cli.out_is_terminal)
+    cli.err << "Save this secret now; it cannot be shown again.\n";
   for (const std::string& warning : answer.value("warnings", std::vector<std::string>{}))
     cli.err << "warning: " << printable(warning) << '\n';
   for (const std::string& member : answer.value("unconfirmed", std::vector<std::string>{}))
     cli.err << printable(member)
-            << " has not confirmed this change and will use the previous credentials and grants until it receives the update.\n";
+            << " has not confirmed this change and will use the previous credentials and grants "
+               "until it receives the update.\n";
   return kCliOk;
 }
 
@@ -111,7 +113,8 @@ void declare_user_commands(CLI::App& app, Cli& cli) {
   add("revoke", "Revoke permissions from a user")
       ->add_option("grant", arguments->grants, kGrantMeaning)
       ->required();
-  CLI::App* const rotate = add("rotate", "Add and print a new secret; the old one stays valid until --finish");
+  CLI::App* const rotate =
+      add("rotate", "Add and print a new secret; the old one stays valid until --finish");
   rotate->add_flag("--finish", arguments->finish, "Revoke the old secret")
       ->excludes(add_secret_file(rotate));
   add("delete", "Delete a user and close its connections");

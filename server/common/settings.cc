@@ -27,12 +27,14 @@ const Setting kTable[] = {
     {.name = "host",
      .group = "Identity",
      .member = &S::host,
-     .meaning = "Host name or IP address that all three ports listen on; `0.0.0.0` or `::` means all interfaces."},
+     .meaning = "Host name or IP address that all three ports listen on; `0.0.0.0` or `::` means "
+                "all interfaces."},
     {.name = "advertise",
      .group = "Identity",
      .member = &S::advertise,
      .default_text = "host",
-     .meaning = "Host name or IP address, without a port, that other nodes use to reach this node. Required if `host` is `0.0.0.0` or `::`."},
+     .meaning = "Host name or IP address, without a port, that other nodes use to reach this node. "
+                "Required if `host` is `0.0.0.0` or `::`."},
     {.name = "http_port",
      .group = "Identity",
      .member = &S::http_port,
@@ -55,28 +57,33 @@ const Setting kTable[] = {
     {.name = "data_dir",
      .group = "Identity",
      .member = &S::data_dir,
-     .meaning =
-         "Path to the data directory, which is created if missing. `{node_id}` expands to the node name."},
+     .meaning = "Path to the data directory, which is created if missing. `{node_id}` expands to "
+                "the node name."},
     {.name = "zone",
      .group = "Identity",
      .member = &S::zone,
-     .meaning =
-         "Rack or data center of this node. Replicas of a key are placed in different zones if there are enough zones."},
+     .meaning = "Rack or data center of this node. Replicas of a key are placed in different zones "
+                "if there are enough zones."},
     {.name = "seed_nodes",
      .group = "Identity",
      .member = &S::seed_nodes,
-     .meaning = "Nodes to contact for joining a cluster at first startup, each `host:port` or `name@host[:port]` with the cluster port. Enclose IPv6 addresses in brackets: `[::1]:7001`."},
+     .meaning = "Nodes to contact for joining a cluster at first startup, each `host:port` or "
+                "`name@host[:port]` with the cluster port. Enclose IPv6 addresses in brackets: "
+                "`[::1]:7001`."},
     {.name = "initial_members",
      .group = "Identity",
      .member = &S::initial_members,
-     .meaning = "The 1 to 9 nodes that bootstrap a new cluster, including this one, each `node_id=host:port` with the cluster port. Must be the same on all of them and cannot be combined with `seed_nodes`. Ignored once the node has data."},
+     .meaning = "The 1 to 9 nodes that bootstrap a new cluster, including this one, each "
+                "`node_id=host:port` with the cluster port. Must be the same on all of them and "
+                "cannot be combined with `seed_nodes`. Ignored once the node has data."},
 
     {.name = "ring_size",
      .group = "Bucket defaults",
      .member = &S::ring_size,
      .min = 1,
      .max = 4096,
-     .meaning = "Number of partitions in the ring. Cannot be changed after the cluster is created."},
+     .meaning =
+         "Number of partitions in the ring. Cannot be changed after the cluster is created."},
     {.name = "replication_n",
      .group = "Bucket defaults",
      .member = &S::replication_n,
@@ -88,7 +95,8 @@ const Setting kTable[] = {
      .member = &S::default_write_quorum,
      .min = 1,
      .max = 9,
-     .meaning = "Default number of replicas that must persist a write before it is acknowledged (W)."},
+     .meaning =
+         "Default number of replicas that must persist a write before it is acknowledged (W)."},
     {.name = "default_read_quorum",
      .group = "Bucket defaults",
      .member = &S::default_read_quorum,
@@ -100,13 +108,16 @@ const Setting kTable[] = {
      .group = "Storage",
      .member = &S::durability,
      .choices = "fsync|buffered",
-     .meaning = "`fsync`: acknowledged writes survive power loss. `buffered`: they survive kill -9, but a power loss can lose up to the last second of writes, provided that a sync takes less than 0.5 s."},
+     .meaning = "`fsync`: acknowledged writes survive power loss. `buffered`: they survive kill "
+                "-9, but a power loss can lose up to the last second of writes, provided that a "
+                "sync takes less than 0.5 s."},
     {.name = "column_families",
      .group = "Storage",
      .member = &S::column_families,
      .min = 1,
      .max = 1024,
-     .meaning = "Number of RocksDB column families that hold the partitions; at most `ring_size`. Cannot be changed after the data directory is created."},
+     .meaning = "Number of RocksDB column families that hold the partitions; at most `ring_size`. "
+                "Cannot be changed after the data directory is created."},
     {.name = "cf_write_buffer_size_mb",
      .group = "Storage",
      .member = &S::cf_write_buffer_size_mb,
@@ -134,7 +145,9 @@ const Setting kTable[] = {
      .min = 0,
      .max = kTebibyteMb,
      .default_text = "2 x column_families x cf_write_buffer_size_mb + 64",
-     .meaning = "Disk space to keep free on the device of `data_dir`, in MiB. Below this, writes that add data are rejected with `disk_full`; below half of it, removals are also rejected."},
+     .meaning =
+         "Disk space to keep free on the device of `data_dir`, in MiB. Below this, writes that add "
+         "data are rejected with `disk_full`; below half of it, removals are also rejected."},
     {.name = "disk_stall_timeout_ms",
      .group = "Storage",
      .member = &S::disk_stall_timeout_ms,
@@ -149,32 +162,37 @@ const Setting kTable[] = {
      .min = 1,
      .max = 256,
      .default_text = "cores - 1, at least 1",
-     .meaning = "Number of shards. Each is a thread that serves a subset of the connections and partitions."},
+     .meaning = "Number of shards. Each is a thread that serves a subset of the connections and "
+                "partitions."},
 
     {.name = "sync_interval_ms",
      .group = "Cluster",
      .member = &S::sync_interval_ms,
      .min = 10,
      .max = kDayMs,
-     .meaning = "Interval between anti-entropy rounds, in which replicas detect missed writes, in ms."},
+     .meaning =
+         "Interval between anti-entropy rounds, in which replicas detect missed writes, in ms."},
     {.name = "scrub_interval_ms",
      .group = "Cluster",
      .member = &S::scrub_interval_ms,
      .min = 0,
      .max = 30 * kDayMs,
-     .meaning = "Interval between scrubs, which compare all entries of a partition across its replicas, in ms; 0 = only on demand (`vordb-cli cluster full-sync`)."},
+     .meaning = "Interval between scrubs, which compare all entries of a partition across its "
+                "replicas, in ms; 0 = only on demand (`vordb-cli cluster full-sync`)."},
     {.name = "ring_gossip_interval_ms",
      .group = "Cluster",
      .member = &S::ring_gossip_interval_ms,
      .min = 10,
      .max = kDayMs,
-     .meaning = "Interval at which members exchange the cluster configuration, in ms. Heartbeats are sent five times per interval."},
+     .meaning = "Interval at which members exchange the cluster configuration, in ms. Heartbeats "
+                "are sent five times per interval."},
     {.name = "write_quorum_timeout_ms",
      .group = "Cluster",
      .member = &S::write_quorum_timeout_ms,
      .min = 10,
      .max = 600000,
-     .meaning = "Time that a write waits for W replicas before it fails with the outcome `unknown`, in ms."},
+     .meaning = "Time that a write waits for W replicas before it fails with the outcome "
+                "`unknown`, in ms."},
     {.name = "read_quorum_timeout_ms",
      .group = "Cluster",
      .member = &S::read_quorum_timeout_ms,
@@ -186,13 +204,15 @@ const Setting kTable[] = {
      .member = &S::max_requests_in_flight,
      .min = 1,
      .max = 1000000,
-     .meaning = "Maximum number of concurrent requests per shard. Further requests are queued for up to 1 s and then rejected."},
+     .meaning = "Maximum number of concurrent requests per shard. Further requests are queued for "
+                "up to 1 s and then rejected."},
     {.name = "handoff_mb_per_s",
      .group = "Cluster",
      .member = &S::handoff_mb_per_s,
      .min = 0,
      .max = 100000,
-     .meaning = "Maximum rate at which each shard fetches moved partitions and missed writes, in MiB/s; 0 = unlimited."},
+     .meaning = "Maximum rate at which each shard fetches moved partitions and missed writes, in "
+                "MiB/s; 0 = unlimited."},
     {.name = "max_clock_drift_ms",
      .group = "Cluster",
      .member = &S::max_clock_drift_ms,
@@ -213,14 +233,16 @@ const Setting kTable[] = {
      .member = &S::ttl_sweep_interval_seconds,
      .min = 1,
      .max = 86400,
-     .meaning = "Interval at which expired keys are deleted from disk, in seconds. Reads never return expired keys."},
+     .meaning = "Interval at which expired keys are deleted from disk, in seconds. Reads never "
+                "return expired keys."},
 
     {.name = "tcp_max_connections",
      .group = "Limits",
      .member = &S::tcp_max_connections,
      .min = 1,
      .max = 1000000,
-     .meaning = "Maximum number of binary protocol connections; further ones are rejected with an error. The HTTP limit is this value or 4096, whichever is larger."},
+     .meaning = "Maximum number of binary protocol connections; further ones are rejected with an "
+                "error. The HTTP limit is this value or 4096, whichever is larger."},
     {.name = "tcp_max_message_size_mb",
      .group = "Limits",
      .member = &S::tcp_max_message_size_mb,
@@ -237,11 +259,13 @@ const Setting kTable[] = {
     {.name = "cluster_secret_file",
      .group = "Security",
      .member = &S::cluster_secret_file,
-     .meaning = "Path to the shared cluster secret, created with `vordb-cli secret` and identical on all nodes. Enables encryption and authentication between nodes."},
+     .meaning = "Path to the shared cluster secret, created with `vordb-cli secret` and identical "
+                "on all nodes. Enables encryption and authentication between nodes."},
     {.name = "tls_cert_file",
      .group = "Security",
      .member = &S::tls_cert_file,
-     .meaning = "Path to the node's PEM certificate chain, issued by any CA or by `vordb-cli cert create`. Makes both client ports require TLS."},
+     .meaning = "Path to the node's PEM certificate chain, issued by any CA or by `vordb-cli cert "
+                "create`. Makes both client ports require TLS."},
     {.name = "tls_key_file",
      .group = "Security",
      .member = &S::tls_key_file,
@@ -249,20 +273,24 @@ const Setting kTable[] = {
     {.name = "admin_secret_file",
      .group = "Security",
      .member = &S::admin_secret_file,
-     .meaning = "Path to the secret of the built-in user `admin`, created with `vordb-cli secret`. Enables client authentication."},
+     .meaning = "Path to the secret of the built-in user `admin`, created with `vordb-cli secret`. "
+                "Enables client authentication."},
     {.name = "insecure",
      .group = "Security",
      .member = &S::insecure,
-     .meaning = "Allow listening on a wildcard or public address without a cluster secret, TLS or client authentication. Does not disable any of them."},
+     .meaning = "Allow listening on a wildcard or public address without a cluster secret, TLS or "
+                "client authentication. Does not disable any of them."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,
-     .meaning = "Also accept unencrypted connections from nodes and clients. Use this while enabling or disabling encryption in a running cluster."},
+     .meaning = "Also accept unencrypted connections from nodes and clients. Use this while "
+                "enabling or disabling encryption in a running cluster."},
 
     {.name = "allowed_hosts",
      .group = "Operations",
      .member = &S::allowed_hosts,
-     .meaning = "Additional host names that web browsers use to reach this node, such as that of a reverse proxy. Include the port if it is not the default: `name:8443`."},
+     .meaning = "Additional host names that web browsers use to reach this node, such as that of a "
+                "reverse proxy. Include the port if it is not the default: `name:8443`."},
     {.name = "metrics_enabled",
      .group = "Operations",
      .member = &S::metrics_enabled,

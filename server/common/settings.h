@@ -81,9 +81,8 @@ struct Setting {
   Member member;
   uint64_t min = 0;  // inclusive range; numbers only
   uint64_t max = 0;
-  const char* choices = nullptr;  // allowed strings, separated by |; null: any
-  const char* default_text =
-      nullptr;  // describes a default that is computed at startup
+  const char* choices = nullptr;       // allowed strings, separated by |; null: any
+  const char* default_text = nullptr;  // describes a default that is computed at startup
   const char* meaning = "";
 
   bool is_number() const { return std::holds_alternative<uint64_t Settings::*>(member); }

@@ -111,7 +111,8 @@ void read_file(Config& config, const std::string& file, bool must_be_there) {
   if (failure == ENOENT && !must_be_there) return;
   if (failure == EPERM && !must_be_there) {
     config.untrusted_file = fmt::format(
-        "{0} was not loaded because it is owned by another user or is world-writable; if you trust it, set {1}={0}",
+        "{0} was not loaded because it is owned by another user or is world-writable; if you trust "
+        "it, set {1}={0}",
         file, kConfigVariable);
     config.errors.push_back(config.untrusted_file);
     return;
@@ -222,15 +223,15 @@ void read_flags(Config& config, CLI::App& app, Flags& flags,
   app.add_option("--config", flags.config_file,
                  "Read settings from this TOML file. Default: vordb.toml, if it exists.");
   app.add_flag("--version", flags.version, "Print the version and exit.");
-  app.add_flag(
-      "--print-config", flags.print_config,
-      "Print the effective settings and their origins as TOML, and exit.");
+  app.add_flag("--print-config", flags.print_config,
+               "Print the effective settings and their origins as TOML, and exit.");
   app.add_flag("--print-config-docs", flags.print_config_docs,
                "Print the settings reference as Markdown and exit.");
   app.add_flag("--fresh-start,--fresh_start", config.fresh_start,
                "Delete all data in data_dir before starting. Pass it for a single start only.");
   app.add_flag("--accept-log-loss", config.accept_log_loss,
-               "Start even if the write-ahead log has lost synced writes, and discard them. Pass it for a single start only, after startup has failed for this reason.");
+               "Start even if the write-ahead log has lost synced writes, and discard them. Pass "
+               "it for a single start only, after startup has failed for this reason.");
   for (const Setting& setting : settings_table()) declare(app, setting, flags);
   try {
     app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
@@ -309,10 +310,12 @@ void check_together(Config& config) {
   if (!is_host(s.host)) wrong("host", "must be a host name or IP address without a port");
   const bool advertises = config.origins.contains("advertise");
   if (!advertises && is_every_address(s.host)) {
-    wrong("host", fmt::format("= \"{}\" is a wildcard address, which other nodes cannot connect to; set advertise to this machine's host name or IP address",
+    wrong("host", fmt::format("= \"{}\" is a wildcard address, which other nodes cannot connect "
+                              "to; set advertise to this machine's host name or IP address",
                               s.host));
   } else if (advertises && (!is_host(s.advertise) || is_every_address(s.advertise))) {
-    wrong("advertise", "must be a host name or IP address that other nodes can reach, without a port");
+    wrong("advertise",
+          "must be a host name or IP address that other nodes can reach, without a port");
   }
   if (!s.tls_cert_file.empty() && s.tls_key_file.empty())
     wrong("tls_cert_file", "requires tls_key_file");
@@ -322,7 +325,8 @@ void check_together(Config& config) {
   if (s.zone.size() > 64) wrong("zone", "must be at most 64 bytes long");
   if (s.cluster_port > 65535) {
     wrong("cluster_port",
-          fmt::format("defaults to tcp_port + 2000 = {}, which exceeds 65535; set it explicitly", s.cluster_port));
+          fmt::format("defaults to tcp_port + 2000 = {}, which exceeds 65535; set it explicitly",
+                      s.cluster_port));
   }
   if (s.http_port == s.tcp_port || s.http_port == s.cluster_port)
     wrong("http_port", "must differ from tcp_port and cluster_port");
@@ -334,9 +338,9 @@ void check_together(Config& config) {
   if (s.column_families > s.ring_size) wrong("column_families", "must be at most ring_size");
   for (const std::string& seed : s.seed_nodes) {
     if (!parse_seed(seed)) {
-      wrong("seed_nodes",
-            fmt::format("entry \"{}\" must be host:port or name@host[:port], with a port from 1 to 65535 and IPv6 addresses in brackets",
-                        seed));
+      wrong("seed_nodes", fmt::format("entry \"{}\" must be host:port or name@host[:port], with a "
+                                      "port from 1 to 65535 and IPv6 addresses in brackets",
+                                      seed));
     }
   }
   if (s.initial_members.empty()) return;

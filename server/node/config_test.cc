@@ -178,7 +178,8 @@ TEST_CASE("a value of the wrong type is reported with its origin and the expecte
   for (const char* text : {"", "4e3", "0x10", "+5", " 5", "5 ", "5.0", "18446744073709551616"}) {
     CAPTURE(text);
     CHECK(only_error(load({}, {{"VORDB_HTTP_PORT", text}})) ==
-          fmt::format("environment variable VORDB_HTTP_PORT: http_port = \"{}\" must be an integer from 1 to 65535",
+          fmt::format("environment variable VORDB_HTTP_PORT: http_port = \"{}\" must be an integer "
+                      "from 1 to 65535",
                       text));
   }
 }
@@ -208,7 +209,8 @@ TEST_CASE("conflicting settings are reported") {
   CHECK(only_error(load({"--tcp_port", "4001"})) ==
         "default: http_port must differ from tcp_port and cluster_port");
   CHECK(only_error(load({"--tcp_port", "64000"})) ==
-        "default: cluster_port defaults to tcp_port + 2000 = 66000, which exceeds 65535; set it explicitly");
+        "default: cluster_port defaults to tcp_port + 2000 = 66000, which exceeds 65535; set it "
+        "explicitly");
   CHECK(only_error(load({"--default_write_quorum", "4"})) ==
         "flag --default_write_quorum: default_write_quorum must be at most replication_n");
   CHECK(only_error(load({"--default_read_quorum", "4"})) ==
@@ -268,8 +270,9 @@ TEST_CASE("advertise defaults to host and must be a reachable address") {
   for (const char* host : {"0.0.0.0", "::", "0", "[::]"}) {
     CAPTURE(host);
     CHECK(boost::algorithm::contains(only_error(load({"--host", host})), "set advertise to"));
-    CHECK(boost::algorithm::contains(only_error(load({"--advertise", host})),
-                                     "flag --advertise: advertise must be a host name or IP address"));
+    CHECK(boost::algorithm::contains(
+        only_error(load({"--advertise", host})),
+        "flag --advertise: advertise must be a host name or IP address"));
   }
   for (const char* wrong : {"a:7001", "[::1]:7001", "a b", "http://a"}) {
     CAPTURE(wrong);

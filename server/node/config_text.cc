@@ -26,9 +26,9 @@ std::string config_docs() {
   for (const Setting& setting : settings_table()) {
     if (group != setting.group) {
       group = setting.group;
-      text +=
-          fmt::format("{}### {}\n\n| Setting | Default | Allowed values | Description |\n|---|---|---|---|\n",
-                      text.empty() ? "" : "\n", group);
+      text += fmt::format(
+          "{}### {}\n\n| Setting | Default | Allowed values | Description |\n|---|---|---|---|\n",
+          text.empty() ? "" : "\n", group);
     }
     const std::string value = setting.default_text ? std::string(setting.default_text)
                                                    : fmt::format("`{}`", default_text(setting));

@@ -55,10 +55,12 @@ Exposure judge_exposure(const Settings& settings, AddressScope scope, bool exemp
        "set admin_secret_file (vordb-cli secret admin.secret)");
   exposure.refused =
       !mends.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
-  note(settings.accept_plaintext, "plaintext", "unset accept_plaintext once all connections are encrypted");
+  note(settings.accept_plaintext, "plaintext",
+       "unset accept_plaintext once all connections are encrypted");
   if (mends.empty()) return exposure;
   exposure.message = fmt::format(
-      "host = \"{}\" {} this node to other machines without full security: {}{}; see docs/security.md",
+      "host = \"{}\" {} this node to other machines without full security: {}{}; see "
+      "docs/security.md",
       settings.host, exposure.refused ? "would expose" : "exposes", fmt::join(mends, ", "),
       exposure.refused ? "; or set insecure = true to allow this" : "");
   return exposure;

@@ -16,7 +16,7 @@ namespace vordb::server {
 enum class AddressScope : uint8_t {
   kLoopback,
   kPrivate,  // 10/8, 172.16/12, 192.168/16, fc00::/7
-  kPublic,  // all others, including wildcard addresses
+  kPublic,   // all others, including wildcard addresses
 };
 
 // Returns the widest scope among a host's addresses.
@@ -25,7 +25,7 @@ AddressScope scope_of(const io::IpAddresses& addresses);
 struct Exposure {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
   std::vector<std::string> insecure;
-  std::string message;  // one log line with the remedies; empty if nothing is missing
+  std::string message;   // one log line with the remedies; empty if nothing is missing
   bool refused = false;  // the node must not start
 };
 

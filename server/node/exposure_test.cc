@@ -14,7 +14,9 @@ TEST_CASE("exposure: addresses are classified as loopback, private or public in 
     CHECK_MESSAGE(scope_of(io::resolve_host(host).value()) == AddressScope::kPublic, host);
 }
 
-TEST_CASE("exposure: a public address requires all security files, unless insecure is set or the node is exempt") {
+TEST_CASE(
+    "exposure: a public address requires all security files, unless insecure is set or the node is "
+    "exempt") {
   Settings secured;
   secured.cluster_secret_file = secured.tls_cert_file = secured.admin_secret_file = "file";
   CHECK(judge_exposure(secured, AddressScope::kPublic, false).message == "");

@@ -42,7 +42,8 @@ TEST_CASE("resource limits: the tightest cgroup limit applies") {
   CHECK(limits.memory_mb == expected.memory_mb);
 }
 
-TEST_CASE("resource limits: defaults scale with the limits, and settings above them cause a warning") {
+TEST_CASE(
+    "resource limits: defaults scale with the limits, and settings above them cause a warning") {
   const Config small = load_config({}, {}, "/nonexistent", {2, 256});
   CHECK(small.settings.shards == 1);
   CHECK(small.settings.block_cache_size_mb == 32);

@@ -213,7 +213,8 @@ void check_ledger(Cluster& cluster, const std::vector<size_t>& numbers, const Le
     });
     CHECK_MESSAGE(problem.empty(), "node" << number << ": " << problem);
     const std::string log = cluster.node(number).log();
-    CHECK_MESSAGE(!has(log, "a connection from"), "the node received malformed peer traffic: " << log);
+    CHECK_MESSAGE(!has(log, "a connection from"),
+                  "the node received malformed peer traffic: " << log);
   }
 }
 

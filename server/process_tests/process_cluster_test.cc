@@ -53,7 +53,8 @@ int64_t ms_of(const std::function<void()>& task) {
       .count();
 }
 
-TEST_CASE("three nodes: 100 increments read as 100 on all nodes, also after restarts and full syncs") {
+TEST_CASE(
+    "three nodes: 100 increments read as 100 on all nodes, also after restarts and full syncs") {
   Cluster cluster(3);
   for (int i = 0; i < 100; ++i) ok(cluster.node(1), "POST", "/counter/c/increment");
   check_all(cluster, "/counter/c", R"("value":100)");
@@ -72,7 +73,9 @@ TEST_CASE("three nodes: 100 increments read as 100 on all nodes, also after rest
   }));
 }
 
-TEST_CASE("three nodes: a node catches up on writes it missed while down, and no deleted data reappears") {
+TEST_CASE(
+    "three nodes: a node catches up on writes it missed while down, and no deleted data "
+    "reappears") {
   Cluster cluster(3);
   ok(cluster.node(1), "POST", "/set/s/add", R"({"elements":["stays","goes"]})");
   ok(cluster.node(1), "POST", "/buckets", R"({"name":"b","type":"lww"})");
@@ -185,7 +188,8 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
   cluster.start(2);
   CHECK(poll_until(kAgreeMs, [&] { return answers(cluster.node(2), "/status", "\"left\""); }));
   CHECK(cluster.node(2).http("GET", "/readyz").status == 503);
-  CHECK(answers(cluster.node(2), "/readyz", "this node was replaced by another with the same node_id"));
+  CHECK(answers(cluster.node(2), "/readyz",
+                "this node was replaced by another with the same node_id"));
   CHECK(poll_until(kAgreeMs, [&] {
     return has(cluster.node(2).log(), "this member was replaced by another disk");
   }));
@@ -221,7 +225,8 @@ TEST_CASE("three nodes: a node restored from an old backup rejoins as a new memb
   check_ledger(cluster, {1, 2, 3}, ledger);
 }
 
-TEST_CASE("a node joins and the seed leaves under load, then each remaining node alone serves all data") {
+TEST_CASE(
+    "a node joins and the seed leaves under load, then each remaining node alone serves all data") {
   Cluster cluster(3, kSmallRing);
   Load load(cluster, {2, 3}, "l");
   await_more(load, 300);
@@ -308,8 +313,7 @@ TEST_CASE("invalid joins are rejected and have no effect") {
   ok(other, "DELETE", "/kv/k");
 }
 
-TEST_CASE(
-    "three nodes: the later write wins, even after a write through a newly restarted node") {
+TEST_CASE("three nodes: the later write wins, even after a write through a newly restarted node") {
   Cluster cluster(3, kQuickAlone);
   const auto put = [&](size_t number) {
     const io::HttpAnswer answer =
@@ -352,7 +356,8 @@ TEST_CASE("a node with seeds reports joining and serves no requests until a seed
   CHECK(poll_until(20000, [&] { return answers(node, "/kv/k", R"("value":"v")"); }));
 }
 
-TEST_CASE("three nodes with the same initial_members bootstrap one cluster, and each accepts writes") {
+TEST_CASE(
+    "three nodes with the same initial_members bootstrap one cluster, and each accepts writes") {
   TempDir dir;
   std::vector<std::unique_ptr<NodeProcess>> nodes;
   std::string listed;

@@ -76,7 +76,8 @@ void ok(NodeProcess& node, const std::string& method, const std::string& target,
   REQUIRE_MESSAGE(answer.status / 100 == 2, method << " " << target << ": " << answer.body);
 }
 
-TEST_CASE("three nodes stay available where quorums allow under all partition shapes, then converge") {
+TEST_CASE(
+    "three nodes stay available where quorums allow under all partition shapes, then converge") {
   Net net(3);
   if (!net.made()) {
     MESSAGE("SKIPPED: network namespaces need root");

@@ -41,7 +41,9 @@ bool links_are(Cluster& cluster, bool encrypted) {
 
 }  // namespace
 
-TEST_CASE("security: a cluster enables security, rotates its secret and disables it again while serving") {
+TEST_CASE(
+    "security: a cluster enables security, rotates its secret and disables it again while "
+    "serving") {
   const std::vector<size_t> all = {1, 2, 3};
   Cluster cluster(3, {"--ring_size", "32"});
   const std::string dir = cluster.folder() + "/";
@@ -120,7 +122,8 @@ TEST_CASE("security: a cluster enables security, rotates its secret and disables
   }
 }
 
-TEST_CASE("security: nodes with a secret bootstrap a cluster from seeds that use other host names") {
+TEST_CASE(
+    "security: nodes with a secret bootstrap a cluster from seeds that use other host names") {
   Cluster cluster(0);
   const std::string path = cluster.folder() + "/secret";
   write_secrets(path, io::new_secret());
@@ -168,7 +171,9 @@ TEST_CASE("security: a new node will not start unprotected, and an upgraded node
   CHECK(is_refused(open));
 }
 
-TEST_CASE("security: a node with a different secret cannot join, and an invalid secret file is rejected") {
+TEST_CASE(
+    "security: a node with a different secret cannot join, and an invalid secret file is "
+    "rejected") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
   write_secrets(path, io::new_secret());

@@ -69,8 +69,7 @@ TEST_CASE("data written over TCP and HTTP survives a restart") {
   CHECK(contains(node.http("GET", "/admin/members").body, R"("node_id":"node1")"));
 }
 
-TEST_CASE(
-    "several shards serve one key space, also after a restart with a different shard count") {
+TEST_CASE("several shards serve one key space, also after a restart with a different shard count") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   node.start({"--shards", "4"});
@@ -123,7 +122,8 @@ TEST_CASE("a port that is already in use is reported with exit status 1") {
   CHECK(contains(second.err, std::to_string(node.http_port())));
 }
 
-TEST_CASE("all invalid settings are reported with exit status 2, and no data directory is created") {
+TEST_CASE(
+    "all invalid settings are reported with exit status 2, and no data directory is created") {
   TempDir dir;
   const ProgramResult result =
       run_program("vordb", {"--shards", "0", "--no_such"},

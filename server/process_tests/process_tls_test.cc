@@ -36,7 +36,8 @@ struct TlsNode {
 
 }  // namespace
 
-TEST_CASE("tls: curl, openssl and vordb-cli can connect, and cross-site requests are still rejected") {
+TEST_CASE(
+    "tls: curl, openssl and vordb-cli can connect, and cross-site requests are still rejected") {
   TlsNode t;
   CHECK(t.node.cli({"--ca-file", t.ca, "put", "k", "v"}).exit_status == 0);
   const std::string curl =
@@ -62,17 +63,22 @@ TEST_CASE("tls: a verification error names the certificate's hosts and the reque
     const ProgramResult wrong_name =
         t.node.cli({"--ca-file", t.ca, "--host", "localhost", command});
     CHECK(wrong_name.exit_status == 5);
-    CHECK(has(wrong_name.err, "certificate for first, 127.0.0.1, which does not match the host localhost"));
-    CHECK(has(t.node.cli({"--tls", command}).err, "cannot be verified against the system trust store"));
+    CHECK(has(wrong_name.err,
+              "certificate for first, 127.0.0.1, which does not match the host localhost"));
+    CHECK(has(t.node.cli({"--tls", command}).err,
+              "cannot be verified against the system trust store"));
     CHECK(has(t.node.cli({command}).err, "this port requires TLS"));
     CHECK(has(plain.cli({"--tls", command}).err, "does not accept TLS"));
   }
   REQUIRE(t.node.cli({"cert", "create", t.dir, "10.0.0.2"}).exit_status == 0);
   t.node.reload("10.0.0.2");
-  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 10.0.0.2, which does not match the host 127.0.0.1"));
+  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err,
+            "for 10.0.0.2, which does not match the host 127.0.0.1"));
 }
 
-TEST_CASE("tls: a certificate is replaced under load, and a mismatched certificate and key are rejected") {
+TEST_CASE(
+    "tls: a certificate is replaced under load, and a mismatched certificate and key are "
+    "rejected") {
   TlsNode t;
   Load load(t.cluster, {1}, "l", t.node.client_options());
   REQUIRE(poll_until(30000, [&] { return load.acknowledged() > 10; }));
@@ -80,7 +86,8 @@ TEST_CASE("tls: a certificate is replaced under load, and a mismatched certifica
   t.renew("second");
   const std::string new_key = read_file(t.dir + "/node.key");
   std::ofstream(t.dir + "/node.key") << old_key;
-  t.node.reload("the private key does not match the certificate; keeping the previously loaded version");
+  t.node.reload(
+      "the private key does not match the certificate; keeping the previously loaded version");
   CHECK(has(t.shown(), "names: first, "));
   std::ofstream(t.dir + "/node.key") << new_key;
   t.node.reload("certificate for second");

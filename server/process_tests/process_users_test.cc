@@ -111,7 +111,8 @@ void check_listed(const CLI::App& command, const std::string& before) {
   for (const CLI::App* below : command.get_subcommands({})) check_listed(*below, name + " ");
   const bool listed =
       kCommands.contains(name) || (before == "cluster " && kCommands.contains(command.get_name()));
-  CHECK_MESSAGE((listed || !command.get_subcommands({}).empty()), name << " is missing from kCommands");
+  CHECK_MESSAGE((listed || !command.get_subcommands({}).empty()),
+                name << " is missing from kCommands");
 }
 
 }  // namespace
@@ -166,7 +167,9 @@ TEST_CASE("users: a user is created, changed and deleted in a cluster with an un
   CHECK(gets_closed(far));
 }
 
-TEST_CASE("users: the admin secret is reloaded from its file, and the audit log contains no secret or key") {
+TEST_CASE(
+    "users: the admin secret is reloaded from its file, and the audit log contains no secret or "
+    "key") {
   Site site(1, {"--log_format", "json", "--log_level", "error"});
   NodeProcess& node = site.cluster.node(1);
   site.create("shop", " --grant buckets:b");
@@ -195,7 +198,8 @@ TEST_CASE("users: the admin secret is reloaded from its file, and the audit log 
   CHECK(!has(log, site.options("shop").credentials->secret));
 }
 
-TEST_CASE("users: unauthenticated clients cannot flood the log, and cross-site requests are logged") {
+TEST_CASE(
+    "users: unauthenticated clients cannot flood the log, and cross-site requests are logged") {
   using namespace io::testing;
   Site site(1);
   NodeProcess& node = site.cluster.node(1);

@@ -79,7 +79,8 @@ TEST_CASE("absence: an acknowledged removal covers elements that its owner had a
   }
 }
 
-TEST_CASE("absence: an acknowledged delete covers a counter share that its owner had already reset") {
+TEST_CASE(
+    "absence: an acknowledged delete covers a counter share that its owner had already reset") {
   Strict cluster;
   cluster.done(0, request_of(Operation::kCounterIncrement));
   cluster.done(1, request_of(Operation::kCounterIncrement));

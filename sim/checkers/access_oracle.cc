@@ -91,7 +91,8 @@ void AccessOracle::answered(const ClientReply& reply, Findings& findings) const 
   if (always && refused) return violated(Property::kAllowedNotRefused, "was rejected as forbidden");
   if (operation_ != Operation::kListBuckets || reply.kind != ClientReply::Kind::kBuckets) return;
   if (std::none_of(used_.begin(), used_.end(), [&](const auto& one) { return lists(*one, reply); }))
-    violated(Property::kOnlyAllowedServed, "did not list exactly the buckets on which the user has a right");
+    violated(Property::kOnlyAllowedServed,
+             "did not list exactly the buckets on which the user has a right");
 }
 
 }  // namespace vordb::sim

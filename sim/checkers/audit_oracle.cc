@@ -20,10 +20,10 @@ void AuditOracle::answered(const Call& call, const ClientReply& reply) {
   context_->findings->evaluated(Property::kAuditAgrees,
                                 first->node != mine.node && (first->found || mine.found));
   if (expires || (first->found == mine.found && first->shown == mine.shown)) return;
-  context_->findings->violated(Property::kAuditAgrees,
-                               name_of(call) + " returned " + (mine.found ? mine.shown : "nothing") +
-                                   ", but node " + std::to_string(first->node) + " returned " +
-                                   (first->found ? first->shown : "nothing"));
+  context_->findings->violated(
+      Property::kAuditAgrees, name_of(call) + " returned " + (mine.found ? mine.shown : "nothing") +
+                                  ", but node " + std::to_string(first->node) + " returned " +
+                                  (first->found ? first->shown : "nothing"));
 }
 
 }  // namespace vordb::sim

@@ -45,7 +45,8 @@ void BucketOracle::answered(const Call& call, const ClientReply& reply) {
         context_->findings->violated(
             Property::kBucketPresence,
             "bucket " + std::to_string(call.bucket) + ": call " + std::to_string(call.id) +
-                (found ? " succeeded in deleting it, but it did not exist" : " succeeded in creating it, but it already existed"));
+                (found ? " succeeded in deleting it, but it did not exist"
+                       : " succeeded in creating it, but it already existed"));
       presence.acknowledged(call.id, call.span);
       dropped_[call.bucket] = dropped_[call.bucket] || found;
       break;
@@ -64,8 +65,9 @@ void BucketOracle::answered(const Call& call, const ClientReply& reply) {
         if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
         if (found != reply.buckets.end() && !(*found == config))
-          context_->findings->violated(Property::kBucketPresence,
-                                       "bucket " + config.name + " is listed with the wrong settings");
+          context_->findings->violated(
+              Property::kBucketPresence,
+              "bucket " + config.name + " is listed with the wrong settings");
       }
       break;
     default:

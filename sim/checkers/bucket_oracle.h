@@ -52,7 +52,7 @@ class BucketOracle {
   Bound<OracleContext> context_;
   std::vector<Presence> buckets_;
   std::vector<bool> dropped_;  // the bucket was deleted at least once
-  std::deque<Mark> calm_;  // ticks of the current fault-free period
+  std::deque<Mark> calm_;      // ticks of the current fault-free period
 };
 
 }  // namespace vordb::sim

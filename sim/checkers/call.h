@@ -37,19 +37,19 @@ struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run
   uint32_t client = 0;
   UserId user = kAdminUser;
-  uint32_t node = 0;  // target of the latest attempt
+  uint32_t node = 0;    // target of the latest attempt
   bool pinned = false;  // must be sent to `node` only
   bool audits = false;  // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
-  uint32_t bucket = 0;  // index in the catalogue
-  uint32_t key = 0;  // index in the bucket
+  uint32_t bucket = 0;             // index in the catalogue
+  uint32_t key = 0;                // index in the bucket
   std::vector<uint32_t> elements;  // indices in the set
   uint64_t amount = 1;
   uint32_t limit = 0;
   std::optional<std::string> after;
-  std::string context;  // causal token sent with the call, or empty
+  std::string context;          // causal token sent with the call, or empty
   bool forged = false;          // the client has modified `context`
-  Span context_origin;  // span of the call that returned `context`
+  Span context_origin;          // span of the call that returned `context`
   bool context_of_all = false;  // that call read the whole key
   // The elements that call returned, in ascending order. Null unless it read a whole set.
   std::shared_ptr<const std::vector<uint32_t>> context_shows;
@@ -59,7 +59,7 @@ struct Call {
   uint32_t r = 0;
   uint32_t attempts = 0;
   bool crossed_crash = false;  // a node crashed between two attempts
-  bool carried_out = false;  // got no response, but is no longer queued anywhere
+  bool carried_out = false;    // got no response, but is no longer queued anywhere
   Span span;
   NowBounds now;  // `low_ms` at the start of the call, `high_ms` at its end
 

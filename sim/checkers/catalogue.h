@@ -17,10 +17,10 @@ namespace vordb::sim {
 struct BucketPlan {
   BucketConfig config;
   uint32_t keys = 1;
-  uint32_t elements = 1;  // sets: number of distinct elements
+  uint32_t elements = 1;         // sets: number of distinct elements
   uint32_t value_bytes_max = 0;  // registers: maximum size after the header
-  bool is_default = false;  // one of the three built-in buckets
-  bool churns = false;  // deleted and recreated during the run
+  bool is_default = false;       // one of the three built-in buckets
+  bool churns = false;           // deleted and recreated during the run
   bool huge = false;             // a set that is read in pages
   bool open_loop = false;        // used only by the open-loop load
   VORDB_FIELDS(BucketPlan, config, keys, elements, value_bytes_max, is_default, churns, huge,

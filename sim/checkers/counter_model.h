@@ -79,7 +79,7 @@ class CounterModel {
     bool exists;
     bool sure;
     bool settled;
-    bool late = false;  // its scope is fixed, but not when it becomes visible
+    bool late = false;   // its scope is fixed, but not when it becomes visible
     bool purge = false;  // the implicit purge of an expired counter before an increment
   };
   struct Sums {

@@ -264,8 +264,7 @@ bool play(uint64_t seed, bool lie, size_t& largest) {
   return true;
 }
 
-TEST_CASE(
-    "counter: accepts 2,000 correct histories and rejects most that double-count") {
+TEST_CASE("counter: accepts 2,000 correct histories and rejects most that double-count") {
   size_t largest = 0;
   int caught = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {

@@ -87,9 +87,9 @@ void CounterOracle::read(const Call& call, const ClientReply& reply) {
                             : known_absent ? Property::kCounterResetStays
                             : after_crash  ? Property::kCounterAckedSurvives
                                            : Property::kCounterExplained;
-  findings.violated(property,
-                    name + (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
-                        ", which is inconsistent with every order of the calls");
+  findings.violated(
+      property, name + (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
+                    ", which is inconsistent with every order of the calls");
 }
 
 void CounterOracle::refused(const Call& call) {
@@ -97,8 +97,9 @@ void CounterOracle::refused(const Call& call) {
   Key& key = key_of(call);
   key.deadline.mutation_ended(call.id);
   if (!key.model.refused(call.id))
-    context_->findings->violated(Property::kCounterExplained,
-                                 "counter: " + name_of(call) + " was rejected, but a read included its increment");
+    context_->findings->violated(
+        Property::kCounterExplained,
+        "counter: " + name_of(call) + " was rejected, but a read included its increment");
   // The call may have started to purge an expired counter.
   if (ttl_ms(call) > 0 && key.deadline.perhaps_expired(call.now))
     key.model.vanished(call.span, false);

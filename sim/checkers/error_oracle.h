@@ -9,17 +9,17 @@ namespace vordb::sim {
 // The conditions that can justify an error. A flag is set if its condition held at some time since
 // the request was sent, or recently enough before that to still have an effect.
 struct ErrorCauses {
-  bool starting = false;  // the target node was not serving yet
+  bool starting = false;       // the target node was not serving yet
   bool no_space = false;       // a disk was full
-  bool damaged = false;  // data was corrupted, or a device returned an error
-  bool stalled = false;  // a process or disk stalled for longer than requests wait
+  bool damaged = false;        // data was corrupted, or a device returned an error
+  bool stalled = false;        // a process or disk stalled for longer than requests wait
   bool clock_stepped = false;  // a wall clock was stepped
   // A node was or seemed down, slow or partitioned, or messages were lost.
   bool unreachable = false;
-  bool changing = false;       // a node joined, left or was replaced, or partitions were moving
-  bool outside = false;  // the target node was not a member
-  bool elsewhere = false;  // nodes may have used other owners instead of their local replica
-  bool overloaded = false;     // an open-loop load may have exceeded the capacity
+  bool changing = false;    // a node joined, left or was replaced, or partitions were moving
+  bool outside = false;     // the target node was not a member
+  bool elsewhere = false;   // nodes may have used other owners instead of their local replica
+  bool overloaded = false;  // an open-loop load may have exceeded the capacity
 };
 
 class ErrorOracle {

@@ -78,8 +78,7 @@ TEST_CASE("oracles: a write may expire before its response arrives") {
 
 // The first of two mutations finds the key expired. The second renews it before the first is
 // acknowledged.
-TEST_CASE(
-    "oracles: a mutation may have found a key expired despite a concurrent renewal") {
+TEST_CASE("oracles: a mutation may have found a key expired despite a concurrent renewal") {
   History h(kAlone);
   h.skew_ms_ = 1'500;
   h.ok(Operation::kCounterIncrement, kShortCounter, 0);

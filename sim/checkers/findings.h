@@ -16,22 +16,22 @@ namespace vordb::sim {
 // property_description.cc describes each property. The comments name the invariant or rule that it
 // checks.
 enum class Property : uint8_t {
-  kRegisterValueWritten,  // I3 I9
-  kRegisterNotStale,  // I4
-  kRegisterAckedSurvives,  // I1
+  kRegisterValueWritten,    // I3 I9
+  kRegisterNotStale,        // I4
+  kRegisterAckedSurvives,   // I1
   kRegisterUnknownSettles,  // I4
   kRegisterDeletedStays,    // I6
   kRegisterExpiredHidden,   // I6
-  kSetMemberAdded,  // I3 I9
-  kSetAddNotLost,  // I1 I3
+  kSetMemberAdded,          // I3 I9
+  kSetAddNotLost,           // I1 I3
   kSetRemovedStays,         // I6
-  kSetAckedSurvives,  // I1
-  kSetContextRemoves,  // I3
-  kSetExpiredHidden,   // I6
+  kSetAckedSurvives,        // I1
+  kSetContextRemoves,       // I3
+  kSetExpiredHidden,        // I6
   kSetPagesOrdered,
-  kCounterExplained,  // I3
+  kCounterExplained,      // I3
   kCounterAckedSurvives,  // I1
-  kCounterResetStays,  // I6
+  kCounterResetStays,     // I6
   kCounterExpiredHidden,  // I6
   kTokenOnce,
   kTimestampsRise,  // I7
@@ -42,8 +42,8 @@ enum class Property : uint8_t {
   kAnsweredInTime,
   kErrorsHaveCause,
   kRestarts,
-  kDotsUnique,  // I7
-  kClockGrows,  // I7
+  kDotsUnique,    // I7
+  kClockGrows,    // I7
   kAckedDurable,  // I1
   kRecordsSound,  // I9
   kOneConfiguration,
@@ -52,29 +52,29 @@ enum class Property : uint8_t {
   kScrubAgrees,
   kOperatorAnswered,
   kQuorumReadSeesAck,  // I4
-  kWeakValueWritten,  // I3
+  kWeakValueWritten,   // I3
   kWeakExpiredHidden,  // I6
-  kSessionReadsOwn,  // I5
+  kSessionReadsOwn,    // I5
   kNodeReadsOwn,
-  kAuditAgrees,  // I2
-  kAuditKeepsAcked,  // I1 I3
+  kAuditAgrees,        // I2
+  kAuditKeepsAcked,    // I1 I3
   kAuditRemovedStays,  // I6
   kTimestampsBounded,  // I7
   kMessagesExpected,
   kAssertionsHold,
   kInTouch,
   kTrueDiskStays,
-  kOnlyAllowedServed,  // C31
-  kDeletedUserRefused,  // C31
-  kAllowedNotRefused,  // C31
-  kUserChangesKept,  // C30
+  kOnlyAllowedServed,      // C31
+  kDeletedUserRefused,     // C31
+  kAllowedNotRefused,      // C31
+  kUserChangesKept,        // C30
   kForgedContextRejected,  // C32
-  kQuorumAvailable,  // I10
-  kQueuesBounded,  // I10
-  kGoodputRecovers,  // I8
-  kOverloadShed,  // I8
-  kLogBounded,  // I8
-  kWorkBounded,  // I8
+  kQuorumAvailable,        // I10
+  kQueuesBounded,          // I10
+  kGoodputRecovers,        // I8
+  kOverloadShed,           // I8
+  kLogBounded,             // I8
+  kWorkBounded,            // I8
   kCanary,
 };
 inline constexpr int kProperties = int(Property::kCanary) + 1;

@@ -71,7 +71,7 @@ class KeyDeadline {
  private:
   struct Open {
     uint64_t call;
-    uint64_t low_ms;  // `low_ms_` when the call began
+    uint64_t low_ms;           // `low_ms_` when the call began
     std::optional<Span> gone;  // the span in which the expired contents were cleared
   };
 

@@ -53,8 +53,8 @@ struct OracleContext {
     uint32_t open_drops = 0;
     Step last_drop_end = 0;
     Step drops_known = 0;  // step since which all drops have reached every node, or kNever
-    Step doubted = 0;  // step of the last loss of disks
-    Step changed = 0;  // step of the last creation or drop
+    Step doubted = 0;      // step of the last loss of disks
+    Step changed = 0;      // step of the last creation or drop
   };
   std::vector<Losses> losses;
 

@@ -106,8 +106,7 @@ TEST_CASE("cluster oracles: losing disks may lose only writes whose quorum they 
   CHECK(later.finds(Property::kAuditKeepsAcked));
 }
 
-TEST_CASE(
-    "cluster oracles: data in weak buckets expires at its deadline and not before") {
+TEST_CASE("cluster oracles: data in weak buckets expires at its deadline and not before") {
   History put;
   const Call written = put.ok(Operation::kPut, kShortLww, 0);
   put.now_ms_ += 1'002;
@@ -189,7 +188,8 @@ TEST_CASE("cluster oracles: a dropped bucket's data eventually disappears, and n
   CHECK(kept.finds(Property::kAuditKeepsAcked));
 }
 
-TEST_CASE("cluster oracles: timestamps are bounded by the clocks, and monotonic per node or strict key") {
+TEST_CASE(
+    "cluster oracles: timestamps are bounded by the clocks, and monotonic per node or strict key") {
   History early;
   early.ok(Operation::kPut, kLww, 0, early.now_ms_ - 1);
   CHECK(early.finds(Property::kTimestampsBounded));

@@ -64,7 +64,8 @@ TEST_CASE("cluster oracles: quorum reads are monotonic, even for unacknowledged 
 }
 
 TEST_CASE(
-    "cluster oracles: an unknown write may take effect late, but only once and not after it settled") {
+    "cluster oracles: an unknown write may take effect late, but only once and not after it "
+    "settled") {
   History late;
   const Call old = late.ok(Operation::kPut, kStrictLww, 0);
   const Call unknown = late.open(late.begin(Operation::kPut, kStrictLww, 1));

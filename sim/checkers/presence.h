@@ -64,7 +64,7 @@ class Presence {
   struct Candidate {
     uint64_t call;
     Step begin;
-    Step end;  // the latest step at which it can take effect
+    Step end;    // the latest step at which it can take effect
     Step reach;  // writes that began after this survive it
     bool settled;
   };

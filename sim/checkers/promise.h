@@ -21,7 +21,7 @@ struct Promise {
   struct Part {
     Step begin = 0;
     uint64_t timestamp_ms = 0;
-    int64_t amount = 0;  // counters only
+    int64_t amount = 0;    // counters only
     uint32_t element = 0;  // sets only
   };
   std::vector<Part> parts;

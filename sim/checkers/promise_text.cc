@@ -31,7 +31,8 @@ const char* promise_of(Property property) {
     case Property::kSetPagesOrdered:
       return "Pages of a set are in byte order, free of duplicates, and within their bounds.";
     case Property::kCounterExplained:
-      return "A counter equals the sum of the acknowledged increments and some of the uncertain ones since its last reset.";
+      return "A counter equals the sum of the acknowledged increments and some of the uncertain "
+             "ones since its last reset.";
     case Property::kCounterAckedSurvives:
       return "An acknowledged increment survives a crash.";
     case Property::kCounterResetStays:
@@ -39,7 +40,8 @@ const char* promise_of(Property property) {
     case Property::kCounterExpiredHidden:
       return "An expired counter is never returned.";
     case Property::kTokenOnce:
-      return "A request that is retried with its idempotency key takes effect once and gets the same response.";
+      return "A request that is retried with its idempotency key takes effect once and gets the "
+             "same response.";
     case Property::kTimestampsRise:
       return "The timestamps of a key never decrease.";
     case Property::kBucketPresence:
@@ -63,11 +65,13 @@ const char* promise_of(Property property) {
     case Property::kAckedDurable:
       return "An acknowledged write is on the disks of at least W replicas.";
     case Property::kRecordsSound:
-      return "Every record on disk is complete and has a valid checksum, except after injected bit rot.";
+      return "Every record on disk is complete and has a valid checksum, except after injected bit "
+             "rot.";
     case Property::kOneConfiguration:
       return "All nodes use the same configuration for a given epoch.";
     case Property::kClusterSettles:
-      return "After the faults end, the cluster agrees on one configuration and completes all partition moves.";
+      return "After the faults end, the cluster agrees on one configuration and completes all "
+             "partition moves.";
     case Property::kConverged:
       return "After the faults end, all owners of a partition converge to identical data.";
     case Property::kScrubAgrees:
@@ -97,17 +101,22 @@ const char* promise_of(Property property) {
     case Property::kAssertionsHold:
       return "No assertion fails in the code under test.";
     case Property::kInTouch:
-      return "After the faults end, every member can reach every other, even if addresses have changed.";
+      return "After the faults end, every member can reach every other, even if addresses have "
+             "changed.";
     case Property::kTrueDiskStays:
-      return "A clone of a member's disk never displaces the running member and never serves requests.";
+      return "A clone of a member's disk never displaces the running member and never serves "
+             "requests.";
     case Property::kOnlyAllowedServed:
-      return "A user's read or write succeeds only if a configuration that its node used during the request allows it.";
+      return "A user's read or write succeeds only if a configuration that its node used during "
+             "the request allows it.";
     case Property::kDeletedUserRefused:
       return "A node rejects a deleted user once it has applied the epoch of the deletion.";
     case Property::kAllowedNotRefused:
-      return "A user that holds the required right throughout a request is not rejected as forbidden.";
+      return "A user that holds the required right throughout a request is not rejected as "
+             "forbidden.";
     case Property::kUserChangesKept:
-      return "Users change only as operators requested, and a node applies a change before it acknowledges it.";
+      return "Users change only as operators requested, and a node applies a change before it "
+             "acknowledges it.";
     case Property::kForgedContextRejected:
       return "A request with a modified causal context is rejected.";
     case Property::kQuorumAvailable:
@@ -125,7 +134,8 @@ const char* promise_of(Property property) {
     case Property::kWorkBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kCanary:
-      return "Tests failure reporting: in a scenario with a canary, one run in 100 fails on purpose.";
+      return "Tests failure reporting: in a scenario with a canary, one run in 100 fails on "
+             "purpose.";
   }
   return "";
 }

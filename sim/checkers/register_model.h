@@ -28,8 +28,8 @@ class RegisterModel {
   enum class Verdict : uint8_t {
     kFits,
     kNeverWritten,  // or rejected, or overwritten and already pruned
-    kStale,  // a later value or an absence certainly intervened
-    kUnsettled,  // like kStale, but one of the two writes is indeterminate
+    kStale,         // a later value or an absence certainly intervened
+    kUnsettled,     // like kStale, but one of the two writes is indeterminate
     kExpired,
     kNoReason,  // not found, although an acknowledged value must exist
   };
@@ -68,10 +68,10 @@ class RegisterModel {
 
  private:
   struct Cluster {
-    uint64_t call;  // 0: an absence that was read or caused by a drop
-    bool value;  // false: a delete or a read that found nothing
-    bool unknown;  // its write is indeterminate
-    bool open;  // its write is in flight
+    uint64_t call;    // 0: an absence that was read or caused by a drop
+    bool value;       // false: a delete or a read that found nothing
+    bool unknown;     // its write is indeterminate
+    bool open;        // its write is in flight
     Step first_end;   // s
     Step last_begin;  // f
     Step reach;       // its write took effect no later than this

@@ -203,8 +203,7 @@ bool play(uint64_t seed, bool lie, size_t& largest) {
   return true;
 }
 
-TEST_CASE(
-    "register: accepts 2,000 linearizable histories and rejects most with stale reads") {
+TEST_CASE("register: accepts 2,000 linearizable histories and rejects most with stale reads") {
   size_t largest = 0;
   int caught = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {

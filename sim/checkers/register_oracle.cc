@@ -92,8 +92,9 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
           shown + (deleted ? ", which was deleted" : ", which was already overwritten"));
       break;
     case RegisterModel::Verdict::kUnsettled:
-      findings.violated(blame(call, key, Property::kRegisterUnknownSettles),
-                        shown + ", which contradicts the observed order of a write with an unknown outcome");
+      findings.violated(
+          blame(call, key, Property::kRegisterUnknownSettles),
+          shown + ", which contradicts the observed order of a write with an unknown outcome");
       break;
     case RegisterModel::Verdict::kExpired:
       findings.violated(Property::kRegisterExpiredHidden, shown + ", which has expired");

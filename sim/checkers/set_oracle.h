@@ -32,8 +32,7 @@ class SetOracle : public Oracle {
   struct Element {
     Presence presence;
     bool ever_added = false;
-    bool context_removed =
-        false;  // the last acknowledged change was a remove with a context
+    bool context_removed = false;  // the last acknowledged change was a remove with a context
   };
   struct Key {
     std::vector<Element> elements;

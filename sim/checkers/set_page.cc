@@ -23,8 +23,9 @@ std::vector<ShownElement> elements_shown(OracleContext& context, const Call& cal
   for (const std::string& name : reply.items) {
     const auto element = Catalogue::element_index(name);
     if (!element.has_value() || *element >= elements) {
-      findings.violated(Property::kSetMemberAdded,
-                        name_of_element(call, next) + ": the page has an element that no client adds: " + name);
+      findings.violated(
+          Property::kSetMemberAdded,
+          name_of_element(call, next) + ": the page has an element that no client adds: " + name);
       return {};
     }
     if (*element < next) {

@@ -11,10 +11,11 @@ TimestampOracle::TimestampOracle(OracleContext& context) : context_(context) {
 void TimestampOracle::answered(const Call& call, const ClientReply& reply) {
   context_->findings->evaluated(Property::kTimestampsBounded, call.now.low_ms > 0);
   if (reply.timestamp_ms < call.now.low_ms || reply.timestamp_ms > call.now.high_ms)
-    context_->findings->violated(Property::kTimestampsBounded,
-                                 name_of(call) + " got timestamp " + std::to_string(reply.timestamp_ms) +
-                                     ", but the clocks ranged from " + std::to_string(call.now.low_ms) +
-                                     " to " + std::to_string(call.now.high_ms));
+    context_->findings->violated(
+        Property::kTimestampsBounded,
+        name_of(call) + " got timestamp " + std::to_string(reply.timestamp_ms) +
+            ", but the clocks ranged from " + std::to_string(call.now.low_ms) + " to " +
+            std::to_string(call.now.high_ms));
   const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
   // A recreated bucket starts with new keys, and no client waits for an abandoned call.
   if (plan.churns || call.span.begin < context_->horizon) return;

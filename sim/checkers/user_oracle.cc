@@ -66,8 +66,9 @@ void UserOracle::used(const Configuration& configuration, Findings& findings) {
   for (const auto& [request, asked] : open_) {
     if (made(asked, configuration.epoch)) return;
   }
-  findings.violated(Property::kUserChangesKept,
-                    absl::StrCat("epoch ", configuration.epoch, " changes the users without a matching request"));
+  findings.violated(
+      Property::kUserChangesKept,
+      absl::StrCat("epoch ", configuration.epoch, " changes the users without a matching request"));
 }
 
 void UserOracle::answered(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings) {
@@ -84,8 +85,8 @@ void UserOracle::answered(const ClusterChangeReply& reply, uint64_t in_use, Find
   }
   findings.violated(
       Property::kUserChangesKept,
-      absl::StrCat("a change of user ", asked.change.name, " was acknowledged, but no entry up to epoch ",
-                   in_use, " contains it"));
+      absl::StrCat("a change of user ", asked.change.name,
+                   " was acknowledged, but no entry up to epoch ", in_use, " contains it"));
 }
 
 }  // namespace vordb::sim

@@ -20,7 +20,7 @@ class WeakCounter {
   struct Sum {
     uint64_t calls = 0;
     int64_t plus = 0;
-    int64_t minus = 0;  // at most 0
+    int64_t minus = 0;                // at most 0
     uint64_t oldest_ms = UINT64_MAX;  // lowest timestamp of the increments
 
     void add(int64_t amount, uint64_t timestamp_ms) {
@@ -66,7 +66,7 @@ class WeakCounter {
   struct Node {
     KnownBefore<Sum> acked;  // running sums since the last reset
     Sum sum;
-    Sum ever;  // since the start of the run
+    Sum ever;   // since the start of the run
     Sum taken;  // the part of `total` that resets cleared
   };
   struct Reset {

@@ -72,10 +72,10 @@ class WeakElement {
   std::vector<Node> nodes_;
   std::vector<uint64_t> open_removes_;
   Step last_remove_end_ = 0;  // no settled remove observed an add that began later
-  Step last_add_end_ = 0;  // latest end of an acknowledged or indeterminate add
+  Step last_add_end_ = 0;     // latest end of an acknowledged or indeterminate add
   Step dropped_ = 0;
   uint32_t standing_ = 0;  // adds that were not rejected
-  uint32_t placed_ = 0;  // acknowledged adds with a known executing node
+  uint32_t placed_ = 0;    // acknowledged adds with a known executing node
   uint32_t open_adds_ = 0;
 };
 

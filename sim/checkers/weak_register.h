@@ -18,10 +18,10 @@ class WeakRegister {
   enum class Verdict : uint8_t {
     kFits,
     kNeverWritten,  // or rejected
-    kOlder,  // older than the floor
+    kOlder,         // older than the floor
     kExpired,
     kNoReason,  // not found, although a value at least as new as the floor must exist
-    kDropped,  // written before its bucket was dropped
+    kDropped,   // written before its bucket was dropped
   };
 
   void began(uint64_t call, bool value, Step begin);
@@ -65,7 +65,7 @@ class WeakRegister {
   void close(Write& write, uint64_t low_ms, uint64_t high_ms);
 
   std::vector<Write> writes_;  // sorted by call
-  uint64_t deleted_ms_ = 0;  // upper bound on the timestamps of settled deletes
+  uint64_t deleted_ms_ = 0;    // upper bound on the timestamps of settled deletes
   uint32_t open_deletes_ = 0;
   uint32_t standing_ = 0;
   Step dropped_ = 0;

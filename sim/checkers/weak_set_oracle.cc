@@ -72,11 +72,13 @@ void WeakSetOracle::check_present(const Call& call, uint32_t index) {
   const std::string name = name_of_element(call, index);
   findings.evaluated(Property::kWeakValueWritten, true);
   if (!element.may_be_there())
-    return findings.violated(Property::kWeakValueWritten, name + " was returned, but it was never added");
+    return findings.violated(Property::kWeakValueWritten,
+                             name + " was returned, but it was never added");
   if (context_->ttl_ms(call) > 0) {
     findings.evaluated(Property::kWeakExpiredHidden, true);
     if (key.deadline.surely_expired(call.now) && key.deadline.last_end() < call.span.begin)
-      return findings.violated(Property::kWeakExpiredHidden, name + " was returned after it expired");
+      return findings.violated(Property::kWeakExpiredHidden,
+                               name + " was returned after it expired");
   }
   const uint32_t node = context_->carried_out_by(call);
   findings.evaluated(Property::kNodeReadsOwn, element.removed_before(call.span.begin, node));

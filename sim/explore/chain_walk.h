@@ -12,7 +12,7 @@
 namespace vordb::sim::explore {
 
 struct ChainWalkResult : WalkReport {
-  size_t done = 0;  // admin commands that succeeded
+  size_t done = 0;    // admin commands that succeeded
   size_t epochs = 0;  // distinct configuration epochs observed
 };
 

@@ -46,8 +46,9 @@ void Clients::read_in_the_end(size_t node, SmallCluster& cluster, WalkReport& re
   const ClientReply* reply = cluster.await(last.client, kTicksToAnswer);
   if (reply && reply->kind != ClientReply::Kind::kError)
     return check_shown(last, reply->items, report);
-  report.fail(Property::kAuditAgrees, "final read via " + SmallCluster::name(node) + " failed: " +
-                                          (reply ? reply->error.message : std::string("no response")));
+  report.fail(Property::kAuditAgrees,
+              "final read via " + SmallCluster::name(node) +
+                  " failed: " + (reply ? reply->error.message : std::string("no response")));
 }
 
 void Clients::look(SmallCluster& cluster, uint64_t newest, WalkReport& report) {
@@ -70,8 +71,8 @@ void Clients::judge(const Waiting& waiting, const ClientReply& reply, WalkReport
   const bool failed = reply.kind == ClientReply::Kind::kError;
   if (!waiting.writes) {
     if (!failed) return check_shown(waiting, reply.items, report);
-    return report.say("read via " + SmallCluster::name(waiting.node) + " failed: " +
-                      reply.error.message);
+    return report.say("read via " + SmallCluster::name(waiting.node) +
+                      " failed: " + reply.error.message);
   }
   size_t index = 0;
   while (waiting.elements >> index != 1) ++index;

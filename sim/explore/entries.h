@@ -17,10 +17,10 @@ namespace vordb::sim::explore {
 
 struct Entry {
   enum class Kind : uint8_t {
-    kMove,  // starts a move to `owners`; aborts the move if they are the current owners
+    kMove,     // starts a move to `owners`; aborts the move if they are the current owners
     kCutOver,  // completes the move once enough pending owners have caught up
-    kLeave,  // removes `node` after it has handed off all its data
-    kLost,  // removes `node`, whose disk is lost
+    kLeave,    // removes `node` after it has handed off all its data
+    kLost,     // removes `node`, whose disk is lost
   };
   Kind kind = Kind::kMove;
   std::vector<size_t> owners;

@@ -31,8 +31,8 @@ struct Exploration {
   bool all_orders = true;
   size_t departures = 0;
   std::vector<Step::Kind> departure_kinds;  // allowed kinds; empty: all
-  std::vector<uint64_t> groups;  // node groups that may be isolated, as bit masks
-  std::vector<size_t> writers;   // nodes through which clients write
+  std::vector<uint64_t> groups;             // node groups that may be isolated, as bit masks
+  std::vector<size_t> writers;              // nodes through which clients write
   std::vector<size_t> readers;
 };
 

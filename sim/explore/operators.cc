@@ -127,7 +127,8 @@ void Operators::lose_answers(size_t node) {
 
 std::string Operators::why_unsettled(const SmallCluster& cluster) const {
   for (size_t wish = 0; wish < asked_.size(); ++wish) {
-    if (!asked_[wish].answered) return "admin command does not finish: " + text_of((*wishes_)[wish]);
+    if (!asked_[wish].answered)
+      return "admin command does not finish: " + text_of((*wishes_)[wish]);
   }
   uint64_t epoch = 0;
   for (size_t node = 0; node < cluster.nodes(); ++node) {

@@ -19,7 +19,7 @@ struct Wish {
   enum class Kind : uint8_t { kJoin, kLeave, kRemove, kCreateBucket };
   Kind kind = Kind::kJoin;
   size_t through = 0;  // the member that receives the command
-  size_t node = 0;  // the node that leaves or is removed
+  size_t node = 0;     // the node that leaves or is removed
   std::string bucket;
 };
 
@@ -67,7 +67,7 @@ class Operators {
   size_t done_ = 0;
   size_t compared_ = 0;
   std::map<uint64_t, uint64_t> chosen_;  // epoch -> checksum
-  std::vector<uint64_t> used_;  // per node: the last epoch checked
+  std::vector<uint64_t> used_;           // per node: the last epoch checked
 };
 
 }  // namespace vordb::sim::explore

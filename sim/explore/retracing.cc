@@ -210,7 +210,8 @@ RecordedWay record_of(const Exploration& exploration, const Violation& violation
     for (const std::string& line : way.said())
       recorded.story += absl::StrFormat("%4d  %s\n", step + 1, line);
   }
-  VORDB_ASSERT(way.violation() == violation.what, "replaying the counterexample did not reproduce its violation");
+  VORDB_ASSERT(way.violation() == violation.what,
+               "replaying the counterexample did not reproduce its violation");
   const Trace& trace = way.trace();
   writer.finish({trace.events(), way.decisions().draws(), trace.hash(), RunOutcome::kViolation});
   return recorded;
@@ -230,7 +231,8 @@ absl::StatusOr<std::optional<Exploration>> exploration_of(const Record& record) 
   for (const Bound& bound : kBounds) {
     const auto value = run.find(bound.name);
     if (value == run.end() || !value->is_number_unsigned())
-      return absl::InvalidArgumentError(std::string("bound ") + bound.name + " is missing or not an unsigned integer");
+      return absl::InvalidArgumentError(std::string("bound ") + bound.name +
+                                        " is missing or not an unsigned integer");
     bound.of(exploration) = *value;
   }
   return exploration;

@@ -19,7 +19,7 @@ namespace vordb::sim::explore {
 struct SearchFigures {
   uint64_t states = 0;
   uint64_t steps = 0;
-  std::array<uint64_t, kStepKinds> taken = {};  // transitions per step kind
+  std::array<uint64_t, kStepKinds> taken = {};    // transitions per step kind
   std::array<uint64_t, kPromises> relevant = {};  // non-vacuous checks per property
 
   void add(const SearchFigures& other);

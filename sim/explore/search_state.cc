@@ -79,9 +79,9 @@ std::string kind_of(const Exploration& exploration) {
     text += ", N=" + std::to_string(setup.n) + ", W=" + std::to_string(setup.w) +
             ", R=" + std::to_string(setup.r);
   text += "; ";
-  text += exploration.all_orders ? "all interleavings"
-                                 : "default schedule with at most " +
-                                       counted(exploration.departures, "deviation");
+  text += exploration.all_orders
+              ? "all interleavings"
+              : "default schedule with at most " + counted(exploration.departures, "deviation");
   if (exploration.departures > 0) {
     const char* separator = " (";
     for (const Step::Kind kind : exploration.departure_kinds)

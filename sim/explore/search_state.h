@@ -16,10 +16,10 @@ namespace vordb::sim::explore {
 
 // The safety and liveness properties that the model checker verifies.
 enum class Promise : uint8_t {
-  kReadShowsAll,  // with overlapping quorums, reads see acknowledged or observed writes
-  kEnds,  // the cluster quiesces, owners are identical, and all members return the data
+  kReadShowsAll,      // with overlapping quorums, reads see acknowledged or observed writes
+  kEnds,              // the cluster quiesces, owners are identical, and all members return the data
   kOneConfiguration,  // each epoch has exactly one configuration
-  kSettles,  // admin commands finish and take effect; members converge
+  kSettles,           // admin commands finish and take effect; members converge
 };
 inline constexpr size_t kPromises = size_t(Promise::kSettles) + 1;
 const char* text_of(Promise promise);
@@ -71,7 +71,7 @@ class SearchState {
   const Exploration* exploration_;
   Situation now_;
   size_t first_writes_;  // writes completed before the search started
-  bool plain_;  // follows the default schedule, except for deviations
+  bool plain_;           // follows the default schedule, except for deviations
   size_t losses_ = 0;
   size_t ticks_ = 0;
   size_t ticks_parted_ = 0;

@@ -46,8 +46,7 @@ struct Searched {
 struct ModelState {
   int own = 0;  // 0: not submitted, 1: being persisted, 2: persisted and sent
   struct Other {
-    int at =
-        0;  // 0: idle, 1: write in flight, 2: being persisted, 3: acknowledgement in flight
+    int at = 0;  // 0: idle, 1: write in flight, 2: being persisted, 3: acknowledgement in flight
     bool holds = false;
     auto operator<=>(const Other&) const = default;
   };
@@ -166,8 +165,7 @@ TEST_CASE("search: a path is recorded with its default-schedule suffix and repla
   way.choices = {0, 0, 0};
   way.then_plain = true;
   const RecordedWay recorded = record_of(move, way);
-  CHECK(recorded.story.find("\n   4  switching to the default schedule\n") !=
-        std::string::npos);
+  CHECK(recorded.story.find("\n   4  switching to the default schedule\n") != std::string::npos);
   const auto record = vordb::sim::read_record(recorded.bytes);
   REQUIRE(record.ok());
   const auto again = exploration_of(*record);
@@ -181,7 +179,8 @@ TEST_CASE("search: a path is recorded with its default-schedule suffix and repla
   // A different bound enables different steps.
   Exploration other = **again;
   other.departures = 0;
-  CHECK(tell_story(*record, other, {}).parting.starts_with("diverges from the recording at decision 0"));
+  CHECK(tell_story(*record, other, {})
+            .parting.starts_with("diverges from the recording at decision 0"));
 }
 
 TEST_CASE("search: a full visited table marks the search as incomplete") {
@@ -195,7 +194,8 @@ TEST_CASE("search: a full visited table marks the search as incomplete") {
   CHECK(search.figures().states == 16);
 }
 
-TEST_CASE("search: every state leads to a terminal state in which all owners hold acknowledged writes") {
+TEST_CASE(
+    "search: every state leads to a terminal state in which all owners hold acknowledged writes") {
   const Searched searched(exploration("write-crash"));
   CHECK(searched.search.violation() == "");
   CHECK(searched.search.figures().relevant[size_t(Promise::kEnds)] > 10);

@@ -21,7 +21,7 @@ struct SetUp {
   std::string_view name;
   size_t nodes = 6;
   std::vector<size_t> owners;  // initial owners; must exclude node 0 if the partition moves
-  uint8_t n = 3;  // the bucket's replication factor and quorums
+  uint8_t n = 3;               // the bucket's replication factor and quorums
   uint8_t w = 2;
   uint8_t r = 2;
   std::vector<Entry> entries;

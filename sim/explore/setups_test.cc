@@ -84,9 +84,15 @@ TEST_CASE("model chain-2prop: a node is admitted while another is removed") {
   walk_chain("chain-2prop");
 }
 TEST_CASE("model chain-grow: one member grows to three") { walk_chain("chain-grow"); }
-TEST_CASE("model chain-2epochs: all members create buckets concurrently") { walk_chain("chain-2epochs"); }
+TEST_CASE("model chain-2epochs: all members create buckets concurrently") {
+  walk_chain("chain-2epochs");
+}
 TEST_CASE("model chain-leave: the first of two members leaves") { walk_chain("chain-leave"); }
-TEST_CASE("model chain-leave-two: two of four members leave concurrently") { walk_chain("chain-leave-two"); }
-TEST_CASE("model chain-bucket: concurrent bucket and membership changes") { walk_chain("chain-bucket"); }
+TEST_CASE("model chain-leave-two: two of four members leave concurrently") {
+  walk_chain("chain-leave-two");
+}
+TEST_CASE("model chain-bucket: concurrent bucket and membership changes") {
+  walk_chain("chain-bucket");
+}
 
 }  // namespace setups_test

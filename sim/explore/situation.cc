@@ -129,8 +129,7 @@ bool Situation::take(const Step& step, WalkReport& report) {
       operators_.lose_answers(step.node);
       report.say(SmallCluster::name(step.node) + " crashes" +
                  (crash.kept > 0 ? " just after a batch became durable" : "") +
-                 (crash.loses_letters ? ", loses its in-flight messages," : "") +
-                 " and restarts");
+                 (crash.loses_letters ? ", loses its in-flight messages," : "") + " and restarts");
       cluster_.restart(step.node, crash.kept, crash.loses_letters);
       break;
     }

@@ -26,20 +26,20 @@ inline constexpr int kQuietTicks = 40;
 struct Step {
   enum class Kind : uint8_t {
     kDeliver,  // delivers a message
-    kLose,  // drops a message
-    kDelay,  // moves a message behind all other in-flight messages
+    kLose,     // drops a message
+    kDelay,    // moves a message behind all other in-flight messages
     kDurable,  // makes the oldest pending batch of `node` durable
-    kCrash,  // crashes and restarts `node` (see Crash)
-    kTick,  // advances time by one tick
-    kTell,  // sends the configuration of an epoch to `node`
-    kEntry,  // commits the model's next configuration entry
+    kCrash,    // crashes and restarts `node` (see Crash)
+    kTick,     // advances time by one tick
+    kTell,     // sends the configuration of an epoch to `node`
+    kEntry,    // commits the model's next configuration entry
     kDrained,  // commits the handoffs that former owners have completed
     kWrite,    // a client adds an element through `node`
     kRead,     // a client reads the set through `node`
-    kWish,  // an operator sends the model's next admin command to `node`
-    kPart,  // isolates a group of nodes
-    kMiss,  // withholds configuration updates from `node`
-    kHeal,  // ends kIsolate and kWithhold
+    kWish,     // an operator sends the model's next admin command to `node`
+    kPart,     // isolates a group of nodes
+    kMiss,     // withholds configuration updates from `node`
+    kHeal,     // ends kIsolate and kWithhold
   };
 
   Kind kind = Kind::kTick;

@@ -58,9 +58,12 @@ class SmallCluster::Interfaces final : public Clock,
   void set_peers(const Peers& peers) override {
     cluster_.nodes_[node_].edit().addresses = peers.addresses;
   }
-  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a single-shard node sent a cross-shard message"); }
+  void send_local(Envelope&&) override {
+    VORDB_ASSERT(false, "a single-shard node sent a cross-shard message");
+  }
   void reply(ClientId client, ClientReply&& reply) override {
-    VORDB_ASSERT(std::erase(cluster_.unanswered_, client) == 1, "reply to a request that is not pending");
+    VORDB_ASSERT(std::erase(cluster_.unanswered_, client) == 1,
+                 "reply to a request that is not pending");
     cluster_.replies_.emplace(client, std::move(reply));
   }
   void reply_to_operator(ClusterChangeReply&& reply) override {
@@ -98,7 +101,8 @@ SmallCluster::SmallCluster(size_t nodes, uint64_t patience_ms) : patience_ms_(pa
   for (size_t i = 0; i < nodes; ++i) place(members, {});
   run(kFoundingTicks);
   for (size_t i = 0; i < nodes; ++i) {
-    VORDB_ASSERT(used(i).members.size() == nodes, "the initial members did not bootstrap a cluster");
+    VORDB_ASSERT(used(i).members.size() == nodes,
+                 "the initial members did not bootstrap a cluster");
   }
 }
 

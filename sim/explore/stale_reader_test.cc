@@ -38,7 +38,8 @@ void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
 // The coordinator cannot know whether the cutover has happened, after which the new owners accept
 // writes on their own.
 TEST_CASE(
-    "C14: a coordinator that still sees a move in progress does not read only from the old owners") {
+    "C14: a coordinator that still sees a move in progress does not read only from the old "
+    "owners") {
   const SetUp& setup = named(setups(), "move-234");
   Situation beginning(setup);
   SmallCluster& cluster = beginning.cluster();

@@ -16,7 +16,7 @@ namespace vordb::sim::explore {
 
 struct WalkResult : WalkReport {
   size_t acknowledged = 0;
-  size_t shown = 0;  // reads that succeeded
+  size_t shown = 0;   // reads that succeeded
   size_t behind = 0;  // of those, reads via a node with a stale configuration
 };
 
@@ -47,7 +47,7 @@ class Walk {
   Chooser chooser_;
   WalkResult result_;
   std::vector<size_t> group_;  // per node: its side of the network partition
-  bool one_way_ = false;  // only messages from group 0 are blocked
+  bool one_way_ = false;       // only messages from group 0 are blocked
   std::vector<bool> slow_disk_;
   std::vector<uint64_t> last_heard_;  // per node: the last epoch that it may receive
 };

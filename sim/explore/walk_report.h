@@ -10,7 +10,7 @@
 namespace vordb::sim::explore {
 
 struct WalkReport {
-  std::string violation;  // empty if there is none
+  std::string violation;                          // empty if there is none
   Property property = Property::kClusterSettles;  // the violated property
   std::vector<std::string> story;
 

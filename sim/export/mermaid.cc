@@ -125,7 +125,7 @@ class Diagram {
   std::set<std::pair<uint64_t, std::string>> told_;
   std::string text_;
   std::string phase_;
-  size_t arrow_ = 0;  // index of the next arrow
+  size_t arrow_ = 0;      // index of the next arrow
   size_t violation_ = 0;  // index of the next violation
 };
 
@@ -137,7 +137,8 @@ absl::StatusOr<std::string> mermaid_of(const Story& story) {
   return absl::InvalidArgumentError(absl::StrCat(
       "has ", diagram.arrows(), " messages, requests and responses, but the diagram limit is ",
       kMermaidArrowsMax,
-      ": export a range with --from-event and --until, or shorten the run with `vordb-sim shrink`"));
+      ": export a range with --from-event and --until, or shorten the run with `vordb-sim "
+      "shrink`"));
 }
 
 }  // namespace vordb::sim

@@ -93,7 +93,7 @@ std::string microseconds(uint64_t ns) {
 // next one starts.
 std::vector<Slice> slices_of(const Story& story) {
   std::map<std::pair<uint64_t, uint64_t>, uint64_t> crowds;  // by thread and timestamp
-  std::vector<uint64_t> places;  // each event's rank in its group
+  std::vector<uint64_t> places;                              // each event's rank in its group
   for (const StoryEvent& event : story.events)
     places.push_back(crowds[{track_of(event).thread, event.time_us}]++);
   std::vector<Slice> slices(story.events.size());
@@ -260,7 +260,7 @@ class Document {
 
   const Story& story_;
   std::vector<Arrow> arrows_;
-  std::vector<std::vector<const Arrow*>> sent_;  // per event: arrows it sent that arrive
+  std::vector<std::vector<const Arrow*>> sent_;   // per event: arrows it sent that arrive
   std::vector<std::vector<const Arrow*>> ended_;  // per event: arrows that end there
   std::string lines_;
 };

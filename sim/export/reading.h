@@ -17,7 +17,7 @@ struct Arrow {
   Kind kind = Kind::kMessage;
   Lane from;
   Lane to;
-  const StoryEvent* sent = nullptr;  // null: sent before the timeline starts
+  const StoryEvent* sent = nullptr;   // null: sent before the timeline starts
   const StoryEvent* ended = nullptr;  // the event of its arrival or loss; never null
   Fate fate = Fate::kArrived;
   std::string what;

@@ -129,8 +129,9 @@ absl::StatusOr<std::string> sqlite_of(const Story& story) {
   sqlite3_int64 size = 0;
   unsigned char* const bytes = sqlite3_serialize(opened, "main", &size, 0);
   if (bytes == nullptr)
-    return absl::ResourceExhaustedError(absl::StrCat("the SQLite database is too large (", size,
-                                                     " bytes): export a range with --from-event and --until"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the SQLite database is too large (", size,
+                     " bytes): export a range with --from-event and --until"));
   std::string result(reinterpret_cast<const char*>(bytes), size_t(size));
   sqlite3_free(bytes);
   return result;

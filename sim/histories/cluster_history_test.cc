@@ -17,14 +17,14 @@ namespace {
 
 enum class Lie {
   kNone,
-  kLosesAcked,  // the final audit misses acknowledged writes
-  kForgetsOwn,  // a node sometimes omits a write that it acknowledged
+  kLosesAcked,     // the final audit misses acknowledged writes
+  kForgetsOwn,     // a node sometimes omits a write that it acknowledged
   kIgnoresTokens,  // a read does not wait for the causal past of its token
-  kCountsTwice,  // an increment is applied twice
-  kRevives,  // removed data reappears in the final audit
-  kDisagrees,  // one node misses data in the final audit
-  kStaleQuorum,  // a read of a strict bucket returns stale state
-  kInvents,  // a read returns the effect of a rejected write
+  kCountsTwice,    // an increment is applied twice
+  kRevives,        // removed data reappears in the final audit
+  kDisagrees,      // one node misses data in the final audit
+  kStaleQuorum,    // a read of a strict bucket returns stale state
+  kInvents,        // a read returns the effect of a rejected write
 };
 
 constexpr uint32_t kNodes = 3, kKeys = 2, kElements = 2;
@@ -403,7 +403,7 @@ TEST_CASE("cluster histories: injected bugs are detected") {
   struct Kind {
     Lie lie;
     std::string name;
-    int least;  // minimum detections in 200 histories
+    int least;                 // minimum detections in 200 histories
     std::vector<Property> by;  // each must be the first violation in some history
   };
   const Kind kinds[] = {

@@ -34,7 +34,8 @@ class ClusterLab::Interfaces : public Clock, public Network, public Random, publ
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override {
     const bool first = lab_.replies_.emplace(client, std::move(reply)).second;
-    VORDB_ASSERT(first && client < lab_.next_client_, "duplicate reply, or reply to an unknown request");
+    VORDB_ASSERT(first && client < lab_.next_client_,
+                 "duplicate reply, or reply to an unknown request");
   }
 
   uint64_t next() override { return last_ += 0x9e3779b97f4a7c15; }

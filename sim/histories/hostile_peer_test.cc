@@ -42,7 +42,7 @@ constexpr size_t kVictim = 0;
 constexpr size_t kSamplesMax = 60;  // per message type
 constexpr int kRounds = kSanitized ? 1 : 4;
 constexpr int kMutations = 2500;  // per round
-constexpr int kEach = 25;  // mutations between two checks of the victim
+constexpr int kEach = 25;         // mutations between two checks of the victim
 
 ClientRequest request_of(Operation operation, const std::string& bucket, const std::string& key) {
   ClientRequest request;
@@ -126,7 +126,7 @@ class Cluster {
 
   ClusterLab lab;
   std::map<std::string, std::vector<pb::PeerMessage>>
-      samples;  // by message type; not from the victim
+      samples;                      // by message type; not from the victim
   std::set<std::string> own_lives;  // of the victim's vnodes, taken from its messages
 
  private:
@@ -240,7 +240,7 @@ class Cluster {
 
 struct Figures {
   uint64_t fed = 0;
-  uint64_t refused = 0;  // by schema validation or by a vnode
+  uint64_t refused = 0;   // by schema validation or by a vnode
   uint64_t no_bytes = 0;  // mutations that no longer parsed
   uint64_t answered = 0;  // valid writes that were acknowledged and read back
   uint64_t failed = 0;

@@ -96,7 +96,7 @@ class Watch {
   size_t victim_;
   NodeNumber node_ = 0;
   std::map<std::string, Hlc> upper_bounds_;
-  std::set<std::string> given_up_;  // keys of upper_bounds_ that may decrease once
+  std::set<std::string> given_up_;               // keys of upper_bounds_ that may decrease once
   std::map<std::string, std::string> meanings_;  // the bucket and key of each of the victim's dots
 };
 

@@ -116,7 +116,8 @@ TEST_CASE("idempotency keys: a request without effect is still deduplicated afte
 }
 
 // Node 1 has executed the request, but its batch is not yet durable when node 2 takes over.
-TEST_CASE("idempotency keys: an owner replicates its last results before it completes the handoff") {
+TEST_CASE(
+    "idempotency keys: an owner replicates its last results before it completes the handoff") {
   sim::VnodeLab lab(3);
   lab.quiesce();
   lab.count_once(1, "c", "token");

@@ -270,8 +270,7 @@ TEST_CASE("corruption: a member hands off its intact data, rejoins and is rebuil
 
 // With R=1, a successor must have everything that any owner had, including writes that were neither
 // replicated nor acknowledged.
-TEST_CASE(
-    "corruption: if writes need all owners, only an operator can discard unreplicated data") {
+TEST_CASE("corruption: if writes need all owners, only an operator can discard unreplicated data") {
   for (const bool alone : {false, true}) {
     CAPTURE(alone);
     ClusterLab lab;

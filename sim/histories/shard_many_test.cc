@@ -74,7 +74,8 @@ TEST_CASE("many nodes: they converge and serve, and only heartbeats add to the i
   const uint64_t few = idle_bytes_a_second(lab);
   grow(lab, many());
   const uint64_t idle = idle_bytes_a_second(lab);
-  MESSAGE("idle bytes per second per node: ", few, " at cluster size ", kFew, ", ", idle, " at cluster size ", lab.nodes());
+  MESSAGE("idle bytes per second per node: ", few, " at cluster size ", kFew, ", ", idle,
+          " at cluster size ", lab.nodes());
   CHECK(few > 0);
   CHECK(idle < few + kSignOfLifeBytes * (lab.nodes() - kFew));
   for (size_t node = 0; node < lab.nodes(); ++node) {

@@ -22,30 +22,30 @@ namespace vordb::sim {
 enum class HistoryAct : uint8_t {
   kMutate,
   kSettle,
-  kFlush,  // submits a batch; may make one durable
-  kNetwork,  // delivers, duplicates or drops a message
-  kPart,  // removes one entry from an in-flight message
-  kPass,  // advances time briefly and ticks one owner
-  kPassTtl,  // advances time past the TTL
-  kStepClock,  // steps one owner's clock by seconds
+  kFlush,         // submits a batch; may make one durable
+  kNetwork,       // delivers, duplicates or drops a message
+  kPart,          // removes one entry from an in-flight message
+  kPass,          // advances time briefly and ticks one owner
+  kPassTtl,       // advances time past the TTL
+  kStepClock,     // steps one owner's clock by seconds
   kStepClockFar,  // steps it by up to an hour
-  kRestart,  // may lose pending batches
+  kRestart,       // may lose pending batches
   kRepair,
-  kMeet,  // all owners synchronize and collect garbage
+  kMeet,         // all owners synchronize and collect garbage
   kMeetWithout,  // likewise, but one misses messages or has a slow disk
   kSweep,
-  kPurge,  // one owner sweeps once all its writes are durable
+  kPurge,       // one owner sweeps once all its writes are durable
   kPurgeAlone,  // likewise, repeatedly, while the others do not
   kSlowReads,
   kFailReads,
-  kWipe,  // only if both other owners are healthy
+  kWipe,     // only if both other owners are healthy
   kWipeTwo,  // only if the third owner is healthy
   kCopyDisk,
   kRestoreDisk,
   kCreateBucket,
   kDropBucket,
-  kLearn,  // an owner receives the newest configuration
-  kKeep,  // saves a message for late delivery
+  kLearn,    // an owner receives the newest configuration
+  kKeep,     // saves a message for late delivery
   kDeliver,  // delivers a saved message
   kHostile,  // delivers a saved message, fuzzed, if the receiver has retired its sender
 };
@@ -53,8 +53,8 @@ enum class HistoryAct : uint8_t {
 enum class HistorySubject : uint8_t {
   kRegister,        // never deleted
   kErasedRegister,  // written and deleted
-  kSet,  // each element is added once and may be removed
-  kBusySet,  // a few elements are added and removed repeatedly; the set may be deleted
+  kSet,             // each element is added once and may be removed
+  kBusySet,         // a few elements are added and removed repeatedly; the set may be deleted
   kCounter,         // never reset
   kResetCounter,
   kTtlRegister,
@@ -96,8 +96,8 @@ struct HistoryFigures {
   uint64_t disks = 0;  // wiped or restored
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
-  uint64_t late = 0;  // saved messages that were delivered
-  uint64_t hostile = 0;  // of those, the fuzzed ones
+  uint64_t late = 0;      // saved messages that were delivered
+  uint64_t hostile = 0;   // of those, the fuzzed ones
   uint64_t renewals = 0;  // of expired sets
 };
 

@@ -63,8 +63,7 @@ class DiskOracle {
   std::map<std::pair<uint32_t, PlacementId>, Vnode> vnodes_;
   // The hash of the bucket and key of each dot. The subkey is excluded, because one mutation may
   // touch several entries of a key. Replica IDs are unique only within a placement.
-  std::map<std::pair<PlacementId, crdt::Dot>, uint64_t>
-      owners_;
+  std::map<std::pair<PlacementId, crdt::Dot>, uint64_t> owners_;
 };
 
 }  // namespace vordb::sim

@@ -15,18 +15,18 @@ namespace vordb::sim {
 enum class EventKind : uint8_t {
   kBoot,          // a node starts
   kTick,          // a shard's timer
-  kEndTurn,  // a shard ends its turn (a batch of calls)
+  kEndTurn,       // a shard ends its turn (a batch of calls)
   kLocalMessage,  // between shards of a node
   kPeerMessage,   // between nodes
-  kDisk,  // a disk operation is due
-  kCompletion,  // a disk completion reaches its shard
-  kRequest,  // a client request reaches a node
-  kReply,  // a response reaches a client
-  kDisconnect,  // a client detects that its connection is closed
-  kThink,  // a client chooses its next action
-  kFault,  // a fault starts or ends
-  kCheck,  // oracles inspect durable state
-  kOperator,  // a node's response reaches an operator
+  kDisk,          // a disk operation is due
+  kCompletion,    // a disk completion reaches its shard
+  kRequest,       // a client request reaches a node
+  kReply,         // a response reaches a client
+  kDisconnect,    // a client detects that its connection is closed
+  kThink,         // a client chooses its next action
+  kFault,         // a fault starts or ends
+  kCheck,         // oracles inspect durable state
+  kOperator,      // a node's response reaches an operator
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
 };
@@ -42,11 +42,11 @@ constexpr bool is_of_client(EventKind kind) {
 struct Event {
   uint64_t time_us = 0;
   uint64_t sequence = 0;
-  uint64_t digest = 0;  // of the payload; part of the trace hash
+  uint64_t digest = 0;   // of the payload; part of the trace hash
   uint64_t payload = 0;  // a pool slot or a plain number, depending on the kind
-  uint64_t cause = 0;  // the number of the event that scheduled it; 0: the start of the run
+  uint64_t cause = 0;    // the number of the event that scheduled it; 0: the start of the run
   uint32_t actor = 0;    // a node or a client, by kind
-  uint32_t life = 0;  // the node's start ID: events for an earlier process are dropped
+  uint32_t life = 0;     // the node's start ID: events for an earlier process are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
 };

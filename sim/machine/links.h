@@ -28,16 +28,16 @@ struct NetworkFigures {
   uint64_t bytes = 0;
   uint64_t arrived = 0;
   uint64_t lost = 0;  // dropped at random
-  uint64_t cut = 0;  // dropped by a cut link
+  uint64_t cut = 0;   // dropped by a cut link
   uint64_t full = 0;  // dropped by a full queue
   uint64_t doubled = 0;
   uint64_t reordered = 0;  // scheduled regardless of the send order
   uint64_t held = 0;       // waited for a cut to heal or a clog to clear
-  uint64_t slow = 0;  // delayed by a slow link
-  uint64_t resets = 0;  // caused a connection reset
-  uint64_t broken = 0;  // in flight during a connection reset
-  uint64_t nobody = 0;  // the receiver was down, or no machine has the address
-  uint64_t orphans = 0;  // arrived after the sending process had ended
+  uint64_t slow = 0;       // delayed by a slow link
+  uint64_t resets = 0;     // caused a connection reset
+  uint64_t broken = 0;     // in flight during a connection reset
+  uint64_t nobody = 0;     // the receiver was down, or no machine has the address
+  uint64_t orphans = 0;    // arrived after the sending process had ended
 };
 
 // Maps the fields of NetworkStats to their names in reports.
@@ -108,7 +108,7 @@ class Links {
 
  private:
   struct Link {
-    uint32_t causes = 0;  // bit set of the causes that cut the link
+    uint32_t causes = 0;      // bit set of the causes that cut the link
     uint32_t connection = 0;  // incremented by each reset
     uint32_t queued = 0;
     uint64_t held_until_us = 0;

@@ -243,14 +243,16 @@ void SimDiskImage::damage_store() {
 }
 
 void SimDiskImage::restore(SimRecords older) {
-  VORDB_ASSERT(older.families() == records_.families(), "the copy has a different number of column families");
+  VORDB_ASSERT(older.families() == records_.families(),
+               "the copy has a different number of column families");
   replace(std::move(older), DiskFault::kRestored);
 }
 
 void SimDiskImage::wipe() { replace(SimRecords(records_.families()), DiskFault::kWiped); }
 
 void SimDiskImage::replace(SimRecords records, DiskFault fault) {
-  VORDB_ASSERT(!writing() && queue_.empty() && late_reads_.empty(), "disk replaced while operations are pending");
+  VORDB_ASSERT(!writing() && queue_.empty() && late_reads_.empty(),
+               "disk replaced while operations are pending");
   ++counts_[fault].injected;
   store_damaged_ = damage_met_ = false;
   marks_.clear();

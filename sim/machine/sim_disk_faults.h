@@ -11,20 +11,20 @@
 namespace vordb::sim {
 
 enum class DiskFault : uint8_t {
-  kLostGroup,  // a crash lost the whole commit group in flight
-  kTornGroup,  // a crash left part of a group in the log; recovery dropped it
-  kKeptGroup,  // a group survived a crash before its completion was reported
+  kLostGroup,         // a crash lost the whole commit group in flight
+  kTornGroup,         // a crash left part of a group in the log; recovery dropped it
+  kKeptGroup,         // a group survived a crash before its completion was reported
   kLostAcknowledged,  // `buffered`: a power loss dropped a group reported as durable
-  kSyncFailure,  // a write or sync failed and the process exited; its group may survive
-  kNoSpace,  // free space fell below the reserve
+  kSyncFailure,       // a write or sync failed and the process exited; its group may survive
+  kNoSpace,           // free space fell below the reserve
   kReadError,         // a read failed: Unavailable
-  kDamage,  // bit rot that the disk's checksum detects: DataLoss
-  kSilentRot,  // undetected bit rot: corrupt bytes are returned
-  kStaleRead,  // an asynchronous read returned the data as of its request
+  kDamage,            // bit rot that the disk's checksum detects: DataLoss
+  kSilentRot,         // undetected bit rot: corrupt bytes are returned
+  kStaleRead,         // an asynchronous read returned the data as of its request
   kSlow,              // the device stalled
   kRestored,          // the image was replaced by an older copy
   kWiped,             // the image was replaced by an empty one
-  kOpenDamage,  // the store's own files are corrupt, so it cannot be opened
+  kOpenDamage,        // the store's own files are corrupt, so it cannot be opened
 };
 inline constexpr int kDiskFaults = int(DiskFault::kOpenDamage) + 1;
 
@@ -61,11 +61,11 @@ struct SimDiskKnobs {
   uint64_t read_us_max = 500;
 
   uint32_t late_reads = 100'000;  // reads that complete asynchronously
-  uint32_t read_errors = 0;  // reads that fail
-  uint32_t sync_failures = 0;  // groups (`buffered`: and syncs) that fail
-  uint32_t rots = 0;  // groups after which a durable record is corrupted
+  uint32_t read_errors = 0;       // reads that fail
+  uint32_t sync_failures = 0;     // groups (`buffered`: and syncs) that fail
+  uint32_t rots = 0;              // groups after which a durable record is corrupted
   uint32_t silent_rots = 10'000;  // corruptions that the disk's checksum misses
-  uint32_t stalls = 0;  // groups and asynchronous reads that stall
+  uint32_t stalls = 0;            // groups and asynchronous reads that stall
   uint64_t stall_us_max = 2'000'000;
 };
 

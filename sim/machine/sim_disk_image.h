@@ -50,7 +50,7 @@ struct SimDiskOptions {
   uint16_t column_families = 16;  // for data; the meta family is additional
   bool buffered = false;
   uint64_t sync_interval_us = 1'000'000;  // `buffered` only
-  uint32_t machine = 0;  // selects the random stream
+  uint32_t machine = 0;                   // selects the random stream
 };
 
 // An event for one shard of the node.
@@ -150,9 +150,8 @@ class SimDiskImage {
     ActorId actor;
     OpId op;
     ReadRequest request;
-    std::optional<ReadResult>
-        held;  // as of the request; if not set, the read runs at completion
-    uint64_t groups;  // the number of groups written before the request
+    std::optional<ReadResult> held;  // as of the request; if not set, the read runs at completion
+    uint64_t groups;                 // the number of groups written before the request
     uint64_t due_us;
     uint64_t queued_us;
   };
@@ -211,7 +210,7 @@ class SimDiskImage {
   bool fail_next_write_ = false;
   bool fail_next_read_ = false;
   bool store_damaged_ = false;
-  bool damage_met_ = false;  // detected by the store itself
+  bool damage_met_ = false;           // detected by the store itself
   std::optional<DiskFault> died_of_;  // the failed write that causes the next crash
 
   // Records that a fault changed and the node has not read since. Used to count `seen`.

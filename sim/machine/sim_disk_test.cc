@@ -235,7 +235,8 @@ TEST_CASE("sim disk: below the reserve writes still succeed, on a full device th
   CHECK(node.count(DiskFault::kNoSpace).seen >= 2);
 }
 
-TEST_CASE("sim disk: a failed read completes asynchronously with Unavailable and affects no other") {
+TEST_CASE(
+    "sim disk: a failed read completes asynchronously with Unavailable and affects no other") {
   Node node;
   node.commit_durably(put("a", "1"));
   node.events.clear();
@@ -351,7 +352,8 @@ TEST_CASE("sim disk: restore and wipe replace the contents") {
   CHECK(node.count(DiskFault::kWiped) == DiskFaultCount{1, 1});
 }
 
-TEST_CASE("sim disk: commit_at_start() syncs immediately, and a failed one may or may not survive") {
+TEST_CASE(
+    "sim disk: commit_at_start() syncs immediately, and a failed one may or may not survive") {
   Node node(1, true);
   node.commit_durably(put("a", "1"));
   CHECK(node.disk->commit_at_start(put("b", "1")).ok());

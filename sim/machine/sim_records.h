@@ -18,7 +18,7 @@ namespace vordb::sim {
 enum class Rot : uint8_t {
   kNone,
   kDamaged,  // the disk's checksum detects it
-  kSilent,  // flipped bits that nothing below core detects
+  kSilent,   // flipped bits that nothing below core detects
 };
 
 // Immutable once stored, because copies share it.

@@ -26,7 +26,7 @@ struct TraceHash {
 struct Voice {
   enum class Kind : uint8_t { kNode, kClient, kFault, kProperty, kOperator, kRun };
   Kind kind = Kind::kRun;
-  uint32_t index = 0;  // the node or client number
+  uint32_t index = 0;     // the node or client number
   const char* name = "";  // of the fault, property or topic; for nodes see kStarts
 
   static Voice node(uint32_t index) { return {Kind::kNode, index, ""}; }
@@ -41,10 +41,10 @@ inline constexpr const char* kStops = "stops";
 // The outcome of sending a peer message.
 enum class Fate : uint8_t {
   kArrived,
-  kLost,  // dropped at random
+  kLost,    // dropped at random
   kCut,     // the link was cut
-  kFull,  // the link's queue was full
-  kReset,  // the connection was reset during the send
+  kFull,    // the link's queue was full
+  kReset,   // the connection was reset during the send
   kBroken,  // the connection was reset while the message was in flight
   kNobody,  // the receiver was down or had restarted
 };

@@ -112,7 +112,8 @@ std::string text_of(const Parting& parting) {
       "decision " + std::to_string(parting.recorded ? parting.recorded->number : asked.number) +
       " (" + text_of(asked.stream) + ", event " + std::to_string(asked.event) + "): ";
   if (!parting.recorded)
-    return where + "the recording has no more decisions in this stream, the run drew " + question_of(asked);
+    return where + "the recording has no more decisions in this stream, the run drew " +
+           question_of(asked);
   return where + "the recording has " + question_of(*parting.recorded) + ", the run drew " +
          question_of(asked);
 }

@@ -52,7 +52,7 @@ struct Script {
 
 // The first draw of a run that does not match its recording.
 struct Parting {
-  Drawn asked;  // the draw that the run made
+  Drawn asked;                    // the draw that the run made
   std::optional<Drawn> recorded;  // nullopt: the recorded stream was exhausted
 };
 // Such as "decision 12 (client 3, event 40): the recording has key below 6, the run drew ...".
@@ -106,7 +106,7 @@ class Chooser {
   struct State {
     Generator generator;
     const std::vector<Drawn>* script = nullptr;  // null: only the generator is used
-    size_t used = 0;  // the position in the script
+    size_t used = 0;                             // the position in the script
   };
 
   State& state_of(Stream stream);

@@ -16,26 +16,26 @@ namespace vordb::sim {
 // The string name of a kind (decision.cc) seeds its streams, so changing it changes every run. The
 // order of this list does not matter.
 enum class StreamKind : uint8_t {
-  kUnnamed,  // tests and harnesses only
-  kWorld,  // run-wide settings and start times
-  kMachine,  // by machine: restart delays
-  kShard,  // by machine and shard: timers, turns and local message delays
-  kRandom,  // by machine and shard: the node's own Random
+  kUnnamed,     // tests and harnesses only
+  kWorld,       // run-wide settings and start times
+  kMachine,     // by machine: restart delays
+  kShard,       // by machine and shard: timers, turns and local message delays
+  kRandom,      // by machine and shard: the node's own Random
   kDisk,        // by machine
   kLink,        // by sender and receiver
-  kArrival,  // by sender and receiver: whether an arriving message is delivered
+  kArrival,     // by sender and receiver: whether an arriving message is delivered
   kConnection,  // by client: request and response delays
-  kClient,  // by client: timing, target node and timeouts
-  kCalls,  // by client: the contents of requests
-  kBehind,  // by client: requests sent behind one that is still in flight
-  kFault,  // by FaultKind: whether it is enabled, and when it is due
-  kStrike,  // by FaultKind: its target and parameters
-  kMoment,  // by machine and CrashPoint: whether to crash there
-  kOperator,  // by FaultKind: the choices of the operator
-  kKnobs,  // 0: whether knobs are randomized; from 1, by machine: their values
-  kSites,  // from 1, by Site: whether it is enabled, and its rate
-  kSite,  // by Site: whether it fires
-  kUsers,  // changes to users
+  kClient,      // by client: timing, target node and timeouts
+  kCalls,       // by client: the contents of requests
+  kBehind,      // by client: requests sent behind one that is still in flight
+  kFault,       // by FaultKind: whether it is enabled, and when it is due
+  kStrike,      // by FaultKind: its target and parameters
+  kMoment,      // by machine and CrashPoint: whether to crash there
+  kOperator,    // by FaultKind: the choices of the operator
+  kKnobs,       // 0: whether knobs are randomized; from 1, by machine: their values
+  kSites,       // from 1, by Site: whether it is enabled, and its rate
+  kSite,        // by Site: whether it fires
+  kUsers,       // changes to users
   kPermanent,   // the permanent faults, and the restarts during them
   kOpenLoop,    // the open-loop load
 };
@@ -187,7 +187,7 @@ std::optional<Decision> decision_of(std::string_view name);
 // One decision and its value.
 struct Drawn {
   uint64_t number = 0;  // the index among all draws of the run, from 0
-  uint64_t event = 0;  // the number of the event during which it was made
+  uint64_t event = 0;   // the number of the event during which it was made
   Stream stream;
   Decision decision = Decision::kUnnamed;
   uint64_t bound = 0;  // exclusive upper bound of `value`; 0: any 64 bits

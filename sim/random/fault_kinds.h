@@ -12,41 +12,41 @@
 namespace vordb::sim {
 
 enum class FaultKind : uint8_t {
-  kCrash,  // kill -9: data in the kernel's page cache survives
-  kPowerLoss,  // unsynced data is kept, lost or torn
-  kAimedCrash,  // a crash or power loss at a CrashPoint
-  kClockStep,  // the wall clock jumps, as when set by an administrator or ntpd
+  kCrash,        // kill -9: data in the kernel's page cache survives
+  kPowerLoss,    // unsynced data is kept, lost or torn
+  kAimedCrash,   // a crash or power loss at a CrashPoint
+  kClockStep,    // the wall clock jumps, as when set by an administrator or ntpd
   kClockDrift,   // the clock runs fast or slow by up to 500 parts per million
-  kPause,  // the process is suspended (SIGSTOP, VM migration)
-  kSlowDisk,  // the disk stalls
+  kPause,        // the process is suspended (SIGSTOP, VM migration)
+  kSlowDisk,     // the disk stalls
   kNoSpace,      // the device is nearly full for a while
   kSyncFailure,  // a sync fails and the node must stop
   kReadError,    // a read returns an I/O error
-  kBitRot,  // stored bytes are corrupted
+  kBitRot,       // stored bytes are corrupted
   // ---- Cluster faults
-  kCrashAll,  // a crash or power loss of every machine at once
+  kCrashAll,    // a crash or power loss of every machine at once
   kLoss,        // some links lose messages
-  kDoubling,  // some links duplicate messages
+  kDoubling,    // some links duplicate messages
   kReordering,  // some links reorder messages
-  kDelay,  // some links are slow
-  kReset,  // connections are reset, which drops the messages in flight
-  kSplit,  // the network is partitioned into two groups
-  kIsolate,  // one machine is cut off from all others
-  kOneWay,  // some outbound links of a machine are cut; inbound links work
-  kBridge,  // two partitioned groups, and one machine that reaches both
-  kRing,  // each machine reaches only its two neighbors
-  kClog,  // a machine's links hold all messages for a while
-  kWipe,  // a machine restarts with an empty disk and rejoins
-  kRestore,  // a machine restarts with an older copy of its disk
+  kDelay,       // some links are slow
+  kReset,       // connections are reset, which drops the messages in flight
+  kSplit,       // the network is partitioned into two groups
+  kIsolate,     // one machine is cut off from all others
+  kOneWay,      // some outbound links of a machine are cut; inbound links work
+  kBridge,      // two partitioned groups, and one machine that reaches both
+  kRing,        // each machine reaches only its two neighbors
+  kClog,        // a machine's links hold all messages for a while
+  kWipe,        // a machine restarts with an empty disk and rejoins
+  kRestore,     // a machine restarts with an older copy of its disk
   // ---- Operator actions
   kJoin,     // a new machine joins
-  kLeave,  // a machine leaves and is shut down as soon as that is allowed
-  kRemove,  // a machine fails permanently and is removed
+  kLeave,    // a machine leaves and is shut down as soon as that is allowed
+  kRemove,   // a machine fails permanently and is removed
   kReplace,  // a machine fails permanently and is replaced by a new one
   kUpgrade,  // a machine restarts with the current version; all start on the previous one
-  kMove,  // one or two machines restart at new or swapped addresses
+  kMove,     // one or two machines restart at new or swapped addresses
   kMoveAll,  // all machines change their addresses at once
-  kClone,  // a second node is started on a clone of a machine's disk
+  kClone,    // a second node is started on a clone of a machine's disk
 };
 inline constexpr int kFaultKinds = int(FaultKind::kClone) + 1;
 const char* to_string(FaultKind kind);
@@ -73,10 +73,10 @@ constexpr bool is_of_addresses(FaultKind kind) {
 
 // The points in a node's execution at which a crash is most likely to expose a bug.
 enum class Moment : uint8_t {
-  kCommitQueued,  // a batch is being written
-  kDurable,  // a batch is durable, but its shard has not been notified
-  kAnswered,  // a success response has just been sent
-  kStarting,  // between two steps of startup
+  kCommitQueued,   // a batch is being written
+  kDurable,        // a batch is durable, but its shard has not been notified
+  kAnswered,       // a success response has just been sent
+  kStarting,       // between two steps of startup
   kPurging,        // expired data is being removed
   kBucketChanged,  // a configuration was just sent to the shards
   // A peer message has just been sent:

@@ -19,7 +19,7 @@ namespace vordb::sim {
 struct FaultPace {
   uint64_t came = 0;  // times it was due, even if it could not be injected
   uint64_t expected_millionths = 0;
-  uint64_t waited_us = 0;  // the time for which it was armed
+  uint64_t waited_us = 0;   // the time for which it was armed
   uint64_t overdue_us = 0;  // time beyond the longest wait: it is no longer scheduled
 };
 

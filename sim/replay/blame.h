@@ -50,7 +50,7 @@ struct Blame {
   uint32_t forks = 0;  // per sample point
   uint64_t decisions = 0;
   std::vector<BlamePoint> curve;  // sorted by `kept`, from 0 to all decisions
-  std::vector<BlameJump> jumps;  // largest first; each is at least min_rise()
+  std::vector<BlameJump> jumps;   // largest first; each is at least min_rise()
   bool finished = false;          // every jump is exact
 };
 

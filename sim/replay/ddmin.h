@@ -24,7 +24,7 @@ struct DdminList {
   std::function<size_t(std::span<const Chunk> chunks)> leave_out_one;
   // Returns false once the time budget is exhausted.
   std::function<bool()> go_on;
-  size_t least = 1;  // smallest chunk size
+  size_t least = 1;    // smallest chunk size
   size_t at_once = 1;  // maximum chunks per remove_one() call; does not affect the result
 };
 

@@ -153,8 +153,8 @@ absl::Status Debugger::mark(uint64_t id, bool lost) {
     return event.sequence == id && event.kind == EventKind::kPeerMessage;
   });
   if (!found)
-    return absl::NotFoundError(absl::StrCat("no peer message with id ", id,
-                                            " is in flight; use `pending` to list the pending events"));
+    return absl::NotFoundError(absl::StrCat(
+        "no peer message with id ", id, " is in flight; use `pending` to list the pending events"));
   if (lost) {
     lost_.insert(id);
   } else {

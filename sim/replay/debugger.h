@@ -98,7 +98,7 @@ class Debugger {
   std::optional<StoryEvent> last_;
   Checkpoints checkpoints_;
   std::vector<uint64_t> causes_;  // the cause of each handled event
-  std::set<uint64_t> lost_;  // ids of the arrival events of dropped messages
+  std::set<uint64_t> lost_;       // ids of the arrival events of dropped messages
   bool over_ = false;
 };
 

@@ -110,7 +110,8 @@ absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
   // Loose matching needs the times of the decisions, which a recording does not store.
   const Attempt recorded = run(scenario, golden.seed, record.script);
   if (recorded.record.end != record.end)
-    return absl::FailedPreconditionError("the recording is incomplete or does not reproduce with this build");
+    return absl::FailedPreconditionError(
+        "the recording is incomplete or does not reproduce with this build");
   const Essence essence(recorded);
   const Script& made = recorded.script();
   std::set<Place> out;

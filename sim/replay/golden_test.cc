@@ -32,13 +32,15 @@ TEST_CASE("golden scripts: every checked-in script produces its expected output"
     const std::string text = read(file);
     const absl::StatusOr<Golden> golden = read_golden(text);
     REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
-    CHECK_MESSAGE(write_golden(*golden) == text,
-                  "the file is not in the format that `vordb-sim promote` writes; do not edit it by hand");
+    CHECK_MESSAGE(
+        write_golden(*golden) == text,
+        "the file is not in the format that `vordb-sim promote` writes; do not edit it by hand");
     CHECK_MESSAGE(!golden->about.empty(), "the script has no description");
     const std::string told = tell(*golden);
     CHECK_MESSAGE(told == golden->told,
                   "the output has changed to:\n"
-                      << told << "If this is intended, run: vordb-sim promote --rewrite " << file.string());
+                      << told << "If this is intended, run: vordb-sim promote --rewrite "
+                      << file.string());
   }
 }
 

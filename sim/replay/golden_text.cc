@@ -150,7 +150,8 @@ absl::StatusOr<Golden> read_golden(std::string_view text) {
     Drawn drawn;
     if (!parse_decision(*line, drawn))
       return parts.error(
-          "invalid decision: expected a time in us, a stream, a name and a value, as in \"1000000 client 5: key 4 of 6\"",
+          "invalid decision: expected a time in us, a stream, a name and a value, as in \"1000000 "
+          "client 5: key 4 of 6\"",
           true);
     drawn.number = number++;
     golden.script->streams[drawn.stream].push_back(drawn);

@@ -61,7 +61,8 @@ std::string HistoryRecord::wrong_value(const Key& key, const std::string* value,
   const auto at = registers_.find(key);
   static const Register kNone;
   const Register& history = at == registers_.end() ? kNone : at->second;
-  if (value && !history.puts.contains(*value)) return key.second + " has a value that was never written";
+  if (value && !history.puts.contains(*value))
+    return key.second + " has a value that was never written";
   if (!kept) return {};
   const auto acked = [&](const auto& put) { return acknowledged(put.second); };
   const bool some = std::any_of(history.puts.begin(), history.puts.end(), acked);
@@ -86,7 +87,8 @@ std::string HistoryRecord::wrong_members(const Key& key, const std::set<std::str
   static const Set kNone;
   const Set& history = at == sets_.end() ? kNone : at->second;
   for (const std::string& element : shown) {
-    if (!history.added.contains(element)) return key.second + " has " + element + ", which was never added";
+    if (!history.added.contains(element))
+      return key.second + " has " + element + ", which was never added";
   }
   if (!kept) return {};
   for (const auto& [element, additions] : history.added) {
@@ -120,14 +122,15 @@ std::string HistoryRecord::wrong_total(const Key& key, int64_t total,
     high += sure || count.by > 0 ? count.by : 0;
   }
   if (low <= total && total <= high) return {};
-  return key.second + " is " + std::to_string(total) + ", outside the range " + std::to_string(low) +
-         " to " + std::to_string(high);
+  return key.second + " is " + std::to_string(total) + ", outside the range " +
+         std::to_string(low) + " to " + std::to_string(high);
 }
 
 std::string HistoryRecord::wrong_bits(const Key& key, int64_t total,
                                       const Acknowledged& acknowledged) const {
   const auto at = counters_.find(key);
-  if (at == counters_.end()) return total == 0 ? "" : key.second + " has a total but was never incremented";
+  if (at == counters_.end())
+    return total == 0 ? "" : key.second + " has a total but was never incremented";
   const auto wrong = [&](int64_t bit, const char* what) {
     return key.second + " is " + std::to_string(total) + ": " + std::to_string(bit) + what;
   };

@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 struct PlainStory {
   std::vector<std::string> lines;  // in time order, without newlines
-  size_t left_out = 0;  // number of lines dropped because of the limit
+  size_t left_out = 0;             // number of lines dropped because of the limit
 };
 
 // Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is

@@ -35,7 +35,8 @@ std::string record_head() {
 }
 
 std::string pack_frame(FrameKind kind, std::string_view content) {
-  VORDB_ASSERT(content.size() <= kContentBytesMax, "frame content must not exceed the reader's size limit");
+  VORDB_ASSERT(content.size() <= kContentBytesMax,
+               "frame content must not exceed the reader's size limit");
   std::string packed(ZSTD_compressBound(content.size()), '\0');
   const size_t size =
       ZSTD_compress(packed.data(), packed.size(), content.data(), content.size(), kPackingLevel);
@@ -56,8 +57,8 @@ absl::Status FrameReader::read_head() {
   if (bytes_.size() < at_) return absl::DataLossError("recording is truncated in its header");
   const uint32_t format = read_big_endian<uint32_t>(bytes_.substr(kMagic.size()));
   if (format == kFormat) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("unsupported recording format ", format, "; this version reads format ", kFormat));
+  return absl::InvalidArgumentError(absl::StrCat("unsupported recording format ", format,
+                                                 "; this version reads format ", kFormat));
 }
 
 absl::StatusOr<FrameReader::Frame> FrameReader::next() {
@@ -84,8 +85,8 @@ absl::StatusOr<FrameReader::Frame> FrameReader::next() {
 }
 
 absl::Status FrameReader::malformed(std::string_view what) const {
-  return absl::DataLossError(absl::StrCat("recording is corrupt in the frame that starts at byte ", frame_at_,
-                                          ": ", std::string(what)));
+  return absl::DataLossError(absl::StrCat("recording is corrupt in the frame that starts at byte ",
+                                          frame_at_, ": ", std::string(what)));
 }
 
 // Unsigned LEB128 varint.

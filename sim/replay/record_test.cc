@@ -157,8 +157,7 @@ TEST_CASE("recording: invalid content is rejected even if its checksums match") 
   append_text(other, "{}");
   for (const uint64_t number : {1, 1}) append_number(other, number);
   append_text(other, "luck");
-  CHECK(
-      says(why_not(head + pack_frame(FrameKind::kRun, other)), "unknown stream kind luck"));
+  CHECK(says(why_not(head + pack_frame(FrameKind::kRun, other)), "unknown stream kind luck"));
 }
 
 TEST_CASE("recording: stream kinds and decisions are resolved by name, not by number") {

@@ -164,9 +164,9 @@ TEST_CASE("replay: a diverging decision is reported with its number and event") 
     CHECK(again.parting->asked.stream == was.stream);
     CHECK(again.parting->asked.bound == was.bound);
     CHECK(again.parting->recorded == changed);
-    const std::string place = "diverges from the recording at decision " + std::to_string(was.number) +
-                              " (" + text_of(was.stream) + ", event " + std::to_string(was.event) +
-                              ")";
+    const std::string place = "diverges from the recording at decision " +
+                              std::to_string(was.number) + " (" + text_of(was.stream) + ", event " +
+                              std::to_string(was.event) + ")";
     CHECK_MESSAGE(again.verdict.text.find(place) == 0, again.verdict.text);
   }
 }

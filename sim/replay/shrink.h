@@ -89,7 +89,8 @@ class Shrinker {
   size_t take_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
                     const Measure& measure);
   bool take_if_smaller(const MaybeCandidate& candidate, const Measure& measure);
-  // Applies delta debugging to a list. `without(begin, end)` builds the candidate that lacks [begin, end).
+  // Applies delta debugging to a list. `without(begin, end)` builds the candidate that lacks
+  // [begin, end).
   bool leave_out(const std::function<size_t()>& count, const Without& without,
                  const Measure& measure, size_t least = 1);
   bool is_smaller(const Attempt& attempt, const Measure& measure) const;

@@ -51,7 +51,7 @@ struct StoryMessage {
 
 struct StoryEvent {
   uint64_t number = 0;  // starts at 1, as in `replay --until`
-  uint64_t cause = 0;  // number of the event that scheduled this one; 0: the start of the run
+  uint64_t cause = 0;   // number of the event that scheduled this one; 0: the start of the run
   uint64_t time_us = 0;
   uint64_t draws = 0;  // number of decisions made before this event
   uint64_t digest = 0;
@@ -59,10 +59,10 @@ struct StoryEvent {
   uint32_t life = 0;
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
-  std::string phase;  // the phase of the run
-  std::string brought;  // description of the node's input; may be empty
+  std::string phase;                  // the phase of the run
+  std::string brought;                // description of the node's input; may be empty
   std::vector<StoryMessage> arrived;  // at most one, and only for kPeerMessage
-  std::vector<StoryMessage> lost;  // messages that this event sent and that were lost
+  std::vector<StoryMessage> lost;     // messages that this event sent and that were lost
   std::vector<StoryNote> notes;
 };
 
@@ -77,7 +77,7 @@ struct StoryFault {
 // A period during which a machine had no running node.
 struct StoryDown {
   uint32_t node = 0;
-  std::string why;  // empty: the node had not been started yet
+  std::string why;     // empty: the node had not been started yet
   uint64_t event = 0;  // the event during which it stopped; 0: down from the start
   uint64_t begin_us = 0;
   uint64_t end_us = UINT64_MAX;  // UINT64_MAX: never restarted
@@ -88,12 +88,12 @@ struct Story {
   uint64_t seed = 0;
   uint32_t nodes = 0;
   uint32_t clients = 0;
-  uint16_t shards = 0;  // per node
+  uint16_t shards = 0;                     // per node
   std::vector<StoryNote> beginning;        // before the first event
-  std::vector<StoryEvent> events;  // consecutive; the first may have any number
-  std::vector<StoryFault> faults;  // sorted by begin time
-  std::vector<StoryDown> downs;  // sorted by begin time
-  bool over = false;  // the run ended within the bounds
+  std::vector<StoryEvent> events;          // consecutive; the first may have any number
+  std::vector<StoryFault> faults;          // sorted by begin time
+  std::vector<StoryDown> downs;            // sorted by begin time
+  bool over = false;                       // the run ended within the bounds
   RunOutcome outcome = RunOutcome::kPass;  // valid if `complete`
   std::vector<Violation> violations;
   std::string parting;  // how the replay differs from the recording; empty if it matches
@@ -144,7 +144,7 @@ Story tell_story(const Record& record, const Scenario& scenario, const StoryBoun
 // `lanes[i]` that happened before the event, including the event itself.
 struct StoryClocks {
   std::vector<Lane> lanes;
-  std::vector<size_t> lane_of;  // lane index of each event, in timeline order
+  std::vector<size_t> lane_of;                // lane index of each event, in timeline order
   std::vector<std::vector<uint32_t>> clocks;  // clock of each event, in timeline order
 };
 StoryClocks clocks_of(const Story& story);

@@ -181,7 +181,8 @@ std::string safe_in_script(const std::string& json) {
 absl::Status too_long(const PageRun& run) {
   return absl::InvalidArgumentError(
       absl::StrCat(run.record, ": a report is limited to ", kPageEventsMax,
-                   " events; select a range with --from-event and --until, or reduce the run with `vordb-sim shrink`"));
+                   " events; select a range with --from-event and --until, or reduce the run with "
+                   "`vordb-sim shrink`"));
 }
 
 }  // namespace

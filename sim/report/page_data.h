@@ -18,7 +18,7 @@ inline constexpr uint64_t kPageEventsMax = 20'000;
 
 struct PageRun {
   const Story& story;
-  std::string record;  // file name, as shown in commands
+  std::string record;            // file name, as shown in commands
   const Blame* blame = nullptr;  // null: no blame analysis
 };
 

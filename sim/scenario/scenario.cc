@@ -47,7 +47,7 @@ class ParsePlace {
  private:
   static constexpr size_t kNone = SIZE_MAX;
   std::vector<std::string> names_;  // current key at each nesting level
-  std::vector<size_t> indices_;  // current array index at each level, or kNone in an object
+  std::vector<size_t> indices_;     // current array index at each level, or kNone in an object
 };
 
 // Rejects deeply nested input, because later processing is recursive.
@@ -68,8 +68,7 @@ absl::StatusOr<Json> parse_json(std::string_view text) {
   } catch (const Json::parse_error& error) {
     return absl::InvalidArgumentError(absl::StrCat("byte ", error.byte, ": invalid JSON"));
   } catch (const Json::out_of_range&) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(place.pointer(), ": number out of range"));
+    return absl::InvalidArgumentError(absl::StrCat(place.pointer(), ": number out of range"));
   }
   return absl::InvalidArgumentError(
       absl::StrCat("JSON is nested more than ", kDepthMax, " levels deep"));

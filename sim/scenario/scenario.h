@@ -44,11 +44,11 @@ struct Scenario {
 
   std::string text;  // the source JSON, with overrides applied
   std::string name;
-  uint64_t seed = 1;  // default seed of a run
+  uint64_t seed = 1;                 // default seed of a run
   uint64_t duration_ms = 10'000;     // of the phase with faults and load
   uint64_t permanent_faults_ms = 0;  // of the phase with permanent faults; 0: none
-  uint64_t settle_ms = 2'000;  // fault-free time before the final audit
-  uint64_t converge_ms = 60'000;  // time limit for all replicas to converge
+  uint64_t settle_ms = 2'000;        // fault-free time before the final audit
+  uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
   struct Nodes {
     uint32_t count = 1;  // form the cluster before the load begins
@@ -68,7 +68,7 @@ struct Scenario {
   // A run or swarm that misses any of these thresholds is UNDER-TESTED.
   struct Minimum {
     uint64_t acknowledged = 1;  // mutations per run
-    uint64_t crashes = 0;  // average over the runs of a swarm that enable crashes
+    uint64_t crashes = 0;       // average over the runs of a swarm that enable crashes
     // Properties that must be relevant at least once in a swarm, and in every run of
     // `run_relevant_ms` or longer.
     std::vector<Property> relevant;

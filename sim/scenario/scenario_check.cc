@@ -30,8 +30,8 @@ bool is_default_name(const std::string& name) {
 absl::Status check_nodes(const Scenario::Nodes& nodes) {
   if (nodes.least > nodes.count) return wrong("/nodes/least", "must be at most /nodes/count");
   if (nodes.founding != Scenario::Founding::kJoin && nodes.count > cluster::kFoundersMax)
-    return wrong("/nodes/count",
-                 absl::StrCat("must be at most ", cluster::kFoundersMax, " when all nodes bootstrap together"));
+    return wrong("/nodes/count", absl::StrCat("must be at most ", cluster::kFoundersMax,
+                                              " when all nodes bootstrap together"));
   return absl::OkStatus();
 }
 
@@ -52,14 +52,13 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
   };
   const BucketTypeRow& type = row_of(config.type);
   if (!plan.is_default && is_default_name(config.name))
-    return wrong_here("name",
-                      "is reserved for a default bucket: set \"default\": true or choose another name");
+    return wrong_here(
+        "name", "is reserved for a default bucket: set \"default\": true or choose another name");
   if (plan.is_default && config.name != type.default_bucket)
-    return wrong_here("name", absl::StrCat("must be ", type.default_bucket,
-                                           ", the default bucket of this type"));
+    return wrong_here(
+        "name", absl::StrCat("must be ", type.default_bucket, ", the default bucket of this type"));
   if (plan.is_default && config.ttl_seconds > 0)
-    return wrong_here("ttl_seconds",
-                      "must be 0: default buckets have no TTL");
+    return wrong_here("ttl_seconds", "must be 0: default buckets have no TTL");
   if (plan.churns && (plan.is_default || config.ttl_seconds > 0))
     return wrong_here("churns", "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
@@ -90,7 +89,9 @@ absl::Status check_faults(const Scenario& scenario) {
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
     if (joins && scenario.nodes.spare == 0) return wrong(place, "needs spare nodes");
     if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
-      return wrong(place, "must be 0 with buffered durability, which may lose acknowledged writes on power loss");
+      return wrong(
+          place,
+          "must be 0 with buffered durability, which may lose acknowledged writes on power loss");
   }
   return absl::OkStatus();
 }
@@ -129,14 +130,19 @@ absl::Status check_size(const Scenario& scenario) {
     longest = std::max<uint64_t>(longest, plan.value_bytes_max);
   }
   if (audited > kAuditedMax)
-    return wrong("/buckets", absl::StrCat("the total number of keys times the number of nodes must be at most ", kAuditedMax));
-  if (held > kHeldBytesMax)
     return wrong("/buckets",
-                 absl::StrCat("must hold at most ", kHeldBytesMax,
-                              " bytes: nodes x keys x value_bytes_max, or nodes x keys x elements x 100 for sets"));
+                 absl::StrCat("the total number of keys times the number of nodes must be at most ",
+                              kAuditedMax));
+  if (held > kHeldBytesMax)
+    return wrong(
+        "/buckets",
+        absl::StrCat(
+            "must hold at most ", kHeldBytesMax,
+            " bytes: nodes x keys x value_bytes_max, or nodes x keys x elements x 100 for sets"));
   if (longest * scenario.workload.clients > kHeldBytesMax)
-    return wrong("/clients/count",
-                 absl::StrCat("count times the largest value_bytes_max must be at most ", kHeldBytesMax));
+    return wrong(
+        "/clients/count",
+        absl::StrCat("count times the largest value_bytes_max must be at most ", kHeldBytesMax));
   return absl::OkStatus();
 }
 

@@ -17,7 +17,8 @@ void number(const Json& object, const char* name, Number& out) {
   const auto found = object.find(name);
   if (found == object.end()) return;
   const uint64_t value = found->get<uint64_t>();
-  VORDB_ASSERT(value <= std::numeric_limits<Number>::max(), "the schema's maximum overflows the field");
+  VORDB_ASSERT(value <= std::numeric_limits<Number>::max(),
+               "the schema's maximum overflows the field");
   out = Number(value);
 }
 

@@ -159,8 +159,7 @@ TEST_CASE("schema: lists the same names and limits as the code") {
     CHECK(settings_of("node")[name]["maximum"] == kReplicationMax);
 }
 
-TEST_CASE(
-    "schema: every setting has a description, and every object rejects unknown keys") {
+TEST_CASE("schema: every setting has a description, and every object rejects unknown keys") {
   for (const Setting& setting : settings()) {
     CAPTURE(setting.pointer);
     CHECK(setting.schema->value("description", "").ends_with('.'));

@@ -58,7 +58,8 @@ bool has_table(const OrderedJson& setting) {
 }
 
 void add_table(const OrderedJson& object, std::string& page) {
-  absl::StrAppend(&page, "\n| Setting | Allowed values | Default | Description |\n|---|---|---|---|\n");
+  absl::StrAppend(&page,
+                  "\n| Setting | Allowed values | Default | Description |\n|---|---|---|---|\n");
   for (const auto& [name, setting] : object.at("properties").items()) {
     if (has_table(setting)) continue;
     absl::StrAppend(&page, "| ", code(name), " | ", range_of(setting), " | ",

@@ -142,7 +142,8 @@ void SimClient::late(uint32_t request_id, const ClientReply& reply) {
   const auto found = std::find_if(abandoned_.begin(), abandoned_.end(), [&](const Abandoned& a) {
     return a.request_id == request_id && request_id != 0;
   });
-  if (found == abandoned_.end()) return host_->late_answer(index_, "a response that matches no open request");
+  if (found == abandoned_.end())
+    return host_->late_answer(index_, "a response that matches no open request");
   found->request_id = 0;
   if (reply.kind == ClientReply::Kind::kError) return;
   // Only mutations are reported, and one that is being retried stays open.

@@ -73,7 +73,7 @@ struct ClientFigures {
   uint64_t abandoned = 0;
   uint64_t repeats = 0;
   uint64_t pipelined = 0;  // calls sent before the previous response
-  uint64_t ordered = 0;  // pipelined calls that had to wait for the previous one
+  uint64_t ordered = 0;    // pipelined calls that had to wait for the previous one
   uint64_t contexts_given = 0;
   uint64_t timeouts = 0;  // calls abandoned after a client timeout
   uint64_t switches = 0;  // to another node
@@ -144,7 +144,7 @@ class SimClient {
     std::shared_ptr<const Promise> promise;
   };
   struct Abandoned {
-    Call call;  // ID 0: nothing remains to be reported to the oracles
+    Call call;            // ID 0: nothing remains to be reported to the oracles
     uint32_t request_id;  // 0: no response can arrive any more
     uint64_t sent_at_us;
   };
@@ -157,7 +157,7 @@ class SimClient {
   struct Behind {
     Call call;
     uint32_t request_id = 0;
-    bool begun = false;  // reported to the oracles
+    bool begun = false;                // reported to the oracles
     std::optional<std::string> early;  // its response, if it arrived before that of `current_`
   };
 
@@ -190,7 +190,7 @@ class SimClient {
   const Catalogue& catalogue_;
   Bound<const Workload> workload_;
   Choices choices_;
-  Choices calls_;  // generates calls
+  Choices calls_;         // generates calls
   Choices calls_behind_;  // generates pipelined calls
   Bound<Oracles> oracles_;
   Bound<ClientFigures> figures_;
@@ -200,23 +200,23 @@ class SimClient {
   std::optional<Call> current_;
   std::optional<Behind> behind_;
   std::optional<std::string> early_answer_;  // for `current_`; handled next
-  std::optional<Repeat> repeating_;  // set while `current_` is being resent
+  std::optional<Repeat> repeating_;          // set while `current_` is being resent
   std::optional<Repeat> to_repeat_;
   std::vector<Abandoned> abandoned_;
   std::vector<Seen> seen_;
   CollidingKeys colliding_keys_;
   std::deque<Call> script_;
   uint32_t node_ = 0;
-  uint32_t unheard_ = 0;  // consecutive refused connections
-  bool chosen_ = false;  // `node_` is initialized
-  bool impatient_ = false;  // the current call has a client timeout
+  uint32_t unheard_ = 0;             // consecutive refused connections
+  bool chosen_ = false;              // `node_` is initialized
+  bool impatient_ = false;           // the current call has a client timeout
   std::vector<std::string> listed_;  // the pages of a listing so far
   uint32_t request_id_ = 0;
   uint64_t sent_at_us_ = 0;
   uint32_t clock_steps_at_begin_ = 0;
   Step crashed_at_ = 0;
   Step settled_at_ = 0;
-  bool waiting_ = false;  // a response is expected
+  bool waiting_ = false;       // a response is expected
   bool disconnected_ = false;  // the node has crashed, but the client has not detected it yet
   bool hang_up_ = false;
 };

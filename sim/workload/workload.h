@@ -15,16 +15,15 @@ namespace vordb::sim {
 
 struct WorkloadPlan {
   std::vector<BucketPlan> buckets;
-  std::array<uint32_t, kOperations>
-      weights{};  // by Operation; relative within a bucket's type
+  std::array<uint32_t, kOperations> weights{};  // by Operation; relative within a bucket's type
   uint32_t clients = 8;
   uint32_t think_us_max = 2000;        // between two calls of one client
   uint32_t hot_per_million = 800'000;  // calls that go to the first hot_keys of a bucket
   uint32_t hot_keys = 3;
-  uint32_t token_per_million = 300'000;  // mutations with an idempotency key
-  uint32_t context_per_million = 200'000;  // calls that send a causal token, if one is saved
-  uint32_t quorum_per_million = 10'000;  // calls that raise W and R to at least 2
-  uint32_t abandon_per_million = 5'000;  // calls whose client disconnects before the response
+  uint32_t token_per_million = 300'000;     // mutations with an idempotency key
+  uint32_t context_per_million = 200'000;   // calls that send a causal token, if one is saved
+  uint32_t quorum_per_million = 10'000;     // calls that raise W and R to at least 2
+  uint32_t abandon_per_million = 5'000;     // calls whose client disconnects before the response
   uint32_t pipeline_per_million = 100'000;  // calls followed by a pipelined call
   // Acknowledged calls with an idempotency key that are resent.
   uint32_t repeat_per_million = 50'000;
@@ -35,7 +34,7 @@ struct WorkloadPlan {
   uint32_t switch_per_million = 100'000;
   uint32_t impatient_per_million = 100'000;
   uint64_t timeout_ms = 1'000;
-  uint32_t users = 0;  // user names that operators create, change and delete (user_workload.h)
+  uint32_t users = 0;    // user names that operators create, change and delete (user_workload.h)
   uint32_t hostile = 0;  // clients that forge contexts and reuse idempotency keys (hostile.h)
   VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, think_us_max, hot_per_million, hot_keys,
                token_per_million, context_per_million, quorum_per_million, abandon_per_million,

@@ -119,9 +119,7 @@ void check_gcc(const Subject& subject) {
                   seed["seed"].get<uint64_t>());
 }
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes for fresh seeds") {
-  check_gcc(kOneNode);
-}
+TEST_CASE("determinism: g++ -O0 gives the same hashes for fresh seeds") { check_gcc(kOneNode); }
 
 TEST_CASE("determinism: g++ -O0 gives the same hashes for a cluster") { check_gcc(kCluster); }
 

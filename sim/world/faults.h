@@ -27,7 +27,7 @@ struct FaultFigures {
   std::array<bool, kFaultKinds> on{};
   std::array<uint64_t, kFaultKinds> hits{};
   std::array<FaultPace, kFaultKinds> paces{};
-  std::array<uint64_t, kMoments> moments{};  // how often each was reached
+  std::array<uint64_t, kMoments> moments{};      // how often each was reached
   std::array<uint64_t, kMoments> moment_hits{};  // how often a crash was aimed at it
 
   uint64_t crashes() const {

@@ -30,7 +30,8 @@ Scenario odd_scenario(const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("buggify: a cluster with randomized knobs and fault points loses nothing and replays exactly") {
+TEST_CASE(
+    "buggify: a cluster with randomized knobs and fault points loses nothing and replays exactly") {
   std::set<std::string> struck;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const Scenario scenario = odd_scenario(seed % 2 == 0 ? "partitions" : "three-node-crashes");

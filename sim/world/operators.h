@@ -29,8 +29,8 @@ enum class Duty : uint8_t {
   kSpare,    // off, with an empty disk
   kServing,  // a member, or joining
   kLeaving,  // a leave was requested and is not complete
-  kDead,  // permanently down, but still a member
-  kClone,  // runs on a clone of a serving machine's disk, and must not serve
+  kDead,     // permanently down, but still a member
+  kClone,    // runs on a clone of a serving machine's disk, and must not serve
 };
 
 std::string machine_name(uint32_t machine);  // such as "n3"

@@ -17,10 +17,10 @@ namespace vordb::sim {
 namespace {
 
 constexpr uint64_t kStartingUs = 2'000'000;  // a starting node may report "not ready" this long
-constexpr uint64_t kStartingBeats = 30;  // extra heartbeats in a cluster, for silent peers
+constexpr uint64_t kStartingBeats = 30;      // extra heartbeats in a cluster, for silent peers
 constexpr uint64_t kStallLagUs = 1'000'000;  // timeouts may be reported this long after a stall
 constexpr uint64_t kSpaceLagUs = 1'000'000;  // a node may detect freed space this late
-constexpr uint64_t kFeltUs = 5'000'000;  // a cluster fault may cause errors this long after
+constexpr uint64_t kFeltUs = 5'000'000;      // a cluster fault may cause errors this long after
 constexpr uint64_t kHorizonEvery = 64;       // events
 constexpr uint32_t kCanaryPerMillion = 10'000;
 // The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its

@@ -82,7 +82,7 @@ struct WorldState {
   Pool<UnderWay> under_way_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kForm;
-  std::string waits_for_;  // why the next phase has not started
+  std::string waits_for_;    // why the next phase has not started
   std::string unconverged_;  // the cached result for unconverged_disks_
   std::vector<std::pair<uint64_t, uint64_t>> unconverged_disks_;
   uint64_t settle_us_max_ = 0;
@@ -90,10 +90,10 @@ struct WorldState {
   uint64_t form_faults_until_us_ = 0;  // the end of faults in the kForm phase
   uint64_t last_call_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;  // the maximum lead over true time at a boot or crash
-  uint64_t restless_us_ = 0;  // when the membership was last seen changing
+  uint64_t restless_us_ = 0;             // when the membership was last seen changing
   uint64_t unwell_us_ = 0;               // when some node was last seen down, stalled or cut off
-  uint64_t misjudged_us_ = 0;  // when a node may last have been falsely suspected
-  uint64_t asked_others_us_ = 0;  // when a node may last have preferred a remote replica
+  uint64_t misjudged_us_ = 0;            // when a node may last have been falsely suspected
+  uint64_t asked_others_us_ = 0;         // when a node may last have preferred a remote replica
   uint64_t disk_changed_us_ = 0;
   uint64_t quiet_from_us_ = 0;  // when the delays caused by faults have all ended
   bool buffered_ = false;

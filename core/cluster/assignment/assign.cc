@@ -54,8 +54,8 @@ class Assignment {
 
   const std::vector<RingMember>& members_;
   std::vector<size_t> zones_;  // by member
-  size_t width_;  // owners per partition
-  size_t apart_;  // leading positions that must be in distinct zones
+  size_t width_;               // owners per partition
+  size_t apart_;               // leading positions that must be in distinct zones
   std::vector<List> owners_;
   std::vector<uint64_t> shares_;
   std::vector<size_t> load_;

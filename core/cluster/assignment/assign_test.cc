@@ -49,7 +49,7 @@ size_t ceil_115(size_t total, size_t members) {
 }
 
 struct Bounds {
-  bool loads = true;  // check that loads are within 85% to 115% of the mean
+  bool loads = true;   // check that loads are within 85% to 115% of the mean
   bool places = true;  // also check the load of the first position
 };
 
@@ -98,7 +98,8 @@ std::string zone_of(NodeNumber node, size_t zones) {
 
 }  // namespace
 
-TEST_CASE("ring assignment: growing to 100 members moves little more than each new member's share") {
+TEST_CASE(
+    "ring assignment: growing to 100 members moves little more than each new member's share") {
   for (const size_t replication : {1, 2, 3, 5}) {
     CAPTURE(replication);
     std::vector<RingMember> members{{1, ""}};

@@ -82,7 +82,8 @@ TEST_CASE("clones: a clone of a removed member cannot join and erases nothing") 
   CHECK(lab->nodes[copy]->disk.records.size() >= records);
 }
 
-TEST_CASE("clones: briefly starting a clone while the original is down does not affect the original") {
+TEST_CASE(
+    "clones: briefly starting a clone while the original is down does not affect the original") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     const auto lab = cluster_of_three(seed);
@@ -175,7 +176,8 @@ TEST_CASE("clones: a join request does not replace a running member") {
 }
 
 // Such a node can serve data, but may not vote.
-TEST_CASE("clones: a node that starts alone serves after a timeout, but only at its known address") {
+TEST_CASE(
+    "clones: a node that starts alone serves after a timeout, but only at its known address") {
   for (const bool moved : {false, true}) {
     CAPTURE(moved);
     const auto lab = cluster_of_three(1);

@@ -256,7 +256,8 @@ TEST_CASE("bootstrap: a member with different settings is rejected, and the diff
   lab.run_ms(5'000);
   CHECK(serving(lab) == 0);
   CHECK(says(lab, 1,
-             "n1 has initial_members = n1=h0:1,n2=h1:1,n3=h2:1, but n2 has initial_members = n1=h0:1,n2=h1:1"));
+             "n1 has initial_members = n1=h0:1,n2=h1:1,n3=h2:1, but n2 has initial_members = "
+             "n1=h0:1,n2=h1:1"));
   lab.crash(1);
   lab.nodes[1]->options.initial_members = {"n3=h2:1", "n1=h0:1", "n2=h1:1"};  // in any order
   lab.start(1);

@@ -281,7 +281,7 @@ class Lab {
   uint64_t loss_percent = 0;
   uint64_t delay_us = 20'000;
   std::set<std::pair<size_t, size_t>> cut;  // from, to
-  pb::PeerMessage last_to_address;  // last message sent with send_to()
+  pb::PeerMessage last_to_address;          // last message sent with send_to()
 
   void isolate(size_t index, bool isolated) {
     for (size_t other = 0; other < nodes.size(); ++other) {

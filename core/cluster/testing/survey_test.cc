@@ -34,7 +34,8 @@ TEST_CASE("discovery: a silent address prevents the bootstrap and is logged") {
   CHECK_FALSE(has_decided(lab));
   CHECK(lab.nodes[0]->warnings ==
         std::vector<std::string>(2,
-                                 "still joining: no response from h2:1 (seed_nodes); check that they are running and can reach this node at h0:1"));
+                                 "still joining: no response from h2:1 (seed_nodes); check that "
+                                 "they are running and can reach this node at h0:1"));
   lab.start(2);
   CHECK(all_serve(lab));
 }
@@ -68,7 +69,8 @@ TEST_CASE("discovery: nodes log why their seeds cannot bootstrap a cluster") {
           lab.nodes[i]->options.seed_nodes.erase(lab.nodes[i]->options.seed_nodes.begin() +
                                                  long(i));
       }),
-      "n1 has seed_nodes = h1:1,h2:1, but n2 has seed_nodes = h0:1,h2:1. Give every node the same seed_nodes");
+      "n1 has seed_nodes = h1:1,h2:1, but n2 has seed_nodes = h0:1,h2:1. Give every node the same "
+      "seed_nodes");
   has(said([](Lab& lab) { lab.nodes[1]->options.replication_n = 2; }),
       "n1 has replication_n = 3, but n2 has replication_n = 2");
   has(said([](Lab& lab) { lab.nodes[0]->options.seed_nodes = {"h0:1"}; }),

@@ -39,7 +39,8 @@ ClientRequest deletion(const std::string& key, const std::string& bucket = "") {
 
 }  // namespace
 
-TEST_CASE("shard: a large set is deleted one page per turn and batch, interleaved with other requests") {
+TEST_CASE(
+    "shard: a large set is deleted one page per turn and batch, interleaved with other requests") {
   ShardLab lab;
   fill(lab, "large", 3 * kPage + 500);
   const ClientId large = lab.submit(deletion("large"));

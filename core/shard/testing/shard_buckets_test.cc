@@ -54,8 +54,7 @@ TEST_CASE("buckets: can be created, read with defaults filled in, and dropped") 
   CHECK(refused(lab.create("w", BucketType::kLww, 0, 4), ErrorCode::kBadRequest));
 }
 
-TEST_CASE(
-    "buckets: a recreated bucket shows no old data, before or after cleanup") {
+TEST_CASE("buckets: a recreated bucket shows no old data, before or after cleanup") {
   ShardLab lab;
   lab.create("b", BucketType::kLww);
   for (int i = 0; i < 20; ++i) lab.put("k" + std::to_string(i), "old", "b");

@@ -86,7 +86,8 @@ TEST_CASE("shard: a read never returns an older value than an earlier read") {
 }
 
 TEST_CASE(
-    "shard: a cached read completes immediately unless its connection has an earlier write pending") {
+    "shard: a cached read completes immediately unless its connection has an earlier write "
+    "pending") {
   ShardLab lab;
   lab.put("k", "old");
   ClientRequest put = request(Operation::kPut, "", "k");

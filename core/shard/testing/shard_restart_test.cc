@@ -142,7 +142,9 @@ TEST_CASE("durability: asynchronous disk reads return the durable data") {
   CHECK(lab.members("s").items == Names{"b"});
 }
 
-TEST_CASE("durability: a sole owner rarely writes its clock, but writes it exactly when an owner is added") {
+TEST_CASE(
+    "durability: a sole owner rarely writes its clock, but writes it exactly when an owner is "
+    "added") {
   ShardLab lab;
   lab.put("k", "1");
   CHECK(highest_stored_dot(lab) > 3);
@@ -218,7 +220,8 @@ TEST_CASE("idempotency keys: a retry has no effect and returns the same result")
   CHECK(lab.total("c").counter == 2);
 }
 
-TEST_CASE("idempotency keys: a retry is detected while the original is pending and after a restart") {
+TEST_CASE(
+    "idempotency keys: a retry is detected while the original is pending and after a restart") {
   ShardLab lab;
   const ClientId first = lab.submit(count_of("token"));
   const ClientId retry = lab.submit(count_of("token"));

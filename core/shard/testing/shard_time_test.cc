@@ -126,7 +126,8 @@ TEST_CASE("causal context: covers the data read but not writes made while the re
   CHECK(lab.members("s").items == Names{"unseen"});
 }
 
-TEST_CASE("causal context: a mutation's context covers the mutation and the context of its request") {
+TEST_CASE(
+    "causal context: a mutation's context covers the mutation and the context of its request") {
   ShardLab lab;
   lab.add("s", {"others"});
   const std::string own = lab.add("s", {"own"}).context;

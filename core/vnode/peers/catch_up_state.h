@@ -15,9 +15,9 @@ namespace vordb::vnode {
 struct CatchUpState {
   enum class Phase : uint8_t {
     kIdle,
-    kQueued,  // waiting for a slot or for the rate limit
+    kQueued,     // waiting for a slot or for the rate limit
     kRequested,  // waiting for a batch
-    kMerging,  // waiting for the batch to become durable
+    kMerging,    // waiting for the batch to become durable
   };
   struct Session {
     Phase phase = Phase::kIdle;

@@ -8,8 +8,7 @@ namespace {
 crdt::Dot dot(uint64_t counter) { return {{1, 1, 1}, counter}; }
 
 }  // namespace
-TEST_CASE(
-    "peer progress: tracks rounds per peer and skips unlogged dots once") {
+TEST_CASE("peer progress: tracks rounds per peer and skips unlogged dots once") {
   PeerProgress progress;
   CHECK_FALSE(progress.in_any_round());
   progress.begin_round(2, true);

@@ -22,8 +22,8 @@ struct PeerView {
   Hlc stable;                  // the owner's stable time
   Fence fence;
   crdt::VersionVector contexts;  // see retired_contexts()
-  uint64_t epoch = 0;  // configuration epoch at the sender
-  uint64_t pv = 0;  // placement version in that configuration
+  uint64_t epoch = 0;            // configuration epoch at the sender
+  uint64_t pv = 0;               // placement version in that configuration
   bool fenced = false;
   bool complete = false;
   uint32_t content = 0;  // announcement_hash()

@@ -79,15 +79,14 @@ TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   CHECK(c.peers.find(2) == nullptr);
 }
 
-TEST_CASE("peers: an announcement is current only for the current generation and placement version") {
+TEST_CASE(
+    "peers: an announcement is current only for the current generation and placement version") {
   Case c;
   CHECK(c.peers.counting(2, c.at()) == nullptr);
   c.hear_both();
   CHECK(c.peers.counting(2, c.at()) != nullptr);
   SUBCASE("retired generation") { c.fence.raise({2, 16, 2}); }
-  SUBCASE("removed member") {
-    c.configuration.members.erase(c.configuration.members.begin() + 1);
-  }
+  SUBCASE("removed member") { c.configuration.members.erase(c.configuration.members.begin() + 1); }
   SUBCASE("different placement version") { c.roles.pv = kPv + 1; }
   SUBCASE("sender has not learned the fence") {
     PeerView unfenced = c.view(2);

@@ -24,11 +24,11 @@ struct Roles {
   // The receivers plus the draining nodes: all other nodes that may have data that this vnode
   // lacks. Stable time and seals wait for them.
   std::vector<NodeNumber> others;
-  bool answers_tokens = false;  // this node deduplicates requests by idempotency key (D17)
+  bool answers_tokens = false;   // this node deduplicates requests by idempotency key (D17)
   uint64_t answering_since = 0;  // epoch at which that role last changed hands
-  bool owner = false;  // this node is in `owners`
-  bool next_owner = false;  // this node is in `next_owners`
-  bool draining = false;  // this node is a former owner that is handing off its data
+  bool owner = false;            // this node is in `owners`
+  bool next_owner = false;       // this node is in `next_owners`
+  bool draining = false;         // this node is a former owner that is handing off its data
 
   bool serves() const { return owner || next_owner; }
   bool operator==(const Roles&) const = default;

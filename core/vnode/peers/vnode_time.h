@@ -38,7 +38,8 @@ class VnodeTime {
   // Returns announceable() and records it as announced.
   Hlc announce(Hlc pending, Hlc hlc_upper_bound, const Instant& now) {
     const Hlc told = tellable(pending, hlc_upper_bound, now);
-    VORDB_ASSERT(told <= hlc_upper_bound, "an announced timestamp must not exceed the durable upper bound");
+    VORDB_ASSERT(told <= hlc_upper_bound,
+                 "an announced timestamp must not exceed the durable upper bound");
     promise(told, now);
     return told;
   }

@@ -23,7 +23,8 @@ TEST_CASE("vnode time: the announced time is limited by pending mutations and th
   CHECK(time.announce(Hlc::from_ms(800), kNone, at_ms(1000)).word == Hlc::from_ms(800).word - 1);
 }
 
-TEST_CASE("D2: a mutation's timestamp exceeds the announced time even if the wall clock steps back") {
+TEST_CASE(
+    "D2: a mutation's timestamp exceeds the announced time even if the wall clock steps back") {
   VnodeTime time;
   const Hlc told = time.announce(kNone, kNone, at_ms(5000));
   CHECK(time.tick({10, 5'000'000}) > told);

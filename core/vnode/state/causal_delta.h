@@ -92,8 +92,8 @@ class CausalDelta {
   struct TouchSearch {
     std::string subkey;
     crdt::ReplicaId replica;
-    uint64_t from = 0;  // first counter of the next read
-    uint64_t last = 0;  // upper bound on the counters that touched the entry
+    uint64_t from = 0;    // first counter of the next read
+    uint64_t last = 0;    // upper bound on the counters that touched the entry
     uint64_t newest = 0;  // highest counter found; 0 before the first page
     uint64_t stride = 1;
     VORDB_FIELDS(TouchSearch, subkey, replica, from, last, newest, stride)
@@ -133,15 +133,15 @@ class CausalDelta {
   Reading reading_ = Reading::kBase;
   std::optional<crdt::VnodeClock> clock_;
   std::vector<crdt::Dot> wanted_;  // remaining requested dots, next one at the back
-  BodySize requested_;  // size of their log records read so far
-  size_t run_ = 0;  // kRequested: number of dots being read
-  crdt::Dot dot_;  // kRecord: the dot being read
-  std::string subkey_;  // kEntry: the subkey being read
-  std::vector<Work> works_;  // the keys of the requested dots
+  BodySize requested_;             // size of their log records read so far
+  size_t run_ = 0;                 // kRequested: number of dots being read
+  crdt::Dot dot_;                  // kRecord: the dot being read
+  std::string subkey_;             // kEntry: the subkey being read
+  std::vector<Work> works_;        // the keys of the requested dots
   absl::btree_map<std::pair<BucketId, std::string>, size_t> work_of_key_;
   size_t next_work_ = 0;
   std::vector<Key> done_;
-  BodySize size_;  // size of `done_`
+  BodySize size_;                       // size of `done_`
   absl::btree_set<crdt::Dot> settled_;  // dots of `done_`, and `voids_`
   std::vector<crdt::Dot> voids_;
   std::optional<crdt::Dot> unlogged_;

@@ -211,7 +211,8 @@ TEST_CASE("causal delta: can start from entries named by a coordinator") {
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b"}));
 }
 
-TEST_CASE("causal delta: a hot entry includes only its oldest dots, its newest and the purges (D3)") {
+TEST_CASE(
+    "causal delta: a hot entry includes only its oldest dots, its newest and the purges (D3)") {
   for (const uint64_t newest : {17, 18, 500, 999, 1000}) {
     Case c;
     c.see(1000);
@@ -253,8 +254,7 @@ TEST_CASE("causal delta: a body limits the requested dots and contains each key 
   CHECK(causal_delta.settled().size() == kBounds.body.asked_max + 2);
 }
 
-TEST_CASE(
-    "causal delta: an oversized key is left to a snapshot and does not block other keys") {
+TEST_CASE("causal delta: an oversized key is left to a snapshot and does not block other keys") {
   Case c;
   c.see(501);
   for (uint64_t counter = 1; counter <= 500; ++counter) {

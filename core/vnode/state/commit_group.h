@@ -56,14 +56,14 @@ struct Delta {
   std::string key;
   LoggedDot logged;
   std::optional<Waiter> waiter;  // the coordinator that receivers acknowledge to
-  bool closed = false;  // must be sent as a causal delta, e.g. after a purge of the key
+  bool closed = false;           // must be sent as a causal delta, e.g. after a purge of the key
   VORDB_FIELDS(Delta, bucket, key, logged, waiter, closed)
 };
 // Summary of a dot log record that the group writes for a key with a TTL.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
-  bool data = false;  // touches entries other than the deadline
+  bool data = false;   // touches entries other than the deadline
   bool purge = false;  // belongs to a purge
   VORDB_FIELDS(LoggedKey, bucket, key, data, purge)
 };
@@ -81,10 +81,10 @@ struct CommitGroup {
   // group is committed even if it has no writes.
   bool wanted = false;
   Batch batch;
-  std::vector<crdt::Dot> dots;  // added to the clock by this batch
-  size_t unlogged = 0;  // number of `dots` still without a log record in the batch
+  std::vector<crdt::Dot> dots;   // added to the clock by this batch
+  size_t unlogged = 0;           // number of `dots` still without a log record in the batch
   std::vector<crdt::Dot> bases;  // clock bases raised by seals in this batch
-  crdt::VnodeClock joined;  // clock of a snapshot that this batch completes
+  crdt::VnodeClock joined;       // clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
@@ -93,14 +93,14 @@ struct CommitGroup {
   std::vector<Delta> deltas;
   std::vector<TokenAnswer> answers;
   std::vector<LoggedKey> logged;
-  std::optional<ReplicaStatus> status;  // as of this batch; set if it changed
+  std::optional<ReplicaStatus> status;      // as of this batch; set if it changed
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest() as of this batch
-  Hlc lowest_hlc = Hlc{UINT64_MAX};  // over the group's mutations
-  Hlc highest_hlc;  // the vnode's HLC when the batch was closed
-  std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound
-  bool resumes_scans = false;  // garbage collection resumes once this is durable
-  bool drops = false;  // the batch erases the whole vnode
-  bool record_changed = false;  // the batch must include the vnode's state record
+  Hlc lowest_hlc = Hlc{UINT64_MAX};         // over the group's mutations
+  Hlc highest_hlc;                          // the vnode's HLC when the batch was closed
+  std::optional<Hlc> hlc_upper_bound;       // set if this batch raises the shard's bound
+  bool resumes_scans = false;               // garbage collection resumes once this is durable
+  bool drops = false;                       // the batch erases the whole vnode
+  bool record_changed = false;              // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, wanted, batch, dots, unlogged, bases, joined, changes, waiters,
                acks, held, resting, deltas, answers, logged, status, unstripped_contexts,
                lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, drops, record_changed)

@@ -29,7 +29,7 @@ struct LoggedDot {
   crdt::Dot dot;
   std::vector<std::string> subkeys;   // entries that the mutation touched
   std::optional<TokenAnswer> answer;  // set if the request had an idempotency key
-  bool purge = false;  // removed expired data, or is a non-final step of a deletion
+  bool purge = false;                 // removed expired data, or is a non-final step of a deletion
   VORDB_FIELDS(LoggedDot, dot, subkeys, answer, purge)
 };
 

@@ -42,7 +42,8 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
 }
 
 void DurableCut::advance(const CommitGroup& group) {
-  VORDB_ASSERT(any || group.status, "the first batch of a generation must include the replica status");
+  VORDB_ASSERT(any || group.status,
+               "the first batch of a generation must include the replica status");
   any = true;
   for (const crdt::Dot& dot : group.dots) clock.add(dot);
   for (const crdt::Dot& raised : group.bases) clock.raise_base(raised.replica, raised.counter);

@@ -33,7 +33,7 @@ struct ReplicaStatus {
   // or has merged everything that a complete owner announced after learning of this generation.
   // Only a complete owner sends gossip and snapshots (D16).
   bool complete = false;
-  bool synced = false;  // has enough data to serve reads alone
+  bool synced = false;            // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
   // The vnode has all results that other owners stored for idempotency keys before this epoch.
   // Compare Roles::idempotency_owner_since.
@@ -49,7 +49,7 @@ struct DurableCut {
   crdt::VnodeClock clock;
   ReplicaStatus status;
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest()
-  Hlc hlc;  // upper bound on the timestamps of durable mutations
+  Hlc hlc;                                  // upper bound on the timestamps of durable mutations
 
   // Applies a commit group that became durable. Groups must be passed in commit order.
   void advance(const CommitGroup& group);

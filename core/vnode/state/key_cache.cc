@@ -18,7 +18,8 @@ struct PackedDot {
   NodeNumber node;
   uint32_t tombstone;
 };
-static_assert(std::has_unique_object_representations_v<PackedDot>, "PackedDot must not contain padding");
+static_assert(std::has_unique_object_representations_v<PackedDot>,
+              "PackedDot must not contain padding");
 
 bool can_pack(const crdt::Entry& entry) {
   if (entry.live.size() != 1 || !entry.context.empty() || entry.baseline != crdt::Baseline{})

@@ -67,7 +67,7 @@ class KeyCache {
     uint32_t bytes = 0;  // memory usage; 0: the slot is free
     uint32_t key_bytes = 0;
     bool referenced = false;
-    std::string text;  // the key, followed by the packed state
+    std::string text;                 // the key, followed by the packed state
     std::shared_ptr<KeyState> state;  // null if packed
 
     std::string_view key() const { return {text.data(), key_bytes}; }

@@ -86,7 +86,8 @@ bool ScrubProgress::skip_owner() {
 }
 
 void ScrubProgress::check() const {
-  VORDB_ASSERT(under_way() || range_.session == 0, "a scrub request must belong to a scrub in progress");
+  VORDB_ASSERT(under_way() || range_.session == 0,
+               "a scrub request must belong to a scrub in progress");
   VORDB_ASSERT(range_.tries <= kTriesMax, "scrub attempts must not exceed the limit");
 }
 

@@ -74,10 +74,10 @@ class ScrubProgress {
     VORDB_FIELDS(Doubt, at, entries)
   };
   struct Range {
-    std::string begin;  // an entry name
-    std::string end;  // start of the next range; empty for the last range
+    std::string begin;      // an entry name
+    std::string end;        // start of the next range; empty for the last range
     Digest128 clock{0, 0};  // hash of the vnode clock that was compared
-    uint64_t session = 0;  // of the current request; 0: none
+    uint64_t session = 0;   // of the current request; 0: none
     uint64_t asked_us = 0;
     uint32_t tries = 0;
     std::optional<Doubt> doubt;

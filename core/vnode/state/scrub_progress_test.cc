@@ -39,7 +39,8 @@ bool compare(ScrubProgress& scrub, const std::string& end) {
   return at_once;
 }
 
-TEST_CASE("scrub progress: the first scrub is staggered within the interval, later ones are periodic") {
+TEST_CASE(
+    "scrub progress: the first scrub is staggered within the interval, later ones are periodic") {
   ScrubProgress scrub;
   CHECK_FALSE(scrub.is_due(5000, 1000, 7300));
   CHECK_FALSE(scrub.is_due(5300, 1000, 7300));
@@ -49,7 +50,8 @@ TEST_CASE("scrub progress: the first scrub is staggered within the interval, lat
   CHECK(scrub.is_due(6301, 1000, 7300));
 }
 
-TEST_CASE("scrub progress: a periodic scrub covers higher-numbered owners, an urgent one covers all") {
+TEST_CASE(
+    "scrub progress: a periodic scrub covers higher-numbered owners, an urgent one covers all") {
   const auto compared = [](bool urgent) {
     std::vector<NodeNumber> with;
     for (ScrubProgress scrub = begun(urgent); scrub.under_way(); compare(scrub, ""))
@@ -74,7 +76,8 @@ TEST_CASE("scrub progress: each range begins where the previous one ended") {
   }
 }
 
-TEST_CASE("scrub progress: only the current request is accepted, and it is retried after a timeout") {
+TEST_CASE(
+    "scrub progress: only the current request is accepted, and it is retried after a timeout") {
   ScrubProgress scrub = begun(false);
   CHECK_FALSE(scrub.expects(4, 0));
   scrub.ask(kSession, 1000);
@@ -122,7 +125,8 @@ TEST_CASE("scrub progress: a mismatch is confirmed once all owners announce the 
   CHECK(scrub.judge({&other, &behind}, durable) == Finding::kUnfounded);
   durable.clock.raise_base(kWriter, 21);
   other.clock = durable.clock;
-  CHECK_MESSAGE(scrub.judge({&other}, durable) == Finding::kUnfounded, "the clock has changed since the comparison");
+  CHECK_MESSAGE(scrub.judge({&other}, durable) == Finding::kUnfounded,
+                "the clock has changed since the comparison");
 }
 
 }  // namespace

@@ -16,7 +16,8 @@ namespace {
 
 EntryName parsed(std::string_view raw) {
   EntryName name;
-  VORDB_ASSERT(parse_entry_name(raw, &name), "entry names must have been validated when the page was read");
+  VORDB_ASSERT(parse_entry_name(raw, &name),
+               "entry names must have been validated when the page was read");
   return name;
 }
 

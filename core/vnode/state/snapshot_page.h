@@ -40,7 +40,7 @@ struct SnapshotPlace {
   Table table = Table::kEntries;
   std::string name;
   absl::btree_set<std::string> sent;  // entries after `name` that were already sent
-  std::string bare;  // a key whose causal delta is too large, or empty
+  std::string bare;                   // a key whose causal delta is too large, or empty
   VORDB_FIELDS(SnapshotPlace, table, name, sent, bare)
 };
 
@@ -91,8 +91,8 @@ class SnapshotPage {
   bool rows_read_ = false;
   std::vector<Row> rows_;
   bool more_ = false;
-  size_t next_ = 0;  // index in `rows_` of the current key's first entry
-  std::string touched_;  // first dot log index row at or after the current key
+  size_t next_ = 0;            // index in `rows_` of the current key's first entry
+  std::string touched_;        // first dot log index row at or after the current key
   bool none_touched_ = false;  // there is no such row
   std::optional<CausalDelta> causal_delta_;
   std::vector<CausalDelta::Key> keys_;

@@ -199,8 +199,7 @@ TEST_CASE("snapshot page: entries of a dropped bucket are still sent") {
   CHECK(each_once(parts, 2));
 }
 
-TEST_CASE(
-    "snapshot page: a key with an oversized causal delta is sent in parts without dots") {
+TEST_CASE("snapshot page: a key with an oversized causal delta is sent in parts without dots") {
   Case c;
   std::vector<std::string> elements;
   for (int i = 0; i < 1500; ++i) {

@@ -148,9 +148,9 @@ class SnapshotReception {
     Phase phase = Phase::kParts;
     uint64_t part = 0;  // index of the next part
     uint64_t asked_us = 0;
-    uint32_t asked = 0;  // requests sent for this part
-    uint64_t due_us = 0;  // earliest time to request the next part
-    NameSet merged;  // entries merged from the snapshot
+    uint32_t asked = 0;    // requests sent for this part
+    uint64_t due_us = 0;   // earliest time to request the next part
+    NameSet merged;        // entries merged from the snapshot
     NameSet with_context;  // the subset that arrived with dots
     bool lacking = false;  // an entry was not merged because a local read failed
     SnapshotRest rest;

@@ -81,8 +81,10 @@ SnapshotId SnapshotSessions::end(NodeNumber receiver) {
 
 void SnapshotSessions::check() const {
   for (const auto& [receiver, session] : sessions_) {
-    VORDB_ASSERT(session.clock_known || session.sent.empty(), "the clock must be read before a part is sent");
-    VORDB_ASSERT(!session.next || !session.sent.empty(), "the next position must not be set before the current part is sent");
+    VORDB_ASSERT(session.clock_known || session.sent.empty(),
+                 "the clock must be read before a part is sent");
+    VORDB_ASSERT(!session.next || !session.sent.empty(),
+                 "the next position must not be set before the current part is sent");
   }
 }
 

@@ -46,8 +46,8 @@ class SnapshotSessions {
  public:
   enum class Answer : uint8_t {
     kNone,
-    kRefusal,  // unknown session; the receiver must abort
-    kSession,  // begin a session and read its first part
+    kRefusal,   // unknown session; the receiver must abort
+    kSession,   // begin a session and read its first part
     kSamePart,  // resend the current part
     kNextPart,  // read the next part
   };

@@ -63,14 +63,16 @@ TEST_CASE("snapshot sessions: each part is read once and resent unchanged") {
   sessions.keep(kReceiver, "the first", place("m"));
   CHECK(sessions.take(kReceiver, pull(0), 1002) == Answer::kSamePart);
   CHECK(sessions.of(kReceiver).sent == "the first");
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1003) == Answer::kNone, "parts must be requested in order");
+  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1003) == Answer::kNone,
+                "parts must be requested in order");
 
   CHECK(sessions.take(kReceiver, pull(1), 1004) == Answer::kNextPart);
   CHECK(sessions.of(kReceiver).part == 1);
   CHECK(sessions.of(kReceiver).begin.name == "m");
   CHECK(sessions.take(kReceiver, pull(1), 1005) == Answer::kNone);
   sessions.keep(kReceiver, "the last", std::nullopt);
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1006) == Answer::kNone, "the part was already received");
+  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1006) == Answer::kNone,
+                "the part was already received");
   CHECK(sessions.take(kReceiver, pull(1), 1007) == Answer::kSamePart);
   CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1008) == Answer::kNone, "there is no third part");
 }
@@ -110,10 +112,12 @@ TEST_CASE("snapshot sessions: the timeout counts from the receiver's last reques
 TEST_CASE("snapshot sessions: a snapshot is delivered once the receiver announces its clock") {
   PeerView announced;
   announced.clock = clock(20);
-  CHECK_MESSAGE(!with_part(place("m")).has_arrived(kReceiver, announced), "parts remain to be sent");
+  CHECK_MESSAGE(!with_part(place("m")).has_arrived(kReceiver, announced),
+                "parts remain to be sent");
   CHECK(with_part(std::nullopt).has_arrived(kReceiver, announced));
   announced.complete = true;
-  CHECK_MESSAGE(with_part(place("m")).has_arrived(kReceiver, announced), "received from another owner");
+  CHECK_MESSAGE(with_part(place("m")).has_arrived(kReceiver, announced),
+                "received from another owner");
   announced.clock = clock(19);
   CHECK_FALSE(with_part(std::nullopt).has_arrived(kReceiver, announced));
 }

@@ -37,9 +37,9 @@ struct Load {
   std::optional<std::string> token;  // idempotency key to look up first
   bool whole_range = false;          // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
-  uint32_t limit = 0;  // maximum entries in the range; 0: unlimited
+  uint32_t limit = 0;               // maximum entries in the range; 0: unlimited
   std::vector<std::string> points;  // subkeys to read, last one first
-  std::vector<KeyRange> probes;  // ranges to test for any record, last one first
+  std::vector<KeyRange> probes;     // ranges to test for any record, last one first
 
   KeyState state;
   std::optional<Answer> answer;
@@ -58,9 +58,9 @@ struct Load {
 // A client's mutation.
 struct MutateTask {
   KeyMutation mutation;
-  std::vector<crdt::Dot> dots;  // dots assigned so far
-  bool purging = false;  // the expired key is being cleared before the mutation
-  bool purged = false;  // clearing has finished
+  std::vector<crdt::Dot> dots;             // dots assigned so far
+  bool purging = false;                    // the expired key is being cleared before the mutation
+  bool purged = false;                     // clearing has finished
   std::optional<std::string> purge_after;  // cleared up to this subkey
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
@@ -83,9 +83,9 @@ struct MergeTask {
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
   std::vector<Origin> origins;  // coordinators to acknowledge to once this is durable
-  uint64_t pv = 0;  // placement version at the sender
-  uint64_t fetch = 0;  // receiver_session if part of a snapshot, otherwise 0
-  bool background = false;  // gossip or snapshot data, for which no client waits
+  uint64_t pv = 0;              // placement version at the sender
+  uint64_t fetch = 0;           // receiver_session if part of a snapshot, otherwise 0
+  bool background = false;      // gossip or snapshot data, for which no client waits
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch, background)
 };
 
@@ -148,7 +148,7 @@ struct ScanTask {
 // A round of gossip to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool to_new = false;  // one unlogged dot makes such a peer fetch a snapshot
+  bool to_new = false;            // one unlogged dot makes such a peer fetch a snapshot
   std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
   bool requested = false;         // by a peer that is catching up
   VORDB_FIELDS(GossipRound, to, to_new, last, requested)

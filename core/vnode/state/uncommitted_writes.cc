@@ -60,7 +60,8 @@ CommitGroup& UncommittedWrites::close(OpId op) {
 }
 
 Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
-  VORDB_ASSERT(!flights_.empty() && flights_.front()->op == op, "batches must become durable in commit order");
+  VORDB_ASSERT(!flights_.empty() && flights_.front()->op == op,
+               "batches must become durable in commit order");
   const uint64_t number = opened_ - flights_.size();
   Box<CommitGroup> group = std::move(flights_.front());
   flights_.pop_front();

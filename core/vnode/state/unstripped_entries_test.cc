@@ -24,8 +24,7 @@ using Names = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE(
-    "unstripped entries: an entry is returned once the base covers one dot of its context") {
+TEST_CASE("unstripped entries: an entry is returned once the base covers one dot of its context") {
   UnstrippedEntries left;
   left.update("x", vector({{kA, 3}, {kB, 5}}));
   left.update("y", vector({{kA, 4}}));
@@ -35,8 +34,7 @@ TEST_CASE(
   CHECK(left.covered(vector({{kA, 9}, {kB, 9}}), 10) == Names{"x", "y"});
 }
 
-TEST_CASE(
-    "unstripped entries: a covered entry is returned by every query until it is updated") {
+TEST_CASE("unstripped entries: a covered entry is returned by every query until it is updated") {
   UnstrippedEntries left;
   left.update("x", vector({{kA, 3}}));
   const VersionVector base = vector({{kA, 3}});

@@ -189,7 +189,8 @@ TEST_CASE("D10: dots of an earlier generation hold back the stable time") {
   for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == std::nullopt);
 }
 
-TEST_CASE("D10: the stable time advances when a merge becomes durable, without a new announcement") {
+TEST_CASE(
+    "D10: the stable time advances when a merge becomes durable, without a new announcement") {
   VnodeLab lab(2);
   lab.quiesce();
   const auto before = lab.vnode(2).stable_time();
@@ -208,7 +209,8 @@ TEST_CASE("D10: the stable time advances when a merge becomes durable, without a
   CHECK(lab.vnode(2).stable_time() > before);
 }
 
-TEST_CASE("D8: a delta from a wiped owner's earlier generation is rejected however late it arrives") {
+TEST_CASE(
+    "D8: a delta from a wiped owner's earlier generation is rejected however late it arrives") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.put(3, "k", "late");

@@ -292,7 +292,8 @@ TEST_CASE("D16: the dots in a part are settled even if the sender then loses its
 }
 
 // The log contains a removal that left no entry, and a dot of a dropped bucket.
-TEST_CASE("D16: dots that only a snapshot's clock adds are logged, but not before the snapshot ends") {
+TEST_CASE(
+    "D16: dots that only a snapshot's clock adds are logged, but not before the snapshot ends") {
   VnodeLab lab(3);
   const BucketId dropped = lab.create_bucket(BucketType::kOrswot, 0);
   for (const uint32_t node : kNodes) lab.learn_configuration(node);
@@ -389,7 +390,8 @@ TEST_CASE("D16: an incomplete owner sends neither snapshots nor gossip") {
 }
 
 // The empty clock of the wiped node 3 covers the old announcement of node 1.
-TEST_CASE("D16: an announcement from before an owner's current generation does not make it complete") {
+TEST_CASE(
+    "D16: an announcement from before an owner's current generation does not make it complete") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.tick(1);

@@ -113,7 +113,7 @@ class VnodeLab {
 
   // ---- network
   std::vector<Packet> packets;
-  void deliver(size_t index);  // delivers and removes the packet
+  void deliver(size_t index);       // delivers and removes the packet
   void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
   // Delivers until no packet is left, settling the receiver after each one.
   void deliver_all() { deliver_all_but_to(0); }

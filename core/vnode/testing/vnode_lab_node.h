@@ -55,7 +55,9 @@ class LabNetwork : public Network {
   void set_peers(const Peers&) override {}
   void reply_to_operator(ClusterChangeReply&&) override {}
   void send_local(Envelope&&) override { VORDB_ASSERT(false, "a harness node has only one shard"); }
-  void reply(ClientId, ClientReply&&) override { VORDB_ASSERT(false, "the harness has no coordinator"); }
+  void reply(ClientId, ClientReply&&) override {
+    VORDB_ASSERT(false, "the harness has no coordinator");
+  }
 
  private:
   NodeNumber from_;

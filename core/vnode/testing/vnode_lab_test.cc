@@ -86,7 +86,8 @@ TEST_CASE("reordered deltas leave unstripped contexts until the gap is filled") 
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("an addition wins over a concurrent removal, and a removal over the additions it observed") {
+TEST_CASE(
+    "an addition wins over a concurrent removal, and a removal over the additions it observed") {
   VnodeLab lab(3);
   lab.add(1, "s", {"e", "f"});
   lab.settle(1);

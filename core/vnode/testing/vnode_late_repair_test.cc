@@ -64,7 +64,8 @@ TEST_CASE("a late repair does not resurrect data that was removed and garbage co
   CHECK(lab.difference() == "");
 }
 
-TEST_CASE("data written after a removal was garbage collected survives a late repair of the old data") {
+TEST_CASE(
+    "data written after a removal was garbage collected survives a late repair of the old data") {
   Forgotten forgotten;
   VnodeLab& lab = forgotten.lab;
   lab.put(1, "r", "new");

@@ -262,7 +262,8 @@ TEST_CASE("D6: a strip whose read failed is retried without further writes") {
 
 // Node 1 has announced a timestamp later than a tombstone that it has not seen. Its next write must
 // win over that tombstone on any owner that still has it.
-TEST_CASE("D2: the HLC restarts above every announced timestamp even if the wall clock steps back") {
+TEST_CASE(
+    "D2: the HLC restarts above every announced timestamp even if the wall clock steps back") {
   VnodeLab lab(3);
   lab.quiesce();
   lab.erase(2, "k", kDefaultLww);

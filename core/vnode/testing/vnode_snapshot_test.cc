@@ -316,8 +316,7 @@ TEST_CASE("snapshot: the receiver can modify data that it has already received")
   ends_equal(lab, 2500);
 }
 
-TEST_CASE(
-    "snapshot: completes after a sender restart, a receiver restart or a lost part") {
+TEST_CASE("snapshot: completes after a sender restart, a receiver restart or a lost part") {
   for (int what = 0; what < 3; ++what) {
     CAPTURE(what);
     VnodeLab lab(3);
@@ -366,8 +365,7 @@ TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
   }
 }
 
-TEST_CASE(
-    "D16: a removed element is not resurrected by a late addition during a snapshot") {
+TEST_CASE("D16: a removed element is not resurrected by a late addition during a snapshot") {
   VnodeLab lab(3);
   forget_everything(lab);
   lab.wipe(3);
@@ -445,7 +443,8 @@ TEST_CASE("D16: a part that is requested again is resent unchanged") {
 }
 
 // Each addition shares an element with the next one, so they all form one causal delta.
-TEST_CASE("snapshot: replaces a causal delta that is too large for one message, and blocks no key") {
+TEST_CASE(
+    "snapshot: replaces a causal delta that is too large for one message, and blocks no key") {
   VnodeLab lab(3);
   lab.options().handoff_bytes_per_s = 0;
   lab.quiesce();

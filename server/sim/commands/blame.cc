@@ -113,7 +113,9 @@ std::string report_of(const BlameJob& job, const sim::Blame& blame, double secon
   for (const sim::BlameJump& jump : blame.jumps)
     absl::StrAppend(&text, lines_of(blame, jump, debugger));
   if (blame.jumps.empty())
-    absl::StrAppend(&text, "\nno single cause found: no decision raises the failure probability by 1/8 or more\n");
+    absl::StrAppend(
+        &text,
+        "\nno single cause found: no decision raises the failure probability by 1/8 or more\n");
   return text;
 }
 
@@ -170,9 +172,12 @@ void add_blame(CommandLine& line) {
         return run_in_subprocess(arguments->record, [&] { return blame(*arguments); });
       });
   command.required("recording", arguments->record, "Recording from `run --record` or `shrink`");
-  command.option("-o,--out", arguments->out, "Also write an HTML report with the result to this file");
-  command.option("--forks", arguments->forks, "Run this many random continuations from each sample point (default: 40)");
-  command.option("--seconds", arguments->seconds, "Stop after this time and report the result so far (default: 60)");
+  command.option("-o,--out", arguments->out,
+                 "Also write an HTML report with the result to this file");
+  command.option("--forks", arguments->forks,
+                 "Run this many random continuations from each sample point (default: 40)");
+  command.option("--seconds", arguments->seconds,
+                 "Stop after this time and report the result so far (default: 60)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.flag("--json", arguments->json, "Print the result as JSON");
 }

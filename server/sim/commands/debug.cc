@@ -79,9 +79,10 @@ int debug(const DebugArguments& arguments) {
 
 void add_debug(CommandLine& line) {
   const auto arguments = std::make_shared<DebugArguments>();
-  Subcommand command = line.add("debug", "Step forward and backward through a recorded run", [arguments] {
-    return run_in_subprocess(arguments->record, [&] { return debug(*arguments); });
-  });
+  Subcommand command =
+      line.add("debug", "Step forward and backward through a recorded run", [arguments] {
+        return run_in_subprocess(arguments->record, [&] { return debug(*arguments); });
+      });
   command.required("recording", arguments->record, "Recording from `run --record` or `shrink`");
   command.flag("--json", arguments->json, "Print one line of JSON for each debugger command");
 }

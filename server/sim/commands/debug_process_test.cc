@@ -80,8 +80,8 @@ TEST_CASE("debug: a branch with a dropped message can be saved and replayed") {
   REQUIRE(id > 0);
   const std::string number = std::to_string(id);
   const auto answers = answers_of(run("find peer_message\nback\noutcome\ndrop " + number +
-                                          "\nsave " + run.file("branch.rec") + "\nundrop " + number +
-                                          "\ndrop 1\nsave /nowhere/x\n",
+                                          "\nsave " + run.file("branch.rec") + "\nundrop " +
+                                          number + "\ndrop 1\nsave /nowhere/x\n",
                                       "--json"));
   REQUIRE(answers.size() == 8);
   CHECK(answers[2]["hash"] != answers[3]["hash"]);

@@ -24,10 +24,10 @@ using sim::Debugger;
 using sim::Lane;
 using sim::StoryEvent;
 
-constexpr size_t kValueMax = 200;  // bytes shown per field by `state`
+constexpr size_t kValueMax = 200;    // bytes shown per field by `state`
 constexpr size_t kChangeMax = 4000;  // bytes compared per field by `diff`
-constexpr size_t kAround = 30;  // unchanged bytes shown on each side of a change
-constexpr size_t kPlannedMax = 20;  // events shown by `pending` without a count
+constexpr size_t kAround = 30;       // unchanged bytes shown on each side of a change
+constexpr size_t kPlannedMax = 20;   // events shown by `pending` without a count
 constexpr size_t kChainMax = 30;
 constexpr uint64_t kPrintedMax = 50;  // largest count for which `next` prints every event
 
@@ -90,14 +90,14 @@ const DebugSession::Command DebugSession::kCommands[] = {
     {"find", "f", "TEXT", "Go to the next event whose details contain TEXT", 1,
      &DebugSession::find},
     {"show", "s", "", "Show the details of the last event", 0, &DebugSession::show},
-    {"diff", "d", "", "Show the fields that the last event changed (before -> after)", 0, &DebugSession::changes},
+    {"diff", "d", "", "Show the fields that the last event changed (before -> after)", 0,
+     &DebugSession::changes},
     {"why", "w", "", "Show the chain of events that caused the last event", 0, &DebugSession::why},
-    {"state", "st", "NODE [ACTOR]", "Show the state of a node's actors, for example: state 1 vnode 3/5", 1,
-     &DebugSession::state},
-    {"pending", "p", "[COUNT]", "List the next COUNT scheduled events and their IDs (default: 20)", 0,
-     &DebugSession::planned},
-    {"drop", "dr", "ID", "Drop a pending message and show the new outcome", 1,
-     &DebugSession::lose},
+    {"state", "st", "NODE [ACTOR]",
+     "Show the state of a node's actors, for example: state 1 vnode 3/5", 1, &DebugSession::state},
+    {"pending", "p", "[COUNT]", "List the next COUNT scheduled events and their IDs (default: 20)",
+     0, &DebugSession::planned},
+    {"drop", "dr", "ID", "Drop a pending message and show the new outcome", 1, &DebugSession::lose},
     {"undrop", "u", "ID", "Undo `drop` and show the new outcome", 1, &DebugSession::keep},
     {"outcome", "o", "", "Show how the run ends, without changing the position", 0,
      &DebugSession::outcome},
@@ -141,7 +141,8 @@ bool DebugSession::take(const std::string& line) {
 
 void DebugSession::greet() {
   if (json_) return;
-  out_ << scenario_.name << ": " << debugger_.world().where() << "; use `help` to list the commands\n"
+  out_ << scenario_.name << ": " << debugger_.world().where()
+       << "; use `help` to list the commands\n"
        << std::flush;
 }
 

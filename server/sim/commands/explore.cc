@@ -76,9 +76,9 @@ bool set_bound(const std::string& text, Exploration& exploration) {
     }
     absl::StrAppend(&names, names.empty() ? "" : ", ", bound.name);
   }
-  usage(absl::StrCat("--set expects a bound of model ", std::string(exploration.name),
-                     " (", names, ") and a number, such as ",
-                     names.substr(0, names.find(',')), "=2, not ", text));
+  usage(absl::StrCat("--set expects a bound of model ", std::string(exploration.name), " (", names,
+                     ") and a number, such as ", names.substr(0, names.find(',')), "=2, not ",
+                     text));
   return false;
 }
 
@@ -104,11 +104,11 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
     absl::StrAppend(&text, "VIOLATION ", explored.violation.what, "\n", way.story);
     if (!record.empty()) {
       const std::string why = write_whole(record, way.bytes);
-      absl::StrAppend(&text,
-                      why.empty()
-                          ? "counterexample: vordb-sim report " + shell_word(record) + " -o page.html"
-                          : "cannot save the counterexample: " + why,
-                      "\n");
+      absl::StrAppend(
+          &text,
+          why.empty() ? "counterexample: vordb-sim report " + shell_word(record) + " -o page.html"
+                      : "cannot save the counterexample: " + why,
+          "\n");
     }
     text += "STOPPED at the first violation; the counterexample is as short as possible\n";
     return print(text, kExitViolation);
@@ -122,8 +122,8 @@ int tell(const Exploration& exploration, const ExploreLimits& limits, const Expl
   if (explored.complete) {
     text += "COMPLETE: no property is violated within these bounds\n";
   } else {
-    absl::StrAppend(&text, "INCOMPLETE: reached the --states or --memory limit at depth ", explored.depth,
-                    "; no property is violated up to this depth\n");
+    absl::StrAppend(&text, "INCOMPLETE: reached the --states or --memory limit at depth ",
+                    explored.depth, "; no property is violated up to this depth\n");
   }
   return print(text, missing.empty() ? kExitPass : kExitUnderTested);
 }
@@ -134,9 +134,9 @@ int run(const ExploreArguments& arguments) {
   const auto found = std::find_if(
       all.begin(), all.end(), [&](const Exploration& each) { return each.name == arguments.name; });
   if (found == all.end())
-    return usage(absl::StrCat(arguments.name.empty() ? "explore expects a model name"
-                                                     : "unknown model " + arguments.name,
-                              "; use --list to see the available models"));
+    return usage(absl::StrCat(
+        arguments.name.empty() ? "explore expects a model name" : "unknown model " + arguments.name,
+        "; use --list to see the available models"));
   Exploration exploration = *found;
   for (const std::string& set : arguments.sets) {
     if (!set_bound(set, exploration)) return kExitUsage;
@@ -154,10 +154,11 @@ int run(const ExploreArguments& arguments) {
   const Explored explored = explore(exploration, limits);
   if (!explored.not_run.empty()) return not_run(explored.not_run);
   if (!explored.cannot_begin.empty())
-    return print(absl::StrCat(std::string(exploration.name), ": ", std::string(exploration.text),
-                              "\nVIOLATION ", explored.cannot_begin,
-                              "\nSTOPPED: the violation occurred while building the initial state\n"),
-                 kExitViolation);
+    return print(
+        absl::StrCat(std::string(exploration.name), ": ", std::string(exploration.text),
+                     "\nVIOLATION ", explored.cannot_begin,
+                     "\nSTOPPED: the violation occurred while building the initial state\n"),
+        kExitViolation);
   return tell(exploration, limits, explored, since.seconds(), arguments);
 }
 
@@ -171,9 +172,11 @@ void add_explore(CommandLine& line) {
   command.option("model", arguments->name, "Model name (see --list)");
   command.flag("--list", arguments->list, "List the available models");
   command.repeated("--set", arguments->sets,
-                   "Override a bound (writes, reads, crashes, losses, ticks or deviations), for example reads=2");
+                   "Override a bound (writes, reads, crashes, losses, ticks or deviations), for "
+                   "example reads=2");
   command.flag("--no-termination-check", arguments->no_ends,
-               "Skip the check that each state converges without further faults; saves about a third of the time");
+               "Skip the check that each state converges without further faults; saves about a "
+               "third of the time");
   command.option("--record", arguments->record,
                  "Save a counterexample to this file, for `replay`, `report` and `export`");
   command.option("--states", arguments->states, "Stop after this many states (default: 10000000)");

@@ -82,7 +82,8 @@ TEST_CASE("explore: an incomplete or vacuous search is reported as under-tested"
   const ProgramResult cut = explore("write-crash --states 500");
   CHECK(cut.exit_status == 3);
   CHECK(explore("write-crash --states 500 --allow-partial").exit_status == 0);
-  CHECK_MESSAGE(says(cut, "\nINCOMPLETE: reached the --states or --memory limit at depth "), cut.out);
+  CHECK_MESSAGE(says(cut, "\nINCOMPLETE: reached the --states or --memory limit at depth "),
+                cut.out);
   const ProgramResult little = explore("write-read --states 3 --allow-partial");
   CHECK(little.exit_status == 3);
   CHECK_MESSAGE(says(little, "UNDER-TESTED step kind deliver was never taken\n"), little.out);
@@ -105,10 +106,11 @@ TEST_CASE("explore: usage errors list the valid arguments") {
   CHECK(unknown.exit_status == 2);
   CHECK(says(unknown, "unknown model wriet; use --list to see the available models"));
   CHECK(explore("").exit_status == 2);
-  CHECK(says(explore("write --set reads"),
-             "--set expects a bound of model write (writes, crashes"));
+  CHECK(
+      says(explore("write --set reads"), "--set expects a bound of model write (writes, crashes"));
   CHECK(says(explore("move --set crashes=1"), "bound of model move (deviations)"));
-  CHECK(says(explore("write-read --set reads=999"), "reads expects a number from 0 to 20, not 999"));
+  CHECK(
+      says(explore("write-read --set reads=999"), "reads expects a number from 0 to 20, not 999"));
   CHECK(says(explore("write --memory 1"), "--memory expects a number from 100"));
 }
 

@@ -52,7 +52,7 @@ std::string must_be_a_format() {
 struct ExportArguments {
   std::string record;
   std::string format;  // a name in kFormats
-  std::string out;  // output path
+  std::string out;     // output path
   EventArguments events;
 };
 
@@ -99,10 +99,12 @@ int export_run(const ExportArguments& arguments) {
 
 void add_export(CommandLine& line) {
   const auto arguments = std::make_shared<ExportArguments>();
-  Subcommand command = line.add("export", "Export a recorded run for Perfetto, ShiViz, Mermaid or SQLite", [arguments] {
-    return run_in_subprocess(arguments->record, [&] { return export_run(*arguments); });
-  });
-  command.required("recording", arguments->record, "Recording from `run --record`, `explore --record` or `shrink`");
+  Subcommand command = line.add(
+      "export", "Export a recorded run for Perfetto, ShiViz, Mermaid or SQLite", [arguments] {
+        return run_in_subprocess(arguments->record, [&] { return export_run(*arguments); });
+      });
+  command.required("recording", arguments->record,
+                   "Recording from `run --record`, `explore --record` or `shrink`");
   command.required("--as", arguments->format, "Select the format, which " + must_be_a_format());
   command.required("-o,--out", arguments->out, "Write the output to this file");
   command.option("--from-event", arguments->events.from_event, "Start the export at this event");

@@ -65,8 +65,7 @@ TEST_CASE("output files: an output that is also an input is rejected, and the in
     CAPTURE(arguments);
     const ProgramResult result = folder.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("would overwrite an input") != std::string::npos,
-                  result.err);
+    CHECK_MESSAGE(result.err.find("would overwrite an input") != std::string::npos, result.err);
     CHECK((read_file(folder.path("r.rec")) == record));
     CHECK((read_file(folder.path("s.json")) == scenario));
   }

@@ -147,15 +147,18 @@ int posture(const PostureArguments& arguments) {
 
 void add_posture(CommandLine& line) {
   const auto arguments = std::make_shared<PostureArguments>();
-  Subcommand command = line.add("verify", "Run the proofs, models and scenarios and generate the verification report",
-                                [arguments] { return posture(*arguments); });
+  Subcommand command = line.add(
+      "verify", "Run the proofs, models and scenarios and generate the verification report",
+      [arguments] { return posture(*arguments); });
   command.option("-o,--out", arguments->out,
-                 "Write the report to this .md file, and a .json version next to it (default: docs/evidence.md)");
+                 "Write the report to this .md file, and a .json version next to it (default: "
+                 "docs/evidence.md)");
   command.option("--source", arguments->source, "Use this source tree (default: .)");
   command.option("--seeds", arguments->seeds,
                  "Run this many seeds per scenario, derived from the commit hash (default: 20)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
-  command.option("--states", arguments->states, "Stop the search of each model after this many states (default: 1000000)");
+  command.option("--states", arguments->states,
+                 "Stop the search of each model after this many states (default: 1000000)");
   command.option("--mutants", arguments->mutants,
                  "Include this results file of `vordb-sim mutants`");
   add_sets(command, arguments->sets);

@@ -50,9 +50,12 @@ int run_job(const PromoteJob& job) {
   const std::string& out = job.arguments.out;
   if (const std::string why = write_whole(out, write_golden(*golden)); !why.empty())
     return not_run(why);
-  return print(absl::StrCat(golden->told, "To regenerate the expected output after a code change: vordb-sim promote --rewrite ", out,
-                            "\n"),
-               kExitPass);
+  return print(
+      absl::StrCat(
+          golden->told,
+          "To regenerate the expected output after a code change: vordb-sim promote --rewrite ",
+          out, "\n"),
+      kExitPass);
 }
 
 int rewrite(const std::string& file, sim::Golden& golden) {
@@ -75,8 +78,7 @@ int rewrite(const std::string& file) {
 int promote(const PromoteArguments& arguments) {
   if (!arguments.rewrite.empty()) {
     if (!arguments.record.empty() || !arguments.out.empty())
-      return usage(
-          "promote expects either RECORDING -o FILE or --rewrite FILE..., not both");
+      return usage("promote expects either RECORDING -o FILE or --rewrite FILE..., not both");
     int worst = kExitPass;
     for (const std::string& file : arguments.rewrite) worst = std::max(worst, rewrite(file));
     return worst;
@@ -99,12 +101,16 @@ int promote(const PromoteArguments& arguments) {
 
 void add_promote(CommandLine& line) {
   const auto arguments = std::make_shared<PromoteArguments>();
-  Subcommand command = line.add("promote", "Convert a recording to a golden script (a regression test)",
-                                [arguments] { return promote(*arguments); });
+  Subcommand command =
+      line.add("promote", "Convert a recording to a golden script (a regression test)",
+               [arguments] { return promote(*arguments); });
   command.option("recording", arguments->record, "Recording from `run --record` or `shrink`");
-  command.option("-o,--out", arguments->out, "Write the script to this file, for example scenarios/golden/NAME.txt");
-  command.option("--description", arguments->about, "Add this text as a comment at the top of the script");
-  command.option("--seconds", arguments->seconds, "Limit the removal of unneeded decisions to this time (default: 60)");
+  command.option("-o,--out", arguments->out,
+                 "Write the script to this file, for example scenarios/golden/NAME.txt");
+  command.option("--description", arguments->about,
+                 "Add this text as a comment at the top of the script");
+  command.option("--seconds", arguments->seconds,
+                 "Limit the removal of unneeded decisions to this time (default: 60)");
   command.option("--rewrite", arguments->rewrite,
                  "Rerun these golden scripts and update their expected output in place");
 }

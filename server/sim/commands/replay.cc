@@ -129,8 +129,7 @@ int replay(const ReplayArguments& arguments) {
   if (!parse(arguments.events, bounds)) return kExitUsage;
   if (!arguments.events.from_event.empty() && !arguments.verbose)
     return usage("--from-event requires --verbose");
-  if (arguments.verbose && arguments.json)
-    return usage("--verbose and --json cannot be combined");
+  if (arguments.verbose && arguments.json) return usage("--verbose and --json cannot be combined");
   const absl::StatusOr<RecordFile> file = load_record(arguments.record);
   if (!file.ok()) return usage(std::string(file.status().message()));
   if (file->exploration) return retrace(arguments, bounds, *file);
@@ -142,15 +141,18 @@ int replay(const ReplayArguments& arguments) {
 
 void add_replay(CommandLine& line) {
   const auto arguments = std::make_shared<ReplayArguments>();
-  Subcommand command = line.add("replay", "Replay a recorded run and check that it matches the recording", [arguments] {
-    const auto body = [&] { return replay(*arguments); };
-    return arguments->in_process ? body() : run_in_subprocess(arguments->record, body);
-  });
-  command.required("recording", arguments->record, "Recording from `run --record`, `explore --record` or `shrink`");
+  Subcommand command = line.add(
+      "replay", "Replay a recorded run and check that it matches the recording", [arguments] {
+        const auto body = [&] { return replay(*arguments); };
+        return arguments->in_process ? body() : run_in_subprocess(arguments->record, body);
+      });
+  command.required("recording", arguments->record,
+                   "Recording from `run --record`, `explore --record` or `shrink`");
   command.option("--until", arguments->events.until,
                  "Stop after this event and print the status of the run");
   command.flag("--verbose", arguments->verbose, "Print the trace of each event");
-  command.option("--from-event", arguments->events.from_event, "Start the --verbose output at this event");
+  command.option("--from-event", arguments->events.from_event,
+                 "Start the --verbose output at this event");
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
                "Run without a subprocess, for use with a debugger such as gdb");

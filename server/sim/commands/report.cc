@@ -26,8 +26,8 @@ namespace {
 
 struct ReportArguments {
   std::string record;  // file path
-  std::string with;  // a second recording to compare with; empty: none
-  std::string out;  // path of the HTML report
+  std::string with;    // a second recording to compare with; empty: none
+  std::string out;     // path of the HTML report
   EventArguments events;
   bool text = false;  // print a text grid instead of writing HTML
   bool json = false;  // print a JSON summary of the HTML report
@@ -92,8 +92,7 @@ int report(const ReportArguments& arguments) {
   if (!parse(arguments.events, bounds)) return kExitUsage;
   if (arguments.text == !arguments.out.empty())
     return usage("report expects exactly one of -o FILE.html and --text");
-  if (arguments.text && arguments.json)
-    return usage("--text and --json cannot be combined");
+  if (arguments.text && arguments.json) return usage("--text and --json cannot be combined");
   if (arguments.text && !arguments.with.empty())
     return usage("--with requires -o FILE.html and cannot be combined with --text");
   const std::string objection =
@@ -113,13 +112,15 @@ int report(const ReportArguments& arguments) {
 
 void add_report(CommandLine& line) {
   const auto arguments = std::make_shared<ReportArguments>();
-  Subcommand command =
-      line.add("report", "Render a recorded run as a space-time diagram in HTML or text", [arguments] {
+  Subcommand command = line.add(
+      "report", "Render a recorded run as a space-time diagram in HTML or text", [arguments] {
         return run_in_subprocess(arguments->record, [&] { return report(*arguments); });
       });
-  command.required("recording", arguments->record, "Recording from `run --record`, `explore --record` or `shrink`");
+  command.required("recording", arguments->record,
+                   "Recording from `run --record`, `explore --record` or `shrink`");
   command.option("-o,--out", arguments->out, "Write the HTML report to this file");
-  command.flag("--text", arguments->text, "Print a text diagram with one line per event instead of HTML");
+  command.flag("--text", arguments->text,
+               "Print a text diagram with one line per event instead of HTML");
   command.option("--from-event", arguments->events.from_event, "Start the report at this event");
   command.option("--until", arguments->events.until, "End the report after this event");
   command.option("--with", arguments->with,

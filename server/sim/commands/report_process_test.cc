@@ -64,8 +64,8 @@ TEST_CASE("report: --with shows two runs and their first difference") {
   const std::string one = record(folder, 1), two = record(folder, 2);
   const std::string html = folder.path() + "/both.html";
   CHECK(has(report(one + " --until 500 --with " + one + " -o " + html), "no event differs"));
-  CHECK(
-      has(report(one + " --until 500 --with " + two + " -o " + html), "the first difference is at event "));
+  CHECK(has(report(one + " --until 500 --with " + two + " -o " + html),
+            "the first difference is at event "));
   CHECK(has(read_file(html), "run2.rec"));
   const auto json = nlohmann::json::parse(
       report(one + " --from-event 3 --until 9 --with " + two + " --json -o " + html));

@@ -109,11 +109,14 @@ int run(const RunArguments& arguments) {
 
 void add_run(CommandLine& line) {
   const auto arguments = std::make_shared<RunArguments>();
-  Subcommand command = line.add("run", "Run a scenario with one seed", [arguments] { return run(*arguments); });
+  Subcommand command =
+      line.add("run", "Run a scenario with one seed", [arguments] { return run(*arguments); });
   add_scenario(command, arguments->scenario);
-  command.option("--seed", arguments->seed, "Use this random seed (default: the scenario's seed, or 1)");
+  command.option("--seed", arguments->seed,
+                 "Use this random seed (default: the scenario's seed, or 1)");
   command.option("--trace", arguments->trace, "Write the trace of each event to this file");
-  command.option("--record", arguments->record, "Record all random decisions in this file, for `replay` and other commands");
+  command.option("--record", arguments->record,
+                 "Record all random decisions in this file, for `replay` and other commands");
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
                "Run without a subprocess, for use with a debugger such as gdb");

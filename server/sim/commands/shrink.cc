@@ -138,9 +138,9 @@ int shrink(const ShrinkArguments& arguments) {
   const absl::StatusOr<RecordFile> file = load_run(arguments.record, "shrink");
   if (!file.ok()) return usage(std::string(file.status().message()));
   if (!file->record.end)
-    return usage(
-        arguments.record +
-        ": the recording is incomplete because its process crashed or was killed; only a run that ends with a violation can be shrunk");
+    return usage(arguments.record +
+                 ": the recording is incomplete because its process crashed or was killed; only a "
+                 "run that ends with a violation can be shrunk");
   ShrinkJob job{arguments, effort, *file};
   return run_job(job);
 }
@@ -154,7 +154,8 @@ void add_shrink(CommandLine& line) {
   });
   command.required("recording", arguments->record, "Recording from `run --record`");
   command.required("-o,--out", arguments->out, "Write the shrunk recording to this file");
-  command.option("--seconds", arguments->seconds, "Stop after this time with the smallest run so far (default: 60)");
+  command.option("--seconds", arguments->seconds,
+                 "Stop after this time with the smallest run so far (default: 60)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.flag("--json", arguments->json, "Print the result as JSON");
 }

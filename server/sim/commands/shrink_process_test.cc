@@ -90,7 +90,8 @@ TEST_CASE("shrink: a passing run and invalid arguments are usage errors") {
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
     CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
   };
-  refused(file + " -o " + small, "the run ends with PASS; only a run with a violation can be shrunk");
+  refused(file + " -o " + small,
+          "the run ends with PASS; only a run with a violation can be shrunk");
   refused("/nowhere/run.rec -o " + small, "/nowhere/run.rec: cannot be read");
   refused(kScenarios + "kill.json -o " + small, "not a recording");
   refused(file + " -o " + small + " --seconds 0", "--seconds expects a number from 1");

@@ -49,8 +49,9 @@ int compat(const CompatArguments& arguments) {
     absl::StrAppend(&out, changes.size(), " breaking changes\n");
     return print(out, changes.empty() ? kExitPass : kExitViolation);
   } catch (const Json::exception& error) {
-    return usage(absl::StrCat(arguments.older, " or ", arguments.newer,
-                              " is not valid output of `vordb-sim surface --json`: ", error.what()));
+    return usage(
+        absl::StrCat(arguments.older, " or ", arguments.newer,
+                     " is not valid output of `vordb-sim surface --json`: ", error.what()));
   }
 }
 
@@ -59,8 +60,8 @@ int compat(const CompatArguments& arguments) {
 void add_surface(CommandLine& line) {
   const auto json = std::make_shared<bool>(false);
   Subcommand command = line.add(
-      "surface", "Print the compatibility surface: messages, schemas, features, timers and settings",
-      [json] {
+      "surface",
+      "Print the compatibility surface: messages, schemas, features, timers and settings", [json] {
         const Json all = surface();
         return print(*json ? all.dump(1) + "\n" : text_of_surface(all), kExitPass);
       });
@@ -69,9 +70,8 @@ void add_surface(CommandLine& line) {
 
 void add_compat(CommandLine& line) {
   const auto arguments = std::make_shared<CompatArguments>();
-  Subcommand command =
-      line.add("compat", "List the breaking changes between two versions",
-               [arguments] { return compat(*arguments); });
+  Subcommand command = line.add("compat", "List the breaking changes between two versions",
+                                [arguments] { return compat(*arguments); });
   command.required("old", arguments->older, "Output of `surface --json` from the older version");
   command.required("new", arguments->newer, "Output of `surface --json` from the newer version");
 }

@@ -58,8 +58,8 @@ bool parse(const SwarmArguments& arguments, Order& order) {
     return false;
   };
   if (!parse_seeds(arguments.seeds, order.seeds))
-    return wrong(
-        absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ", arguments.seeds));
+    return wrong(absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ",
+                              arguments.seeds));
   if (!parse_shard(arguments.shard, order.seeds))
     return wrong(absl::StrCat("--shard expects i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
                               arguments.shard));
@@ -102,7 +102,8 @@ absl::Status run_one(const SwarmArguments& arguments, const Order& order, SwarmS
   report.swarm = run_swarm(report.scenario, std::move(options));
   if (state != nullptr && kept.ok()) kept = state->end(report.swarm.real_ms);
   if (!kept.ok())
-    report.swarm.not_run.push_back("cannot save results to the --state file: " + std::string(kept.message()));
+    report.swarm.not_run.push_back("cannot save results to the --state file: " +
+                                   std::string(kept.message()));
   report.failures = failures_of(report.swarm);
   return absl::OkStatus();
 }
@@ -184,10 +185,12 @@ int swarm(const SwarmArguments& arguments) {
 
 void add_swarm(CommandLine& line) {
   const auto arguments = std::make_shared<SwarmArguments>();
-  Subcommand command = line.add("swarm", "Run scenarios with many seeds and summarize the results", [arguments] { return swarm(*arguments); });
+  Subcommand command = line.add("swarm", "Run scenarios with many seeds and summarize the results",
+                                [arguments] { return swarm(*arguments); });
   command.required("scenario", arguments->scenarios, "Scenario files (see scenarios/)");
   add_sets(command, arguments->sets);
-  command.option("--seeds", arguments->seeds, "Run the inclusive seed range A..B (default: 1..100)");
+  command.option("--seeds", arguments->seeds,
+                 "Run the inclusive seed range A..B (default: 1..100)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--timeout-seconds", arguments->timeout_seconds,
                  "Fail a run that takes longer than this in real time (default: 300)");
@@ -196,10 +199,13 @@ void add_swarm(CommandLine& line) {
   command.option("--state", arguments->state,
                  "Save results to this SQLite file and resume from it");
   command.option("--keep", arguments->keep,
-                 "Save recordings of failures in this directory; '' disables this (default: vordb-sim-failures)");
-  command.option("--shrink-seconds", arguments->shrink_seconds,
-                 "Limit the shrinking of each saved failure to this time; 0 disables it (default: 20)");
-  command.option("--markdown", arguments->markdown, "Write a summary in GitHub Markdown to this file");
+                 "Save recordings of failures in this directory; '' disables this (default: "
+                 "vordb-sim-failures)");
+  command.option(
+      "--shrink-seconds", arguments->shrink_seconds,
+      "Limit the shrinking of each saved failure to this time; 0 disables it (default: 20)");
+  command.option("--markdown", arguments->markdown,
+                 "Write a summary in GitHub Markdown to this file");
   command.flag("--json", arguments->json, "Print the results as JSON");
 }
 

@@ -69,8 +69,7 @@ TEST_CASE("swarm processes: no run is counted if no process can be started") {
             " exec setpriv --reuid 65533 --clear-groups --inh-caps +dac_override" +
             " --ambient-caps +dac_override " + kSim + " " + mode + " " + kScenario + kShort);
     CHECK_MESSAGE(result.exit_status == kNotRun, result.out, result.err);
-    CHECK_MESSAGE(result.err.find("cannot start a process: ") != std::string::npos,
-                  result.err);
+    CHECK_MESSAGE(result.err.find("cannot start a process: ") != std::string::npos, result.err);
     CHECK(result.out.find("VIOLATION") == std::string::npos);
     if (mode == "swarm") CHECK(result.err.find("0 of 100 runs completed") != std::string::npos);
   }

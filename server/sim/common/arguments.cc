@@ -37,8 +37,7 @@ bool parse_set(const std::string& text, Override& out) {
 absl::StatusOr<sim::Scenario> load_unnamed(const ScenarioArguments& arguments) {
   std::string text;
   const int failure = read_bytes(arguments.file, kScenarioBytesMax, &text);
-  if (failure == EISDIR)
-    return absl::InvalidArgumentError("is a directory, not a scenario file");
+  if (failure == EISDIR) return absl::InvalidArgumentError("is a directory, not a scenario file");
   if (failure == EFBIG)
     return absl::InvalidArgumentError(
         absl::StrCat("exceeds the scenario size limit of ", kScenarioBytesMax, " bytes"));

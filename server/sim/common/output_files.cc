@@ -32,7 +32,8 @@ std::string objection_to_outputs(const std::vector<std::string>& inputs,
       return absl::StrCat(outputs[i], ": cannot be written: no such directory: ", folder.string());
     for (const std::string& input : inputs) {
       if (are_same_file(input, outputs[i]))
-        return absl::StrCat(outputs[i], ": the output would overwrite an input; choose another file");
+        return absl::StrCat(outputs[i],
+                            ": the output would overwrite an input; choose another file");
     }
     for (size_t j = 0; j < i; ++j) {
       if (are_same_file(outputs[j], outputs[i]))

@@ -37,9 +37,9 @@ int run_in_subprocess(const std::string& whose, const std::function<int()>& body
 // An external program, started without a shell.
 struct Command {
   std::vector<std::string> words;  // the program, looked up in PATH, and its arguments
-  std::string out;  // file for standard output
-  std::string err;  // file for standard error; may equal `out`
-  double seconds = 0;  // time limit before SIGTERM, then SIGKILL; 0: none
+  std::string out;                 // file for standard output
+  std::string err;                 // file for standard error; may equal `out`
+  double seconds = 0;              // time limit before SIGTERM, then SIGKILL; 0: none
 };
 struct CommandEnd {
   int code = -1;         // -1: not started, or ended by a signal

@@ -38,10 +38,10 @@ absl::StatusOr<RecordFile> load_record(const std::string& file) {
 absl::StatusOr<RecordFile> load_run(const std::string& file, const std::string& command) {
   absl::StatusOr<RecordFile> loaded = load_record(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;
-  return absl::InvalidArgumentError(
-      absl::StrCat(file, ": is a counterexample from `vordb-sim explore ",
-                   std::string(loaded->exploration->name),
-                   "`; replay, report and export support counterexamples, but ", command, " does not"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      file, ": is a counterexample from `vordb-sim explore ",
+      std::string(loaded->exploration->name),
+      "`; replay, report and export support counterexamples, but ", command, " does not"));
 }
 
 sim::Story RecordFile::story(const sim::StoryBounds& bounds) const {

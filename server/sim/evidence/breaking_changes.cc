@@ -132,7 +132,8 @@ class Comparison {
   void compare_enums() {
     for_each("enums", "enum", [this](const std::string& name, const Json& was, const Json& is) {
       for (const auto& [value, number] : was.items()) {
-        if (is.value(value, Json()) != number) tell("enum ", name, ": ", value, " was removed or renumbered");
+        if (is.value(value, Json()) != number)
+          tell("enum ", name, ": ", value, " was removed or renumbered");
       }
     });
   }

@@ -88,7 +88,9 @@ void add_runs(std::string& out, const Evidence& evidence) {
 
 void add_properties(std::string& out, const Evidence& evidence, const Sums& sums) {
   out +=
-      "\n## Properties\n\nA property is evaluated whenever the state that it covers may have changed. A check is *relevant* if the covered situation actually occurred, so that a bug would have been detected.\n\n"
+      "\n## Properties\n\nA property is evaluated whenever the state that it covers may have "
+      "changed. A check is *relevant* if the covered situation actually occurred, so that a bug "
+      "would have been detected.\n\n"
       "| property | description | evaluated | relevant | relevant in scenarios | mutants killed |\n"
       "|---|---|---:|---:|---|---|\n";
   for (int i = 0; i < sim::kProperties; ++i) {
@@ -123,8 +125,7 @@ void add_faults(std::string& out, const Evidence& evidence, const Sums& sums) {
     absl::StrAppend(&out, "| ", to_string(sim::DiskFault(i)), " | ", sums.injected[i], " | ",
                     sums.seen[i], " |\n");
   const size_t silent = size_t(std::count(sums.struck.begin(), sums.struck.end(), 0));
-  absl::StrAppend(&out, "\nOf the ", sim::site_count(),
-                  " fault points (`core/env/buggify.h`), ",
+  absl::StrAppend(&out, "\nOf the ", sim::site_count(), " fault points (`core/env/buggify.h`), ",
                   sim::site_count() - silent, " fired, ",
                   std::accumulate(sums.struck.begin(), sums.struck.end(), uint64_t{0}),
                   " times in total.\n");
@@ -176,8 +177,8 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
   }
   for (size_t i = 0; i < sums.injected.size(); ++i) {
     if (sums.seen[i] == 0)
-      gaps.push_back(absl::StrCat("disk fault ", to_string(sim::DiskFault(i)),
-                                  ": never affected a read"));
+      gaps.push_back(
+          absl::StrCat("disk fault ", to_string(sim::DiskFault(i)), ": never affected a read"));
   }
   for (size_t i = 0; i < sums.struck.size(); ++i) {
     if (sums.struck[i] == 0)
@@ -192,7 +193,8 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
   } else {
     gaps.push_back("mutation testing was not run");
   }
-  if (!evidence.laws.is_array()) gaps.push_back("no proof results: `vordb-proofs` is missing or failed");
+  if (!evidence.laws.is_array())
+    gaps.push_back("no proof results: `vordb-proofs` is missing or failed");
   for (const SearchOutcome& search : evidence.searches) {
     const sim::explore::Exploration& exploration = search.exploration;
     const std::string name = "model " + std::string(exploration.name) + ": ";
@@ -218,7 +220,8 @@ std::string markdown_of(const Evidence& evidence) {
   add_faults(out, evidence, sums);
   add_mutant_results(out, evidence.mutants);
   out +=
-      "\n## Coverage gaps\n\n[fault_model.md](fault_model.md) lists the faults that the simulator does not model. The following cases are modeled but were not covered by these runs:\n\n";
+      "\n## Coverage gaps\n\n[fault_model.md](fault_model.md) lists the faults that the simulator "
+      "does not model. The following cases are modeled but were not covered by these runs:\n\n";
   const std::vector<std::string> gaps = gaps_of(evidence);
   for (const std::string& gap : gaps) absl::StrAppend(&out, "- ", gap, "\n");
   if (gaps.empty()) out += "None.\n";

@@ -16,11 +16,11 @@
 namespace vordb::server {
 
 struct Evidence {
-  std::string commit;  // empty: unknown
+  std::string commit;   // empty: unknown
   std::string command;  // command line that generated the report
   std::vector<SwarmReport> reports;
   std::vector<SearchOutcome> searches;
-  nlohmann::json laws;  // output of `vordb-proofs --json`; null: not run
+  nlohmann::json laws;                  // output of `vordb-proofs --json`; null: not run
   std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 

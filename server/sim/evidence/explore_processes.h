@@ -26,7 +26,7 @@ struct Explored {
   bool complete = false;
   sim::explore::Violation violation;  // its `violation` is empty if none was found
   std::string cannot_begin;  // assertion that failed while building the initial state; empty: none
-  std::string not_run;  // why the search could not be run; empty on success
+  std::string not_run;       // why the search could not be run; empty on success
 
   bool violated() const { return !violation.what.empty() || !cannot_begin.empty(); }
 };

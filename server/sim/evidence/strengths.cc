@@ -55,7 +55,8 @@ std::string strength_of(const SearchOutcome& search) {
   if (search.exploration.all_orders) return "complete: all interleavings within bounds";
   const size_t departures = search.exploration.departures;
   if (departures == 0) return "complete: default schedule with client requests at any point";
-  return "complete: at most " + sim::counted(departures, "deviation") + " from the default schedule";
+  return "complete: at most " + sim::counted(departures, "deviation") +
+         " from the default schedule";
 }
 
 void add_explorations(const std::vector<SearchOutcome>& searches, Property property,
@@ -71,8 +72,8 @@ void add_explorations(const std::vector<SearchOutcome>& searches, Property prope
     }
   }
   for (const auto& [strength, setups] : names)
-    strengths.push_back({to_string(property), "model checking", strength, absl::StrJoin(setups, ", "),
-                         strength == "VIOLATED"});
+    strengths.push_back({to_string(property), "model checking", strength,
+                         absl::StrJoin(setups, ", "), strength == "VIOLATED"});
 }
 
 void add_samples(const std::vector<SwarmReport>& swarms, Property property,
@@ -108,7 +109,11 @@ std::vector<Strength> strengths_of(const Json& laws, const std::vector<SearchOut
 std::string markdown_of(const std::vector<Strength>& strengths) {
   std::string out =
       "\n## Assurance levels\n\n"
-      "Each property is checked by up to three methods ([verification.md](verification.md)). *Proved*: it holds for all values of timestamps, counters and totals, up to the number of mutations in parentheses. *Complete*: no reachable state of the listed models violates it (see `vordb-sim explore --list`). *Sampled*: no simulated run violated it. No method proves liveness over unbounded time: model checking stops when the cluster is quiescent.\n\n"
+      "Each property is checked by up to three methods ([verification.md](verification.md)). "
+      "*Proved*: it holds for all values of timestamps, counters and totals, up to the number of "
+      "mutations in parentheses. *Complete*: no reachable state of the listed models violates it "
+      "(see `vordb-sim explore --list`). *Sampled*: no simulated run violated it. No method proves "
+      "liveness over unbounded time: model checking stops when the cluster is quiescent.\n\n"
       "| property | method | assurance level | evidence |\n|---|---|---|---|\n";
   for (const Strength& each : strengths)
     absl::StrAppend(&out, "| `", each.property, "` | ", each.layer, " | ", each.strength, " | ",

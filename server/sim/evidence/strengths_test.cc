@@ -43,7 +43,8 @@ TEST_CASE("assurance: the methods of each property are listed strongest first") 
   CHECK(told(strengths_of(laws, searches, {swarm, swarm})) ==
         std::vector<std::string>{
             "cluster_settles, model checking: complete: all interleavings within bounds, write",
-            "cluster_settles, model checking: complete: at most 1 deviation from the default schedule, move",
+            "cluster_settles, model checking: complete: at most 1 deviation from the default "
+            "schedule, move",
             "cluster_settles, model checking: incomplete, write-read",
             "cluster_settles, simulation: sampled, 8 relevant checks in 10 runs",
             "converged, proofs: proved for all values, set-commutative, "

@@ -16,13 +16,13 @@ struct Failure {
   std::string promised;
   std::string seen;  // in the shortest run
   uint64_t count = 0;
-  uint64_t seed = 0;  // of the run with the fewest events
+  uint64_t seed = 0;    // of the run with the fewest events
   uint64_t events = 0;  // of that run; 0 if it aborted
   bool aborted = false;
   // Set by save_failure(); empty if not saved.
-  std::string story;  // timeline summary
+  std::string story;   // timeline summary
   std::string record;  // path of the recording
-  std::string small;  // path of the shrunk recording
+  std::string small;   // path of the shrunk recording
 };
 
 // Returns the failures, most frequent first.

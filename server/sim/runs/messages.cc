@@ -55,8 +55,8 @@ std::vector<std::string> unmet_messages(const sim::MessageCoverage& messages) {
   for (size_t row = 0; row < kMessageRows; ++row) {
     const std::string unseen = unseen_of(messages, row);
     if (!unseen.empty())
-      unmet.push_back(
-          absl::StrCat("message ", vordb::message_table()[row].name(), " was never delivered in: ", unseen));
+      unmet.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
+                                   " was never delivered in: ", unseen));
   }
   return unmet;
 }

@@ -13,7 +13,7 @@ struct SeedPlan {
   uint64_t shard = 1;
   uint64_t shards = 1;
 
-  uint64_t count() const;  // seeds in this shard; saturates at UINT64_MAX
+  uint64_t count() const;               // seeds in this shard; saturates at UINT64_MAX
   uint64_t seed(uint64_t index) const;  // index < count()
   bool contains(uint64_t seed) const;
 };

@@ -51,7 +51,8 @@ void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
     if (!configured || took_effect(swarm, kind)) continue;
     const FaultSum& sum = swarm.faults[size_t(number)];
     swarm.untested.push_back(absl::StrFormat(
-        "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds or longer runs, or change faults.%s",
+        "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
+        "or longer runs, or change faults.%s",
         to_string(kind), sum.runs, swarm.runs, sum.pace.came, sim::setting_of(kind)));
   }
 }
@@ -186,8 +187,8 @@ void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
     const std::string fault = absl::StrCat("the fault ", to_string(sim::FaultKind(kind)));
     if (std::abs(double(sum.pace.came) - mean) > kSigmas * std::sqrt(mean))
       swarm.untested.push_back(absl::StrFormat(
-          "%s was due %u times, but %.1f were expected at a configured rate of %s", fault, sum.pace.came, mean,
-          configured_rate(scenario.faults, sim::FaultKind(kind))));
+          "%s was due %u times, but %.1f were expected at a configured rate of %s", fault,
+          sum.pace.came, mean, configured_rate(scenario.faults, sim::FaultKind(kind))));
   }
   double crashes_expected = 0;
   for (const sim::FaultKind kind : {sim::FaultKind::kCrash, sim::FaultKind::kPowerLoss})

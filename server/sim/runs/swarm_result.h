@@ -66,7 +66,7 @@ struct SwarmResult {
   std::vector<FaultSum> faults = std::vector<FaultSum>(sim::kFaultKinds);
   std::vector<SiteSum> sites = std::vector<SiteSum>(sim::site_count());
   uint64_t crash_runs = 0;  // runs in which crashes were enabled
-  uint64_t crashes = 0;  // total crashes in those runs
+  uint64_t crashes = 0;     // total crashes in those runs
   std::vector<uint64_t> moments = std::vector<uint64_t>(sim::kMoments);
   std::vector<uint64_t> moment_hits = std::vector<uint64_t>(sim::kMoments);
   std::vector<uint64_t> disk_injected = std::vector<uint64_t>(sim::kDiskFaults);
@@ -76,7 +76,7 @@ struct SwarmResult {
   sim::MessageCoverage messages;
   std::vector<Seed> seeds;
   std::vector<std::string> untested;  // why the swarm as a whole is UNDER-TESTED
-  std::vector<std::string> not_run;  // why some requested runs did not complete
+  std::vector<std::string> not_run;   // why some requested runs did not complete
   bool interrupted = false;
 
   sim::RunOutcome outcome() const;  // of the completed runs

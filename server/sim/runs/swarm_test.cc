@@ -116,9 +116,7 @@ void check_hundred(uint64_t from) {
                 result.out, result.err);
 }
 
-TEST_CASE("swarm: 100 fresh seeds of one node under crashes and disk faults") {
-  check_hundred(0);
-}
+TEST_CASE("swarm: 100 fresh seeds of one node under crashes and disk faults") { check_hundred(0); }
 
 TEST_CASE("swarm: 100 more fresh seeds of one node") { check_hundred(100); }
 
