@@ -86,7 +86,7 @@ if(BUILD_TESTING)
     RUNS vordb vordb-cli vordb-bench vordb-sim vordb_disk_faults)
   # Contract tests run the same cases against the real and the simulated side of each interface.
   vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_server_sim rapidcheck
-    RUNS vordb-sim vordb-proofs vordb-request-cost)
+    RUNS core_test sim_test vordb-sim vordb-proofs vordb-request-cost)
 
   vordb_check_headers(core vordb_core_testing)
   vordb_check_headers(io vordb_io)

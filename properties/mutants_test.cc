@@ -1,17 +1,11 @@
 // Checks that the tests, laws, models and history profiles named in mutant headers exist, so that a
 // rename is noticed before the nightly run.
 #include <doctest/doctest.h>
-#include <fnmatch.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <map>
-#include <set>
 #include <string>
 
-#include "io/testing/files.h"
 #include "properties/command_output.h"
-#include "properties/doc_links.h"
 #include "server/sim/evidence/mutant.h"
 #include "sim/explore/explorations.h"
 #include "sim/histories/vnode_history.h"
@@ -21,25 +15,10 @@ namespace {
 
 using server::MutantCheck;
 
-// Returns the test cases of `program`, which is built from the directory with the same prefix.
-const std::set<std::string>& test_cases_in(const std::string& program) {
-  static std::map<std::string, std::set<std::string>> cache;
-  std::set<std::string>& names = cache[program];
-  if (!names.empty()) return names;
-  const std::string directory = VORDB_SOURCE_DIR "/" + program.substr(0, program.find('_'));
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
-    const std::string path = entry.path().string();
-    if (path.ends_with("_test.cc") || path.ends_with("_test.h"))
-      names.merge(test_cases_of(io::read_file(path)));
-  }
-  return names;
-}
-
 bool matches_test_case(const MutantCheck& check) {
-  const std::set<std::string>& names = test_cases_in(check.target);
-  return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-    return fnmatch(check.test_filter.c_str(), name.c_str(), FNM_CASEFOLD) == 0;
-  });
+  const std::string count = output_of("'" VORDB_BIN_DIR "/" + check.target +
+                                      "' --count --no-skip \"--test-case=" + check.test_filter + "\"");
+  return !count.ends_with(": 0\n");
 }
 
 template <typename Named>
