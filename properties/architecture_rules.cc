@@ -11,7 +11,7 @@ bool contains(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
 
-std::string included_by(std::string_view line) {
+std::string include_target(std::string_view line) {
   std::string text(line);
   text.erase(std::remove_if(text.begin(), text.end(), [](char c) { return c == ' ' || c == '\t'; }),
              text.end());
@@ -31,18 +31,19 @@ std::string file_name(const SourceFile& file) { return file.path.substr(file.pat
 
 bool is_test(const SourceFile& file) { return file.path.ends_with("_test.cc"); }
 
-bool below(const SourceFile& file, std::string_view folder) {
-  return file.path.starts_with(folder) && file.path.size() > folder.size() &&
-         file.path[folder.size()] == '/';
+bool is_under(const SourceFile& file, std::string_view directory) {
+  return file.path.starts_with(directory) && file.path.size() > directory.size() &&
+         file.path[directory.size()] == '/';
 }
 
-std::string complaint(const SourceFile& file, size_t line_index, const std::string& what) {
-  return file.path + ":" + std::to_string(line_index + 1) + ": " + what;
+std::string format_violation(const SourceFile& file, size_t line_index,
+                             const std::string& message) {
+  return file.path + ":" + std::to_string(line_index + 1) + ": " + message;
 }
 
 // Removes the // comment and the contents of literals from a line, so that the rules do not match
 // prose. Does not handle raw strings or block comments.
-std::string code_of(std::string_view line) {
+std::string strip_non_code(std::string_view line) {
   std::string code;
   char quote = 0;
   for (size_t i = 0; i < line.size(); ++i) {
@@ -84,33 +85,33 @@ std::vector<std::string> names_in(std::string_view code) {
 
 // Headers that would make a run depend on more than its seed: threads, clocks, files, randomness
 // and containers with unspecified order. A name that ends in '/' matches a whole directory.
-constexpr std::array kImpure = {"boost/",
-                                "rocksdb/",
-                                "spdlog/",
-                                "openssl/",
-                                "prometheus/",
-                                "sys/",
-                                "absl/synchronization/",
-                                "absl/time/clock.h",
-                                "absl/random/",
-                                "thread",
-                                "mutex",
-                                "shared_mutex",
-                                "atomic",
-                                "condition_variable",
-                                "future",
-                                "semaphore",
-                                "filesystem",
-                                "fstream",
-                                "random",
-                                "chrono",
-                                "unordered_map",
-                                "unordered_set",
-                                "ctime",
-                                "time.h",
-                                "iostream",
-                                "pthread.h",
-                                "unistd.h"};
+constexpr std::array kNondeterministicHeaders = {"boost/",
+                                                 "rocksdb/",
+                                                 "spdlog/",
+                                                 "openssl/",
+                                                 "prometheus/",
+                                                 "sys/",
+                                                 "absl/synchronization/",
+                                                 "absl/time/clock.h",
+                                                 "absl/random/",
+                                                 "thread",
+                                                 "mutex",
+                                                 "shared_mutex",
+                                                 "atomic",
+                                                 "condition_variable",
+                                                 "future",
+                                                 "semaphore",
+                                                 "filesystem",
+                                                 "fstream",
+                                                 "random",
+                                                 "chrono",
+                                                 "unordered_map",
+                                                 "unordered_set",
+                                                 "ctime",
+                                                 "time.h",
+                                                 "iostream",
+                                                 "pthread.h",
+                                                 "unistd.h"};
 
 bool matches(std::string_view included, std::string_view rule) {
   return rule.ends_with('/') ? included.starts_with(rule) : included == rule;
@@ -118,53 +119,54 @@ bool matches(std::string_view included, std::string_view rule) {
 
 // The simulator reads scenario files and writes trace files. Only its sources with "scenario" or
 // "trace" in their names may use file I/O.
-bool is_file_code(const SourceFile& file) {
+bool may_use_files(const SourceFile& file) {
   const std::string name = file_name(file);
-  return below(file, "sim") && (contains(name, "trace") || contains(name, "scenario"));
+  return is_under(file, "sim") && (contains(name, "trace") || contains(name, "scenario"));
 }
 
-bool must_be_pure(const SourceFile& file) {
+bool must_be_deterministic(const SourceFile& file) {
   if (is_test(file)) return false;
-  return below(file, "core") || below(file, "sim") || below(file, "properties");
+  return is_under(file, "core") || is_under(file, "sim") || is_under(file, "properties");
 }
 
 // The directories that `file` must not include from. See also cmake/targets.cmake.
-std::vector<std::string> closed_folders(const SourceFile& file) {
+std::vector<std::string> forbidden_directories(const SourceFile& file) {
   const std::string name = file_name(file);
-  if (below(file, "proto")) return {"core/", "io/", "sim/", "server/", "properties/"};
-  if (below(file, "core")) return {"io/", "sim/", "server/", "properties/"};
-  if (below(file, "io")) return {"sim/", "server/", "properties/"};
-  if (below(file, "sim")) return {"io/", "server/", "properties/"};
-  if (below(file, "server/common")) return {"io/", "sim/", "properties/"};
-  if (below(file, "server/sim") || name == "vordb_sim_main.cc")
+  if (is_under(file, "proto")) return {"core/", "io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "core")) return {"io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "io")) return {"sim/", "server/", "properties/"};
+  if (is_under(file, "sim")) return {"io/", "server/", "properties/"};
+  if (is_under(file, "server/common")) return {"io/", "sim/", "properties/"};
+  if (is_under(file, "server/sim") || name == "vordb_sim_main.cc")
     return {"io/", "rocksdb/", "boost/", "properties/"};
-  if (below(file, "server") && !is_test(file)) return {"sim/", "properties/"};
+  if (is_under(file, "server") && !is_test(file)) return {"sim/", "properties/"};
   return {};
 }
 
 }  // namespace
 
-Complaints include_complaints(const SourceFile& file) {
-  Complaints found;
+Violations include_violations(const SourceFile& file) {
+  Violations violations;
   for (size_t i = 0; i < file.lines.size(); ++i) {
-    const std::string included = included_by(file.lines[i]);
+    const std::string included = include_target(file.lines[i]);
     if (included.empty()) continue;
     if (contains(included, "..")) {
-      found.push_back(
-          complaint(file, i, "include path must be relative to the repository root: " + included));
+      violations.push_back(format_violation(
+          file, i, "include path must be relative to the repository root: " + included));
     }
-    for (const std::string& folder : closed_folders(file)) {
-      if (matches(included, folder)) {
-        found.push_back(complaint(file, i, "must not include from " + folder + ": " + included));
+    for (const std::string& directory : forbidden_directories(file)) {
+      if (matches(included, directory)) {
+        violations.push_back(
+            format_violation(file, i, "must not include from " + directory + ": " + included));
       }
     }
-    for (const std::string_view rule : kImpure) {
-      if (!must_be_pure(file) || !matches(included, rule)) continue;
-      if (is_file_code(file) && (rule == "fstream" || rule == "filesystem")) continue;
-      found.push_back(complaint(file, i, "breaks determinism: " + included));
+    for (const std::string_view rule : kNondeterministicHeaders) {
+      if (!must_be_deterministic(file) || !matches(included, rule)) continue;
+      if (may_use_files(file) && (rule == "fstream" || rule == "filesystem")) continue;
+      violations.push_back(format_violation(file, i, "breaks determinism: " + included));
     }
   }
-  return found;
+  return violations;
 }
 
 // ---------------------------------------------------------------------------------------------
@@ -174,11 +176,11 @@ namespace {
 
 // Abseil's hash containers are seeded by the load address, so their iteration order differs between
 // runs. These files may use them because they only look up keys and never iterate.
-const std::vector<std::string> kLooksUpOnly = {"core/vnode/state/key_cache.h",
-                                               "core/schema/constraint_rules.h",
-                                               "core/coordinator/lock_table.h"};
+const std::vector<std::string> kLookupOnlyFiles = {"core/vnode/state/key_cache.h",
+                                                   "core/schema/constraint_rules.h",
+                                                   "core/coordinator/lock_table.h"};
 
-std::string objection_to(const std::string& path, const std::string& name) {
+std::string ban_reason(const std::string& path, const std::string& name) {
   constexpr std::array kBanned = {
       "rand",        "srand",       "std::rand",     "std::srand", "std::hash",
       "std::async",  "std::thread", "random_device", "absl::Hash", "std::random_device",
@@ -194,7 +196,7 @@ std::string objection_to(const std::string& path, const std::string& name) {
            ": floating point is not allowed, because results depend on the compiler and its flags";
   }
   if ((name.starts_with("absl::flat_hash_") || name.starts_with("absl::node_hash_")) &&
-      std::find(kLooksUpOnly.begin(), kLooksUpOnly.end(), path) == kLooksUpOnly.end()) {
+      std::find(kLookupOnlyFiles.begin(), kLookupOnlyFiles.end(), path) == kLookupOnlyFiles.end()) {
     return name +
            " has a nondeterministic iteration order; use absl::btree_*, or add the file to "
            "kLookupOnlyFiles if it never iterates over the container";
@@ -204,17 +206,17 @@ std::string objection_to(const std::string& path, const std::string& name) {
 
 }  // namespace
 
-Complaints name_complaints(const SourceFile& file) {
-  Complaints found;
-  if (is_test(file) || !(below(file, "core") || below(file, "sim"))) return found;
+Violations name_violations(const SourceFile& file) {
+  Violations violations;
+  if (is_test(file) || !(is_under(file, "core") || is_under(file, "sim"))) return violations;
   for (size_t i = 0; i < file.lines.size(); ++i) {
-    if (!included_by(file.lines[i]).empty()) continue;
-    for (const std::string& name : names_in(code_of(file.lines[i]))) {
-      const std::string objection = objection_to(file.path, name);
-      if (!objection.empty()) found.push_back(complaint(file, i, objection));
+    if (!include_target(file.lines[i]).empty()) continue;
+    for (const std::string& name : names_in(strip_non_code(file.lines[i]))) {
+      const std::string reason = ban_reason(file.path, name);
+      if (!reason.empty()) violations.push_back(format_violation(file, i, reason));
     }
   }
-  return found;
+  return violations;
 }
 
 // ---------------------------------------------------------------------------------------------
@@ -224,46 +226,46 @@ namespace {
 
 // Symbols that libvordb_core.a must not use, because they bypass core/env. C++ names match any part
 // of a demangled name; C library names must match exactly.
-constexpr std::array kForeignSymbols = {"rocksdb::",
-                                        "boost::",
-                                        "spdlog::",
-                                        "prometheus::",
-                                        "std::thread::",
-                                        "std::this_thread::",
-                                        "std::chrono::_V2::",
-                                        "std::random_device::",
-                                        "std::filesystem::",
-                                        "std::basic_filebuf<",
-                                        "pthread_create",
-                                        "clock_gettime",
-                                        "gettimeofday",
-                                        "time",
-                                        "getrandom",
-                                        "rand",
-                                        "random",
-                                        "open",
-                                        "open64",
-                                        "fopen",
-                                        "fopen64",
-                                        "socket",
-                                        "getenv"};
+constexpr std::array kForbiddenSymbols = {"rocksdb::",
+                                          "boost::",
+                                          "spdlog::",
+                                          "prometheus::",
+                                          "std::thread::",
+                                          "std::this_thread::",
+                                          "std::chrono::_V2::",
+                                          "std::random_device::",
+                                          "std::filesystem::",
+                                          "std::basic_filebuf<",
+                                          "pthread_create",
+                                          "clock_gettime",
+                                          "gettimeofday",
+                                          "time",
+                                          "getrandom",
+                                          "rand",
+                                          "random",
+                                          "open",
+                                          "open64",
+                                          "fopen",
+                                          "fopen64",
+                                          "socket",
+                                          "getenv"};
 
 }  // namespace
 
-Complaints symbol_complaints(const std::string& library, std::istream& nm_output) {
-  Complaints found;
+Violations symbol_violations(const std::string& library, std::istream& nm_output) {
+  Violations violations;
   for (std::string line; std::getline(nm_output, line);) {
     // Symbol lines are "0000000000000000 T name" or have a blank address. Skip all other lines.
     if (line.size() < 20 || line[17] == ' ' || line[18] != ' ') continue;
     const std::string name = line.substr(19);
-    for (const std::string_view foreign : kForeignSymbols) {
-      const bool whole = foreign.find_first_of(":<") == std::string_view::npos;
-      if (whole ? name == foreign : contains(name, foreign)) {
-        found.push_back(library + ": " + name);
+    for (const std::string_view forbidden : kForbiddenSymbols) {
+      const bool exact = forbidden.find_first_of(":<") == std::string_view::npos;
+      if (exact ? name == forbidden : contains(name, forbidden)) {
+        violations.push_back(library + ": " + name);
       }
     }
   }
-  return found;
+  return violations;
 }
 
 }  // namespace vordb::properties

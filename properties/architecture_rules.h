@@ -18,22 +18,22 @@ struct SourceFile {
 };
 
 // Messages in the compiler's format: "core/x.h:12: description".
-using Complaints = std::vector<std::string>;
+using Violations = std::vector<std::string>;
 
 // Checks the layering of includes, and that non-test files in core, sim and properties include no
 // source of nondeterminism.
-Complaints include_complaints(const SourceFile& file);
+Violations include_violations(const SourceFile& file);
 
 // Finds nondeterministic names (rand, std::hash, double, ...) in non-test files of core and sim.
 // These can be reached through headers that are allowed.
-Complaints name_complaints(const SourceFile& file);
+Violations name_violations(const SourceFile& file);
 
 // Finds symbols in the output of `nm -C library` that access the system without using core/env.
-Complaints symbol_complaints(const std::string& library, std::istream& nm_output);
+Violations symbol_violations(const std::string& library, std::istream& nm_output);
 
 // Returns the target of an #include or .proto import ("core/x.h", "thread"), or an empty string for
 // any other line.
-std::string included_by(std::string_view line);
+std::string include_target(std::string_view line);
 
 bool contains(std::string_view text, std::string_view part);
 

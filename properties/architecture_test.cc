@@ -22,7 +22,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-const std::vector<std::string> kFolders = {"proto", "core", "io", "sim", "server", "properties"};
+const std::vector<std::string> kDirectories = {"proto", "core",   "io",
+                                               "sim",   "server", "properties"};
 
 SourceFile read_source(const fs::path& path) {
   SourceFile file{fs::relative(path, VORDB_SOURCE_DIR).generic_string(), {}};
@@ -36,27 +37,28 @@ bool is_source(const fs::path& path) {
 }
 
 // Returns all sources under `directory`. Fails if there are none, so that no rule passes vacuously.
-std::vector<SourceFile> sources_below(const std::string& folder) {
+std::vector<SourceFile> sources_under(const std::string& directory) {
   std::vector<SourceFile> files;
-  for (const auto& entry : fs::recursive_directory_iterator(fs::path(VORDB_SOURCE_DIR) / folder)) {
+  for (const auto& entry :
+       fs::recursive_directory_iterator(fs::path(VORDB_SOURCE_DIR) / directory)) {
     if (entry.is_regular_file() && is_source(entry.path())) {
       files.push_back(read_source(entry.path()));
     }
   }
-  REQUIRE_MESSAGE(!files.empty(), "found no sources in " << folder);
+  REQUIRE_MESSAGE(!files.empty(), "found no sources in " << directory);
   return files;
 }
 
-void check_tree(const std::function<Complaints(const SourceFile&)>& rule) {
-  for (const std::string& folder : kFolders) {
-    for (const SourceFile& file : sources_below(folder)) {
+void check_tree(const std::function<Violations(const SourceFile&)>& rule) {
+  for (const std::string& directory : kDirectories) {
+    for (const SourceFile& file : sources_under(directory)) {
       for (const std::string& text : rule(file)) FAIL_CHECK(text);
     }
   }
 }
 
 // Returns the number of violations that `rule` finds in a file with this path and these lines.
-size_t complaints_about(Complaints (*rule)(const SourceFile&), const std::string& path,
+size_t count_violations(Violations (*rule)(const SourceFile&), const std::string& path,
                         std::vector<std::string> lines) {
   return rule(SourceFile{path, std::move(lines)}).size();
 }
@@ -64,58 +66,58 @@ size_t complaints_about(Complaints (*rule)(const SourceFile&), const std::string
 }  // namespace
 
 TEST_CASE("architecture: the include rules detect violations") {
-  const auto about = [](const std::string& path, const std::string& line) {
-    return complaints_about(include_complaints, path, {line});
+  const auto violations = [](const std::string& path, const std::string& line) {
+    return count_violations(include_violations, path, {line});
   };
-  CHECK(about("core/a.h", "#include <thread>") == 1);
-  CHECK(about("core/a.h", "#  include\t<boost/asio.hpp>") == 1);
-  CHECK(about("core/x/a.cc", "#include \"sim/world/world.h\"") == 1);
-  CHECK(about("core/a_test.cc", "#include \"io/disk.h\"") == 1);
-  CHECK(about("core/a.cc", "#include \"../io/disk.h\"") == 1);
-  CHECK(about("proto/a.proto", "import \"core/a.proto\";") == 1);
-  CHECK(about("sim/world/world.cc", "#include <fstream>") == 1);
-  CHECK(about("sim/world/world.cc", "#include \"io/disk.h\"") == 1);
-  CHECK(about("io/disk.cc", "#include \"sim/world/world.h\"") == 1);
-  CHECK(about("server/sim/commands/run.cc", "#include \"io/disk.h\"") == 1);
-  CHECK(about("server/vordb_sim_main.cc", "#include \"io/disk.h\"") == 1);
-  CHECK(about("server/node.cc", "#include \"sim/world/world.h\"") == 1);
-  CHECK(about("properties/helper.h", "#include <random>") == 1);
+  CHECK(violations("core/a.h", "#include <thread>") == 1);
+  CHECK(violations("core/a.h", "#  include\t<boost/asio.hpp>") == 1);
+  CHECK(violations("core/x/a.cc", "#include \"sim/world/world.h\"") == 1);
+  CHECK(violations("core/a_test.cc", "#include \"io/disk.h\"") == 1);
+  CHECK(violations("core/a.cc", "#include \"../io/disk.h\"") == 1);
+  CHECK(violations("proto/a.proto", "import \"core/a.proto\";") == 1);
+  CHECK(violations("sim/world/world.cc", "#include <fstream>") == 1);
+  CHECK(violations("sim/world/world.cc", "#include \"io/disk.h\"") == 1);
+  CHECK(violations("io/disk.cc", "#include \"sim/world/world.h\"") == 1);
+  CHECK(violations("server/sim/commands/run.cc", "#include \"io/disk.h\"") == 1);
+  CHECK(violations("server/vordb_sim_main.cc", "#include \"io/disk.h\"") == 1);
+  CHECK(violations("server/node.cc", "#include \"sim/world/world.h\"") == 1);
+  CHECK(violations("properties/helper.h", "#include <random>") == 1);
 
-  CHECK(about("core/a.cc", "#include \"core/b.h\"") == 0);
-  CHECK(about("core/a.cc", "// #include <thread>") == 0);
-  CHECK(about("core/a.cc", "#include <google/protobuf/io/coded_stream.h>") == 0);
-  CHECK(about("core/a_test.cc", "#include <fstream>") == 0);
-  CHECK(about("sim/trace_writer.cc", "#include <fstream>") == 0);
-  CHECK(about("sim/trace_writer.cc", "#include <thread>") == 1);
-  CHECK(about("io/disk.cc", "#include <thread>") == 0);
-  CHECK(about("server/server_test.cc", "#include \"sim/world/world.h\"") == 0);
-  CHECK(about("coreish/a.cc", "#include <thread>") == 0);
+  CHECK(violations("core/a.cc", "#include \"core/b.h\"") == 0);
+  CHECK(violations("core/a.cc", "// #include <thread>") == 0);
+  CHECK(violations("core/a.cc", "#include <google/protobuf/io/coded_stream.h>") == 0);
+  CHECK(violations("core/a_test.cc", "#include <fstream>") == 0);
+  CHECK(violations("sim/trace_writer.cc", "#include <fstream>") == 0);
+  CHECK(violations("sim/trace_writer.cc", "#include <thread>") == 1);
+  CHECK(violations("io/disk.cc", "#include <thread>") == 0);
+  CHECK(violations("server/server_test.cc", "#include \"sim/world/world.h\"") == 0);
+  CHECK(violations("coreish/a.cc", "#include <thread>") == 0);
 }
 
 TEST_CASE("architecture: includes follow the layering and bring in no nondeterminism") {
-  check_tree(include_complaints);
+  check_tree(include_violations);
 }
 
 TEST_CASE("architecture: the name rules detect violations") {
-  const auto about = [](const std::string& path, const std::string& line) {
-    return complaints_about(name_complaints, path, {line});
+  const auto violations = [](const std::string& path, const std::string& line) {
+    return count_violations(name_violations, path, {line});
   };
-  CHECK(about("core/a.cc", "  return ::rand() % 6;") == 1);
-  CHECK(about("core/a.cc", "std::hash<std::string> h;") == 1);
-  CHECK(about("sim/a.cc", "std::uniform_int_distribution<int> d(1, 6);") == 1);
-  CHECK(about("sim/a.cc", "std::random_device r;") == 1);
-  CHECK(about("sim/a.cc", "const double share = 0.5;") == 1);
-  CHECK(about("core/a.h", "absl::flat_hash_map<int, int> m_;") == 1);
+  CHECK(violations("core/a.cc", "  return ::rand() % 6;") == 1);
+  CHECK(violations("core/a.cc", "std::hash<std::string> h;") == 1);
+  CHECK(violations("sim/a.cc", "std::uniform_int_distribution<int> d(1, 6);") == 1);
+  CHECK(violations("sim/a.cc", "std::random_device r;") == 1);
+  CHECK(violations("sim/a.cc", "const double share = 0.5;") == 1);
+  CHECK(violations("core/a.h", "absl::flat_hash_map<int, int> m_;") == 1);
 
-  CHECK(about("core/a.cc", "operand(1);  // unlike rand() and double") == 0);
-  CHECK(about("core/a.cc", "log(\"a \\\" double\");") == 0);
-  CHECK(about("core/a.cc", "const auto big = 1'000'000 + rand();") == 1);
-  CHECK(about("core/vnode/state/key_cache.h", "absl::flat_hash_map<int, int> m_;") == 0);
-  CHECK(about("io/a.cc", "double seconds = 1;") == 0);
+  CHECK(violations("core/a.cc", "operand(1);  // unlike rand() and double") == 0);
+  CHECK(violations("core/a.cc", "log(\"a \\\" double\");") == 0);
+  CHECK(violations("core/a.cc", "const auto big = 1'000'000 + rand();") == 1);
+  CHECK(violations("core/vnode/state/key_cache.h", "absl::flat_hash_map<int, int> m_;") == 0);
+  CHECK(violations("io/a.cc", "double seconds = 1;") == 0);
 }
 
 TEST_CASE("architecture: core and sim use no nondeterministic names") {
-  check_tree(name_complaints);
+  check_tree(name_violations);
 }
 
 TEST_CASE("architecture: the include cycle rules detect violations") {
@@ -125,27 +127,28 @@ TEST_CASE("architecture: the include cycle rules detect violations") {
   const SourceFile a = file("core/a/x.h", "core/b/y.h");
   const SourceFile b = file("core/b/y.h", "core/c/z.h");
   const SourceFile c = file("core/c/z.cc", "core/a/w.h");
-  CHECK(folder_circle_complaints({a, b, file("core/c/z.h", "core/c/v.h")}).empty());
-  CHECK(folder_circle_complaints({a, b, file("core/c/z_test.cc", "core/a/w.h")}).empty());
-  CHECK(folder_circle_complaints({a, b, file("core/c/testing/lab.h", "core/a/w.h")}).empty());
-  const Complaints circle = folder_circle_complaints({a, b, c});
-  REQUIRE(circle.size() == 3);
-  CHECK(circle[0] ==
+  CHECK(directory_cycle_violations({a, b, file("core/c/z.h", "core/c/v.h")}).empty());
+  CHECK(directory_cycle_violations({a, b, file("core/c/z_test.cc", "core/a/w.h")}).empty());
+  CHECK(directory_cycle_violations({a, b, file("core/c/testing/lab.h", "core/a/w.h")}).empty());
+  const Violations cycle = directory_cycle_violations({a, b, c});
+  REQUIRE(cycle.size() == 3);
+  CHECK(cycle[0] ==
         "core/a/x.h includes core/b, core/b/y.h includes core/c, core/c/z.cc includes core/a");
-  CHECK(folder_circle_complaints({a, file("core/b/y.h", "core/a/x.h")}).size() == 1);
+  CHECK(directory_cycle_violations({a, file("core/b/y.h", "core/a/x.h")}).size() == 1);
   const SourceFile reads = file("core/vnode/reads.cc", "core/vnode/writes.h");
-  CHECK(part_circle_complaints({reads, file("core/vnode/writes.h", "core/vnode/part.h")}).empty());
-  CHECK(part_circle_complaints({reads, file("core/vnode/writes.h", "core/vnode/reads.h")}).size() ==
-        1);
+  CHECK(component_cycle_violations({reads, file("core/vnode/writes.h", "core/vnode/part.h")})
+            .empty());
+  CHECK(component_cycle_violations({reads, file("core/vnode/writes.h", "core/vnode/reads.h")})
+            .size() == 1);
 }
 
 TEST_CASE("architecture: directories have no include cycles") {
   std::vector<SourceFile> files;
-  for (const std::string& folder : kFolders) {
-    for (SourceFile& file : sources_below(folder)) files.push_back(std::move(file));
+  for (const std::string& directory : kDirectories) {
+    for (SourceFile& file : sources_under(directory)) files.push_back(std::move(file));
   }
-  for (const std::string& text : folder_circle_complaints(files)) FAIL_CHECK(text);
-  for (const std::string& text : part_circle_complaints(files)) FAIL_CHECK(text);
+  for (const std::string& text : directory_cycle_violations(files)) FAIL_CHECK(text);
+  for (const std::string& text : component_cycle_violations(files)) FAIL_CHECK(text);
 }
 
 TEST_CASE("architecture: the symbol rule detects violations") {
@@ -156,13 +159,13 @@ TEST_CASE("architecture: the symbol rule detects violations") {
       "                 U std::thread::_M_start_thread()\n"
       "                 U pthread_create\n"
       "                 U clock_gettime\n");
-  CHECK(symbol_complaints("core", bad).size() == 5);
+  CHECK(symbol_violations("core", bad).size() == 5);
   std::istringstream good(
       "a.cc.o:\n\n"
       "0000000000000000 T vordb::open(int)\n"
       "0000000000000000 T vordb::time\n"
       "                 U memcpy\n");
-  CHECK(symbol_complaints("core", good).empty());
+  CHECK(symbol_violations("core", good).empty());
 }
 
 // Slim LTO objects have no symbol table. The other build types check the same sources.
@@ -171,7 +174,7 @@ TEST_CASE("architecture: libvordb_core.a accesses the system only through env.h"
   std::istringstream symbols(output_of("nm -C '" VORDB_LIB_DIR "/libvordb_core.a' 2>/dev/null"));
   REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"),
                   "the output of nm contains no vordb function");
-  for (const std::string& text : symbol_complaints("libvordb_core.a", symbols)) FAIL_CHECK(text);
+  for (const std::string& text : symbol_violations("libvordb_core.a", symbols)) FAIL_CHECK(text);
 }
 #endif
 

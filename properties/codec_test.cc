@@ -16,21 +16,21 @@ namespace {
 using crdt::Entry;
 
 crdt::ReplicaId any_replica() {
-  const uint32_t node = uint32_t(any_word());
-  const uint64_t incarnation = any_word();
-  return {node, incarnation, any_word()};
+  const uint32_t node = uint32_t(any_uint64());
+  const uint64_t incarnation = any_uint64();
+  return {node, incarnation, any_uint64()};
 }
 
 crdt::CounterTotal any_total() {
-  const crdt::CounterTotal high = uint32_t(any_word());
-  return high << 64 | any_word();
+  const crdt::CounterTotal high = uint32_t(any_uint64());
+  return high << 64 | any_uint64();
 }
 
 crdt::Payload any_payload() {
   crdt::Payload payload;
-  payload.hlc = Hlc{any_word()};
-  payload.expires_at_ms = any_word();
-  payload.birth = any_word();
+  payload.hlc = Hlc{any_uint64()};
+  payload.expires_at_ms = any_uint64();
+  payload.counter_epoch = any_uint64();
   payload.p = any_total();
   payload.n = any_total();
   payload.tombstone = coin();
@@ -43,19 +43,19 @@ Entry any_entry() {
   std::map<crdt::Dot, crdt::Payload> live;
   for (uint64_t dots = below(4); dots > 0; --dots) {
     const crdt::ReplicaId replica = any_replica();
-    const uint64_t counter = any_word();
+    const uint64_t counter = any_uint64();
     live[{replica, counter == 0 ? 1 : counter}] = any_payload();
   }
   for (const auto& [dot, payload] : live) entry.live.push_back({dot, payload});
   for (uint64_t components = below(4); components > 0; --components) {
     const crdt::ReplicaId replica = any_replica();
-    entry.context.raise(replica, any_word());
+    entry.context.raise(replica, any_uint64());
   }
   if (coin()) {
-    entry.baseline.birth = any_word();
-    entry.baseline.p = any_word();
-    entry.baseline.n = any_word();
-    entry.baseline.reset_hlc = Hlc{any_word()};
+    entry.baseline.counter_epoch = any_uint64();
+    entry.baseline.p = any_uint64();
+    entry.baseline.n = any_uint64();
+    entry.baseline.reset_hlc = Hlc{any_uint64()};
   }
   return entry;
 }
@@ -70,7 +70,7 @@ crdt::VnodeClock any_clock() {
   return clock;
 }
 
-bool opens(const std::string& key, const std::string& bytes) {
+bool decodes(const std::string& key, const std::string& bytes) {
   Entry entry;
   return decode_entry(key, bytes, &entry).ok();
 }
@@ -80,13 +80,13 @@ TEST_CASE("any entry round-trips through its record and re-encodes to the same b
     const Entry entry = any_entry();
     const std::string key = any_bytes(30);
     const std::string bytes = encode_entry(key, entry);
-    Entry back;
-    RC_ASSERT(decode_entry(key, bytes, &back).ok());
-    RC_ASSERT(back == entry);
-    RC_ASSERT(encode_entry(key, back) == bytes);
+    Entry decoded;
+    RC_ASSERT(decode_entry(key, bytes, &decoded).ok());
+    RC_ASSERT(decoded == entry);
+    RC_ASSERT(encode_entry(key, decoded) == bytes);
     pb::Entry message;
     to_pb(entry, &message);
-    RC_ASSERT(seal_record(key, message) == bytes);
+    RC_ASSERT(encode_record(key, message) == bytes);
   });
 }
 
@@ -99,11 +99,11 @@ TEST_CASE(
     std::string flipped = good;
     const size_t at = below(good.size());
     flipped[at] = char(flipped[at] ^ 1 << below(8));
-    RC_ASSERT(!opens(key, flipped));
-    RC_ASSERT(!opens(key, good.substr(0, below(good.size()))));
-    RC_ASSERT(!opens(key, good + any_bytes(3) + "x"));
+    RC_ASSERT(!decodes(key, flipped));
+    RC_ASSERT(!decodes(key, good.substr(0, below(good.size()))));
+    RC_ASSERT(!decodes(key, good + any_bytes(3) + "x"));
     const std::string other = any_bytes(30);
-    RC_ASSERT(opens(other, good) == (other == key));
+    RC_ASSERT(decodes(other, good) == (other == key));
   });
 }
 
@@ -116,10 +116,10 @@ TEST_CASE("vnode clocks and causal tokens round-trip") {
     const std::string key = any_bytes(30);
     for (int i = 0; i < message.size(); ++i) {
       const crdt::VnodeClock::Replica& replica = clock.replicas()[size_t(i)];
-      RC_ASSERT(encode_clock_row(key, replica) == seal_record(key, message[i]));
+      RC_ASSERT(encode_clock_row(key, replica) == encode_record(key, message[i]));
     }
     const PlacementId id{uint8_t(between(1, 9)), uint16_t(below(65536))};
-    const std::string token = encode_token({id, Hlc{any_word() >> 1}, crdt::CausalPast(clock)});
+    const std::string token = encode_token({id, Hlc{any_uint64() >> 1}, crdt::CausalPast(clock)});
     pb::CausalToken same;
     RC_ASSERT(same.ParseFromString(token) && same.SerializeAsString() == token);
     const auto context = decode_token(token);
@@ -130,7 +130,7 @@ TEST_CASE("vnode clocks and causal tokens round-trip") {
 }
 
 // Applies a few byte edits: few enough that the result often still parses as a message.
-void damage(std::string& bytes) {
+void corrupt(std::string& bytes) {
   for (uint64_t steps = between(1, 6); steps > 0 && !bytes.empty(); --steps) {
     const size_t at = below(bytes.size());
     switch (below(3)) {
@@ -147,8 +147,8 @@ void damage(std::string& bytes) {
 }
 
 TEST_CASE("a corrupt message that still parses is rejected or yields a well-formed entry") {
-  uint64_t behind_the_parser = 0;
-  uint64_t refused = 0;
+  uint64_t parsed_count = 0;
+  uint64_t rejected = 0;
   check_property("entry garbage", [&] {
     pb::Entry message;
     to_pb(any_entry(), &message);
@@ -157,32 +157,32 @@ TEST_CASE("a corrupt message that still parses is rejected or yields a well-form
     if (below(4) == 3) {
       bytes += bytes;
     } else {
-      damage(bytes);
+      corrupt(bytes);
     }
     pb::Entry parsed;
     if (!parsed.ParseFromString(bytes)) return;
-    ++behind_the_parser;
+    ++parsed_count;
     Entry entry;
     if (!from_pb(parsed, &entry).ok()) {
-      ++refused;
+      ++rejected;
       return;
     }
     for (size_t i = 0; i < entry.live.size(); ++i) {
       RC_ASSERT(entry.live[i].dot.counter > 0u);
       if (i > 0) RC_ASSERT(entry.live[i - 1].dot < entry.live[i].dot);
     }
-    Entry back;
-    RC_ASSERT(decode_entry("k", encode_entry("k", entry), &back).ok());
-    RC_ASSERT(back == entry);
+    Entry decoded;
+    RC_ASSERT(decode_entry("k", encode_entry("k", entry), &decoded).ok());
+    RC_ASSERT(decoded == entry);
   });
-  CHECK(behind_the_parser > uint64_t(property_cases()) / 10);
-  CHECK(refused > 0);
+  CHECK(parsed_count > uint64_t(property_cases()) / 10);
+  CHECK(rejected > 0);
 }
 
 TEST_CASE("a corrupt causal token is rejected or decodes to a canonical clock") {
   check_property("context garbage", [] {
-    std::string bytes = encode_token({{3, 7}, Hlc{any_word()}, crdt::CausalPast(any_clock())});
-    damage(bytes);
+    std::string bytes = encode_token({{3, 7}, Hlc{any_uint64()}, crdt::CausalPast(any_clock())});
+    corrupt(bytes);
     const auto context = decode_token(bytes);
     if (!context.ok()) return;
     RC_ASSERT(context->placement.n > 0);

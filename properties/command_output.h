@@ -13,8 +13,8 @@ namespace vordb::properties {
 inline std::string output_of(const std::string& command) {
   const io::TempDir dir;
   const std::string out = dir.path() + "/out", err = dir.path() + "/err";
-  const server::CommandEnd end = server::execute({{"sh", "-c", command}, out, err});
-  REQUIRE_MESSAGE(end.code == 0, command << " failed: " << end.why << io::read_file(err));
+  const server::CommandResult end = server::execute({{"sh", "-c", command}, out, err});
+  REQUIRE_MESSAGE(end.code == 0, command << " failed: " << end.error << io::read_file(err));
   return io::read_file(out);
 }
 

@@ -15,17 +15,17 @@ namespace vordb::properties::compiled_laws_test {
 namespace {
 
 // Compiles `source` with `original` replaced by `mutated` in `header`. Returns the diagnostics.
-std::string compile(const std::string& source, const std::string& header, const std::string& right,
-                    const std::string& wrong) {
+std::string compile(const std::string& source, const std::string& header,
+                    const std::string& original, const std::string& mutated) {
   std::string text = read_checkout(header);
-  const size_t at = text.find(right);
-  REQUIRE_MESSAGE(at != std::string::npos, header << " no longer contains " << right);
-  text.replace(at, right.size(), wrong);
-  io::TempDir folder;
-  const std::filesystem::path copy = folder.path() + "/" + header;
+  const size_t at = text.find(original);
+  REQUIRE_MESSAGE(at != std::string::npos, header << " no longer contains " << original);
+  text.replace(at, original.size(), mutated);
+  io::TempDir directory;
+  const std::filesystem::path copy = directory.path() + "/" + header;
   std::filesystem::create_directories(copy.parent_path());
   std::ofstream(copy) << text;
-  return output_of("cd / && echo '#include \"" + source + "\"' | g++ -I'" + folder.path() +
+  return output_of("cd / && echo '#include \"" + source + "\"' | g++ -I'" + directory.path() +
                    "' -I'" VORDB_SOURCE_DIR "' -std=c++20 -fsyntax-only -x c++ - 2>&1 || true");
 }
 
@@ -40,9 +40,9 @@ TEST_CASE("compiled laws: a source that violates a law does not compile") {
   struct Case {
     const char* source;
     const char* header;
-    const char* right;
-    const char* wrong;
-    const char* said;
+    const char* original;
+    const char* mutated;
+    const char* expected_error;
   };
   const Case cases[] = {
       {"core/cluster/quorum.h", "core/cluster/quorum.h", "2 * some > all", "2 * some >= all",
@@ -65,9 +65,9 @@ TEST_CASE("compiled laws: a source that violates a law does not compile") {
        "a tick does not exceed all issued and observed timestamps"},
   };
   for (const Case& c : cases) {
-    const std::string said = compile(c.source, c.header, c.right, c.wrong);
-    CHECK_MESSAGE(contains(said, "static assertion failed"), said);
-    CHECK_MESSAGE(contains(said, c.said), said);
+    const std::string diagnostics = compile(c.source, c.header, c.original, c.mutated);
+    CHECK_MESSAGE(contains(diagnostics, "static assertion failed"), diagnostics);
+    CHECK_MESSAGE(contains(diagnostics, c.expected_error), diagnostics);
   }
 }
 

@@ -106,11 +106,11 @@ TEST_CASE(
     uint64_t limit_ms = 0;  // upper bound; advances only with elapsed time or the wall clock
     uint64_t ticks = 0;
     for (uint64_t steps = below(60); steps > 0; --steps) {
-      const uint64_t passed_ms = below(3) == 0 ? below(100'000) : 0;
-      now.monotonic_us += passed_ms * 1000;
+      const uint64_t elapsed_ms = below(3) == 0 ? below(100'000) : 0;
+      now.monotonic_us += elapsed_ms * 1000;
       now.wall_ms = coin() ? below(5) : *rc::gen::inRange<uint64_t>(0, 1ull << 46);
-      limit_ms = std::max(limit_ms + passed_ms, now.wall_ms);
-      const uint64_t reached_ms = last.word == 0 ? 0 : last.ms() + passed_ms * 7 / 8;
+      limit_ms = std::max(limit_ms + elapsed_ms, now.wall_ms);
+      const uint64_t reached_ms = last.word == 0 ? 0 : last.ms() + elapsed_ms * 7 / 8;
       if (below(4) == 0) {
         clock.observe(Hlc::from_ms(now.wall_ms), now);
         RC_ASSERT(clock.last() >= Hlc::from_ms(now.wall_ms));
@@ -202,7 +202,7 @@ TEST_CASE("the key cache returns a key's current state or misses, and stays with
     KeyCache cache(kCapacity);
     std::map<uint64_t, std::map<std::string, SharedEntry>> model;  // the durable state
     std::vector<std::pair<std::shared_ptr<const KeyState>, std::map<std::string, SharedEntry>>>
-        given;
+        returned;
     uint64_t serial = 0;
     for (uint64_t steps = below(60); steps > 0; --steps) {
       const uint64_t key = below(12);
@@ -227,18 +227,18 @@ TEST_CASE("the key cache returns a key's current state or misses, and stays with
           break;
         }
         case 2:
-          if (below(8) == 0) cache.forget(hash);
+          if (below(8) == 0) cache.erase(hash);
           break;
         default:
           if (auto state = cache.find(hash, 1, name)) {
             ++hits;
             RC_ASSERT(same(*state, model[key]));
-            given.emplace_back(std::move(state), model[key]);
+            returned.emplace_back(std::move(state), model[key]);
           }
       }
       RC_ASSERT(cache.bytes() <= kCapacity);
     }
-    for (const auto& [state, as_given] : given) RC_ASSERT(same(*state, as_given));
+    for (const auto& [state, expected] : returned) RC_ASSERT(same(*state, expected));
   });
   CHECK(hits > uint64_t(property_cases()) / 10);
 }

@@ -27,17 +27,17 @@ constexpr std::pair<EntryKind, const char*> kKinds[] = {{EntryKind::kRegister, "
 
 // Merges two entries in canonical form, whose contexts cover all merged mutations.
 Entry merged(EntryKind kind, const Entry& a, const Entry& b) {
-  static const crdt::VersionVector kNothing;
-  return crdt::merge(kind, {a, kNothing}, {b, kNothing});
+  static const crdt::VersionVector kEmptyBase;
+  return crdt::merge(kind, {a, kEmptyBase}, {b, kEmptyBase});
 }
 
 template <typename Law>
 void for_each_kind(const std::string& name, Law law) {
   for (const auto& [kind, kind_name] : kKinds) {
-    const EntryKind of = kind;
-    check_property(name + ", " + kind_name, [of, law] {
-      const Universe universe(of);
-      law(of, universe);
+    const EntryKind entry_kind = kind;
+    check_property(name + ", " + kind_name, [entry_kind, law] {
+      const Universe universe(entry_kind);
+      law(entry_kind, universe);
     });
   }
 }
@@ -46,7 +46,7 @@ TEST_CASE("merge is commutative") {
   for_each_kind("commutative", [](EntryKind kind, const Universe& universe) {
     const State a = universe.state();
     const State b = universe.state();
-    RC_ASSERT(merged(kind, meaning(a), meaning(b)) == merged(kind, meaning(b), meaning(a)));
+    RC_ASSERT(merged(kind, canonical(a), canonical(b)) == merged(kind, canonical(b), canonical(a)));
   });
 }
 
@@ -74,16 +74,16 @@ TEST_CASE("a join does not depend on how the context is split between the clock 
   for_each_kind("strip and fill", [](EntryKind kind, const Universe& universe) {
     const State a = universe.state();
     const State b = universe.state();
-    const Entry expected = merged(kind, meaning(a), meaning(b));
-    RC_ASSERT(meaning(join(kind, a, b)) == expected);
-    RC_ASSERT(meaning(join(kind, b, a)) == expected);
-    const State a_filled{meaning(a), {}};
-    const State b_filled{meaning(b), {}};
-    RC_ASSERT(meaning(join(kind, a, b_filled)) == expected);
-    RC_ASSERT(meaning(join(kind, a_filled, b)) == expected);
+    const Entry expected = merged(kind, canonical(a), canonical(b));
+    RC_ASSERT(canonical(join(kind, a, b)) == expected);
+    RC_ASSERT(canonical(join(kind, b, a)) == expected);
+    const State a_filled{canonical(a), {}};
+    const State b_filled{canonical(b), {}};
+    RC_ASSERT(canonical(join(kind, a, b_filled)) == expected);
+    RC_ASSERT(canonical(join(kind, a_filled, b)) == expected);
     // Filling is idempotent.
-    const State b_twice{meaning(b), b.base};
-    RC_ASSERT(meaning(join(kind, a, b_twice)) == expected);
+    const State b_twice{canonical(b), b.base};
+    RC_ASSERT(canonical(join(kind, a, b_twice)) == expected);
   });
 }
 
@@ -94,8 +94,8 @@ TEST_CASE("owners that merged the same states store identical entries after stri
     const State b = universe.state();
     State ours = join(kind, a, b);
     State theirs = join(kind, b, a);
-    ours.base.join(meaning(ours).context);
-    theirs.base.join(meaning(theirs).context);
+    ours.base.join(canonical(ours).context);
+    theirs.base.join(canonical(theirs).context);
     ours.entry.context.strip(ours.base);
     theirs.entry.context.strip(theirs.base);
     RC_ASSERT(ours.base == theirs.base);
@@ -110,20 +110,20 @@ TEST_CASE("the generator produces live, unstripped, emptied and reset states") {
   int emptied = 0;
   int reset = 0;
   for (const auto& [kind, name] : kKinds) {
-    const EntryKind of = kind;
-    check_property(std::string("relevance, ") + name, [&, of] {
-      const State state = Universe(of).state();
+    const EntryKind entry_kind = kind;
+    check_property(std::string("relevance, ") + name, [&, entry_kind] {
+      const State state = Universe(entry_kind).state();
       live += !state.entry.live.empty();
       unstripped_contexts += !state.entry.context.empty();
-      emptied += state.entry.live.empty() && !meaning(state).context.empty();
-      reset += state.entry.baseline.birth != 0;
+      emptied += state.entry.live.empty() && !canonical(state).context.empty();
+      reset += state.entry.baseline.counter_epoch != 0;
     });
   }
-  const int some = property_cases() / 10;
-  CHECK(live > some);
-  CHECK(unstripped_contexts > some);
-  CHECK(emptied > some);
-  CHECK(reset > some / 2);
+  const int threshold = property_cases() / 10;
+  CHECK(live > threshold);
+  CHECK(unstripped_contexts > threshold);
+  CHECK(emptied > threshold);
+  CHECK(reset > threshold / 2);
 }
 
 }  // namespace

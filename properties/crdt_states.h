@@ -29,21 +29,21 @@
 namespace vordb::crdt {
 
 // Streams cannot print 128-bit integers. The totals in a counterexample are small.
-inline uint64_t shown(unsigned __int128 total) { return uint64_t(total); }
+inline uint64_t printable(unsigned __int128 total) { return uint64_t(total); }
 
 // RapidCheck's hook for printing an entry in a counterexample.
 inline void showValue(const Entry& entry, std::ostream& out) {
   out << "{";
   for (const LiveDot& l : entry.live) {
     out << "(" << l.dot.replica.node << "," << l.dot.counter << " hlc " << l.payload.hlc.word
-        << " epoch " << l.payload.birth << " p " << shown(l.payload.p) << " n "
-        << shown(l.payload.n) << (l.payload.tombstone ? " tombstone" : "") << ")";
+        << " epoch " << l.payload.counter_epoch << " p " << printable(l.payload.p) << " n "
+        << printable(l.payload.n) << (l.payload.tombstone ? " tombstone" : "") << ")";
   }
   out << "|";
   for (const auto& c : entry.context.components())
     out << c.replica.node << "->" << c.counter << " ";
-  out << "| baseline " << entry.baseline.birth << " " << shown(entry.baseline.p) << " "
-      << shown(entry.baseline.n) << " " << entry.baseline.reset_hlc.word << "}";
+  out << "| baseline " << entry.baseline.counter_epoch << " " << printable(entry.baseline.p) << " "
+      << printable(entry.baseline.n) << " " << entry.baseline.reset_hlc.word << "}";
 }
 
 }  // namespace vordb::crdt
@@ -59,7 +59,7 @@ struct State {
 };
 
 // Returns the canonical form of a state: its entry with the base joined into the context.
-inline crdt::Entry meaning(const State& state) {
+inline crdt::Entry canonical(const State& state) {
   crdt::Entry entry = state.entry;
   entry.context.join(state.base);
   return entry;
@@ -83,10 +83,10 @@ template <typename Draw>
 class Universe {
  public:
   // A counter entry always has one replica; `replicas` is then ignored.
-  explicit Universe(crdt::EntryKind kind, size_t replicas = 3, size_t dots_a_replica = 4)
+  explicit Universe(crdt::EntryKind kind, size_t replicas = 3, size_t dots_per_replica = 4)
       : kind_(kind),
         replicas_(kind == crdt::EntryKind::kCounter ? 1 : replicas),
-        dots_a_replica_(dots_a_replica) {
+        dots_per_replica_(dots_per_replica) {
     if (kind == crdt::EntryKind::kCounter) {
       make_counter();
     } else {
@@ -95,7 +95,7 @@ class Universe {
   }
 
   // Returns an arbitrary state in canonical form: the context covers all merged mutations.
-  crdt::Entry entry() const { return entry_of(kNobody); }
+  crdt::Entry entry() const { return entry_of(kNoReplica); }
 
   // Like entry(), but the state includes all mutations of `replica`, as on that replica itself.
   crdt::Entry entry_of(size_t replica) const {
@@ -123,14 +123,14 @@ class Universe {
   }
 
  private:
-  static constexpr size_t kNobody = SIZE_MAX;
+  static constexpr size_t kNoReplica = SIZE_MAX;
 
   static crdt::ReplicaId replica(size_t index) { return {NodeNumber(index + 1), 16, 1}; }
 
   void make_concurrent() {
     for (size_t r = 0; r < replicas_; ++r) {
       crdt::LiveDot last;
-      for (size_t i = 0; i < dots_a_replica_; ++i) {
+      for (size_t i = 0; i < dots_per_replica_; ++i) {
         crdt::LiveDot dot;
         dot.dot = {replica(r), Draw::above(last.dot.counter)};
         if (kind_ == crdt::EntryKind::kRegister) {
@@ -148,9 +148,9 @@ class Universe {
   void make_counter() {
     crdt::LiveDot dot;
     dot.dot.replica = replica(0);
-    for (size_t i = 0; i < dots_a_replica_; ++i) {
+    for (size_t i = 0; i < dots_per_replica_; ++i) {
       dot.dot.counter = Draw::above(dot.dot.counter);
-      if (i == 0 || Draw::coin()) dot.payload = {.birth = dot.dot.counter};
+      if (i == 0 || Draw::coin()) dot.payload = {.counter_epoch = dot.dot.counter};
       dot.payload.p = Draw::at_least(dot.payload.p);
       dot.payload.n = Draw::at_least(dot.payload.n);
       dots_.push_back(dot);
@@ -158,7 +158,7 @@ class Universe {
   }
 
   const crdt::Dot& last_dot(size_t replica) const {
-    return dots_[(replica + 1) * dots_a_replica_ - 1].dot;
+    return dots_[(replica + 1) * dots_per_replica_ - 1].dot;
   }
 
   crdt::VersionVector any_prefix(size_t owner) const {
@@ -214,19 +214,20 @@ class Universe {
     if (merged == 0) return entry;
     const crdt::LiveDot& live = dots_[merged - 1];
     entry.context.raise(live.dot);
-    const auto of_this_birth = [&](size_t index) {
-      return dots_[index].payload.birth == live.payload.birth;
+    const auto in_this_epoch = [&](size_t index) {
+      return dots_[index].payload.counter_epoch == live.payload.counter_epoch;
     };
     const size_t reset = Draw::index(merged + 1);  // mutations observed by a reset
-    const bool observed = reset > 0 && of_this_birth(reset - 1);
+    const bool observed = reset > 0 && in_this_epoch(reset - 1);
     if (observed) {
       const crdt::Payload& totals = dots_[reset - 1].payload;
       if (totals.p != 0 || totals.n != 0)
-        entry.baseline = {totals.birth, totals.p, totals.n, Hlc{Draw::above(0)}};
+        entry.baseline = {totals.counter_epoch, totals.p, totals.n, Hlc{Draw::above(0)}};
     }
-    const bool spent = reset == merged && entry.baseline.birth == live.payload.birth;
-    const bool last_of_birth = merged == dots_.size() || !of_this_birth(merged);
-    if (spent && last_of_birth && Draw::coin()) {
+    const bool fully_reset =
+        reset == merged && entry.baseline.counter_epoch == live.payload.counter_epoch;
+    const bool last_of_epoch = merged == dots_.size() || !in_this_epoch(merged);
+    if (fully_reset && last_of_epoch && Draw::coin()) {
       entry.baseline = {};
     } else {
       entry.live.push_back(live);
@@ -236,7 +237,7 @@ class Universe {
 
   crdt::EntryKind kind_;
   size_t replicas_;
-  size_t dots_a_replica_;
+  size_t dots_per_replica_;
   std::vector<crdt::LiveDot> dots_;  // sorted
 };
 

@@ -16,8 +16,8 @@ namespace {
 
 using Crash = sim::SimDiskImage::Crash;
 
-uint64_t check_prefix(DiskSide& side, uint64_t seed) {
-  const std::optional<uint64_t> n = numbered_prefix(side, seed);
+uint64_t check_prefix(DiskFixture& fixture, uint64_t seed) {
+  const std::optional<uint64_t> n = numbered_prefix(fixture, seed);
   REQUIRE(n.has_value());
   return *n;
 }
@@ -26,43 +26,43 @@ TEST_CASE("disk, rocks: kill -9 leaves a prefix that includes every acknowledged
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const bool buffered = seed % 2 == 0;
     INFO("seed " << seed << (buffered ? ", buffered" : ", fsync"));
-    TempDirectory temp;
-    uint64_t told = 0, position = 0;
+    StoreDirectory temp;
+    uint64_t reported = 0, position = 0;
     {
-      Writer writer(temp.store(), seed, buffered);
+      WriterProcess writer(temp.store(), seed, buffered);
       sim::Chooser chooser(seed);
-      const uint64_t enough = chooser.between(1, 400);
-      while (told < enough) {
-        const uint64_t n = writer.next_told();
+      const uint64_t target = chooser.between(1, 400);
+      while (reported < target) {
+        const uint64_t n = writer.next_report();
         REQUIRE(n != 0);
-        told = std::max(told, n);
+        reported = std::max(reported, n);
       }
       writer.kill();
-      while (const uint64_t n = writer.next_told()) told = std::max(told, n);
+      while (const uint64_t n = writer.next_report()) reported = std::max(reported, n);
       position = writer.position();
     }
-    const auto side = make_rocks_side(small_store(temp.store(), buffered));
+    const auto fixture = make_rocks_fixture(small_store(temp.store(), buffered));
     CHECK(position > 0);
-    CHECK(side->disk(0).position() >= position);
-    CHECK(check_prefix(*side, seed) >= told);
-    side->reopen();
-    CHECK(check_prefix(*side, seed) >= told);
+    CHECK(fixture->disk(0).position() >= position);
+    CHECK(check_prefix(*fixture, seed) >= reported);
+    fixture->reopen();
+    CHECK(check_prefix(*fixture, seed) >= reported);
   }
 }
 
 // Commits numbered batches in groups. Returns 0 and the number of the last batch of each group.
-std::set<uint64_t> commit_numbered(DiskSide& side, uint64_t seed, uint64_t count) {
+std::set<uint64_t> commit_numbered(DiskFixture& fixture, uint64_t seed, uint64_t count) {
   std::set<uint64_t> ends{0};
   sim::Chooser chooser(seed);
   for (uint64_t n = 0; n < count;) {
     const uint64_t burst = chooser.between(1, 6);
     for (uint64_t i = 0; i < burst; ++i) {
       ++n;
-      side.disk(0).commit(ActorId{}, n, numbered_batch(seed, n, DiskSide::kFamilies));
+      fixture.disk(0).commit(ActorId{}, n, numbered_batch(seed, n, DiskFixture::kFamilies));
     }
     // With no other turn in flight, this turn forms exactly one group.
-    side.disk(0).end_turn();
-    for (uint64_t i = 0; i < burst; ++i) side.next_event();
+    fixture.disk(0).end_turn();
+    for (uint64_t i = 0; i < burst; ++i) fixture.next_event();
     ends.insert(n);
   }
   return ends;
@@ -73,20 +73,20 @@ TEST_CASE("disk, rocks: a WAL truncated at any offset leaves a prefix of whole g
   bool kept_some = false;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     INFO("seed " << seed);
-    TempDirectory temp;
+    StoreDirectory temp;
     const io::RocksStoreOptions options = small_store(temp.store(), true);
     std::set<uint64_t> ends;
     {
-      const auto side = make_rocks_side(options);
-      ends = commit_numbered(*side, seed, 60);
+      const auto fixture = make_rocks_fixture(options);
+      ends = commit_numbered(*fixture, seed, 60);
     }
     // A clean close records that the whole WAL is synced. A crash would not, so undo that.
     REQUIRE(std::filesystem::remove(temp.store() + "/SYNCED"));
     const std::string log = temp.files(".log").back();
     sim::Chooser chooser(seed);
     std::filesystem::resize_file(log, chooser.below(std::filesystem::file_size(log)));
-    const auto side = make_rocks_side(options);
-    const uint64_t kept = check_prefix(*side, seed);
+    const auto fixture = make_rocks_fixture(options);
+    const uint64_t kept = check_prefix(*fixture, seed);
     CHECK(ends.contains(kept));
     lost_some |= kept < *ends.rbegin();
     kept_some |= kept > 0;
@@ -100,21 +100,21 @@ TEST_CASE(
   bool lost_some = false;
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     INFO("seed " << seed);
-    TempDirectory temp;
+    StoreDirectory temp;
     io::RocksStoreOptions options = small_store(temp.store(), true);
     std::set<uint64_t> ends;
     {
-      const auto side = make_rocks_side(options);
+      const auto fixture = make_rocks_fixture(options);
       // Spans several 32 KiB WAL blocks, to check that recovery does not resume at the next one.
-      ends = commit_numbered(*side, seed, 600);
+      ends = commit_numbered(*fixture, seed, 600);
     }
     const std::string log = temp.files(".log").back();
     sim::Chooser chooser(seed);
     io::flip_bit(log, chooser.below(std::filesystem::file_size(log)), uint32_t(chooser.below(8)));
     CHECK(absl::IsDataLoss(io::RocksStore::open(options, nullptr).status()));
     options.accept_log_loss = true;
-    const auto side = make_rocks_side(options);
-    const uint64_t kept = check_prefix(*side, seed);
+    const auto fixture = make_rocks_fixture(options);
+    const uint64_t kept = check_prefix(*fixture, seed);
     CHECK(ends.contains(kept));
     lost_some |= kept < *ends.rbegin();
   }
@@ -126,22 +126,24 @@ struct SimCrash {
   SimCrash(uint64_t seed, bool buffered)
       : seed(seed),
         chooser(seed),
-        image({DiskSide::kFamilies - 1, buffered, 3'000}, chooser, now_us) {}
+        image({DiskFixture::kFamilies - 1, buffered, 3'000}, chooser, now_us) {}
 
   // Commits batches and reads the latest batch number until `target` batches are acknowledged.
-  void run(uint64_t enough) {
+  void run(uint64_t target) {
     sim::SimDisk disk(image, 0);
-    for (uint64_t n = 0; acknowledged < enough || image.writing();) {
-      if (n < enough + 10) {
-        disk.commit(ActorId{}, n + 1, numbered_batch(seed, n + 1, DiskSide::kFamilies));
+    for (uint64_t n = 0; acknowledged < target || image.is_writing();) {
+      if (n < target + 10) {
+        disk.commit(ActorId{}, n + 1, numbered_batch(seed, n + 1, DiskFixture::kFamilies));
         ++n;
       }
-      if (chooser.below(3) == 0 || n == enough + 10) disk.end_turn();
-      shown = std::max(shown, number_in(image.records().find(kMetaFamily, "n")
-                                            ? disk.read_at_start(DiskSide::point(0, "n")).records
-                                            : std::vector<Record>()));
+      if (chooser.below(3) == 0 || n == target + 10) disk.end_turn();
+      highest_read =
+          std::max(highest_read,
+                   last_batch_number(image.records().find(kMetaFamily, "n")
+                                         ? disk.read_at_start(DiskFixture::point(0, "n")).records
+                                         : std::vector<Record>()));
       if (chooser.below(2) == 0) continue;
-      if (acknowledged >= enough) return;
+      if (acknowledged >= target) return;
       if (image.next_due_us() == sim::SimDiskImage::kNever) continue;
       now_us = image.next_due_us();
       std::vector<sim::SimDiskEvent> events;
@@ -153,11 +155,11 @@ struct SimCrash {
   uint64_t check_prefix() {
     sim::SimDisk disk(image, 0);
     std::vector<Record> meta =
-        disk.read_at_start(DiskSide::range(kMetaFamily, "", "\xff\xff")).records;
-    const uint64_t n = number_in(meta);
-    const DiskModel expected = after_numbered(seed, n, DiskSide::kFamilies);
-    for (Family family = 0; family < DiskSide::kFamilies; ++family) {
-      CHECK(disk.read_at_start(DiskSide::range(family, "", "\xff\xff")).records ==
+        disk.read_at_start(DiskFixture::range(kMetaFamily, "", "\xff\xff")).records;
+    const uint64_t n = last_batch_number(meta);
+    const DiskModel expected = model_after_batches(seed, n, DiskFixture::kFamilies);
+    for (Family family = 0; family < DiskFixture::kFamilies; ++family) {
+      CHECK(disk.read_at_start(DiskFixture::range(family, "", "\xff\xff")).records ==
             expected.all(family));
     }
     return n;
@@ -170,12 +172,12 @@ struct SimCrash {
   uint64_t now_us = 0;
   sim::SimDiskImage image;
   uint64_t acknowledged = 0;
-  uint64_t shown = 0;
+  uint64_t highest_read = 0;
 };
 
 TEST_CASE("disk, sim: a crash leaves a prefix that includes every acknowledged or read batch") {
   sim::DiskFaultCounts counts;
-  uint64_t beyond = 0;
+  uint64_t kept_unacknowledged = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     INFO("seed " << seed);
     // A kill preserves the page cache. A power loss preserves only synced data.
@@ -187,11 +189,11 @@ TEST_CASE("disk, sim: a crash leaves a prefix that includes every acknowledged o
     CHECK(run.position() >= position);
     const uint64_t kept = run.check_prefix();
     CHECK(kept >= run.acknowledged);
-    CHECK(kept >= run.shown);
-    if (kept > run.acknowledged) ++beyond;
+    CHECK(kept >= run.highest_read);
+    if (kept > run.acknowledged) ++kept_unacknowledged;
     counts.add(run.image.counts());
   }
-  CHECK(beyond > 0);
+  CHECK(kept_unacknowledged > 0);
   for (const sim::DiskFault fault :
        {sim::DiskFault::kLostGroup, sim::DiskFault::kTornGroup, sim::DiskFault::kKeptGroup}) {
     INFO(sim::to_string(fault));
@@ -202,7 +204,7 @@ TEST_CASE("disk, sim: a crash leaves a prefix that includes every acknowledged o
 
 TEST_CASE("disk, sim: a power loss on a buffered disk loses a suffix, which may be acknowledged") {
   sim::DiskFaultCounts counts;
-  uint64_t broken_promises = 0;
+  uint64_t lost_acknowledged = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     INFO("seed " << seed);
     SimCrash run(seed, true);
@@ -210,10 +212,10 @@ TEST_CASE("disk, sim: a power loss on a buffered disk loses a suffix, which may 
     const uint64_t position = run.position();
     run.image.crash(Crash::kPowerLoss);
     CHECK(run.position() >= position);
-    if (run.check_prefix() < run.acknowledged) ++broken_promises;
+    if (run.check_prefix() < run.acknowledged) ++lost_acknowledged;
     counts.add(run.image.counts());
   }
-  CHECK(broken_promises > 100);
+  CHECK(lost_acknowledged > 100);
   CHECK(counts[sim::DiskFault::kLostAcknowledged].seen > 100);
 }
 

@@ -26,7 +26,7 @@ std::string value(int i) { return "value " + std::to_string(i) + std::string(60,
 // The result of opening a store and reading every key.
 struct Outcome {
   bool opened = true;
-  int right = 0;
+  int correct = 0;
   int reported = 0;
 };
 
@@ -40,7 +40,7 @@ Outcome read_all(const io::RocksStoreOptions& options) {
   }
   io::RocksDisk disk(**store, [](std::vector<DiskEvent>) {});
   for (int i = 0; i < kKeys; ++i) {
-    const ReadResult read = disk.read_at_start(DiskSide::point(kA, key(i)));
+    const ReadResult read = disk.read_at_start(DiskFixture::point(kA, key(i)));
     if (!read.status.ok()) {
       CHECK(absl::IsDataLoss(read.status));
       CHECK(read.records.empty());
@@ -51,9 +51,9 @@ Outcome read_all(const io::RocksStoreOptions& options) {
       continue;
     }
     CHECK(read.records == std::vector<Record>{{key(i), value(i)}});
-    ++outcome.right;
+    ++outcome.correct;
   }
-  const ReadResult range = disk.read_at_start(DiskSide::range(kA, "", "\xff"));
+  const ReadResult range = disk.read_at_start(DiskFixture::range(kA, "", "\xff"));
   if (outcome.reported == 0) {
     CHECK(range.records.size() == kKeys);
   } else {
@@ -64,15 +64,15 @@ Outcome read_all(const io::RocksStoreOptions& options) {
 }
 
 TEST_CASE("disk, rocks: a flipped byte in a table is reported as data loss and never served") {
-  TempDirectory temp;
+  StoreDirectory temp;
   const io::RocksStoreOptions options = small_store(temp.store(), false);
   {
-    const auto side = make_rocks_side(options);
+    const auto fixture = make_rocks_fixture(options);
     Batch batch;
     for (int i = 0; i < kKeys; ++i) batch.put(kA, key(i), value(i));
-    side->commit_and_wait(0, batch);
+    fixture->commit_and_wait(0, batch);
     // Recovery flushes the WAL to table files.
-    side->reopen();
+    fixture->reopen();
   }
   std::vector<std::string> tables = temp.files(".sst");
   REQUIRE_FALSE(tables.empty());
@@ -82,28 +82,28 @@ TEST_CASE("disk, rocks: a flipped byte in a table is reported as data loss and n
   const std::string table = *std::max_element(tables.begin(), tables.end(), smaller);
   sim::Chooser chooser(1);
   int reported = 0;
-  int right = 0;
+  int correct = 0;
   for (int round = 0; round < 40; ++round) {
     const uint64_t at = chooser.below(std::filesystem::file_size(table));
     const uint32_t bit = uint32_t(chooser.below(8));
     INFO("byte " << at << " of " << table);
     io::flip_bit(table, at, bit);
     const Outcome outcome = read_all(options);
-    if (outcome.opened) CHECK(outcome.right + outcome.reported == kKeys);
+    if (outcome.opened) CHECK(outcome.correct + outcome.reported == kKeys);
     reported += outcome.reported;
-    right += outcome.right;
+    correct += outcome.correct;
     io::flip_bit(table, at, bit);
   }
   // Most bytes are in data blocks, and one corrupt block leaves the others readable.
   CHECK(reported > 0);
-  CHECK(right > 0);
-  CHECK(read_all(options).right == kKeys);
+  CHECK(correct > 0);
+  CHECK(read_all(options).correct == kKeys);
 }
 
 TEST_CASE("disk, rocks: a corrupt manifest is reported when the store opens") {
-  TempDirectory temp;
+  StoreDirectory temp;
   const io::RocksStoreOptions options = small_store(temp.store(), false);
-  make_rocks_side(options);
+  make_rocks_fixture(options);
   const std::string manifest = temp.files("CURRENT").back();
   std::string name;
   std::ifstream(manifest) >> name;
@@ -136,7 +136,7 @@ class SmallFileSystem {
       file.flush();
     }
   }
-  void empty() { std::filesystem::remove(filler()); }
+  void remove_filler() { std::filesystem::remove(filler()); }
 
  private:
   std::string filler() const { return temp_.store() + "/filler"; }
@@ -146,7 +146,7 @@ class SmallFileSystem {
     return stats.f_bavail * stats.f_frsize;
   }
 
-  TempDirectory temp_;
+  StoreDirectory temp_;
   bool mounted_ = false;
 };
 
@@ -156,19 +156,19 @@ TEST_CASE("disk, rocks: free space is reported as low below the reserve, and rec
     MESSAGE("SKIPPED: mounting a tmpfs needs root");
     return;
   }
-  const auto side = make_rocks_side(small_store(device.directory(), false));
-  CHECK(side->disk(0).free_space() == FreeSpace::kEnough);
+  const auto fixture = make_rocks_fixture(small_store(device.directory(), false));
+  CHECK(fixture->disk(0).free_space() == FreeSpace::kEnough);
   device.fill(6);
-  while (side->disk(0).free_space() == FreeSpace::kEnough) continue;
+  while (fixture->disk(0).free_space() == FreeSpace::kEnough) continue;
   // Reads and commits still succeed.
   Batch batch;
   batch.put(kA, "k", "v");
-  side->commit_and_wait(0, batch);
-  CHECK(side->read(0, DiskSide::point(kA, "k")).records.size() == 1);
-  device.empty();
-  while (side->disk(0).free_space() != FreeSpace::kEnough) continue;
-  side->reopen();
-  CHECK(side->read(0, DiskSide::point(kA, "k")).records.size() == 1);
+  fixture->commit_and_wait(0, batch);
+  CHECK(fixture->read(0, DiskFixture::point(kA, "k")).records.size() == 1);
+  device.remove_filler();
+  while (fixture->disk(0).free_space() != FreeSpace::kEnough) continue;
+  fixture->reopen();
+  CHECK(fixture->read(0, DiskFixture::point(kA, "k")).records.size() == 1);
 }
 
 TEST_CASE("disk, rocks: a full device terminates the process and loses no acknowledged batch") {
@@ -178,23 +178,23 @@ TEST_CASE("disk, rocks: a full device terminates the process and loses no acknow
     return;
   }
   constexpr uint64_t kSeed = 3;
-  uint64_t told = 0;
+  uint64_t reported = 0;
   {
-    Writer writer(device.directory(), kSeed, true);
-    while (told < 100) {
-      const uint64_t n = writer.next_told();
+    WriterProcess writer(device.directory(), kSeed, true);
+    while (reported < 100) {
+      const uint64_t n = writer.next_report();
       REQUIRE(n != 0);
-      told = std::max(told, n);
+      reported = std::max(reported, n);
     }
     device.fill(0);
-    while (const uint64_t n = writer.next_told()) told = std::max(told, n);
+    while (const uint64_t n = writer.next_report()) reported = std::max(reported, n);
     CHECK(writer.exit_code() == io::RocksStore::kExitCode);
   }
-  device.empty();
-  const auto side = make_rocks_side(small_store(device.directory(), true));
-  const std::optional<uint64_t> kept = numbered_prefix(*side, kSeed);
+  device.remove_filler();
+  const auto fixture = make_rocks_fixture(small_store(device.directory(), true));
+  const std::optional<uint64_t> kept = numbered_prefix(*fixture, kSeed);
   REQUIRE(kept.has_value());
-  CHECK(*kept >= told);
+  CHECK(*kept >= reported);
 }
 
 }  // namespace

@@ -35,9 +35,9 @@ void DiskModel::apply(const Batch& batch) {
         family.erase(std::string(write.key));
         break;
       case Batch::Kind::kDeleteRange:
-        for (auto at = family.begin(); at != family.end();) {
-          const bool inside = at->first >= write.key && at->first < write.value;
-          at = inside ? family.erase(at) : std::next(at);
+        for (auto it = family.begin(); it != family.end();) {
+          const bool inside = it->first >= write.key && it->first < write.value;
+          it = inside ? family.erase(it) : std::next(it);
         }
         break;
     }
@@ -69,8 +69,8 @@ std::vector<Record> DiskModel::all(Family family) const {
   return records;
 }
 
-bool equal(const ReadResult& one, const ReadResult& other) {
-  return one.status == other.status && one.records == other.records && one.more == other.more;
+bool equal(const ReadResult& a, const ReadResult& b) {
+  return a.status == b.status && a.records == b.records && a.more == b.more;
 }
 
 Batch random_batch(sim::Chooser& chooser, uint16_t families, const std::string& prefix) {
@@ -114,14 +114,14 @@ Batch numbered_batch(uint64_t seed, uint64_t n, uint16_t families) {
   return batch;
 }
 
-uint64_t number_in(const std::vector<Record>& records) {
+uint64_t last_batch_number(const std::vector<Record>& records) {
   for (const Record& record : records) {
     if (record.key == "n") return std::stoull(record.value);
   }
   return 0;
 }
 
-DiskModel after_numbered(uint64_t seed, uint64_t count, uint16_t families) {
+DiskModel model_after_batches(uint64_t seed, uint64_t count, uint16_t families) {
   DiskModel model(families);
   for (uint64_t n = 1; n <= count; ++n) model.apply(numbered_batch(seed, n, families));
   return model;

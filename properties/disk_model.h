@@ -27,7 +27,7 @@ class DiskModel {
 };
 
 // Compares the status, the records and `more`.
-bool equal(const ReadResult& one, const ReadResult& other);
+bool equal(const ReadResult& a, const ReadResult& b);
 
 // Returns 1 to 6 puts, erases and range erases over a small set of keys that start with `prefix`.
 Batch random_batch(sim::Chooser& chooser, uint16_t families, const std::string& prefix);
@@ -39,8 +39,8 @@ ReadRequest random_read(sim::Chooser& chooser, uint16_t families, const std::str
 // stores n under the key "n" of the meta family.
 Batch numbered_batch(uint64_t seed, uint64_t n, uint16_t families);
 // Returns the batch number stored under the key "n" in `records`, or 0 if there is none.
-uint64_t number_in(const std::vector<Record>& records);
+uint64_t last_batch_number(const std::vector<Record>& records);
 // Returns the expected state after the first `count` numbered batches.
-DiskModel after_numbered(uint64_t seed, uint64_t count, uint16_t families);
+DiskModel model_after_batches(uint64_t seed, uint64_t count, uint16_t families);
 
 }  // namespace vordb::properties

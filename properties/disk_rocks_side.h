@@ -14,32 +14,32 @@
 namespace vordb::properties {
 
 // A temporary directory that contains a store.
-class TempDirectory : public io::TempDir {
+class StoreDirectory : public io::TempDir {
  public:
   std::string store() const { return path() + "/store"; }
   // Returns the store's files whose names end in `suffix`, oldest first.
-  std::vector<std::string> files(const std::string& ending) const;
+  std::vector<std::string> files(const std::string& suffix) const;
 };
 
 io::RocksStoreOptions small_store(const std::string& directory, bool buffered);
 
 // Opens the store in a directory that outlives the fixture. Opening must succeed.
-std::unique_ptr<DiskSide> make_rocks_side(const io::RocksStoreOptions& options);
+std::unique_ptr<DiskFixture> make_rocks_fixture(const io::RocksStoreOptions& options);
 
 // A child process that commits numbered_batch(seed, 1..) to `directory` in groups, as fast as it
 // can, until it is killed or its disk fails. It reports each group that became durable and each
 // batch number that it read back.
-class Writer {
+class WriterProcess {
  public:
-  Writer(const std::string& directory, uint64_t seed, bool buffered);
+  WriterProcess(const std::string& directory, uint64_t seed, bool buffered);
   // Kills the process if it is still running.
-  ~Writer();
-  Writer(const Writer&) = delete;
-  Writer& operator=(const Writer&) = delete;
+  ~WriterProcess();
+  WriterProcess(const WriterProcess&) = delete;
+  WriterProcess& operator=(const WriterProcess&) = delete;
 
   // Returns the next reported batch number: the last batch of a durable group, or the result of a
   // read. Returns 0 once the process has exited and all reports are consumed.
-  uint64_t next_told();
+  uint64_t next_report();
   // The highest Disk::position() in the reports consumed so far.
   uint64_t position() const { return position_; }
   // Sends SIGKILL. next_report() then returns the remaining reports.
@@ -54,6 +54,6 @@ class Writer {
 };
 
 // Opens `directory` from another process and returns the text of the resulting status.
-std::string open_elsewhere(const std::string& directory);
+std::string open_in_child_process(const std::string& directory);
 
 }  // namespace vordb::properties

@@ -26,13 +26,15 @@ namespace vordb::properties {
 namespace {
 
 // Environment variable that passes the command to a child process.
-constexpr char kOrders[] = "VORDB_DISK_CHILD";
-constexpr int kToldFd = 3;
+constexpr char kCommandVariable[] = "VORDB_DISK_CHILD";
+constexpr int kReportFd = 3;
 
-class RocksSide : public DiskSide {
+class RocksDiskFixture : public DiskFixture {
  public:
-  explicit RocksSide(io::RocksStoreOptions options) : options_(std::move(options)) { open(); }
-  ~RocksSide() override { close(); }
+  explicit RocksDiskFixture(io::RocksStoreOptions options) : options_(std::move(options)) {
+    open();
+  }
+  ~RocksDiskFixture() override { close(); }
 
   std::string name() const override {
     return options_.buffered ? "rocks, buffered" : "rocks, fsync";
@@ -79,46 +81,46 @@ class RocksSide : public DiskSide {
   std::vector<std::unique_ptr<io::RocksDisk>> disks_;
 };
 
-class RocksSideInTemp : public DiskSide {
+class TempRocksDiskFixture : public DiskFixture {
  public:
-  explicit RocksSideInTemp(bool buffered)
-      : side_(std::make_unique<RocksSide>(small_store(temp_.store(), buffered))) {}
-  std::string name() const override { return side_->name(); }
-  Disk& disk(uint16_t shard) override { return side_->disk(shard); }
-  void reopen() override { side_->reopen(); }
+  explicit TempRocksDiskFixture(bool buffered)
+      : fixture_(std::make_unique<RocksDiskFixture>(small_store(temp_.store(), buffered))) {}
+  std::string name() const override { return fixture_->name(); }
+  Disk& disk(uint16_t shard) override { return fixture_->disk(shard); }
+  void reopen() override { fixture_->reopen(); }
 
  protected:
-  void wait() override { arrived_.push_back(side_->next_event()); }
+  void wait() override { arrived_.push_back(fixture_->next_event()); }
 
  private:
-  TempDirectory temp_;
-  std::unique_ptr<RocksSide> side_;
+  StoreDirectory temp_;
+  std::unique_ptr<RocksDiskFixture> fixture_;
 };
 
 // Re-executes this binary to run the skipped test case below with `command`. A plain fork is not
 // enough, because the child would lack RocksDB's background threads.
-int start_child(const std::string& orders, int told_fd) {
+int start_child(const std::string& command, int report_fd) {
   const int pid = ::fork();
   REQUIRE(pid >= 0);
   if (pid != 0) return pid;
-  if (told_fd == kToldFd) {
-    ::fcntl(kToldFd, F_SETFD, 0);
+  if (report_fd == kReportFd) {
+    ::fcntl(kReportFd, F_SETFD, 0);
   } else {
-    ::dup2(told_fd, kToldFd);
+    ::dup2(report_fd, kReportFd);
   }
-  ::setenv(kOrders, orders.c_str(), 1);
+  ::setenv(kCommandVariable, command.c_str(), 1);
   ::execl("/proc/self/exe", "disk-child", "--no-skip", "--test-case=disk test child process",
           nullptr);
   ::_exit(127);
 }
 
-void tell(const void* bytes, size_t size) {
+void send_to_parent(const void* bytes, size_t size) {
   // Pipe writes this small are atomic. A failure means that the parent has gone.
-  if (::write(kToldFd, bytes, size) != ssize_t(size)) ::_exit(1);
+  if (::write(kReportFd, bytes, size) != ssize_t(size)) ::_exit(1);
 }
 
 // A writer's report to its parent: a batch number and the current Disk::position().
-struct Told {
+struct WriterReport {
   uint64_t number = 0;
   uint64_t position = 0;
 };
@@ -131,8 +133,8 @@ struct Told {
   std::condition_variable freed;
   uint64_t durable = 0;
   io::RocksDisk disk(**store, [&](std::vector<DiskEvent> events) {
-    const Told told{events.back().op, (*store)->group_commit().position()};
-    tell(&told, sizeof told);
+    const WriterReport report{events.back().op, (*store)->group_commit().position()};
+    send_to_parent(&report, sizeof report);
     const std::lock_guard lock(mutex);
     durable = events.back().op;
     freed.notify_one();
@@ -141,46 +143,47 @@ struct Told {
   for (uint64_t n = 0;;) {
     for (uint64_t burst = chooser.between(1, 5); burst > 0; --burst) {
       ++n;
-      disk.commit(ActorId{}, n, numbered_batch(seed, n, DiskSide::kFamilies));
+      disk.commit(ActorId{}, n, numbered_batch(seed, n, DiskFixture::kFamilies));
     }
     disk.end_turn();
     // A batch that was read must survive a crash, just like an acknowledged one.
-    const uint64_t seen = number_in(disk.read_at_start(DiskSide::point(kMetaFamily, "n")).records);
-    const Told told{seen, disk.position()};
-    if (seen != 0) tell(&told, sizeof told);
+    const uint64_t seen =
+        last_batch_number(disk.read_at_start(DiskFixture::point(kMetaFamily, "n")).records);
+    const WriterReport report{seen, disk.position()};
+    if (seen != 0) send_to_parent(&report, sizeof report);
     std::unique_lock lock(mutex);
     freed.wait(lock, [&] { return durable + 20 > n; });
   }
 }
 
 TEST_CASE("disk test child process" * doctest::skip()) {
-  const char* orders = std::getenv(kOrders);
-  REQUIRE(orders != nullptr);
-  const std::vector<std::string> words = absl::StrSplit(orders, '|');
+  const char* command = std::getenv(kCommandVariable);
+  REQUIRE(command != nullptr);
+  const std::vector<std::string> words = absl::StrSplit(command, '|');
   if (words[0] == "write") write_until_killed(words[1], std::stoull(words[2]), words[3] == "1");
   const auto store = io::RocksStore::open(small_store(words[1], false), nullptr);
   const std::string text = store.status().ToString();
-  tell(text.data(), text.size());
+  send_to_parent(text.data(), text.size());
   ::_exit(0);
 }
 
 TEST_CASE("disk, rocks: a second process cannot open the store, and gets a clear error") {
-  TempDirectory temp;
+  StoreDirectory temp;
   {
-    const auto side = make_rocks_side(small_store(temp.store(), false));
-    const std::string refused = open_elsewhere(temp.store());
-    CHECK(refused.find("FAILED_PRECONDITION") != std::string::npos);
-    CHECK(refused.find(temp.store() + " is in use by another process") != std::string::npos);
+    const auto fixture = make_rocks_fixture(small_store(temp.store(), false));
+    const std::string error = open_in_child_process(temp.store());
+    CHECK(error.find("FAILED_PRECONDITION") != std::string::npos);
+    CHECK(error.find(temp.store() + " is in use by another process") != std::string::npos);
   }
-  CHECK(open_elsewhere(temp.store()) == "OK");
+  CHECK(open_in_child_process(temp.store()) == "OK");
 }
 
 }  // namespace
 
-std::vector<std::string> TempDirectory::files(const std::string& ending) const {
+std::vector<std::string> StoreDirectory::files(const std::string& suffix) const {
   std::vector<std::string> paths;
   for (const auto& entry : std::filesystem::directory_iterator(store())) {
-    if (entry.path().string().ends_with(ending)) paths.push_back(entry.path().string());
+    if (entry.path().string().ends_with(suffix)) paths.push_back(entry.path().string());
   }
   std::sort(paths.begin(), paths.end());
   return paths;
@@ -189,7 +192,7 @@ std::vector<std::string> TempDirectory::files(const std::string& ending) const {
 io::RocksStoreOptions small_store(const std::string& directory, bool buffered) {
   io::RocksStoreOptions options;
   options.directory = directory;
-  options.column_families = DiskSide::kFamilies - 1;
+  options.column_families = DiskFixture::kFamilies - 1;
   options.cf_write_buffer_size_mb = 1;
   options.block_cache_size_mb = 8;
   options.min_free_mb = 8;
@@ -198,57 +201,57 @@ io::RocksStoreOptions small_store(const std::string& directory, bool buffered) {
   return options;
 }
 
-std::unique_ptr<DiskSide> make_rocks_side(const io::RocksStoreOptions& options) {
-  return std::make_unique<RocksSide>(options);
+std::unique_ptr<DiskFixture> make_rocks_fixture(const io::RocksStoreOptions& options) {
+  return std::make_unique<RocksDiskFixture>(options);
 }
 
-std::unique_ptr<DiskSide> make_rocks_side(bool buffered) {
-  return std::make_unique<RocksSideInTemp>(buffered);
+std::unique_ptr<DiskFixture> make_rocks_fixture(bool buffered) {
+  return std::make_unique<TempRocksDiskFixture>(buffered);
 }
 
-std::vector<std::unique_ptr<DiskSide>> make_all_sides() {
-  std::vector<std::unique_ptr<DiskSide>> sides;
-  for (uint64_t seed = 0; seed < 6; ++seed) sides.push_back(make_sim_side(seed));
-  for (const bool buffered : {false, true}) sides.push_back(make_rocks_side(buffered));
-  return sides;
+std::vector<std::unique_ptr<DiskFixture>> make_all_fixtures() {
+  std::vector<std::unique_ptr<DiskFixture>> fixtures;
+  for (uint64_t seed = 0; seed < 6; ++seed) fixtures.push_back(make_sim_fixture(seed));
+  for (const bool buffered : {false, true}) fixtures.push_back(make_rocks_fixture(buffered));
+  return fixtures;
 }
 
-Writer::Writer(const std::string& directory, uint64_t seed, bool buffered) {
+WriterProcess::WriterProcess(const std::string& directory, uint64_t seed, bool buffered) {
   int ends[2];
   REQUIRE(::pipe2(ends, O_CLOEXEC) == 0);
-  const std::string orders =
+  const std::string command =
       "write|" + directory + "|" + std::to_string(seed) + "|" + (buffered ? "1" : "0");
-  pid_ = start_child(orders, ends[1]);
+  pid_ = start_child(command, ends[1]);
   ::close(ends[1]);
   pipe_ = ends[0];
 }
 
-Writer::~Writer() {
+WriterProcess::~WriterProcess() {
   if (pid_ != 0) kill();
   ::close(pipe_);
 }
 
-uint64_t Writer::next_told() {
-  Told told;
-  if (::read(pipe_, &told, sizeof told) != ssize_t(sizeof told)) return 0;
-  position_ = std::max(position_, told.position);
-  return told.number;
+uint64_t WriterProcess::next_report() {
+  WriterReport report;
+  if (::read(pipe_, &report, sizeof report) != ssize_t(sizeof report)) return 0;
+  position_ = std::max(position_, report.position);
+  return report.number;
 }
 
-void Writer::kill() {
+void WriterProcess::kill() {
   ::kill(pid_, SIGKILL);
   ::waitpid(pid_, nullptr, 0);
   pid_ = 0;
 }
 
-int Writer::exit_code() {
+int WriterProcess::exit_code() {
   int status = 0;
   ::waitpid(pid_, &status, 0);
   pid_ = 0;
   return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-std::string open_elsewhere(const std::string& directory) {
+std::string open_in_child_process(const std::string& directory) {
   int ends[2];
   REQUIRE(::pipe2(ends, O_CLOEXEC) == 0);
   const int pid = start_child("open|" + directory, ends[1]);

@@ -12,13 +12,13 @@ namespace vordb::properties {
 
 namespace {
 
-class SimSide : public DiskSide {
+class SimDiskFixture : public DiskFixture {
  public:
-  explicit SimSide(uint64_t seed)
+  explicit SimDiskFixture(uint64_t seed)
       : seed_(seed),
         chooser_(seed),
         image_({.column_families = kFamilies - 1, .buffered = seed % 2 == 1}, chooser_, now_us_) {
-    image_.knobs().late_reads = 300'000;
+    image_.knobs().async_reads = 300'000;
     make_disks();
   }
 
@@ -33,7 +33,7 @@ class SimSide : public DiskSide {
   void wait() override {
     std::vector<sim::SimDiskEvent> events;
     while (events.empty()) {
-      VORDB_ASSERT(image_.writing() || image_.reading(),
+      VORDB_ASSERT(image_.is_writing() || image_.is_reading(),
                    "waiting for a disk event, but no operation is in flight");
       now_us_ = image_.next_due_us();
       VORDB_ASSERT(image_.advance(events),
@@ -61,56 +61,59 @@ class SimSide : public DiskSide {
 
 }  // namespace
 
-std::unique_ptr<DiskSide> make_sim_side(uint64_t seed) { return std::make_unique<SimSide>(seed); }
+std::unique_ptr<DiskFixture> make_sim_fixture(uint64_t seed) {
+  return std::make_unique<SimDiskFixture>(seed);
+}
 
-DiskSide::Event DiskSide::next_event() {
+DiskFixture::Event DiskFixture::next_event() {
   while (arrived_.empty()) wait();
   Event event = std::move(arrived_.front());
   arrived_.pop_front();
   return event;
 }
 
-void DiskSide::commit(uint16_t shard, OpId op, Batch batch) {
+void DiskFixture::commit(uint16_t shard, OpId op, Batch batch) {
   disk(shard).commit(ActorId{}, op, std::move(batch));
   disk(shard).end_turn();
 }
 
-void DiskSide::commit_and_wait(uint16_t shard, Batch batch) {
+void DiskFixture::commit_and_wait(uint16_t shard, Batch batch) {
   const OpId op = ++last_op_;
   commit(shard, op, std::move(batch));
   const Event event = next_event();
   VORDB_ASSERT(event.shard == shard && event.event.op == op, "another operation was in flight");
 }
 
-ReadResult DiskSide::read(uint16_t shard, const ReadRequest& request) {
+ReadResult DiskFixture::read(uint16_t shard, const ReadRequest& request) {
   const OpId op = ++last_op_;
-  if (std::optional<ReadResult> now = disk(shard).read(ActorId{}, op, request)) return *now;
-  ++late_reads_;
+  if (std::optional<ReadResult> immediate = disk(shard).read(ActorId{}, op, request))
+    return *immediate;
+  ++async_reads_;
   for (;;) {
-    const auto is_it = [op](const Event& event) { return event.event.op == op; };
-    const auto at = std::find_if(arrived_.begin(), arrived_.end(), is_it);
-    if (at == arrived_.end()) {
+    const auto matches_op = [op](const Event& event) { return event.event.op == op; };
+    const auto it = std::find_if(arrived_.begin(), arrived_.end(), matches_op);
+    if (it == arrived_.end()) {
       wait();
       continue;
     }
-    VORDB_ASSERT(at->shard == shard && at->event.kind == DiskEvent::Kind::kRead,
+    VORDB_ASSERT(it->shard == shard && it->event.kind == DiskEvent::Kind::kRead,
                  "the event does not belong to this read");
-    ReadResult result = std::move(at->event.result);
-    arrived_.erase(at);
+    ReadResult result = std::move(it->event.result);
+    arrived_.erase(it);
     return result;
   }
 }
 
-std::optional<uint64_t> numbered_prefix(DiskSide& side, uint64_t seed) {
-  const uint64_t n = number_in(side.all(0, kMetaFamily));
-  const DiskModel expected = after_numbered(seed, n, DiskSide::kFamilies);
-  for (Family family = 0; family < DiskSide::kFamilies; ++family) {
-    if (side.all(0, family) != expected.all(family)) return std::nullopt;
+std::optional<uint64_t> numbered_prefix(DiskFixture& fixture, uint64_t seed) {
+  const uint64_t n = last_batch_number(fixture.all(0, kMetaFamily));
+  const DiskModel expected = model_after_batches(seed, n, DiskFixture::kFamilies);
+  for (Family family = 0; family < DiskFixture::kFamilies; ++family) {
+    if (fixture.all(0, family) != expected.all(family)) return std::nullopt;
   }
   return n;
 }
 
-ReadRequest DiskSide::point(Family family, std::string key, SnapshotId snapshot) {
+ReadRequest DiskFixture::point(Family family, std::string key, SnapshotId snapshot) {
   ReadRequest request;
   request.family = family;
   request.begin = std::move(key);
@@ -118,15 +121,15 @@ ReadRequest DiskSide::point(Family family, std::string key, SnapshotId snapshot)
   return request;
 }
 
-ReadRequest DiskSide::range(Family family, std::string begin, std::string end,
-                            SnapshotId snapshot) {
+ReadRequest DiskFixture::range(Family family, std::string begin, std::string end,
+                               SnapshotId snapshot) {
   ReadRequest request = point(family, std::move(begin), snapshot);
   request.end = std::move(end);
   request.limit_records = UINT32_MAX;
   return request;
 }
 
-std::vector<Record> DiskSide::all(uint16_t shard, Family family) {
+std::vector<Record> DiskFixture::all(uint16_t shard, Family family) {
   return read(shard, range(family, "", "\xff\xff")).records;
 }
 

@@ -13,7 +13,7 @@
 
 namespace vordb::properties {
 
-class DiskSide {
+class DiskFixture {
  public:
   static constexpr uint16_t kShards = 2;
   static constexpr uint16_t kFamilies = 4;  // including the meta family
@@ -23,7 +23,7 @@ class DiskSide {
     DiskEvent event;
   };
 
-  virtual ~DiskSide() = default;
+  virtual ~DiskFixture() = default;
   virtual std::string name() const = 0;
   virtual Disk& disk(uint16_t shard) = 0;
   // Simulates a clean restart. No operation may be in flight.
@@ -38,7 +38,7 @@ class DiskSide {
   void commit_and_wait(uint16_t shard, Batch batch);
   // Waits for the result if the read is asynchronous. Other events remain queued for next_event().
   ReadResult read(uint16_t shard, const ReadRequest& request);
-  uint64_t late_reads() const { return late_reads_; }
+  uint64_t async_reads() const { return async_reads_; }
 
   static ReadRequest point(Family family, std::string key, SnapshotId snapshot = 0);
   static ReadRequest range(Family family, std::string begin, std::string end,
@@ -54,18 +54,18 @@ class DiskSide {
 
  private:
   OpId last_op_ = 1'000'000;  // for the helpers; tests number their operations from 1
-  uint64_t late_reads_ = 0;
+  uint64_t async_reads_ = 0;
 };
 
 // Returns n if the disk contains exactly the result of the first n numbered batches (disk_model.h),
 // where n is read from the disk. Otherwise returns nullopt.
-std::optional<uint64_t> numbered_prefix(DiskSide& side, uint64_t seed);
+std::optional<uint64_t> numbered_prefix(DiskFixture& fixture, uint64_t seed);
 
-std::unique_ptr<DiskSide> make_sim_side(uint64_t seed);
+std::unique_ptr<DiskFixture> make_sim_fixture(uint64_t seed);
 // Uses a new temporary directory.
-std::unique_ptr<DiskSide> make_rocks_side(bool buffered);
+std::unique_ptr<DiskFixture> make_rocks_fixture(bool buffered);
 // Returns the fixtures that each contract test runs on: the simulated disk with several seeds, and
 // RocksDB in both durability modes.
-std::vector<std::unique_ptr<DiskSide>> make_all_sides();
+std::vector<std::unique_ptr<DiskFixture>> make_all_fixtures();
 
 }  // namespace vordb::properties

@@ -10,10 +10,10 @@ namespace vordb::properties {
 
 // Returns one violation for each include edge between directories that is part of a cycle, naming a
 // file for each step. Tests and testing/ directories are exempt.
-Complaints folder_circle_complaints(const std::vector<SourceFile>& files);
+Violations directory_cycle_violations(const std::vector<SourceFile>& files);
 
 // The same check for the components of a vnode. A component is a source file directly in core/vnode
 // together with its header.
-Complaints part_circle_complaints(const std::vector<SourceFile>& files);
+Violations component_cycle_violations(const std::vector<SourceFile>& files);
 
 }  // namespace vordb::properties

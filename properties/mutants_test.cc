@@ -16,8 +16,9 @@ namespace {
 using server::MutantCheck;
 
 bool matches_test_case(const MutantCheck& check) {
-  const std::string count = output_of("'" VORDB_BIN_DIR "/" + check.target +
-                                      "' --count --no-skip \"--test-case=" + check.test_filter + "\"");
+  const std::string count =
+      output_of("'" VORDB_BIN_DIR "/" + check.target +
+                "' --count --no-skip \"--test-case=" + check.test_filter + "\"");
   return !count.ends_with(": 0\n");
 }
 

@@ -19,60 +19,60 @@
 namespace vordb::network_contract_test {
 namespace {
 
-struct Arrived {
+struct Delivery {
   ActorId to;
   KeyMutation message;
 };
 
 // A node with three shards. Shard 0 is the sender.
-class NetworkSide {
+class NetworkFixture {
  public:
   static constexpr uint16_t kShards = 3;
-  virtual ~NetworkSide() = default;
+  virtual ~NetworkFixture() = default;
   virtual Network& network() = 0;
   // Ends the turn and delivers all messages in flight.
-  virtual void settle() = 0;
-  std::map<uint16_t, std::vector<Arrived>> arrived;
+  virtual void deliver_all() = 0;
+  std::map<uint16_t, std::vector<Delivery>> arrived;
   std::vector<std::pair<ClientId, ClientReply>> replies;
 
  protected:
-  void take(ActorId to, Message message) {
+  void record_delivery(ActorId to, Message message) {
     arrived[to.shard].push_back({to, std::get<KeyMutation>(std::move(message))});
   }
 };
 
-class IoSide : public NetworkSide {
+class IoFixture : public NetworkFixture {
  public:
-  IoSide()
+  IoFixture()
       : network_(kShards, {[this](uint16_t shard, std::vector<Envelope> messages) {
                              for (Envelope& envelope : messages) {
                                CHECK(envelope.to.shard == shard);
-                               take(envelope.to, std::move(envelope.message));
+                               record_delivery(envelope.to, std::move(envelope.message));
                              }
                            },
                            [this](ClientId client, ClientReply reply) {
                              replies.emplace_back(client, reply);
                            }}) {}
   Network& network() override { return network_; }
-  void settle() override { network_.flush(); }
+  void deliver_all() override { network_.flush(); }
 
  private:
   io::ShardNetwork network_;
 };
 
-class SimSide : public NetworkSide, private sim::SimNetworkHost {
+class SimFixture : public NetworkFixture, private sim::SimNetworkHost {
  public:
-  explicit SimSide(uint64_t seed) : chooser_(seed), network_(*this, kShards) {}
+  explicit SimFixture(uint64_t seed) : chooser_(seed), network_(*this, kShards) {}
   Network& network() override {
     now_us_ += chooser_.below(3);
     return network_;
   }
-  void settle() override {
+  void deliver_all() override {
     while (!queue_.empty()) {
       const sim::Event event = queue_.pop();
       now_us_ = event.time_us;
       auto [to, message] = messages_.take(event.payload);
-      take(to, std::move(message));
+      record_delivery(to, std::move(message));
     }
   }
 
@@ -115,99 +115,99 @@ ActorId vnode_of(uint16_t shard, uint16_t partition) {
   return {ActorKind::kVnode, shard, {3, partition}};
 }
 
-void check_order(NetworkSide& side) {
+void check_order(NetworkFixture& fixture) {
   constexpr OpId kMessages = 3000;
   for (OpId op = 1; op <= kMessages; ++op) {
     KeyMutation message;
     message.op = op;
     message.key = std::string(op % 7, 'k');
     message.value = std::to_string(op * op);
-    side.network().send_local(
+    fixture.network().send_local(
         {vnode_of(uint16_t(1 + op % 2), uint16_t(op % 11)), std::move(message)});
-    if (op % 100 == 0) side.settle();
+    if (op % 100 == 0) fixture.deliver_all();
   }
-  side.settle();
-  CHECK(side.arrived.size() == 2);
+  fixture.deliver_all();
+  CHECK(fixture.arrived.size() == 2);
   for (const uint16_t shard : {uint16_t(1), uint16_t(2)}) {
-    const std::vector<Arrived>& got = side.arrived[shard];
+    const std::vector<Delivery>& got = fixture.arrived[shard];
     REQUIRE(got.size() == kMessages / 2);
     OpId expected = shard == 1 ? 2 : 1;
-    for (const Arrived& one : got) {
-      REQUIRE(one.message.op == expected);
-      CHECK(one.to == vnode_of(shard, uint16_t(expected % 11)));
-      CHECK(one.message.key == std::string(expected % 7, 'k'));
-      CHECK(one.message.value == std::to_string(expected * expected));
+    for (const Delivery& delivery : got) {
+      REQUIRE(delivery.message.op == expected);
+      CHECK(delivery.to == vnode_of(shard, uint16_t(expected % 11)));
+      CHECK(delivery.message.key == std::string(expected % 7, 'k'));
+      CHECK(delivery.message.value == std::to_string(expected * expected));
       expected += 2;
     }
   }
 }
 
-void check_not_inside_the_call(NetworkSide& side) {
-  side.network().send_local({vnode_of(1, 0), KeyMutation{}});
-  CHECK(side.arrived.empty());
-  side.settle();
-  CHECK(side.arrived[1].size() == 1);
+void check_deferred_delivery(NetworkFixture& fixture) {
+  fixture.network().send_local({vnode_of(1, 0), KeyMutation{}});
+  CHECK(fixture.arrived.empty());
+  fixture.deliver_all();
+  CHECK(fixture.arrived[1].size() == 1);
   // No duplicates.
-  side.settle();
-  CHECK(side.arrived[1].size() == 1);
+  fixture.deliver_all();
+  CHECK(fixture.arrived[1].size() == 1);
 }
 
-void check_replies(NetworkSide& side) {
+void check_replies(NetworkFixture& fixture) {
   for (ClientId client = 1; client <= 100; ++client) {
     ClientReply reply;
     reply.timestamp_ms = client * 3;
-    side.network().reply(client, std::move(reply));
+    fixture.network().reply(client, std::move(reply));
   }
-  side.settle();
-  REQUIRE(side.replies.size() == 100);
+  fixture.deliver_all();
+  REQUIRE(fixture.replies.size() == 100);
   for (size_t i = 0; i < 100; ++i) {
-    CHECK(side.replies[i].first == i + 1);
-    CHECK(side.replies[i].second.timestamp_ms == (i + 1) * 3);
+    CHECK(fixture.replies[i].first == i + 1);
+    CHECK(fixture.replies[i].second.timestamp_ms == (i + 1) * 3);
   }
 }
 
 template <typename Check>
-void on_both_sides(Check check) {
+void for_each_network(Check check) {
   {
-    IoSide side;
-    check(side);
+    IoFixture fixture;
+    check(fixture);
   }
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    SimSide side(seed);
-    check(side);
+    SimFixture fixture(seed);
+    check(fixture);
   }
 }
 
 TEST_CASE("network contract: messages to a shard are delivered once, intact and in order") {
-  on_both_sides(check_order);
+  for_each_network(check_order);
 }
 
 TEST_CASE("network contract: a message is not delivered inside the send call, and never twice") {
-  on_both_sides(check_not_inside_the_call);
+  for_each_network(check_deferred_delivery);
 }
 
 TEST_CASE("network contract: each reply reaches its client once, in order") {
-  on_both_sides(check_replies);
+  for_each_network(check_replies);
 }
 
 TEST_CASE("network contract: a message to another node is sent as serialized protobuf") {
-  SimSide side(1);
+  SimFixture fixture(1);
   pb::PeerMessage message;
   message.set_partition(7);
   message.mutable_announcement()->set_hlc(5);
-  side.network().send(2, message);
-  CHECK(side.remote_.empty());  // node 2 has no known address yet
+  fixture.network().send(2, message);
+  CHECK(fixture.remote_.empty());  // node 2 has no known address yet
   Peers peers;
   peers.addresses[2] = "b:7001";
-  side.network().set_peers(peers);
-  side.network().send(2, message);
-  side.network().send_to("c:7001", message);
-  REQUIRE(side.remote_.size() == 2);
-  CHECK(side.remote_[0].address == "b:7001");
-  CHECK(side.remote_[0].to == 2);
-  CHECK(side.remote_[1].address == "c:7001");
-  CHECK(side.remote_[1].to == 0);
-  for (const SimSide::Sent& sent : side.remote_) {
+  fixture.network().set_peers(peers);
+  fixture.network().send(2, message);
+  fixture.network().send_to("c:7001", message);
+  REQUIRE(fixture.remote_.size() == 2);
+  CHECK(fixture.remote_[0].address == "b:7001");
+  CHECK(fixture.remote_[0].to == 2);
+  CHECK(fixture.remote_[1].address == "c:7001");
+  CHECK(fixture.remote_[1].to == 0);
+  for (const SimFixture::Sent& sent : fixture.remote_) {
     pb::PeerMessage parsed;
     REQUIRE(parsed.ParseFromString(sent.bytes));
     CHECK(parsed.SerializeAsString() == message.SerializeAsString());

@@ -21,31 +21,31 @@ namespace vordb::network_peer_contract_test {
 namespace {
 
 // A sender (node 1) and the address of a receiver (node 2).
-class PeerSide {
+class PeerFixture {
  public:
-  virtual ~PeerSide() = default;
+  virtual ~PeerFixture() = default;
   virtual Network& network() = 0;
   virtual std::string address() const = 0;
   // The serialized messages received at the address so far, in order.
   virtual std::vector<std::string> arrived() = 0;
   // Ends the turn and waits until `count` messages have arrived. Returns false on timeout.
-  virtual bool settle(size_t count) = 0;
+  virtual bool flush_and_wait(size_t count) = 0;
   std::vector<ClusterChangeReply> operator_replies;
 
   Peers peers() const {
-    Peers made;
-    made.cluster = 7;
-    made.epoch = 20;
-    made.self = 1;
-    made.incarnation = 17;
-    made.addresses = {{1, "127.0.0.1:9"}, {2, address()}};
-    return made;
+    Peers result;
+    result.cluster = 7;
+    result.epoch = 20;
+    result.self = 1;
+    result.incarnation = 17;
+    result.addresses = {{1, "127.0.0.1:9"}, {2, address()}};
+    return result;
   }
 };
 
-class IoPeerSide : public PeerSide {
+class IoPeerFixture : public PeerFixture {
  public:
-  IoPeerSide()
+  IoPeerFixture()
       : network_(1, {[](uint16_t, std::vector<Envelope>) {}, [](ClientId, ClientReply) {},
                      [this](ClusterChangeReply reply) { operator_replies.push_back(reply); },
                      sending_.links.get()}) {}
@@ -54,11 +54,12 @@ class IoPeerSide : public PeerSide {
   std::vector<std::string> arrived() override {
     std::vector<std::string> all;
     receiving_.thread.run([&] {
-      for (const auto& one : receiving_.arrived) all.push_back(one.message.SerializeAsString());
+      for (const auto& received : receiving_.arrived)
+        all.push_back(received.message.SerializeAsString());
     });
     return all;
   }
-  bool settle(size_t count) override {
+  bool flush_and_wait(size_t count) override {
     network_.flush();
     return receiving_.wait_for(count);
   }
@@ -69,16 +70,16 @@ class IoPeerSide : public PeerSide {
   io::ShardNetwork network_;
 };
 
-class SimPeerSide : public PeerSide, private sim::SimNetworkHost {
+class SimPeerFixture : public PeerFixture, private sim::SimNetworkHost {
  public:
-  explicit SimPeerSide(uint64_t seed) : chooser_(seed), network_(*this, 1) {}
+  explicit SimPeerFixture(uint64_t seed) : chooser_(seed), network_(*this, 1) {}
   Network& network() override { return network_; }
   std::string address() const override { return "node2:7001"; }
-  std::vector<std::string> arrived() override { return there_; }
-  bool settle(size_t count) override {
-    there_.insert(there_.end(), under_way_.begin(), under_way_.end());
-    under_way_.clear();
-    return there_.size() >= count;
+  std::vector<std::string> arrived() override { return delivered_; }
+  bool flush_and_wait(size_t count) override {
+    delivered_.insert(delivered_.end(), in_flight_.begin(), in_flight_.end());
+    in_flight_.clear();
+    return delivered_.size() >= count;
   }
 
  private:
@@ -90,77 +91,77 @@ class SimPeerSide : public PeerSide, private sim::SimNetworkHost {
     operator_replies.push_back(std::move(reply));
   }
   void deliver_remote(const std::string& to, sim::PeerBytes message) override {
-    if (to == address()) under_way_.push_back(std::move(message.bytes));
+    if (to == address()) in_flight_.push_back(std::move(message.bytes));
   }
 
   sim::Chooser chooser_;
   uint64_t now_us_ = 1;
-  std::vector<std::string> under_way_;
-  std::vector<std::string> there_;
+  std::vector<std::string> in_flight_;
+  std::vector<std::string> delivered_;
   sim::SimNetwork network_;
 };
 
 pb::PeerMessage message(uint32_t partition) {
-  pb::PeerMessage made;
-  made.set_partition(partition);
-  made.set_replication_n(3);
-  made.set_from_node(1);
-  made.mutable_announcement()->set_hlc(uint64_t{partition} << 16);
-  return made;
+  pb::PeerMessage result;
+  result.set_partition(partition);
+  result.set_replication_n(3);
+  result.set_from_node(1);
+  result.mutable_announcement()->set_hlc(uint64_t{partition} << 16);
+  return result;
 }
 
-void on_both_sides(const std::function<void(PeerSide&)>& check) {
-  IoPeerSide io_side;
-  check(io_side);
+void for_each_network(const std::function<void(PeerFixture&)>& check) {
+  IoPeerFixture io_fixture;
+  check(io_fixture);
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    SimPeerSide sim_side(seed);
-    check(sim_side);
+    SimPeerFixture sim_fixture(seed);
+    check(sim_fixture);
   }
 }
 
 TEST_CASE("network contract: messages to a member reach its address intact and in order") {
-  on_both_sides([](PeerSide& side) {
-    side.network().set_peers(side.peers());
-    for (uint32_t i = 0; i < 200; ++i) side.network().send(2, message(i));
-    CHECK(side.arrived().empty());
-    REQUIRE(side.settle(200));
-    const std::vector<std::string> arrived = side.arrived();
+  for_each_network([](PeerFixture& fixture) {
+    fixture.network().set_peers(fixture.peers());
+    for (uint32_t i = 0; i < 200; ++i) fixture.network().send(2, message(i));
+    CHECK(fixture.arrived().empty());
+    REQUIRE(fixture.flush_and_wait(200));
+    const std::vector<std::string> arrived = fixture.arrived();
     REQUIRE(arrived.size() == 200);
     for (uint32_t i = 0; i < 200; ++i) CHECK(arrived[i] == message(i).SerializeAsString());
   });
 }
 
 TEST_CASE("network contract: sending to an address needs no configuration") {
-  on_both_sides([](PeerSide& side) {
-    side.network().send_to(side.address(), message(7));
-    REQUIRE(side.settle(1));
-    CHECK(side.arrived() == std::vector<std::string>{message(7).SerializeAsString()});
+  for_each_network([](PeerFixture& fixture) {
+    fixture.network().send_to(fixture.address(), message(7));
+    REQUIRE(fixture.flush_and_wait(1));
+    CHECK(fixture.arrived() == std::vector<std::string>{message(7).SerializeAsString()});
   });
 }
 
 TEST_CASE("network contract: a message to an unknown or removed member is dropped") {
-  on_both_sides([](PeerSide& side) {
-    side.network().send(2, message(1));
-    side.network().set_peers(side.peers());
-    side.network().send(3, message(2));
-    side.network().send(2, message(3));
-    Peers without = side.peers();
+  for_each_network([](PeerFixture& fixture) {
+    fixture.network().send(2, message(1));
+    fixture.network().set_peers(fixture.peers());
+    fixture.network().send(3, message(2));
+    fixture.network().send(2, message(3));
+    Peers without = fixture.peers();
     without.addresses.erase(2);
-    side.network().set_peers(without);
-    side.network().send(2, message(4));
-    side.network().send_to(side.address(), message(5));
-    REQUIRE(side.settle(2));
-    const std::vector<std::string> arrived = side.arrived();
+    fixture.network().set_peers(without);
+    fixture.network().send(2, message(4));
+    fixture.network().send_to(fixture.address(), message(5));
+    REQUIRE(fixture.flush_and_wait(2));
+    const std::vector<std::string> arrived = fixture.arrived();
     CHECK(arrived ==
           std::vector<std::string>{message(3).SerializeAsString(), message(5).SerializeAsString()});
   });
 }
 
 TEST_CASE("network contract: an operator receives exactly one reply") {
-  on_both_sides([](PeerSide& side) {
-    side.network().reply_to_operator({7, std::nullopt});
-    REQUIRE(side.operator_replies.size() == 1);
-    CHECK(side.operator_replies[0].request == 7);
+  for_each_network([](PeerFixture& fixture) {
+    fixture.network().reply_to_operator({7, std::nullopt});
+    REQUIRE(fixture.operator_replies.size() == 1);
+    CHECK(fixture.operator_replies[0].request == 7);
   });
 }
 

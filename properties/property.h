@@ -76,7 +76,7 @@ inline uint64_t between(uint64_t first, uint64_t last) { return first + below(la
 inline bool coin() { return below(2) == 1; }
 
 // Returns an arbitrary 64-bit value, biased toward small and boundary values.
-inline uint64_t any_word() {
+inline uint64_t any_uint64() {
   static constexpr uint64_t kEdges[] = {
       0, 1, 127, 128, 255, 256, 65535, UINT32_MAX, INT64_MAX, UINT64_MAX, UINT64_MAX - 1};
   switch (below(3)) {

@@ -9,7 +9,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -34,7 +33,7 @@ const Names kExtensions = {".cc", ".cmake", ".h", ".js", ".json", ".md", ".patch
 bool is_word(char c) { return std::isalnum(uint8_t(c)) != 0 || c == '_'; }
 
 // Splits `text` into runs of word characters and characters in `extra`.
-std::vector<std::string> words(std::string_view text, std::string_view extra) {
+std::vector<std::string> words(absl::string_view text, absl::string_view extra) {
   std::vector<std::string> found(1);
   for (const char c : text) {
     if (is_word(c) || absl::StrContains(extra, c)) {
@@ -46,16 +45,16 @@ std::vector<std::string> words(std::string_view text, std::string_view extra) {
   return found;
 }
 
-bool is_rule_number(std::string_view word) {
+bool is_rule_number(absl::string_view word) {
   return (word.size() == 2 || word.size() == 3) && absl::StrContains("CDI", word[0]) &&
          word.find_first_not_of("0123456789", 1) == word.npos;
 }
 
 // Rules are defined by a heading ("### D5. Title") or in the first column of a table.
-Names defined_rules(std::string_view page) {
+Names defined_rules(absl::string_view page) {
   Names rules;
-  for (const std::string_view line : absl::StrSplit(page, '\n')) {
-    if (!line.starts_with("#") && !line.starts_with("| ")) continue;
+  for (const absl::string_view line : absl::StrSplit(page, '\n')) {
+    if (!absl::StartsWith(line, "#") && !absl::StartsWith(line, "| ")) continue;
     const std::string first = words(line, "").front();
     if (is_rule_number(first)) rules.insert(first);
   }
@@ -63,10 +62,10 @@ Names defined_rules(std::string_view page) {
 }
 
 // The anchors that GitHub generates for the headings of a page.
-Names anchors(std::string_view page) {
+Names anchors(absl::string_view page) {
   Names found;
-  for (const std::string_view line : absl::StrSplit(page, '\n')) {
-    if (!line.starts_with("#")) continue;
+  for (const absl::string_view line : absl::StrSplit(page, '\n')) {
+    if (!absl::StartsWith(line, "#")) continue;
     std::string anchor;
     for (const char c : line.substr(line.find(' ') + 1)) {
       if (is_word(c)) anchor += char(std::tolower(uint8_t(c)));
@@ -91,9 +90,9 @@ void check_links(const fs::path& path, const std::string& text, const ReadFile& 
 }
 
 // The comments of a C++ or protobuf source. Literals are skipped: tests use invented paths.
-std::string comments(std::string_view source) {
+std::string comments(absl::string_view source) {
   std::string found;
-  for (const std::string_view line : absl::StrSplit(source, '\n')) {
+  for (const absl::string_view line : absl::StrSplit(source, '\n')) {
     const size_t at = line.find("// ");
     if (at != line.npos) absl::StrAppend(&found, line.substr(at), "\n");
   }

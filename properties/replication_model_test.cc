@@ -33,9 +33,9 @@ ReplicaId replica(uint32_t index) { return {index + 1, 16, 1}; }
 struct Operation {
   Dot dot;
   Hlc hlc;
-  bool takes_away = false;  // a set removal, register deletion or counter reset
-  int64_t by = 0;           // counters only
-  std::set<size_t> knew;
+  bool is_removal = false;  // a set removal, register deletion or counter reset
+  int64_t amount = 0;       // counters only
+  std::set<size_t> observed;
 };
 
 using Entries = std::map<uint32_t, Entry>;  // one per replica for a counter, otherwise one
@@ -52,7 +52,7 @@ struct Packet {
 struct Replica {
   Entries entries;
   VnodeClock clock;
-  HlcClock time;
+  HlcClock hlc_clock;
   std::set<size_t> known;
 };
 
@@ -62,14 +62,14 @@ class Cluster {
 
   void run(uint64_t steps) {
     for (; steps > 0; --steps) {
-      const uint32_t at = uint32_t(below(kReplicas));
+      const uint32_t node = uint32_t(below(kReplicas));
       switch (below(6)) {
         case 0:
         case 1:
-          mutate(at);
+          mutate(node);
           break;
         case 2:
-          gossip(at);
+          gossip(node);
           break;
         default:
           receive();
@@ -83,8 +83,8 @@ class Cluster {
   void heal() {
     packets_.clear();
     for (int round = 0; round < 2; ++round) {
-      for (uint32_t at = 0; at < kReplicas; ++at) gossip(at);
-      while (!packets_.empty()) take(0, false);
+      for (uint32_t node = 0; node < kReplicas; ++node) gossip(node);
+      while (!packets_.empty()) deliver(0, false);
     }
     for (uint32_t i = 0; i < kReplicas; ++i) {
       check(i);
@@ -100,65 +100,65 @@ class Cluster {
   uint64_t unstripped_contexts() const { return unstripped_contexts_; }
 
  private:
-  Entry& entry(uint32_t at, uint32_t index) { return replicas_[at].entries[index]; }
+  Entry& entry(uint32_t node, uint32_t index) { return replicas_[node].entries[index]; }
 
-  void mutate(uint32_t at) {
-    Replica& r = replicas_[at];
-    const Dot dot{replica(at), r.clock.highest_of(replica(at)) + 1};
-    const Hlc hlc = r.time.tick({below(10), 0});
+  void mutate(uint32_t node) {
+    Replica& r = replicas_[node];
+    const Dot dot{replica(node), r.clock.highest_of(replica(node)) + 1};
+    const Hlc hlc = r.hlc_clock.tick({below(10), 0});
     Operation operation{dot, hlc, below(3) == 0, 0, r.known};
     if (kind_ == EntryKind::kCounter) {
-      if (!operation.takes_away) operation.by = int64_t(below(9)) - 4;
+      if (!operation.is_removal) operation.amount = int64_t(below(9)) - 4;
       for (uint32_t i = 0; i < kReplicas; ++i) {
-        const Entry current = entry(at, i);
-        if (operation.takes_away) {
-          apply(at, i, crdt::counter_reset(current, hlc));
-        } else if (i == at) {
-          const uint64_t p = operation.by > 0 ? uint64_t(operation.by) : 0;
-          const uint64_t n = operation.by < 0 ? uint64_t(-operation.by) : 0;
-          apply(at, i, crdt::counter_raise(current, dot, p, n));
+        const Entry current = entry(node, i);
+        if (operation.is_removal) {
+          apply(node, i, crdt::counter_reset(current, hlc));
+        } else if (i == node) {
+          const uint64_t p = operation.amount > 0 ? uint64_t(operation.amount) : 0;
+          const uint64_t n = operation.amount < 0 ? uint64_t(-operation.amount) : 0;
+          apply(node, i, crdt::counter_raise(current, dot, p, n));
         }
       }
     } else if (kind_ == EntryKind::kRegister) {
-      const Entry current = entry(at, 0);
-      apply(at, 0,
-            operation.takes_away ? crdt::register_delete(current, dot, hlc)
+      const Entry current = entry(node, 0);
+      apply(node, 0,
+            operation.is_removal ? crdt::register_delete(current, dot, hlc)
                                  : crdt::register_put(current, dot, hlc, value_of(dot), 0));
     } else {
-      const Entry current = entry(at, 0);
-      apply(at, 0,
-            operation.takes_away ? crdt::element_remove(current) : crdt::element_add(current, dot));
+      const Entry current = entry(node, 0);
+      apply(node, 0,
+            operation.is_removal ? crdt::element_remove(current) : crdt::element_add(current, dot));
     }
     r.clock.add(dot);
-    strip(at);
+    strip(node);
     r.known.insert(operations_.size());
     operations_.push_back(operation);
     for (uint32_t to = 0; to < kReplicas; ++to) {
-      if (to != at) packets_.push_back(packet(at, to, {dot}));
+      if (to != node) packets_.push_back(packet(node, to, {dot}));
     }
   }
 
-  void apply(uint32_t at, uint32_t index, const Entry& delta) {
-    static const VersionVector kNothing;
-    Entry& current = entry(at, index);
-    current = crdt::merge(kind_, {current, kNothing}, {delta, kNothing});
+  void apply(uint32_t node, uint32_t index, const Entry& delta) {
+    static const VersionVector kEmptyBase;
+    Entry& current = entry(node, index);
+    current = crdt::merge(kind_, {current, kEmptyBase}, {delta, kEmptyBase});
   }
 
-  void strip(uint32_t at) {
-    for (auto& [index, entry] : replicas_[at].entries)
-      entry.context.strip(replicas_[at].clock.base());
+  void strip(uint32_t node) {
+    for (auto& [index, entry] : replicas_[node].entries)
+      entry.context.strip(replicas_[node].clock.base());
   }
 
-  Packet packet(uint32_t at, uint32_t to, std::vector<Dot> dots) {
-    const Replica& r = replicas_[at];
-    return {to, r.entries, r.clock.base(), std::move(dots), r.known, r.time.last()};
+  Packet packet(uint32_t node, uint32_t to, std::vector<Dot> dots) {
+    const Replica& r = replicas_[node];
+    return {to, r.entries, r.clock.base(), std::move(dots), r.known, r.hlc_clock.last()};
   }
 
-  void gossip(uint32_t at) {
+  void gossip(uint32_t node) {
     std::vector<Dot> dots;
-    for (const size_t known : replicas_[at].known) dots.push_back(operations_[known].dot);
+    for (const size_t known : replicas_[node].known) dots.push_back(operations_[known].dot);
     for (uint32_t to = 0; to < kReplicas; ++to) {
-      if (to != at) packets_.push_back(packet(at, to, dots));
+      if (to != node) packets_.push_back(packet(node, to, dots));
     }
   }
 
@@ -170,14 +170,14 @@ class Cluster {
         packets_.erase(packets_.begin() + std::ptrdiff_t(index));  // lost
         break;
       case 1:
-        take(index, true);  // duplicated
+        deliver(index, true);  // duplicated
         break;
       default:
-        take(index, false);
+        deliver(index, false);
     }
   }
 
-  void take(size_t index, bool keep) {
+  void deliver(size_t index, bool keep) {
     const Packet packet = packets_[index];
     if (!keep) packets_.erase(packets_.begin() + std::ptrdiff_t(index));
     Replica& r = replicas_[packet.to];
@@ -189,7 +189,7 @@ class Cluster {
       unstripped_contexts_ += !ours.context.empty() && !r.clock.base().covers(ours.context);
     }
     strip(packet.to);
-    r.time.observe(packet.hlc, {});
+    r.hlc_clock.observe(packet.hlc, {});
     r.known.insert(packet.known.begin(), packet.known.end());
   }
 
@@ -198,56 +198,56 @@ class Cluster {
   }
 
   // ---- the specification of each data type
-  void check(uint32_t at) {
+  void check(uint32_t node) {
     switch (kind_) {
       case EntryKind::kRegister:
-        return check_register(at);
+        return check_register(node);
       case EntryKind::kCounter:
-        return check_counter(at);
+        return check_counter(node);
       default:
-        return check_element(at);
+        return check_element(node);
     }
   }
 
-  void check_register(uint32_t at) {
+  void check_register(uint32_t node) {
     const Operation* winner = nullptr;
-    for (const size_t known : replicas_[at].known) {
+    for (const size_t known : replicas_[node].known) {
       const Operation& o = operations_[known];
       if (!winner || std::pair(winner->hlc, winner->dot) < std::pair(o.hlc, o.dot)) winner = &o;
     }
-    const crdt::Payload* shown = crdt::register_read(entry(at, 0), 0);
-    const bool expected = winner && !winner->takes_away;
-    RC_ASSERT((shown != nullptr) == expected);
-    if (expected) RC_ASSERT(shown->value == value_of(winner->dot));
+    const crdt::Payload* actual = crdt::register_read(entry(node, 0), 0);
+    const bool expected = winner && !winner->is_removal;
+    RC_ASSERT((actual != nullptr) == expected);
+    if (expected) RC_ASSERT(actual->value == value_of(winner->dot));
   }
 
   // An add is live until an operation that observed it replaces or removes it.
-  void check_element(uint32_t at) {
+  void check_element(uint32_t node) {
     std::set<Dot> live;
-    for (const size_t known : replicas_[at].known) {
-      if (!operations_[known].takes_away) live.insert(operations_[known].dot);
+    for (const size_t known : replicas_[node].known) {
+      if (!operations_[known].is_removal) live.insert(operations_[known].dot);
     }
-    for (const size_t known : replicas_[at].known) {
-      for (const size_t seen : operations_[known].knew) live.erase(operations_[seen].dot);
+    for (const size_t known : replicas_[node].known) {
+      for (const size_t seen : operations_[known].observed) live.erase(operations_[seen].dot);
     }
-    std::set<Dot> shown;
-    for (const crdt::LiveDot& l : entry(at, 0).live) shown.insert(l.dot);
-    RC_ASSERT(shown == live);
+    std::set<Dot> actual;
+    for (const crdt::LiveDot& l : entry(node, 0).live) actual.insert(l.dot);
+    RC_ASSERT(actual == live);
   }
 
   // An increment is included unless a reset observed it.
-  void check_counter(uint32_t at) {
-    std::set<size_t> forgotten;
-    for (const size_t known : replicas_[at].known) {
+  void check_counter(uint32_t node) {
+    std::set<size_t> cancelled;
+    for (const size_t known : replicas_[node].known) {
       const Operation& o = operations_[known];
-      if (o.takes_away) forgotten.insert(o.knew.begin(), o.knew.end());
+      if (o.is_removal) cancelled.insert(o.observed.begin(), o.observed.end());
     }
     int64_t expected = 0;
-    for (const size_t known : replicas_[at].known) {
-      if (!forgotten.contains(known)) expected += operations_[known].by;
+    for (const size_t known : replicas_[node].known) {
+      if (!cancelled.contains(known)) expected += operations_[known].amount;
     }
     crdt::CounterSum sum;
-    for (const auto& [index, entry] : replicas_[at].entries) sum.add(entry);
+    for (const auto& [index, entry] : replicas_[node].entries) sum.add(entry);
     RC_ASSERT(sum.saturated() == expected);
   }
 

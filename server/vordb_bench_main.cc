@@ -33,12 +33,12 @@ struct Arguments {
   bool json = false;
 };
 
-void declare(CLI::App& app, Arguments& arguments) {
+void declare_options(CLI::App& app, Arguments& arguments) {
   LoadSpec& spec = arguments.options.spec;
   std::string runs = "Select one or more runs:";
   std::vector<std::string> names = {"all"};
   for (const BenchRun& run : bench_runs()) {
-    runs += fmt::format("\n  {}: {}", run.name, run.meaning);
+    runs += fmt::format("\n  {}: {}", run.name, run.description);
     names.emplace_back(run.name);
   }
   runs += "\n  all: crdt, sets, sizes and balance\n";
@@ -161,17 +161,17 @@ void declare(CLI::App& app, Arguments& arguments) {
       ->capture_default_str();
   app.add_flag("--json", arguments.json, "Print one JSON object per line instead of tables");
   app.set_version_flag("--version", std::string("vordb-bench ") + version());
-  read_decimal(app);
+  require_decimal(app);
 }
 
 std::vector<BenchRun> chosen_runs(const std::vector<std::string>& names) {
   std::vector<BenchRun> chosen;
   for (const BenchRun& run : bench_runs()) {
     const std::string name = run.name;
-    const auto asked = [&](const std::string& text) {
+    const auto selects = [&](const std::string& text) {
       return text == name || (text == "all" && run.in_all);
     };
-    if (std::any_of(names.begin(), names.end(), asked)) chosen.push_back(run);
+    if (std::any_of(names.begin(), names.end(), selects)) chosen.push_back(run);
   }
   return chosen;
 }
@@ -255,7 +255,7 @@ int measure(const Arguments& arguments) {
   std::string first_error;
   for (const BenchRun& run : chosen_runs(arguments.runs)) {
     std::vector<BenchRow> rows;
-    std::vector<FigureRow> figures;
+    std::vector<StatRow> stats;
     BenchReport report;
     report.row = [&](const BenchRow& row) {
       errors += row.result.errors();
@@ -267,11 +267,11 @@ int measure(const Arguments& arguments) {
         rows.push_back(row);
       std::fflush(stdout);
     };
-    report.figure = [&](const FigureRow& row) {
+    report.stat = [&](const StatRow& row) {
       if (arguments.json)
-        fmt::print("{}\n", figure_json(row));
+        fmt::print("{}\n", stat_json(row));
       else
-        figures.push_back(row);
+        stats.push_back(row);
       std::fflush(stdout);
     };
     report.balance = [&](const BalanceRow& row) {
@@ -284,7 +284,7 @@ int measure(const Arguments& arguments) {
     if (!arguments.seconds_given) options.spec.seconds = run.seconds;
     const absl::Status status = run.run(options, report);
     if (!rows.empty()) fmt::print("{}\n", open_loop ? open_loop_table(rows) : bench_table(rows));
-    if (!figures.empty()) fmt::print("{}\n", figure_table(figures));
+    if (!stats.empty()) fmt::print("{}\n", stat_table(stats));
     if (!status.ok()) return fail(run.name, cluster.keep_on_error(status));
   }
   if (errors == 0) return 0;
@@ -296,7 +296,7 @@ int measure(const Arguments& arguments) {
 int run(int argc, char** argv) {
   Arguments arguments;
   CLI::App app("Measures the throughput and latency of VorDB nodes.", "vordb-bench");
-  declare(app, arguments);
+  declare_options(app, arguments);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -310,10 +310,10 @@ int run(int argc, char** argv) {
   if (app.count("--rate") > 0 && app.count("--depth") == 0)
     arguments.options.spec.depth = kBenchDepthMax;
   arguments.seconds_given = app.count("--seconds") > 0;
-  absl::Status usable = check_arguments(app, arguments);
-  if (usable.ok()) usable = resolve_nodes(app, arguments);
-  if (!usable.ok()) {
-    fmt::print(stderr, "vordb-bench: {}\n", std::string(usable.message()));
+  absl::Status status = check_arguments(app, arguments);
+  if (status.ok()) status = resolve_nodes(app, arguments);
+  if (!status.ok()) {
+    fmt::print(stderr, "vordb-bench: {}\n", std::string(status.message()));
     return 2;
   }
   try {

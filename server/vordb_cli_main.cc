@@ -9,7 +9,7 @@
 #include "server/common/standard_files.h"
 
 int main(int argc, char** argv) {
-  vordb::server::hold_standard_files();
+  vordb::server::reserve_standard_fds();
   std::ios::sync_with_stdio(false);
   vordb::server::Cli cli{std::cin, std::cout, std::cerr};
   cli.in_is_terminal = isatty(STDIN_FILENO) == 1;

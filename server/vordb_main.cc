@@ -62,29 +62,30 @@ uint64_t raise_descriptor_limit() {
 // connections than the settings do.
 absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
                                                        spdlog::logger& log) {
-  io::DescriptorWish wish;
-  wish.limit = raise_descriptor_limit();
-  wish.shards = uint16_t(settings.shards);
-  wish.tcp_connections = uint32_t(settings.tcp_max_connections);
-  wish.http_connections = uint32_t(std::max(settings.tcp_max_connections, kHttpConnectionsMin));
-  absl::StatusOr<io::DescriptorShares> shares = io::share_descriptors(wish);
-  if (shares.ok() && shares->cut) {
+  io::DescriptorRequest request;
+  request.limit = raise_descriptor_limit();
+  request.shards = uint16_t(settings.shards);
+  request.tcp_connections = uint32_t(settings.tcp_max_connections);
+  request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kHttpConnectionsMin));
+  absl::StatusOr<io::DescriptorShares> shares = io::share_descriptors(request);
+  if (shares.ok() && shares->reduced) {
     log.warn(
         "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} "
         "and {}; raise it to {} (ulimit -n, or LimitNOFILE= in systemd)",
-        wish.limit, shares->tcp_connections, shares->http_connections, wish.tcp_connections,
-        wish.http_connections, shares->limit_for_all);
+        request.limit, shares->tcp_connections, shares->http_connections, request.tcp_connections,
+        request.http_connections, shares->recommended_limit);
   }
   return shares;
 }
 
 // For upgrade tests: if this variable is set, the node has only the features of the previous
 // version.
-constexpr const char* kFormerVersion = "TEST_FORMER_VORDB_VERSION";
+constexpr const char* kPreviousVersionVariable = "TEST_FORMER_VORDB_VERSION";
 
 NodeOptions node_options(const Settings& settings) {
   NodeOptions node;
-  node.features = std::getenv(kFormerVersion) ? former_features() : program_features();
+  node.features =
+      std::getenv(kPreviousVersionVariable) ? previous_version_features() : supported_features();
   node.node_id = settings.node_id;
   node.address = format_address(settings.advertise, uint16_t(settings.cluster_port));
   node.zone = settings.zone;
@@ -141,7 +142,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
 }
 
 // Implements --fresh-start. Logs the error and returns false if the data cannot be deleted.
-bool make_fresh(const Settings& settings, io::DataDir& dir, spdlog::logger& log) {
+bool clear_data_dir(const Settings& settings, io::DataDir& dir, spdlog::logger& log) {
   const absl::StatusOr<bool> cleared = dir.clear();
   if (!cleared.ok()) {
     log.error("fresh_start: {}", std::string(cleared.status().message()));
@@ -154,34 +155,35 @@ bool make_fresh(const Settings& settings, io::DataDir& dir, spdlog::logger& log)
 
 // Ends the data directory's exemption from the exposure check. A failure is only a warning, because
 // a full disk must not prevent startup.
-void guard(const Settings& settings, spdlog::logger& log) {
-  const absl::Status ended = end_exemption(settings.data_dir);
-  if (!ended.ok()) log.warn("{}", std::string(ended.message()));
+void try_end_exemption(const Settings& settings, spdlog::logger& log) {
+  const absl::Status status = end_exemption(settings.data_dir);
+  if (!status.ok()) log.warn("{}", std::string(status.message()));
 }
 
 // Reloads the settings. Applies log_level and logs the changed settings that require a restart.
-void read_again(const std::vector<std::string>& arguments, Settings* running, spdlog::logger& log) {
+void reload_settings(const std::vector<std::string>& arguments, Settings* running,
+                     spdlog::logger& log) {
   const Config config = load_config(arguments, process_environment());
   for (const std::string& error : config.errors) log.error("SIGHUP: {}", error);
   if (!config.errors.empty())
     return log.error("SIGHUP: reload failed; keeping the current settings");
   running->log_level = config.settings.log_level;
   log.set_level(spdlog::level::from_str(running->log_level));
-  std::vector<std::string> waiting;
+  std::vector<std::string> needs_restart;
   for (const Setting& setting : settings_table()) {
     if (toml_value(*running, setting) != toml_value(config.settings, setting))
-      waiting.push_back(setting.name);
+      needs_restart.push_back(setting.name);
   }
   log.warn("SIGHUP: settings reloaded, log_level is {}{}", running->log_level,
-           waiting.empty()
+           needs_restart.empty()
                ? ""
-               : fmt::format("; restart required to apply {}", fmt::join(waiting, ", ")));
+               : fmt::format("; restart required to apply {}", fmt::join(needs_restart, ", ")));
 }
 
 // Blocks until SIGTERM, SIGINT or a hangup of the terminal on stderr, and returns the signal.
 // Meanwhile, reloads the secret files periodically and on SIGHUP.
-int wait_to_stop(const std::vector<std::string>& arguments, Settings running, io::Runtime& runtime,
-                 spdlog::logger& log) {
+int wait_for_stop_signal(const std::vector<std::string>& arguments, Settings running,
+                         io::Runtime& runtime, spdlog::logger& log) {
   const bool at_terminal = isatty(STDERR_FILENO) != 0;
   const sigset_t signals = handled_signals();
   for (;;) {
@@ -189,7 +191,7 @@ int wait_to_stop(const std::vector<std::string>& arguments, Settings running, io
     const int signal = sigtimedwait(&signals, nullptr, &interval);
     if (signal == SIGHUP) {
       if (at_terminal && isatty(STDERR_FILENO) == 0) return signal;
-      read_again(arguments, &running, log);
+      reload_settings(arguments, &running, log);
     } else if (signal > 0) {
       return signal;
     }
@@ -224,8 +226,8 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   }
   const AddressScope scope = scope_of(**addresses);
   const bool exempt = !config.fresh_start && is_exempt(settings.data_dir);
-  const Exposure exposure = judge_exposure(settings, scope, exempt);
-  if (exposure.refused) {
+  const Exposure exposure = check_exposure(settings, scope, exempt);
+  if (exposure.rejected) {
     log->error("{}", exposure.message);
     return 2;
   }
@@ -242,9 +244,9 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->error("{}", std::string(dir.status().message()));
     return 1;
   }
-  if (config.fresh_start && !make_fresh(settings, *dir, *log)) return 1;
+  if (config.fresh_start && !clear_data_dir(settings, *dir, *log)) return 1;
   // Must precede the creation of a store, which would otherwise appear exempt after a crash.
-  if (!exempt) guard(settings, *log);
+  if (!exempt) try_end_exemption(settings, *log);
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
   options.host = (*addresses)->front().to_string();
   options.accept_log_loss = config.accept_log_loss;
@@ -257,14 +259,14 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   // Only after a successful start: after a failed one, the operator must be able to revert to the
   // previous settings.
   if (exempt && (scope != AddressScope::kPublic || exposure.insecure.empty()))
-    guard(settings, *log);
+    try_end_exemption(settings, *log);
   log->info(
       "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, "
       "durability {}, cluster port {}",
       version(), settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
       format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
       settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
-  const int signal = wait_to_stop(arguments, settings, runtime, *log);
+  const int signal = wait_for_stop_signal(arguments, settings, runtime, *log);
   log->info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
                                                        : signal == SIGINT ? "SIGINT"
                                                                           : "terminal closed");
@@ -280,7 +282,7 @@ int print(const std::string& text) {
 }
 
 int run(int argc, char** argv) {
-  hold_standard_files();
+  reserve_standard_fds();
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   const Config config = load_config(arguments, process_environment());
   if (!config.errors.empty()) {

@@ -28,7 +28,7 @@ int main(int argc, char** argv) {
   CommandLine line("Run VorDB nodes in a deterministic simulation and check their behavior.");
   for (const auto add :
        {add_run, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export, add_report,
-        add_promote, add_explore, add_mutants, add_posture, add_settings, add_surface, add_compat})
+        add_promote, add_explore, add_mutants, add_verify, add_settings, add_surface, add_compat})
     add(line);
   return line.run(argc, argv);
 }

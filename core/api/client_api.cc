@@ -33,7 +33,7 @@ constexpr ErrorNames kErrorNames[] = {{"BAD_REQUEST", "bad_request"},
 }  // namespace
 
 const char* tcp_code(ErrorCode code) { return kErrorNames[int(code)].tcp; }
-const char* http_word(ErrorCode code) { return kErrorNames[int(code)].http; }
+const char* http_error_code(ErrorCode code) { return kErrorNames[int(code)].http; }
 
 ClientReply ClientReply::failed(ClientError error) {
   ClientReply reply;

@@ -86,7 +86,7 @@ enum class ErrorCode : uint8_t {
 
 // The name of an error in the binary protocol ("BAD_REQUEST") and in HTTP bodies ("bad_request").
 const char* tcp_code(ErrorCode code);
-const char* http_word(ErrorCode code);
+const char* http_error_code(ErrorCode code);
 
 struct ClientError {
   ErrorCode code = ErrorCode::kBadRequest;

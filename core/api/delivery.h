@@ -11,17 +11,17 @@
 namespace vordb {
 
 // The addressing of a message received from another node.
-struct Delivery {
-  NodeNumber to = 0;  // the intended member; 0: any node at the address
-  uint64_t life = 0;  // the sender's start ID; 0: its version does not send one
-  VORDB_FIELDS(Delivery, to, life)
+struct Addressing {
+  NodeNumber to = 0;      // the intended member; 0: any node at the address
+  uint64_t start_id = 0;  // the sender's start ID; 0: its version does not send one
+  VORDB_FIELDS(Addressing, to, start_id)
 };
 
 // The start ID and address of another member, as accepted by this node.
-struct FoundMember {
-  uint64_t life = 0;
+struct MemberEndpoint {
+  uint64_t start_id = 0;
   std::string address;
-  VORDB_FIELDS(FoundMember, life, address)
+  VORDB_FIELDS(MemberEndpoint, start_id, address)
 };
 
 }  // namespace vordb

@@ -10,23 +10,25 @@ namespace vordb {
 
 // No code checks "calls" or "short-replicas". They stay in the list because stored configurations
 // have them enabled, and a node that lacks an enabled feature does not start.
-Features program_features() { return {"calls", "short-replicas", std::string(kUsers)}; }
+Features supported_features() { return {"calls", "short-replicas", std::string(kUsers)}; }
 
-Features former_features() { return lacking(program_features(), {std::string(kUsers)}); }
+Features previous_version_features() {
+  return missing_features(supported_features(), {std::string(kUsers)});
+}
 
-bool has(const Features& features, std::string_view name) {
+bool has_feature(const Features& features, std::string_view name) {
   return std::find(features.begin(), features.end(), name) != features.end();
 }
 
-Features lacking(const Features& wanted, const Features& there) {
-  Features lacks;
-  std::set_difference(wanted.begin(), wanted.end(), there.begin(), there.end(),
-                      std::back_inserter(lacks));
-  return lacks;
+Features missing_features(const Features& required, const Features& available) {
+  Features missing;
+  std::set_difference(required.begin(), required.end(), available.begin(), available.end(),
+                      std::back_inserter(missing));
+  return missing;
 }
 
-std::string switched_on_text(const Features& lacks) {
-  return absl::StrCat("the cluster has enabled ", absl::StrJoin(lacks, ", "),
+std::string missing_features_message(const Features& missing) {
+  return absl::StrCat("the cluster has enabled ", absl::StrJoin(missing, ", "),
                       ", which this node's version does not support; upgrade VorDB");
 }
 

@@ -16,14 +16,14 @@ using Features = std::vector<std::string>;  // sorted
 inline constexpr std::string_view kUsers = "users";
 
 // The features of this binary, and the subset without kUsers from which upgrade tests start.
-Features program_features();
-Features former_features();
+Features supported_features();
+Features previous_version_features();
 
-bool has(const Features& features, std::string_view name);
+bool has_feature(const Features& features, std::string_view name);
 // Returns the features in `required` that are not in `available`.
-Features lacking(const Features& wanted, const Features& there);
+Features missing_features(const Features& required, const Features& available);
 
 // Returns the error message for a node that cannot be a member because it lacks enabled features.
-std::string switched_on_text(const Features& lacks);
+std::string missing_features_message(const Features& missing);
 
 }  // namespace vordb

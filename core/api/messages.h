@@ -84,10 +84,10 @@ struct KeyRead {
   uint32_t limit = 0;                // maximum number of entries; 0: all
   uint64_t now_ms = 0;               // as in KeyMutation
   // Only this replica is read, so it must reject the read if its data is incomplete.
-  bool alone = false;
+  bool single_replica = false;
   std::shared_ptr<const CausalToken> seen;
   VORDB_FIELDS(KeyRead, op, from, shard, pv, placement, bucket, key_hash, key, subkeys, after,
-               limit, now_ms, alone, seen)
+               limit, now_ms, single_replica, seen)
 };
 
 struct KeyReadReply {
@@ -150,8 +150,8 @@ struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;    // 0: this node
   NodeNumber source = 0;  // the sender of the acknowledged delta or push
-  bool refused = false;   // the version differs, or the node could not store the entries
-  VORDB_FIELDS(KeyAck, op, node, source, refused)
+  bool rejected = false;  // the version differs, or the node could not store the entries
+  VORDB_FIELDS(KeyAck, op, node, source, rejected)
 };
 
 // Coordinator -> membership: create or delete a bucket.
@@ -198,27 +198,27 @@ struct ConfigurationInUse {
 };
 
 // Membership -> every shard: the accepted start ID and address of each other member.
-struct MembersFound {
-  std::map<NodeNumber, FoundMember> members;
-  VORDB_FIELDS(MembersFound, members)
+struct MemberEndpoints {
+  std::map<NodeNumber, MemberEndpoint> members;
+  VORDB_FIELDS(MemberEndpoints, members)
 };
 
 // Membership -> every shard: the result of comparing the wall clock with those of the peers (C33).
-struct ClockJudged {
+struct ClockChecked {
   bool ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
   // Cluster time minus local monotonic time; nullopt: only the local clock is available.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
   bool uncompared = false;  // the node started while no peer was reachable
   bool muted = false;       // no peer has confirmed the HLC yet: only membership may send (C35)
-  VORDB_FIELDS(ClockJudged, ahead, cluster_offset_ms, uncompared, muted)
+  VORDB_FIELDS(ClockChecked, ahead, cluster_offset_ms, uncompared, muted)
 };
 
 // Membership -> every shard: this node has joined another cluster and its store was erased. All
 // vnodes of its previous identity are discarded.
-struct NodeReborn {
+struct NodeRejoined {
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
-  VORDB_FIELDS(NodeReborn, configuration, node)
+  VORDB_FIELDS(NodeRejoined, configuration, node)
 };
 
 // Membership -> every shard: the node's service level has changed.
@@ -233,24 +233,25 @@ struct ShardReport {
   uint16_t shards = 1;  // the node's shard count
   uint64_t epoch = 0;   // of the configuration that the shard uses
   bool paused = false;  // mutations are rejected, and none is in flight
-  struct Counted {
+  struct CaughtUp {
     PlacementId placement;
     uint64_t move = 0;
-    bool operator==(const Counted&) const = default;
-    VORDB_FIELDS(Counted, placement, move)
+    bool operator==(const CaughtUp&) const = default;
+    VORDB_FIELDS(CaughtUp, placement, move)
   };
-  std::vector<Counted> counted;  // pending owners that are caught up for their move
+  std::vector<CaughtUp> caught_up;  // pending owners that are caught up for their move
   // Partitions that list this node as draining and have no data left on it.
   std::vector<uint16_t> drained;
   bool has_data = false;  // some vnode holds a live entry
-  bool damaged = false;   // a vnode or the disk has detected corruption
-  VORDB_FIELDS(ShardReport, shard, shards, epoch, paused, counted, drained, has_data, damaged)
+  bool corrupt = false;   // a vnode or the disk has detected corruption
+  VORDB_FIELDS(ShardReport, shard, shards, epoch, paused, caught_up, drained, has_data, corrupt)
 };
 
-using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList,
-                             KeyListReply, KeyPush, KeyAck, BucketChange, BucketChangeReply,
-                             ConfigurationChosen, ConfigurationInUse, PeersSuspected, MembersFound,
-                             ClockJudged, NodeReborn, ServiceChanged, ShardReport>;
+using Message =
+    std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList, KeyListReply,
+                 KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
+                 ConfigurationInUse, PeersSuspected, MemberEndpoints, ClockChecked, NodeRejoined,
+                 ServiceChanged, ShardReport>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
 // vnodes may be addressed to another node.

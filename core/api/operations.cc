@@ -5,14 +5,14 @@ namespace vordb {
 namespace {
 
 template <typename Row, size_t kRows>
-constexpr bool in_order(const Row (&table)[kRows], auto Row::*of) {
+constexpr bool is_indexed_by(const Row (&table)[kRows], auto Row::*field) {
   for (size_t i = 0; i < kRows; ++i) {
-    if (size_t(table[i].*of) != i) return false;
+    if (size_t(table[i].*field) != i) return false;
   }
   return true;
 }
-static_assert(in_order(kBucketTypes, &BucketTypeRow::type));
-static_assert(in_order(kOperationTable, &OperationRow::operation));
+static_assert(is_indexed_by(kBucketTypes, &BucketTypeRow::type));
+static_assert(is_indexed_by(kOperationTable, &OperationRow::operation));
 
 template <typename Row, size_t kRows>
 const Row* find(const Row (&table)[kRows], std::string_view name) {

@@ -57,13 +57,13 @@ struct OperationRow {
   // The required right. list_buckets and get_bucket also return a bucket to a user who has any
   // right on it (core/coordinator/authorize.cc).
   Right right;
-  bool of_key;  // operates on a key, not on a bucket or the node
+  bool is_key_op;  // operates on a key, not on a bucket or the node
   bool mutates;
   BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any
 
   const char* verb = nullptr;     // last segment of the HTTP path; nullptr: implied by the method
   const char* command = nullptr;  // vordb-cli command; nullptr: not generated from this table
-  const char* meaning = nullptr;  // help text of the command
+  const char* help = nullptr;     // help text of the command
 };
 
 inline constexpr OperationRow kOperationTable[kOperations] = {

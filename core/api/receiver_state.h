@@ -17,26 +17,26 @@ enum class ReceiverState : uint8_t {
   kNoCluster,         // this node is not in a cluster yet
   kForeign,           // from another cluster
   kMisaddressed,      // for another member, which previously had this node's address
-  kNoMember,          // the sender is not a member in this node's configuration
+  kNonMember,         // the sender is not a member in this node's configuration
   kUnknownSender,     // membership: the sender is not even a removed member
-  kUnfollowedSender,  // from a start of the sender that this node has not accepted
+  kUnacceptedSender,  // from a start of the sender that this node has not accepted
   kUnrelatedSender,   // vnode: the sender has no role in the placement
   kRetiredSender,     // vnode: a newer generation of the sender is known
-  kNamesFuture,       // vnode: refers to dots that the receiver has not issued yet (D7)
+  kFutureDots,        // vnode: refers to dots that the receiver has not issued yet (D7)
 
   // ---- vnode states
-  kAbsent,      // no vnode, and this node does not serve the placement
-  kUnmade,      // the vnode has not been created yet
-  kDropped,     // all data was handed off and erased
-  kDropping,    // the batch that erases the data is in flight
-  kCorrupt,     // has detected corruption
-  kSuperseded,  // a newer generation of this vnode is known
-  kUnfenced,    // has not yet learned which generations are retired (D8)
-  kDraining,    // a former owner that is handing off its data
-  kUncalled,    // a former owner whose data no owner is waiting for
-  kReceiving,   // a pending owner
-  kCounting,    // a pending owner that is caught up (C19)
-  kIncomplete,  // an owner that lacks data and cannot yet be a source for others
+  kAbsent,       // no vnode, and this node does not serve the placement
+  kNotCreated,   // the vnode has not been created yet
+  kDropped,      // all data was handed off and erased
+  kDropping,     // the batch that erases the data is in flight
+  kCorrupt,      // has detected corruption
+  kSuperseded,   // a newer generation of this vnode is known
+  kUnfenced,     // has not yet learned which generations are retired (D8)
+  kDraining,     // a former owner that is handing off its data
+  kFormerOwner,  // a former owner whose data no owner is waiting for
+  kReceiving,    // a pending owner
+  kCaughtUp,     // a pending owner that is caught up (C19)
+  kIncomplete,   // an owner that lacks data and cannot yet be a source for others
   kOwner,
   kShard,  // the message is for all vnodes of the shard
 
@@ -44,8 +44,8 @@ enum class ReceiverState : uint8_t {
   kNoOperation,     // the operation has ended, or belongs to an earlier start
   kLocalOperation,  // waits for a reply from a local actor
   kListing,         // waits for the keys of one partition
-  kAsking,          // this and the following values mirror coordinator::Stage
-  kGathering,
+  kReadingOne,      // this and the following values mirror coordinator::Stage
+  kReadingQuorum,
   kRepairingOwner,
   kWaiting,
   kMutating,
@@ -53,12 +53,12 @@ enum class ReceiverState : uint8_t {
   kWritingBack,
 
   // ---- membership states
-  kSeeking,     // not in a cluster: requesting admission
-  kFounding,    // not in a cluster: bootstrapping one with the initial members
-  kStoring,     // persisting the configuration that admits it
-  kMovingOver,  // a single-node cluster that an operator has ordered to join another
-  kRenewing,    // its disk is a stale clone: requesting admission as a new member
-  kJoining,     // this and the following values: a member with that status
+  kRequestingJoin,    // not in a cluster: requesting admission
+  kBootstrapping,     // not in a cluster: bootstrapping one with the initial members
+  kStoring,           // persisting the configuration that admits it
+  kSwitchingCluster,  // a single-node cluster that an operator has ordered to join another
+  kRejoining,         // its disk is a stale clone: requesting admission as a new member
+  kJoining,           // this and the following values: a member with that status
   kUp,
   kLeaving,
   kDown,

@@ -22,7 +22,7 @@ constexpr const char* to_string(Right right) {
 }
 
 // Whether the right is granted per bucket rather than for the whole cluster.
-constexpr bool is_of_bucket(Right right) {
+constexpr bool is_bucket_scoped(Right right) {
   return right == Right::kRead || right == Right::kWrite || right == Right::kBuckets;
 }
 

@@ -10,21 +10,21 @@ enum class Service : uint8_t {
   // The node has started, and the other members have not yet accepted this start (C24). Requests
   // are held until they do.
   kHeld,
-  kWaiting,  // like kHeld, but it has taken too long: requests are rejected
+  kUnconfirmed,  // like kHeld, but it has taken too long: requests are rejected
   kFull,
-  kReading,  // the node may be about to discard its data to join another cluster
-  kNothing,  // the data was discarded: no vnodes until the node rejoins as a new member
-  kCopy,     // the disk is a clone of one that is serving elsewhere, or has served since
+  kReadOnly,  // the node may be about to discard its data to join another cluster
+  kNoData,    // the data was discarded: no vnodes until the node rejoins as a new member
+  kClone,     // the disk is a clone of one that is serving elsewhere, or has served since
   // Like kUnconfirmed, because the node's HLC is too far ahead of the other members' (C35).
   kQuarantined,
 };
 
 inline bool is_held(Service service) {
-  return service == Service::kHeld || service == Service::kWaiting ||
+  return service == Service::kHeld || service == Service::kUnconfirmed ||
          service == Service::kQuarantined;
 }
-inline bool is_without_vnodes(Service service) {
-  return service == Service::kNothing || service == Service::kCopy;
+inline bool has_no_vnodes(Service service) {
+  return service == Service::kNoData || service == Service::kClone;
 }
 
 }  // namespace vordb

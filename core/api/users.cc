@@ -15,11 +15,11 @@ namespace {
 constexpr Right kGrantable[] = {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor,
                                 Right::kAdmin};
 
-absl::Status unknown_right(const std::string& which) {
+absl::Status unknown_right(const std::string& subject) {
   std::vector<std::string> names;
   for (const Right right : kGrantable) names.emplace_back(to_string(right));
   return absl::InvalidArgumentError(
-      absl::StrCat(which, " ", must_be_one_of(names), ", as in read,write:cart*"));
+      absl::StrCat(subject, " ", must_be_one_of(names), ", as in read,write:cart*"));
 }
 
 absl::Status check_pattern(std::string_view pattern) {
@@ -42,14 +42,14 @@ bool Grant::covers(std::string_view bucket) const {
 absl::Status check_grant(const Grant& grant) {
   uint32_t known = 0;
   for (const Right right : kGrantable) {
-    if (!grant.gives(right)) continue;
+    if (!grant.allows(right)) continue;
     known |= bit_of(right);
     const char* name = to_string(right);
-    if (is_of_bucket(right) && grant.pattern.empty()) {
+    if (is_bucket_scoped(right) && grant.pattern.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(name, " requires a bucket or a prefix: ", name,
                                                      ":cart, ", name, ":cart* or ", name, ":*"));
     }
-    if (!is_of_bucket(right) && !grant.pattern.empty()) {
+    if (!is_bucket_scoped(right) && !grant.pattern.empty()) {
       return absl::InvalidArgumentError(
           absl::StrCat(name, " does not take a bucket; use a separate grant: ", name));
     }
@@ -64,8 +64,9 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
   if (colon != std::string_view::npos) grant.pattern = text.substr(colon + 1);
   const std::vector<std::string> names = absl::StrSplit(std::string(text.substr(0, colon)), ',');
   for (const std::string& name : names) {
-    const Right* right = std::find_if(std::begin(kGrantable), std::end(kGrantable),
-                                      [&](Right each) { return name == to_string(each); });
+    const Right* right =
+        std::find_if(std::begin(kGrantable), std::end(kGrantable),
+                     [&](Right candidate) { return name == to_string(candidate); });
     if (right == std::end(kGrantable))
       return unknown_right(absl::StrCat("'", name, "' is not a right: it"));
     grant.rights |= bit_of(*right);
@@ -81,7 +82,7 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
 std::string to_string(const Grant& grant) {
   std::vector<std::string> names;
   for (const Right right : kGrantable) {
-    if (grant.gives(right)) names.emplace_back(to_string(right));
+    if (grant.allows(right)) names.emplace_back(to_string(right));
   }
   return absl::StrCat(absl::StrJoin(names, ","), grant.pattern.empty() ? "" : ":", grant.pattern);
 }

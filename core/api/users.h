@@ -28,7 +28,7 @@ struct Grant {
   // A bucket name, or a name prefix followed by '*'. Empty for monitor and admin.
   std::string pattern;
 
-  bool gives(Right right) const { return (rights & bit_of(right)) != 0; }
+  bool allows(Right right) const { return (rights & bit_of(right)) != 0; }
   bool covers(std::string_view bucket) const;
   bool operator==(const Grant&) const = default;
   VORDB_FIELDS(Grant, rights, pattern)

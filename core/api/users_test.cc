@@ -27,9 +27,9 @@ TEST_CASE("grants: parse errors explain the valid syntax") {
       {"read:a*b", "only at the end"},
       {"read:\xff", "UTF-8"},
       {"read:" + std::string(65, 'a'), "64 bytes"}};
-  for (const auto& each : cases) {
-    const std::string message(parse_grant(each.first).status().message());
-    CHECK_MESSAGE(message.find(each.second) != std::string::npos, each.first << ": " << message);
+  for (const auto& test : cases) {
+    const std::string message(parse_grant(test.first).status().message());
+    CHECK_MESSAGE(message.find(test.second) != std::string::npos, test.first << ": " << message);
   }
   for (const uint32_t rights : {0u, 1u, 3u, 66u}) CHECK_FALSE(check_grant({rights, "a"}).ok());
 }

@@ -11,18 +11,18 @@ namespace {
 AssertionHandler assertion_handler = nullptr;
 }
 
-void assertion_failed(const char* condition, const char* why, const char* file, int line) {
+void assertion_failed(const char* condition, const char* message, const char* file, int line) {
   if (assertion_handler != nullptr) {
-    const char* folders = std::strrchr(file, '/');
-    const std::string name = folders == nullptr ? file : folders + 1;
-    assertion_handler(name + ":" + std::to_string(line) + ": " + why + " (" + condition + ")");
+    const char* last_slash = std::strrchr(file, '/');
+    const std::string name = last_slash == nullptr ? file : last_slash + 1;
+    assertion_handler(name + ":" + std::to_string(line) + ": " + message + " (" + condition + ")");
   }
-  std::fprintf(stderr, "%s:%d: assertion broken: %s (%s)\n", file, line, why, condition);
+  std::fprintf(stderr, "%s:%d: assertion broken: %s (%s)\n", file, line, message, condition);
   std::fflush(stderr);
   std::abort();
 }
 
-AssertionHandler handle_assertions(AssertionHandler handler) {
+AssertionHandler set_assertion_handler(AssertionHandler handler) {
   return std::exchange(assertion_handler, handler);
 }
 

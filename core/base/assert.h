@@ -8,7 +8,7 @@
 namespace vordb {
 
 // Prints the failed assertion and aborts, unless a handler is set.
-[[noreturn]] void assertion_failed(const char* condition, const char* why, const char* file,
+[[noreturn]] void assertion_failed(const char* condition, const char* message, const char* file,
                                    int line);
 
 // Receives the text of a failed assertion, which is then not printed, and must throw. Only the
@@ -16,7 +16,7 @@ namespace vordb {
 // contains the file name without its directory.
 using AssertionHandler = void (*)(const std::string& text);
 // Sets the handler (null: none) and returns the previous one. Not thread-safe.
-AssertionHandler handle_assertions(AssertionHandler handler);
+AssertionHandler set_assertion_handler(AssertionHandler handler);
 
 }  // namespace vordb
 

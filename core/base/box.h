@@ -14,9 +14,9 @@ class Box {
   explicit Box(T value) : value_(std::make_unique<T>(std::move(value))) {}
   // Constructs a default value in place, without moving it.
   static Box make() {
-    Box made;
-    made.value_ = std::make_unique<T>();
-    return made;
+    Box box;
+    box.value_ = std::make_unique<T>();
+    return box;
   }
   Box(const Box& other) : value_(other.value_ ? std::make_unique<T>(*other.value_) : nullptr) {}
   Box(Box&&) = default;

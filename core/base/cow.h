@@ -16,7 +16,7 @@ class Cow {
  public:
   Cow() : shared_(new Shared{1, false, T{}}) {}
   explicit Cow(T value) : shared_(new Shared{1, false, std::move(value)}) {}
-  Cow(const Cow& other) : shared_(other.shared_) { hold(); }
+  Cow(const Cow& other) : shared_(other.shared_) { add_ref(); }
   // A moved-from Cow may only be assigned to or destroyed.
   Cow(Cow&& other) noexcept : shared_(std::exchange(other.shared_, nullptr)) {}
   Cow& operator=(const Cow& other) {
@@ -36,18 +36,18 @@ class Cow {
   // Returns a mutable reference, cloning the value first if it is shared. The reference must not be
   // used after the Cow is copied.
   T& edit() {
-    if (shared_->holders != 1) [[unlikely]]
+    if (shared_->refs != 1) [[unlikely]]
       clone();
-    shared_->digest_known = false;
+    shared_->digest_cached = false;
     return shared_->value;
   }
 
   // Returns hash(value), cached until the next edit(). All callers must pass the same `hash`.
   template <typename Hash>
   std::pair<uint64_t, uint64_t> digest(Hash&& hash) const {
-    if (!shared_->digest_known) {
+    if (!shared_->digest_cached) {
       shared_->digest = hash(shared_->value);
-      shared_->digest_known = true;
+      shared_->digest_cached = true;
     }
     return shared_->digest;
   }
@@ -61,23 +61,23 @@ class Cow {
  private:
   // edit() accesses `refs` and `digest_cached`, so they are adjacent and precede the large `value`.
   struct Shared {
-    size_t holders;
-    bool digest_known;
+    size_t refs;
+    bool digest_cached;
     T value;
     std::pair<uint64_t, uint64_t> digest = {};
   };
 
-  void hold() {
-    if (shared_) ++shared_->holders;
+  void add_ref() {
+    if (shared_) ++shared_->refs;
   }
   void release() {
-    if (shared_ && --shared_->holders == 0) delete shared_;
+    if (shared_ && --shared_->refs == 0) delete shared_;
   }
   // Not inlined, to keep the fast path of edit() short.
   [[gnu::noinline]] void clone() {
-    Shared* own = new Shared{1, false, shared_->value};
-    --shared_->holders;
-    shared_ = own;
+    Shared* copy = new Shared{1, false, shared_->value};
+    --shared_->refs;
+    shared_ = copy;
   }
 
   Shared* shared_;

@@ -22,7 +22,7 @@ struct Counted {
   int value = 0;
 
   Counted() { ++alive; }
-  explicit Counted(int of) : value(of) { ++alive; }
+  explicit Counted(int initial) : value(initial) { ++alive; }
   Counted(const Counted& other) : value(other.value) {
     ++alive;
     ++copies;
@@ -33,7 +33,7 @@ struct Counted {
   bool operator==(const Counted&) const = default;
 };
 
-struct NotEqual {
+struct NotComparable {
   int value = 0;
 };
 
@@ -111,8 +111,8 @@ TEST_CASE("Cows with equal values are equal even if they share no storage") {
 }
 
 TEST_CASE("a Cow can hold a type without operator==") {
-  Cow<NotEqual> a;
-  const Cow<NotEqual> b = a;
+  Cow<NotComparable> a;
+  const Cow<NotComparable> b = a;
   a.edit().value = 1;
   CHECK(b->value == 0);
 }

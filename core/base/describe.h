@@ -33,15 +33,15 @@ void describe(const T& value, size_t max, std::string& out) {
   };
   if constexpr (HasFields<T>) {
     list("{}", [&](const auto& next) {
-      const auto one = [&](const char* name, const auto& field) {
+      const auto append_item = [&](const char* name, const auto& field) {
         if (out.size() >= max) return;
         next();
-        std::string_view shown = name;
-        if (shown.ends_with('_')) shown.remove_suffix(1);
-        out.append(shown).append(": ");
+        std::string_view label = name;
+        if (label.ends_with('_')) label.remove_suffix(1);
+        out.append(label).append(": ");
         describe(field, max, out);
       };
-      for_each_field(one, value);
+      for_each_field(append_item, value);
     });
   } else if constexpr (fields::is_cow<T>) {
     describe(*value, max, out);
@@ -63,7 +63,7 @@ void describe(const T& value, size_t max, std::string& out) {
   } else if constexpr (fields::Status<T>) {
     out += value.ToString();
   } else if constexpr (fields::is_variant<T>) {
-    std::visit([&](const auto& held) { describe(held, max, out); }, value);
+    std::visit([&](const auto& alternative) { describe(alternative, max, out); }, value);
   } else if constexpr (fields::Unordered<T>) {
     std::vector<std::string> elements;
     for (const auto& element : value) {
@@ -88,11 +88,11 @@ void describe(const T& value, size_t max, std::string& out) {
     });
   } else if constexpr (fields::Tuple<T>) {
     list("()", [&](const auto& next) {
-      const auto one = [&](const auto& element) {
+      const auto append_item = [&](const auto& element) {
         next();
         describe(element, max, out);
       };
-      std::apply([&](const auto&... element) { (one(element), ...); }, value);
+      std::apply([&](const auto&... element) { (append_item(element), ...); }, value);
     });
   } else {
     static_assert(fields::Pointer<T>, "type has no VORDB_FIELDS table");
@@ -106,7 +106,7 @@ void describe(const T& value, size_t max, std::string& out) {
 
 // Formats `value`. Output longer than `max` bytes is truncated and followed by "...".
 template <typename T>
-std::string described(const T& value, size_t max) {
+std::string debug_string(const T& value, size_t max) {
   std::string out;
   describe(value, max + 1, out);
   if (out.size() > max) {

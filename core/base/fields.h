@@ -68,33 +68,33 @@ struct FieldAccess {
     constexpr void operator()(const char*, Member) const {}
   };
   template <typename T>
-  static constexpr bool has = requires {
+  static constexpr bool has_table = requires {
     T::vordb_fields(Ignore{});
   };
 
   // Calls visit(const char* name, Member T::*member) for each field, in table order.
   template <typename T, typename Visitor>
-  static constexpr void each(Visitor&& visit) {
+  static constexpr void for_each(Visitor&& visit) {
     T::vordb_fields(visit);
   }
 
   // Whether T has a field with this name.
   template <typename T>
-  static constexpr bool named(std::string_view name) {
+  static constexpr bool has_field(std::string_view name) {
     bool found = false;
-    each<T>([&](const char* field, auto) { found = found || name == field; });
+    for_each<T>([&](const char* field, auto) { found = found || name == field; });
     return found;
   }
 
   // Whether the table lists every field, that is, whether the field sizes and alignment padding add
   // up to sizeof(T).
   template <typename T>
-  static constexpr bool complete() {
+  static constexpr bool is_complete() {
     size_t end = 0;
     const auto place = [&](size_t size, size_t align) {
       end = (end + align - 1) / align * align + size;
     };
-    each<T>([&]<typename Struct, typename Value>(const char*, Value Struct::*) {
+    for_each<T>([&]<typename Struct, typename Value>(const char*, Value Struct::*) {
       place(sizeof(Value), alignof(Value));
     });
     place(0, alignof(T));
@@ -103,14 +103,14 @@ struct FieldAccess {
 };
 
 template <typename T>
-concept HasFields = FieldAccess::has<T>;
+concept HasFields = FieldAccess::has_table<T>;
 
 // Calls visit(const char* name, const Value& field...) for each field, passing that field of every
 // argument. All arguments must have the same type.
 template <typename Visitor, HasFields T, typename... More>
 constexpr void for_each_field(Visitor&& visit, const T& value, const More&... more) {
-  static_assert(FieldAccess::complete<T>(), "VORDB_FIELDS table omits a field");
-  FieldAccess::each<T>(
+  static_assert(FieldAccess::is_complete<T>(), "VORDB_FIELDS table omits a field");
+  FieldAccess::for_each<T>(
       [&](const char* name, auto member) { visit(name, value.*member, more.*member...); });
 }
 
@@ -143,7 +143,7 @@ concept Message = requires(const T& t) {
   t.SerializeAsString();
 };
 template <typename T>
-concept Hashes = requires(const T& t, Fingerprint& f) {
+concept SelfHashing = requires(const T& t, Fingerprint& f) {
   t.add_to(f);
 };
 template <typename T>
@@ -168,12 +168,13 @@ std::pair<uint64_t, uint64_t> digest_of_fields(const T& value);
 // Adds `value` to the fingerprint recursively. Pointers contribute their target, not their address.
 template <typename T>
 void add_fields(const T& value, Fingerprint& fingerprint) {
-  if constexpr (fields::Hashes<T>) {
+  if constexpr (fields::SelfHashing<T>) {
     value.add_to(fingerprint);
   } else if constexpr (HasFields<T>) {
     for_each_field([&](const char*, const auto& field) { add_fields(field, fingerprint); }, value);
   } else if constexpr (fields::is_cow<T>) {
-    const auto [high, low] = value.digest([](const auto& held) { return digest_of_fields(held); });
+    const auto [high, low] =
+        value.digest([](const auto& inner) { return digest_of_fields(inner); });
     fingerprint.add(high);
     fingerprint.add(low);
   } else if constexpr (std::is_enum_v<T>) {
@@ -193,15 +194,15 @@ void add_fields(const T& value, Fingerprint& fingerprint) {
     fingerprint.add(std::string_view(value.message().data(), value.message().size()));
   } else if constexpr (fields::is_variant<T>) {
     fingerprint.add(value.index());
-    std::visit([&](const auto& held) { add_fields(held, fingerprint); }, value);
+    std::visit([&](const auto& inner) { add_fields(inner, fingerprint); }, value);
   } else if constexpr (fields::Unordered<T>) {
     uint64_t high = 0;
     uint64_t low = 0;
     for (const auto& element : value) {
-      Fingerprint own;
-      add_fields(element, own);
-      high += own.digest().first;
-      low += own.digest().second;
+      Fingerprint element_hash;
+      add_fields(element, element_hash);
+      high += element_hash.digest().first;
+      low += element_hash.digest().second;
     }
     fingerprint.add(value.size());
     fingerprint.add(high);
@@ -240,8 +241,8 @@ bool same_fields(const T& a, const T& b) {
   } else if constexpr (fields::is_variant<T>) {
     return a.index() == b.index() &&
            std::visit(
-               [&](const auto& held) {
-                 return same_fields(held, std::get<std::decay_t<decltype(held)>>(b));
+               [&](const auto& inner) {
+                 return same_fields(inner, std::get<std::decay_t<decltype(inner)>>(b));
                },
                a);
   } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
@@ -278,8 +279,8 @@ template <HasFields T, typename Visitor>
 void for_each_difference(const T& before, const T& after, Visitor&& visit) {
   size_t index = 0;
   for_each_field(
-      [&](const char* name, const auto& was, const auto& is) {
-        if (!same_fields(was, is)) visit(name, index);
+      [&](const char* name, const auto& old_value, const auto& new_value) {
+        if (!same_fields(old_value, new_value)) visit(name, index);
         ++index;
       },
       before, after);

@@ -40,7 +40,7 @@ class Whole {
   std::map<uint32_t, Part> by_number;
   absl::flat_hash_map<uint64_t, Part> unordered;
   Cow<Part> cow;
-  vordb::pb::CeilingRecord message;
+  vordb::pb::HlcUpperBoundRecord message;
   bool flag = false;
 
   void set_secret(uint64_t to) { secret_ = to; }
@@ -51,10 +51,10 @@ class Whole {
   VORDB_FIELDS(Whole, number, part, either, by_number, unordered, cow, message, flag, secret_)
 };
 
-struct Forgetful {
+struct Incomplete {
   uint64_t number = 0;
-  uint64_t forgotten = 0;
-  VORDB_FIELDS(Forgetful, number)
+  uint64_t unlisted = 0;
+  VORDB_FIELDS(Incomplete, number)
 };
 
 // The same struct before and after a field is added.
@@ -96,12 +96,12 @@ TEST_CASE("fields: every kind of field affects equality, fingerprint and differe
     const std::string name = field;
     CAPTURE(name);
     Whole changed;
-    Whole alike;
+    Whole twin;
     change(changed);
-    change(alike);
-    CHECK(same_fields(changed, alike));
-    CHECK(digest_of_fields(changed) == digest_of_fields(alike));
-    CHECK(differences(changed, alike).empty());
+    change(twin);
+    CHECK(same_fields(changed, twin));
+    CHECK(digest_of_fields(changed) == digest_of_fields(twin));
+    CHECK(differences(changed, twin).empty());
     CHECK_FALSE(same_fields(plain, changed));
     CHECK(digest_of_fields(plain) != digest_of_fields(changed));
     CHECK(differences(plain, changed) == std::vector<std::string>{name});
@@ -144,22 +144,22 @@ TEST_CASE("fields: an edit invalidates the cached digest of a Cow") {
 }
 
 TEST_CASE("fields: an incomplete field table is detected") {
-  static_assert(FieldAccess::complete<Part>());
-  static_assert(FieldAccess::complete<Whole>());
-  static_assert(!FieldAccess::complete<Forgetful>());
+  static_assert(FieldAccess::is_complete<Part>());
+  static_assert(FieldAccess::is_complete<Whole>());
+  static_assert(!FieldAccess::is_complete<Incomplete>());
 }
 
 TEST_CASE("fields: an added field affects equality, fingerprint and differences") {
-  static_assert(FieldAccess::complete<Wide>());
+  static_assert(FieldAccess::is_complete<Wide>());
   CHECK(same_fields(Narrow{1}, Narrow{1}));
   CHECK_FALSE(same_fields(Wide{1, {2}}, Wide{1, {3}}));
   CHECK(digest_of_fields(Wide{1, {2}}) != digest_of_fields(Wide{1, {3}}));
-  std::vector<std::pair<std::string, size_t>> told;
+  std::vector<std::pair<std::string, size_t>> reported;
   for_each_difference(Wide{1, {2}}, Wide{1, {3}},
-                      [&](const char* name, size_t index) { told.emplace_back(name, index); });
-  REQUIRE(told.size() == 1);
+                      [&](const char* name, size_t index) { reported.emplace_back(name, index); });
+  REQUIRE(reported.size() == 1);
   // Traces show the name; counters use the index.
-  CHECK(told[0] == std::pair<std::string, size_t>{"added", 1});
+  CHECK(reported[0] == std::pair<std::string, size_t>{"added", 1});
 }
 
 TEST_CASE("fields: an actor's fingerprint covers its state but not its operation IDs") {
@@ -170,18 +170,18 @@ TEST_CASE("fields: an actor's fingerprint covers its state but not its operation
   CHECK(digest_of_fields(one) == digest_of_fields(other));
   CHECK_FALSE(same_fields(one, other));
   one.tasks.new_op();
-  one.tasks.park(vordb::vnode::FetchScanTask{"a"});
+  one.tasks.park(vordb::vnode::SnapshotScanTask{"a"});
   const vordb::OpId read = other.tasks.new_op();
-  other.tasks.park(vordb::vnode::FetchScanTask{"a"});
+  other.tasks.park(vordb::vnode::SnapshotScanTask{"a"});
   CHECK(digest_of_fields(one) == digest_of_fields(other));
-  other.tasks.take(read);
-  other.tasks.park(vordb::vnode::FetchScanTask{"b"});
+  other.tasks.unpark(read);
+  other.tasks.park(vordb::vnode::SnapshotScanTask{"b"});
   CHECK(digest_of_fields(one) != digest_of_fields(other));
   // Regression: the digest once omitted peer clocks, fences and pending tasks.
   State third = one;
   vordb::vnode::PeerView view;
   view.replica = {2, 16, 1};
-  third.peers.hear(view);
+  third.peers.update(view);
   CHECK(digest_of_fields(one) != digest_of_fields(third));
   State fourth = one;
   fourth.status.fence.raise({2, 16, 9});

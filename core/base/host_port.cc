@@ -48,8 +48,8 @@ std::optional<HostPort> parse_address(std::string_view text) {
   if (colon == std::string_view::npos) return std::nullopt;
   const std::string_view host = text.substr(0, colon);
   const std::optional<uint16_t> port = parse_port(text.substr(colon + 1));
-  const bool good = in_brackets(host) ? is_ipv6(without_brackets(host)) : is_name(host);
-  if (!good || !port) return std::nullopt;
+  const bool valid = in_brackets(host) ? is_ipv6(without_brackets(host)) : is_name(host);
+  if (!valid || !port) return std::nullopt;
   return HostPort{std::string(without_brackets(host)), *port};
 }
 
@@ -83,7 +83,7 @@ std::optional<Seed> parse_initial_member(std::string_view text) {
   const std::string_view name = text.substr(0, equals);
   if (equals == text.size() || !is_node_id(name)) return std::nullopt;
   const std::optional<HostPort> address = parse_address(text.substr(equals + 1));
-  if (!address || is_every_address(address->host)) return std::nullopt;
+  if (!address || is_wildcard_address(address->host)) return std::nullopt;
   return Seed{std::string(name), format_address(address->host, address->port)};
 }
 
@@ -95,11 +95,11 @@ bool is_node_id(std::string_view text) { return is_name(text) && text.size() <= 
 
 bool is_host(std::string_view host) { return is_name(host) || is_ipv6(without_brackets(host)); }
 
-bool is_every_address(std::string_view host) {
+bool is_wildcard_address(std::string_view host) {
   // Also matches alternative spellings such as 0, 0.0, 0:0:0:0:0:0:0:0 and ::0.0.0.0.
-  const auto nothing = [](char c) { return c == '0' || c == '.' || c == ':'; };
+  const auto is_zero_or_separator = [](char c) { return c == '0' || c == '.' || c == ':'; };
   host = without_brackets(host);
-  return !host.empty() && std::all_of(host.begin(), host.end(), nothing);
+  return !host.empty() && std::all_of(host.begin(), host.end(), is_zero_or_separator);
 }
 
 }  // namespace vordb

@@ -47,6 +47,6 @@ bool is_node_id(std::string_view text);
 // Whether `host` is a host name or an IP address, without a port.
 bool is_host(std::string_view host);
 // Whether `host` is a wildcard address (0.0.0.0, ::), to which other machines cannot connect.
-bool is_every_address(std::string_view host);
+bool is_wildcard_address(std::string_view host);
 
 }  // namespace vordb

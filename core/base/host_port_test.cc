@@ -49,9 +49,9 @@ TEST_CASE("seed: accepts host:port, and name@host with an optional port") {
 
 TEST_CASE("address: wildcard addresses are recognized") {
   for (const char* host : {"0.0.0.0", "0", "::", "::0", "0:0:0:0:0:0:0:0", "[::]"})
-    CHECK(is_every_address(host));
+    CHECK(is_wildcard_address(host));
   for (const char* host : {"127.0.0.1", "::1", "host", "10.0.0.0", "node0", ""})
-    CHECK_FALSE(is_every_address(host));
+    CHECK_FALSE(is_wildcard_address(host));
 }
 
 }  // namespace

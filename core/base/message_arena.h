@@ -12,7 +12,7 @@ namespace vordb {
 
 class MessageArena {
  public:
-  explicit MessageArena(size_t bytes) : block_(bytes), arena_(in_block(block_)) {}
+  explicit MessageArena(size_t bytes) : block_(bytes), arena_(options_for(block_)) {}
 
   // Returns an empty message that is valid until the next call. `text_bytes` estimates the total
   // size of its strings.
@@ -30,7 +30,7 @@ class MessageArena {
   // The estimated size of a small message, excluding its strings.
   static constexpr size_t kMessageBytes = 1024;
 
-  static google::protobuf::ArenaOptions in_block(std::vector<char>& block) {
+  static google::protobuf::ArenaOptions options_for(std::vector<char>& block) {
     google::protobuf::ArenaOptions options;
     options.initial_block = block.data();
     options.initial_block_size = block.size();

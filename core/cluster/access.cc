@@ -8,35 +8,36 @@
 
 namespace vordb {
 
-bool may(const Configuration& configuration, UserId user, Right right, std::string_view bucket) {
+bool has_right(const Configuration& configuration, UserId user, Right right,
+               std::string_view bucket) {
   if (user == kAdminUser || right == Right::kNone) return true;
   const User* known = configuration.user(user);
   if (!known) return false;
   return std::any_of(known->grants.begin(), known->grants.end(), [&](const Grant& grant) {
-    return grant.gives(Right::kAdmin) ||
-           (grant.gives(right) && (!is_of_bucket(right) || grant.covers(bucket)));
+    return grant.allows(Right::kAdmin) ||
+           (grant.allows(right) && (!is_bucket_scoped(right) || grant.covers(bucket)));
   });
 }
 
-bool may_see(const Configuration& configuration, UserId user, std::string_view bucket) {
+bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket) {
   for (const Right right : {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor}) {
-    if (may(configuration, user, right, bucket)) return true;
+    if (has_right(configuration, user, right, bucket)) return true;
   }
   return false;
 }
 
-ClientError forbidden(Right right, std::string_view bucket) {
-  Grant lacking{bit_of(right), ""};
+ClientError forbidden_error(Right right, std::string_view bucket) {
+  Grant missing{bit_of(right), ""};
   // The hint gets pasted into a shell, where a name such as "x admin" or "*" would grant more.
   const bool is_plain = std::all_of(bucket.begin(), bucket.end(), [](char c) {
     return absl::ascii_isalnum(uint8_t(c)) || c == '_' || c == '-' || c == '.';
   });
-  if (is_of_bucket(right)) lacking.pattern = bucket.empty() || !is_plain ? "BUCKET" : bucket;
+  if (is_bucket_scoped(right)) missing.pattern = bucket.empty() || !is_plain ? "BUCKET" : bucket;
   return {ErrorCode::kForbidden, Outcome::kRejected,
           absl::StrCat("the user lacks the right ", to_string(right),
-                       is_of_bucket(right) ? " on this bucket" : ""),
+                       is_bucket_scoped(right) ? " on this bucket" : ""),
           absl::StrCat("an administrator can grant it with: vordb-cli user grant NAME ",
-                       to_string(lacking))};
+                       to_string(missing))};
 }
 
 }  // namespace vordb

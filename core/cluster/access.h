@@ -11,14 +11,14 @@
 namespace vordb {
 
 // A user that is not in the configuration has only Right::kNone.
-bool may(const Configuration& configuration, UserId user, Right right,
-         std::string_view bucket = {});
+bool has_right(const Configuration& configuration, UserId user, Right right,
+               std::string_view bucket = {});
 
 // Whether the user may see the bucket's existence and settings. Requires any right on the bucket,
 // or Right::kMonitor.
-bool may_see(const Configuration& configuration, UserId user, std::string_view bucket);
+bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket);
 
 // Returns a kForbidden error that names the missing right and the command that grants it.
-ClientError forbidden(Right right, std::string_view bucket = {});
+ClientError forbidden_error(Right right, std::string_view bucket = {});
 
 }  // namespace vordb

@@ -28,20 +28,20 @@ namespace vordb::cluster {
 // joining nor removed. If their number is even, the one admitted last is left out (C2).
 std::vector<NodeNumber> acceptors(const Configuration& configuration);
 
-struct ClusterLetter {
+struct OutgoingMessage {
   NodeNumber to = 0;  // may be this node itself
   pb::ClusterMessage message;
-  VORDB_FIELDS(ClusterLetter, to, message)
+  VORDB_FIELDS(OutgoingMessage, to, message)
 };
 
-struct ChainEffects {
-  std::vector<ClusterLetter> requests;          // may be sent immediately
-  std::vector<ClusterLetter> answers;           // may be sent once votes() is durable
+struct PaxosEffects {
+  std::vector<OutgoingMessage> requests;        // may be sent immediately
+  std::vector<OutgoingMessage> responses;       // may be sent once votes() is durable
   bool votes_changed = false;                   // votes() must be persisted
   std::shared_ptr<const Configuration> chosen;  // must be persisted before use
 };
 
-class Chain {
+class Paxos {
  public:
   // Inputs from the environment: monotonic time, a random number for jitter, and the knobs.
   struct Now {
@@ -50,50 +50,50 @@ class Chain {
     const MembershipKnobs& knobs;
   };
 
-  Chain(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, Votes votes);
+  Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, Votes votes);
 
   // Proposes `value`, which must be a successor of the current configuration. A different value may
   // be chosen instead.
-  void propose(std::shared_ptr<const Configuration> value, const Now& now, ChainEffects& effects);
-  bool proposing() const { return proposal_.phase != Phase::kNone; }
+  void propose(std::shared_ptr<const Configuration> value, const Now& now, PaxosEffects& effects);
+  bool is_proposing() const { return proposal_.phase != Phase::kNone; }
   // Stops proposing. Another proposer may still complete the proposal.
   void abandon() { proposal_ = {}; }
 
   // Handles a Paxos message from a member. Messages for other epochs are ignored.
-  void step(NodeNumber from, const pb::ClusterMessage& message, ChainEffects& effects);
-  void tick(const Now& now, ChainEffects& effects);
+  void step(NodeNumber from, const pb::ClusterMessage& message, PaxosEffects& effects);
+  void tick(const Now& now, PaxosEffects& effects);
 
   // Starts the instance for the successor of `current`, which must be durable.
-  void use(std::shared_ptr<const Configuration> current);
+  void advance_to(std::shared_ptr<const Configuration> current);
 
   uint64_t epoch() const { return current_->epoch + 1; }  // the epoch being decided
   const Votes& votes() const { return votes_; }
 
  private:
-  enum class Phase : uint8_t { kNone, kWaiting, kPreparing, kAccepting };
+  enum class Phase : uint8_t { kNone, kBackingOff, kPreparing, kAccepting };
   struct Proposal {
     Phase phase = Phase::kNone;
-    std::shared_ptr<const Configuration> own;    // this node's proposal
-    std::shared_ptr<const Configuration> value;  // the value of this ballot
+    std::shared_ptr<const Configuration> own_value;  // this node's proposal
+    std::shared_ptr<const Configuration> value;      // the value of this ballot
     Ballot ballot;
     Ballot accepted;  // highest accepted ballot in any promise
-    std::set<NodeNumber> answered;
-    uint64_t since_us = 0;  // start of the ballot
-    uint64_t again_us = 0;  // time of the next resend or ballot
-    uint64_t patience_us = 0;
-    VORDB_FIELDS(Proposal, phase, own, value, ballot, accepted, answered, since_us, again_us,
-                 patience_us)
+    std::set<NodeNumber> responded;
+    uint64_t started_us = 0;  // start of the ballot
+    uint64_t retry_us = 0;    // time of the next resend or ballot
+    uint64_t timeout_us = 0;
+    VORDB_FIELDS(Proposal, phase, own_value, value, ballot, accepted, responded, started_us,
+                 retry_us, timeout_us)
   };
 
-  void prepare(const pb::Prepare& prepare, NodeNumber from, ChainEffects& effects);
-  void accept(const pb::Accept& accept, NodeNumber from, ChainEffects& effects);
-  void promised(const pb::Promise& promise, NodeNumber from, ChainEffects& effects);
-  void accepted(const pb::Accepted& accepted, NodeNumber from, ChainEffects& effects);
-  void begin_ballot(const Now& now, ChainEffects& effects);
-  void send(ChainEffects& effects);
-  void refused();
+  void on_prepare(const pb::Prepare& prepare, NodeNumber from, PaxosEffects& effects);
+  void on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& effects);
+  void on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects& effects);
+  void on_accepted(const pb::Accepted& accepted, NodeNumber from, PaxosEffects& effects);
+  void begin_ballot(const Now& now, PaxosEffects& effects);
+  void send(PaxosEffects& effects);
+  void on_rejection();
   bool is_acceptor(NodeNumber node) const;
-  bool follows_current(const Configuration& value) const;
+  bool is_successor(const Configuration& value) const;
 
   NodeNumber self_;
   uint64_t boot_;
@@ -103,7 +103,7 @@ class Chain {
   Votes votes_;
   Proposal proposal_;
   uint64_t highest_round_ = 0;  // highest round seen in this epoch
-  VORDB_FIELDS(Chain, self_, boot_, current_, acceptors_, checksum_, votes_, proposal_,
+  VORDB_FIELDS(Paxos, self_, boot_, current_, acceptors_, checksum_, votes_, proposal_,
                highest_round_)
 };
 

@@ -38,7 +38,7 @@ std::shared_ptr<const Configuration> successor_of(const Configuration& current) 
 }
 
 // Returns the response of an acceptor that has promised a higher ballot.
-pb::ClusterMessage refusal(const pb::Prepare& prepare, uint64_t promised_round) {
+pb::ClusterMessage rejection(const pb::Prepare& prepare, uint64_t promised_round) {
   pb::ClusterMessage message;
   pb::Promise* promise = message.mutable_promise();
   promise->set_epoch(prepare.epoch());
@@ -51,20 +51,20 @@ pb::ClusterMessage refusal(const pb::Prepare& prepare, uint64_t promised_round) 
 
 TEST_CASE("paxos: the next ballot exceeds all ballots reported in rejections") {
   const auto current = three_members();
-  Chain chain(kSelf, 1, current, {});
-  ChainEffects first;
-  chain.propose(successor_of(*current), {.us = 0, .knobs = kKnobs}, first);
+  Paxos paxos(kSelf, 1, current, {});
+  PaxosEffects first;
+  paxos.propose(successor_of(*current), {.us = 0, .knobs = kKnobs}, first);
   REQUIRE(first.requests.size() == 3);
   const pb::Prepare prepare = first.requests[0].message.prepare();
-  ChainEffects none;
-  chain.step(2, refusal(prepare, 3), none);
-  chain.step(3, refusal(prepare, 7), none);
+  PaxosEffects none;
+  paxos.step(2, rejection(prepare, 3), none);
+  paxos.step(3, rejection(prepare, 7), none);
   CHECK(none.requests.empty());
 
-  ChainEffects next;
+  PaxosEffects next;
   for (uint64_t us = 1; next.requests.empty(); us += 50'000) {
     REQUIRE(us < 1'000'000);
-    chain.tick({.us = us, .knobs = kKnobs}, next);
+    paxos.tick({.us = us, .knobs = kKnobs}, next);
   }
   CHECK(next.requests[0].message.prepare().ballot().round() > 7);
 }

@@ -19,8 +19,8 @@
 namespace vordb::cluster {
 
 struct Requester {
-  enum class Kind : uint8_t { kNobody, kClient, kOperator, kJoiner };
-  Kind kind = Kind::kNobody;
+  enum class Kind : uint8_t { kInternal, kClient, kOperator, kJoiner };
+  Kind kind = Kind::kInternal;
   uint64_t request = 0;      // client op ID, operator request ID or joiner nonce
   uint16_t shard = 0;        // kClient only
   std::string address = {};  // kJoiner only
@@ -28,25 +28,25 @@ struct Requester {
 };
 
 struct ChangeEffects {
-  struct Answer {
+  struct Response {
     Requester to;
     std::optional<ClientError> error;
   };
-  std::vector<Answer> answers;  // to be sent in this order
-  std::string refusal;          // why an internal change was rejected
+  std::vector<Response> responses;  // to be sent in this order
+  std::string rejection;            // why an internal change was rejected
   // Set when a kLeaveForRebuild operation is decided: whether it succeeded.
-  std::optional<bool> retreats;
+  std::optional<bool> rebuild_approved;
   std::shared_ptr<const Configuration> successor;  // to be proposed
-  bool gives_up = false;                           // the current proposal has timed out
+  bool abandon_proposal = false;                   // the current proposal has timed out
 };
 
 class ChangeQueue {
  public:
   // `epoch`: the epoch that all shards use initially.
-  ChangeQueue(uint16_t shards, uint64_t epoch) : in_use_(shards, epoch) {}
+  ChangeQueue(uint16_t shards, uint64_t epoch) : shard_epochs_(shards, epoch) {}
 
   // `operation.id` must already be set.
-  void add(ChainOperation operation, Requester requester, uint64_t now_us);
+  void add(ConfigOperation operation, Requester requester, uint64_t now_us);
   // Responds to the requester once `epoch` is in use. For forced changes, which bypass Paxos.
   void wait_for(uint64_t epoch, Requester requester);
 
@@ -56,65 +56,65 @@ class ChangeQueue {
   // propose. Requires has_next().
   ChangeEffects advance(const Configuration& current, uint64_t now_us);
   // Called when `current` is durable. Completes the first change if `current` includes it.
-  ChangeEffects installed(const Configuration& current, uint64_t now_us);
+  ChangeEffects on_installed(const Configuration& current, uint64_t now_us);
   // Records that a shard now uses the configuration of `epoch`.
-  ChangeEffects use(uint16_t shard, uint64_t epoch, uint64_t now_us);
-  uint64_t in_use() const;
+  ChangeEffects on_shard_epoch(uint16_t shard, uint64_t epoch, uint64_t now_us);
+  uint64_t min_shard_epoch() const;
 
   // Fails the requests that are past their deadline. The outcome of a change that was already
   // proposed is unknown, because it may still be chosen.
   ChangeEffects expire(uint64_t now_us);
   // Rejects all changes that have not been decided.
-  ChangeEffects refuse(const ClientError& error);
+  ChangeEffects reject_queued(const ClientError& error);
   // Fails all requests after the node has rejoined as a new member.
-  ChangeEffects forget();
+  ChangeEffects abort_all();
 
   // Whether an operator is waiting for a member to finish leaving.
-  bool has_leavers() const { return !leavers_.empty(); }
+  bool has_pending_leaves() const { return !pending_leaves_.empty(); }
   // Completes the leaves of members that `current` has removed. A majority of the acceptors must
   // have stored `current`.
   ChangeEffects finish_leaves(const Configuration& current);
-  ChangeEffects refuse_leaves(const ClientError& error);
+  ChangeEffects reject_leaves(const ClientError& error);
 
   // Whether this node has queued such a change on its own initiative.
-  bool has_own(ChainOperation::Kind kind, NodeNumber node) const;
-  bool admits(uint64_t nonce) const;
-  bool is_empty() const { return queue_.empty() && done_.empty(); }
+  bool has_internal(ConfigOperation::Kind kind, NodeNumber node) const;
+  bool is_admitting(uint64_t nonce) const;
+  bool is_empty() const { return queue_.empty() && decided_.empty(); }
   bool has_clients() const;
 
   void check() const;
 
  private:
   struct Change {
-    ChainOperation operation;
+    ConfigOperation operation;
     Requester requester;
     uint64_t deadline_us = 0;
-    uint64_t proposed = 0;  // first epoch that it was proposed for; 0: none
-    VORDB_FIELDS(Change, operation, requester, deadline_us, proposed)
+    uint64_t proposed_epoch = 0;  // first epoch that it was proposed for; 0: none
+    VORDB_FIELDS(Change, operation, requester, deadline_us, proposed_epoch)
   };
-  struct Done {
+  struct Decided {
     Requester requester;
-    std::optional<ClientError> refusal;
-    uint64_t epoch = 0;     // must be in use before the response
-    NodeNumber leaves = 0;  // member that starts leaving; 0: none
-    VORDB_FIELDS(Done, requester, refusal, epoch, leaves)
+    std::optional<ClientError> rejection;
+    uint64_t epoch = 0;           // must be in use before the response
+    NodeNumber leaving_node = 0;  // member that starts leaving; 0: none
+    VORDB_FIELDS(Decided, requester, rejection, epoch, leaving_node)
   };
-  struct Leaver {
+  struct PendingLeave {
     NodeNumber node = 0;
     Requester requester;
     uint64_t deadline_us = 0;
-    VORDB_FIELDS(Leaver, node, requester, deadline_us)
+    VORDB_FIELDS(PendingLeave, node, requester, deadline_us)
   };
 
-  void conclude(const absl::Status& status, uint64_t epoch, uint64_t now_us,
-                ChangeEffects& effects);
-  void answer_in_use(uint64_t now_us, ChangeEffects& effects);
+  void finish_first(const absl::Status& status, uint64_t epoch, uint64_t now_us,
+                    ChangeEffects& effects);
+  void respond_to_decided(uint64_t now_us, ChangeEffects& effects);
 
   std::deque<Change> queue_;  // only the first is being proposed
-  std::vector<Done> done_;
-  std::vector<Leaver> leavers_;
-  std::vector<uint64_t> in_use_;  // by shard
-  VORDB_FIELDS(ChangeQueue, queue_, done_, leavers_, in_use_)
+  std::vector<Decided> decided_;
+  std::vector<PendingLeave> pending_leaves_;
+  std::vector<uint64_t> shard_epochs_;  // by shard
+  VORDB_FIELDS(ChangeQueue, queue_, decided_, pending_leaves_, shard_epochs_)
 };
 
 }  // namespace vordb::cluster

@@ -36,12 +36,12 @@ std::vector<const Member*> staying_members(const Configuration& configuration) {
   return staying;
 }
 
-Features to_switch_on(const Configuration& configuration) {
+Features features_to_enable(const Configuration& configuration) {
   const std::vector<const Member*> staying = staying_members(configuration);
   if (staying.empty()) return {};
-  Features common = lacking(staying.front()->features, configuration.features_on);
+  Features common = missing_features(staying.front()->features, configuration.enabled_features);
   for (const Member* m : staying) {
-    std::erase_if(common, [&](const std::string& name) { return !has(m->features, name); });
+    std::erase_if(common, [&](const std::string& name) { return !has_feature(m->features, name); });
   }
   return common;
 }
@@ -74,13 +74,13 @@ const Bucket* Configuration::bucket(std::string_view name) const {
 
 const User* Configuration::user(UserId id) const {
   const auto at = std::partition_point(users.begin(), users.end(),
-                                       [id](const User& each) { return each.id < id; });
+                                       [id](const User& candidate) { return candidate.id < id; });
   return at != users.end() && at->id == id ? &*at : nullptr;
 }
 
 const User* Configuration::user(std::string_view name) const {
-  for (const User& each : users) {
-    if (each.name == name) return &each;
+  for (const User& candidate : users) {
+    if (candidate.name == name) return &candidate;
   }
   return nullptr;
 }
@@ -97,7 +97,7 @@ bool Configuration::is_member(NodeNumber node) const {
   return found && found->status != MemberStatus::kRemoved;
 }
 
-bool Configuration::has_others(NodeNumber node) const {
+bool Configuration::has_other_members(NodeNumber node) const {
   return std::any_of(members.begin(), members.end(), [&](const Member& member) {
     return member.node != node && member.status != MemberStatus::kRemoved;
   });
@@ -119,14 +119,14 @@ std::span<const NodeNumber> Configuration::next_owners(PlacementId placement) co
   return first_n(partition(placement).next, placement.n);
 }
 
-NodeNumber Configuration::answerer(PlacementId placement) const {
+NodeNumber Configuration::idempotency_owner(PlacementId placement) const {
   for (const NodeNumber node : owners(placement)) {
     if (is_member(node)) return node;
   }
   return 0;
 }
 
-bool Configuration::applied(uint64_t operation) const {
+bool Configuration::has_applied(uint64_t operation) const {
   return std::find(recent_operations.begin(), recent_operations.end(), operation) !=
          recent_operations.end();
 }
@@ -142,32 +142,32 @@ void Configuration::add_bucket(Bucket bucket) {
   buckets[bucket.id] = std::move(bucket);
 }
 
-Configuration found_cluster(std::string cluster_id, uint32_t ring_size, std::vector<Member> members,
-                            const BucketConfig& defaults) {
-  Configuration founding;
-  founding.epoch = kFirstEpoch;
-  founding.cluster_id = std::move(cluster_id);
-  founding.ring_size = ring_size;
+Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
+                                    std::vector<Member> members, const BucketConfig& defaults) {
+  Configuration initial;
+  initial.epoch = kFirstEpoch;
+  initial.cluster_id = std::move(cluster_id);
+  initial.ring_size = ring_size;
   for (Member& m : members) {
     m.admitted = kFirstEpoch;
     m.status = MemberStatus::kUp;
   }
-  founding.last_node = members.back().node;
-  founding.members = std::move(members);
-  founding.features_on = to_switch_on(founding);
+  initial.last_node = members.back().node;
+  initial.members = std::move(members);
+  initial.enabled_features = features_to_enable(initial);
   for (const BucketTypeRow& row : kBucketTypes) {
     BucketConfig config = defaults;
     config.type = row.type;
     config.name = row.default_bucket;
-    founding.add_bucket(Bucket{default_bucket(row.type), std::move(config)});
+    initial.add_bucket(Bucket{default_bucket(row.type), std::move(config)});
   }
   const cluster::OwnerLists owners =
-      cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(founding),
-                             cluster::replication_in_use(founding));
+      cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(initial),
+                             cluster::replication_in_use(initial));
   for (const std::vector<NodeNumber>& list : owners) {
-    founding.partitions.push_back(Partition{kFirstEpoch, 0, list, {}, {}});
+    initial.partitions.push_back(Partition{kFirstEpoch, 0, list, {}, {}});
   }
-  return founding;
+  return initial;
 }
 
 absl::Status check_bucket_config(const BucketConfig& config) {
@@ -199,7 +199,7 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   Configuration next = successor(current);
   next.add_bucket(Bucket{next.epoch, std::move(config)});
   const size_t before = cluster::replication_in_use(current);
-  if (cluster::replication_in_use(next) > before) cluster::lengthen_owners(next, before);
+  if (cluster::replication_in_use(next) > before) cluster::extend_owner_lists(next, before);
   return next;
 }
 

@@ -67,9 +67,9 @@ struct Partition {
   // but stable time waits for them, because they may hold data that no other node has.
   std::vector<NodeNumber> draining;  // ascending
   // The epoch at which the idempotency owner last changed; 0: never.
-  uint64_t answering_since = 0;
+  uint64_t idempotency_owner_since = 0;
   bool operator==(const Partition&) const = default;
-  VORDB_FIELDS(Partition, pv, move, owners, next, draining, answering_since)
+  VORDB_FIELDS(Partition, pv, move, owners, next, draining, idempotency_owner_since)
 };
 
 inline constexpr uint8_t kReplicationMax = 9;
@@ -96,7 +96,7 @@ struct Configuration {
   // IDs of the latest operations, oldest first. Proposers use them to detect success.
   std::vector<uint64_t> recent_operations;
   // Every member that is not leaving or removed supports these. A feature is never disabled.
-  Features features_on;
+  Features enabled_features;
   std::vector<User> users;  // ascending by id
 
   const Bucket* bucket(BucketId id) const;
@@ -107,7 +107,7 @@ struct Configuration {
   // Whether the node is known and not removed.
   bool is_member(NodeNumber node) const;
   // Whether any member other than `node` has not been removed.
-  bool has_others(NodeNumber node) const;
+  bool has_other_members(NodeNumber node) const;
 
   const Partition& partition(PlacementId placement) const {
     return partitions[placement.partition];
@@ -119,16 +119,16 @@ struct Configuration {
   std::span<const NodeNumber> next_owners(PlacementId placement) const;
   // The owner that handles requests with idempotency keys: the first that has not been removed, or
   // 0 if there is none (D17).
-  NodeNumber answerer(PlacementId placement) const;
+  NodeNumber idempotency_owner(PlacementId placement) const;
   // Whether the operation with this ID produced one of the last kRecentOperations entries.
-  bool applied(uint64_t operation) const;
+  bool has_applied(uint64_t operation) const;
   uint64_t cluster_hash() const;  // hash of cluster_id, sent in every peer message
 
   void add_bucket(Bucket bucket);
   bool operator==(const Configuration&) const = default;
   VORDB_FIELDS(Configuration, epoch, cluster_id, previous_checksum, ring_size, members, last_node,
                removed_epoch, partitions, replication_since, buckets, bucket_names,
-               recent_operations, features_on, users)
+               recent_operations, enabled_features, users)
 };
 
 // The epoch of a cluster's first configuration. Lower bucket and user IDs are reserved.
@@ -140,8 +140,8 @@ inline constexpr BucketId kDefaultCounter = default_bucket(BucketType::kPnCounte
 inline bool is_default_bucket(BucketId id) { return id < kFirstEpoch; }
 
 // Returns the first configuration of a cluster. `members` must be ascending by node.
-Configuration found_cluster(std::string cluster_id, uint32_t ring_size, std::vector<Member> members,
-                            const BucketConfig& defaults);
+Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
+                                    std::vector<Member> members, const BucketConfig& defaults);
 
 // Returns a copy of `current` with the next epoch, linked to `current` by its checksum.
 Configuration successor(const Configuration& current);
@@ -149,7 +149,7 @@ Configuration successor(const Configuration& current);
 // Returns the members that are neither leaving nor removed.
 std::vector<const Member*> staying_members(const Configuration& configuration);
 // Returns the disabled features that all staying members support.
-Features to_switch_on(const Configuration& configuration);
+Features features_to_enable(const Configuration& configuration);
 
 // Validates the settings of a new bucket. Returns InvalidArgument with the valid range.
 absl::Status check_bucket_config(const BucketConfig& config);

@@ -12,53 +12,53 @@ namespace vordb {
 namespace {
 
 absl::Status check_members(const Configuration& configuration) {
-  NodeNumber before = 0;
+  NodeNumber previous = 0;
   for (const Member& m : configuration.members) {
-    if (m.node <= before || m.node > configuration.last_node) {
+    if (m.node <= previous || m.node > configuration.last_node) {
       return absl::DataLossError("invalid configuration: member numbers are out of order or range");
     }
-    before = m.node;
+    previous = m.node;
     if (m.admitted < kFirstEpoch || m.admitted > configuration.epoch || m.node_id.empty()) {
       return absl::DataLossError(
           "invalid configuration: a member has an empty name or a bad epoch");
     }
     if (m.status == MemberStatus::kRemoved) continue;
     for (const Member& other : configuration.members) {
-      const bool twice = other.node != m.node && other.node_id == m.node_id;
-      if (twice && other.status != MemberStatus::kRemoved) {
+      const bool same_name = other.node != m.node && other.node_id == m.node_id;
+      if (same_name && other.status != MemberStatus::kRemoved) {
         return absl::DataLossError("invalid configuration: duplicate member name");
       }
     }
   }
-  if (before == 0) return absl::DataLossError("invalid configuration: no members");
+  if (previous == 0) return absl::DataLossError("invalid configuration: no members");
   return absl::OkStatus();
 }
 
-bool ascend(const Features& features) {
+bool is_ascending(const Features& features) {
   return std::adjacent_find(features.begin(), features.end(), std::greater_equal<>()) ==
          features.end();
 }
 
 absl::Status check_features(const Configuration& configuration) {
-  bool ordered = ascend(configuration.features_on);
-  for (const Member& m : configuration.members) ordered = ordered && ascend(m.features);
+  bool ordered = is_ascending(configuration.enabled_features);
+  for (const Member& m : configuration.members) ordered = ordered && is_ascending(m.features);
   if (!ordered) return absl::DataLossError("invalid configuration: features are not sorted");
   for (const Member* m : staying_members(configuration)) {
-    if (lacking(configuration.features_on, m->features).empty()) continue;
+    if (missing_features(configuration.enabled_features, m->features).empty()) continue;
     return absl::DataLossError("invalid configuration: a member lacks an enabled feature");
   }
   return absl::OkStatus();
 }
 
 absl::Status check_users(const Configuration& configuration) {
-  if (!configuration.users.empty() && !has(configuration.features_on, kUsers))
+  if (!configuration.users.empty() && !has_feature(configuration.enabled_features, kUsers))
     return absl::DataLossError("invalid configuration: users exist, but the feature is disabled");
-  UserId before = kFirstEpoch;
+  UserId previous = kFirstEpoch;
   std::set<std::string_view> names;
   for (const User& user : configuration.users) {
-    if (user.id <= before || user.id > configuration.epoch)
+    if (user.id <= previous || user.id > configuration.epoch)
       return absl::DataLossError("invalid configuration: user IDs are out of order or range");
-    before = user.id;
+    previous = user.id;
     if (!names.insert(user.name).second)
       return absl::DataLossError("invalid configuration: duplicate user name");
     if (absl::Status valid = check_user(user); !valid.ok())
@@ -68,7 +68,7 @@ absl::Status check_users(const Configuration& configuration) {
 }
 
 // Whether `nodes` are at most kReplicationMax distinct, known members.
-bool are_owners(const Configuration& configuration, const std::vector<NodeNumber>& nodes) {
+bool is_valid_owner_list(const Configuration& configuration, const std::vector<NodeNumber>& nodes) {
   if (nodes.size() > kReplicationMax) return false;
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (!configuration.member(nodes[i])) return false;
@@ -79,13 +79,14 @@ bool are_owners(const Configuration& configuration, const std::vector<NodeNumber
   return true;
 }
 
-bool well_formed(const Configuration& configuration, const Partition& partition) {
+bool is_valid_partition(const Configuration& configuration, const Partition& partition) {
   if (partition.pv < kFirstEpoch || partition.pv > configuration.epoch) return false;
   if (partition.move > partition.pv) return false;
-  if (partition.answering_since > configuration.epoch) return false;
+  if (partition.idempotency_owner_since > configuration.epoch) return false;
   if ((partition.move == 0) != partition.next.empty()) return false;
-  if (partition.owners.empty() || !are_owners(configuration, partition.owners)) return false;
-  if (!are_owners(configuration, partition.next)) return false;
+  if (partition.owners.empty() || !is_valid_owner_list(configuration, partition.owners))
+    return false;
+  if (!is_valid_owner_list(configuration, partition.next)) return false;
   const std::vector<NodeNumber>& draining = partition.draining;
   for (const NodeNumber node : draining) {
     if (!configuration.is_member(node)) return false;
@@ -141,7 +142,7 @@ absl::Status check_configuration(const Configuration& configuration) {
     return absl::DataLossError("invalid configuration: partition count differs from ring size");
   }
   for (const Partition& partition : configuration.partitions) {
-    if (well_formed(configuration, partition)) continue;
+    if (is_valid_partition(configuration, partition)) continue;
     return absl::DataLossError("invalid configuration: malformed partition");
   }
   if (configuration.bucket_names.size() != configuration.buckets.size()) {

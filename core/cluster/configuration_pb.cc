@@ -46,7 +46,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
     out->mutable_owners()->Assign(p.owners.begin(), p.owners.end());
     out->mutable_next()->Assign(p.next.begin(), p.next.end());
     out->mutable_draining()->Assign(p.draining.begin(), p.draining.end());
-    out->set_answering_since(p.answering_since);
+    out->set_idempotency_owner_since(p.idempotency_owner_since);
   }
   to->mutable_replication_since()->Assign(from.replication_since.begin(),
                                           from.replication_since.end());
@@ -63,7 +63,8 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   }
   to->mutable_recent_operations()->Assign(from.recent_operations.begin(),
                                           from.recent_operations.end());
-  to->mutable_features_on()->Assign(from.features_on.begin(), from.features_on.end());
+  to->mutable_enabled_features()->Assign(from.enabled_features.begin(),
+                                         from.enabled_features.end());
   for (const User& user : from.users) to_pb(user, to->add_users());
 }
 
@@ -102,7 +103,7 @@ void members_from_pb(const pb::Configuration& from, Configuration* to) {
                                  MemberStatus(m.status()), m.admitted(), m.nonce(), m.disk_id(),
                                  Features(m.features().begin(), m.features().end())});
   }
-  to->features_on.assign(from.features_on().begin(), from.features_on().end());
+  to->enabled_features.assign(from.enabled_features().begin(), from.enabled_features().end());
 }
 
 void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
@@ -114,7 +115,7 @@ void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
     partition.owners.assign(p.owners().begin(), p.owners().end());
     partition.next.assign(p.next().begin(), p.next().end());
     partition.draining.assign(p.draining().begin(), p.draining().end());
-    partition.answering_since = p.answering_since();
+    partition.idempotency_owner_since = p.idempotency_owner_since();
     to->partitions.push_back(std::move(partition));
   }
 }

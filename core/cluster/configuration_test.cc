@@ -11,7 +11,7 @@ using namespace vordb;
 
 namespace {
 
-Configuration founded() {
+Configuration single_node() {
   Member first;
   first.node = 1;
   first.node_id = "node1";
@@ -20,7 +20,7 @@ Configuration founded() {
   BucketConfig defaults;
   defaults.replication_n = 3;
   defaults.ttl_seconds = 7;
-  return found_cluster(std::string(16, 'c'), 256, {first}, defaults);
+  return initial_configuration(std::string(16, 'c'), 256, {first}, defaults);
 }
 
 BucketConfig named(std::string name) {
@@ -29,7 +29,7 @@ BucketConfig named(std::string name) {
   return config;
 }
 
-std::string refusal(const BucketConfig& config) {
+std::string error_of(const BucketConfig& config) {
   const absl::Status status = check_bucket_config(config);
   CHECK((status.ok() || absl::IsInvalidArgument(status)));
   return std::string(status.message());
@@ -44,7 +44,7 @@ pb::Configuration message_of(const Configuration& configuration) {
 }  // namespace
 
 TEST_CASE("configuration: a new cluster has one member and the three default buckets") {
-  const Configuration c = founded();
+  const Configuration c = single_node();
   CHECK(c.epoch == kFirstEpoch);
   REQUIRE(c.members.size() == 1);
   CHECK(c.members[0].admitted == kFirstEpoch);
@@ -65,7 +65,7 @@ TEST_CASE("configuration: a new cluster has one member and the three default buc
 }
 
 TEST_CASE("configuration: a new bucket's ID is its epoch, and the entry links to its predecessor") {
-  const Configuration before = founded();
+  const Configuration before = single_node();
   const auto after = create_bucket(before, named("b"));
   REQUIRE(after.ok());
   CHECK(after->epoch == before.epoch + 1);
@@ -78,22 +78,23 @@ TEST_CASE("configuration: a new bucket's ID is its epoch, and the entry links to
 }
 
 TEST_CASE("configuration: a bucket recreated with the same name has a new ID") {
-  const auto made = create_bucket(founded(), named("b"));
-  REQUIRE(made.ok());
-  const BucketId first = made->bucket("b")->id;
-  const auto dropped = delete_bucket(*made, "b");
+  const auto created = create_bucket(single_node(), named("b"));
+  REQUIRE(created.ok());
+  const BucketId first = created->bucket("b")->id;
+  const auto dropped = delete_bucket(*created, "b");
   REQUIRE(dropped.ok());
   CHECK_FALSE(dropped->bucket("b"));
   CHECK_FALSE(dropped->bucket(first));
   CHECK(absl::IsNotFound(delete_bucket(*dropped, "b").status()));
-  const auto again = create_bucket(*dropped, named("b"));
-  REQUIRE(again.ok());
-  CHECK(again->bucket("b")->id > first);
+  const auto recreated = create_bucket(*dropped, named("b"));
+  REQUIRE(recreated.ok());
+  CHECK(recreated->bucket("b")->id > first);
 }
 
 TEST_CASE("configuration: the default buckets cannot be deleted") {
   for (const BucketType type : {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter}) {
-    CHECK(absl::IsPermissionDenied(delete_bucket(founded(), row_of(type).default_bucket).status()));
+    CHECK(absl::IsPermissionDenied(
+        delete_bucket(single_node(), row_of(type).default_bucket).status()));
   }
 }
 
@@ -103,44 +104,44 @@ TEST_CASE("configuration: invalid bucket settings are rejected with the valid ra
   good.write_quorum = 9;
   good.read_quorum = 9;
   good.ttl_seconds = 100ull * 365 * 24 * 3600;
-  CHECK(refusal(good).empty());
-  CHECK(refusal(named("")) == "bucket name must be 1 to 64 bytes");
-  CHECK(refusal(named(std::string(65, 'n'))) == "bucket name must be 1 to 64 bytes");
-  CHECK(refusal(named("\xff")) == "bucket name must be valid UTF-8");
+  CHECK(error_of(good).empty());
+  CHECK(error_of(named("")) == "bucket name must be 1 to 64 bytes");
+  CHECK(error_of(named(std::string(65, 'n'))) == "bucket name must be 1 to 64 bytes");
+  CHECK(error_of(named("\xff")) == "bucket name must be valid UTF-8");
   BucketConfig bad = good;
   ++bad.ttl_seconds;
-  CHECK(refusal(bad) == "ttl_seconds must be at most 3153600000 (100 years)");
+  CHECK(error_of(bad) == "ttl_seconds must be at most 3153600000 (100 years)");
   bad = good;
   bad.replication_n = 10;
-  CHECK(refusal(bad) == "replication_n must be between 1 and 9");
+  CHECK(error_of(bad) == "replication_n must be between 1 and 9");
   bad.replication_n = 0;
-  CHECK(refusal(bad) == "replication_n must be between 1 and 9");
+  CHECK(error_of(bad) == "replication_n must be between 1 and 9");
   bad.replication_n = 2;
   bad.write_quorum = 3;
-  CHECK(refusal(bad) == "write_quorum must be between 1 and replication_n, which is 2");
+  CHECK(error_of(bad) == "write_quorum must be between 1 and replication_n, which is 2");
   bad.write_quorum = 2;
   bad.read_quorum = 0;
-  CHECK(refusal(bad) == "read_quorum must be between 1 and replication_n, which is 2");
+  CHECK(error_of(bad) == "read_quorum must be between 1 and replication_n, which is 2");
 }
 
 TEST_CASE("configuration: serialization round-trips and is canonical") {
-  auto made = create_bucket(founded(), named("z"));
-  REQUIRE(made.ok());
-  made = create_bucket(*made, named("a"));
-  REQUIRE(made.ok());
-  made = delete_bucket(*made, "z");
-  REQUIRE(made.ok());
-  const pb::Configuration message = message_of(*made);
-  const auto back = from_pb(message);
-  REQUIRE(back.ok());
-  CHECK(*back == *made);
-  CHECK(checksum(*back) == checksum(*made));
-  CHECK(message_of(*back).SerializeAsString() == message.SerializeAsString());
-  CHECK(checksum(*made) != checksum(founded()));
+  auto created = create_bucket(single_node(), named("z"));
+  REQUIRE(created.ok());
+  created = create_bucket(*created, named("a"));
+  REQUIRE(created.ok());
+  created = delete_bucket(*created, "z");
+  REQUIRE(created.ok());
+  const pb::Configuration message = message_of(*created);
+  const auto decoded = from_pb(message);
+  REQUIRE(decoded.ok());
+  CHECK(*decoded == *created);
+  CHECK(checksum(*decoded) == checksum(*created));
+  CHECK(message_of(*decoded).SerializeAsString() == message.SerializeAsString());
+  CHECK(checksum(*created) != checksum(single_node()));
 }
 
 TEST_CASE("configuration: corrupt configurations are rejected") {
-  const pb::Configuration good = message_of(founded());
+  const pb::Configuration good = message_of(single_node());
   pb::Configuration bad = good;
   bad.set_epoch(kFirstEpoch - 1);
   CHECK(absl::IsDataLoss(from_pb(bad).status()));

@@ -18,38 +18,38 @@
 
 namespace vordb::cluster {
 
-class Contacts {
+class AddressProber {
  public:
   // Starts with the addresses in seed_nodes and initial_members.
-  explicit Contacts(const NodeOptions& options);
+  explicit AddressProber(const NodeOptions& options);
 
   // Returns the nonce to send to `address`. It is never 0.
-  uint64_t question(const std::string& address, uint64_t now_us, Random& random);
+  uint64_t nonce_for(const std::string& address, uint64_t now_us, Random& random);
   // Returns the time at which `nonce` was first sent to `address`; nullopt if it is unknown or has
   // expired.
-  std::optional<uint64_t> asked_us(const std::string& address, uint64_t question,
-                                   uint64_t now_us) const;
+  std::optional<uint64_t> nonce_sent_us(const std::string& address, uint64_t nonce,
+                                        uint64_t now_us) const;
   // Invalidates all responses in flight.
-  void forget_questions() { questions_.clear(); }
+  void invalidate_nonces() { nonces_.clear(); }
 
   // Adds an address at which another member has seen a member.
-  void hear_of(const std::string& address);
+  void add_hint(const std::string& address);
   // Drops the reported addresses. Called when no member is missing.
-  void all_are_here() { heard_of_.clear(); }
+  void clear_hints() { reported_.clear(); }
   // Returns the configured and the reported addresses.
   std::set<std::string> hints() const;
 
  private:
-  struct Question {
-    uint64_t number = 0;
-    uint64_t asked_us = 0;
-    VORDB_FIELDS(Question, number, asked_us)
+  struct Nonce {
+    uint64_t value = 0;
+    uint64_t sent_us = 0;
+    VORDB_FIELDS(Nonce, value, sent_us)
   };
   uint64_t heartbeat_us_;
-  std::set<std::string> listed_;
-  std::set<std::string> heard_of_;
-  std::map<std::string, std::vector<Question>> questions_;  // by address, oldest first
-  VORDB_FIELDS(Contacts, heartbeat_us_, listed_, heard_of_, questions_)
+  std::set<std::string> configured_;
+  std::set<std::string> reported_;
+  std::map<std::string, std::vector<Nonce>> nonces_;  // by address, oldest first
+  VORDB_FIELDS(AddressProber, heartbeat_us_, configured_, reported_, nonces_)
 };
 
 }  // namespace vordb::cluster

@@ -14,25 +14,26 @@
 namespace vordb::cluster {
 
 // Identifies a start and how far its disk has advanced.
-struct LifePoint {
+struct StartPoint {
   uint64_t id = 0;        // random start ID; 0: none, or a version without start IDs
   uint64_t boot = 0;      // incremented durably at every start
   uint64_t position = 0;  // highest known Disk::position()
-  bool operator==(const LifePoint&) const = default;
-  VORDB_FIELDS(LifePoint, id, boot, position)
+  bool operator==(const StartPoint&) const = default;
+  VORDB_FIELDS(StartPoint, id, boot, position)
 };
 
-struct DiskLife {
-  LifePoint now;
-  LifePoint served;  // last start that served, with its final position
-  VORDB_FIELDS(DiskLife, now, served)
+struct StartHistory {
+  StartPoint current;
+  StartPoint last_serving;  // last start that served, with its final position
+  VORDB_FIELDS(StartHistory, current, last_serving)
 };
 
 // Whether the disk with this history contains everything that `last_serving` has reported.
-inline bool goes_on_from(const DiskLife& life, const LifePoint& served) {
-  if (served.id == 0 || life.now.id == served.id) return true;
-  if (life.served.id == served.id) return life.served.position >= served.position;
-  return life.served.boot > served.boot;
+inline bool descends_from(const StartHistory& history, const StartPoint& last_serving) {
+  if (last_serving.id == 0 || history.current.id == last_serving.id) return true;
+  if (history.last_serving.id == last_serving.id)
+    return history.last_serving.position >= last_serving.position;
+  return history.last_serving.boot > last_serving.boot;
 }
 
 }  // namespace vordb::cluster

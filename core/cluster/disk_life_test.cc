@@ -4,25 +4,25 @@
 
 namespace vordb::cluster {
 
-const LifePoint kServed{.id = 11, .boot = 3, .position = 90};
+const StartPoint kLastServing{.id = 11, .boot = 3, .position = 90};
 
 TEST_CASE("start history: a disk descends from a start only if it has all reported writes") {
-  CHECK(goes_on_from({{22, 4, 91}, {11, 3, 90}}, kServed));
-  CHECK(goes_on_from({{22, 4, 91}, {11, 3, 95}}, kServed));
-  CHECK_FALSE(goes_on_from({{22, 4, 91}, {11, 3, 89}}, kServed));  // cloned during that start
-  CHECK_FALSE(goes_on_from({{22, 9, 99}, {10, 2, 99}}, kServed));  // cloned before it
-  CHECK(goes_on_from({{22, 6, 99}, {12, 5, 95}}, kServed));        // a later start has served
+  CHECK(descends_from({{22, 4, 91}, {11, 3, 90}}, kLastServing));
+  CHECK(descends_from({{22, 4, 91}, {11, 3, 95}}, kLastServing));
+  CHECK_FALSE(descends_from({{22, 4, 91}, {11, 3, 89}}, kLastServing));  // cloned during that start
+  CHECK_FALSE(descends_from({{22, 9, 99}, {10, 2, 99}}, kLastServing));  // cloned before it
+  CHECK(descends_from({{22, 6, 99}, {12, 5, 95}}, kLastServing));        // a later start has served
 }
 
 TEST_CASE("start history: starts that never served are ignored") {
   // Two consecutive starts on one disk, neither of which served.
-  CHECK(goes_on_from({{23, 5, 92}, {11, 3, 90}}, kServed));
-  CHECK(goes_on_from({{22, 4, 91}, {11, 3, 90}}, {.id = 0, .boot = 5, .position = 92}));
+  CHECK(descends_from({{23, 5, 92}, {11, 3, 90}}, kLastServing));
+  CHECK(descends_from({{22, 4, 91}, {11, 3, 90}}, {.id = 0, .boot = 5, .position = 92}));
 }
 
 TEST_CASE("start history: without start IDs, only the boot number is compared") {
-  CHECK(goes_on_from({{22, 5, 91}, {0, 4, 91}}, kServed));
-  CHECK_FALSE(goes_on_from({{22, 4, 91}, {0, 3, 91}}, kServed));
+  CHECK(descends_from({{22, 5, 91}, {0, 4, 91}}, kLastServing));
+  CHECK_FALSE(descends_from({{22, 4, 91}, {0, 3, 91}}, kLastServing));
 }
 
 }  // namespace vordb::cluster

@@ -12,8 +12,8 @@ namespace vordb::cluster {
 
 // `self` must be a member of `current`. The node also completes the leaves of `silent` members,
 // which cannot do so themselves.
-std::vector<ChainOperation> due_changes(const Configuration& current, NodeNumber self,
-                                        const NodeOptions& options,
-                                        const std::vector<NodeNumber>& silent);
+std::vector<ConfigOperation> automatic_changes(const Configuration& current, NodeNumber self,
+                                               const NodeOptions& options,
+                                               const std::vector<NodeNumber>& silent);
 
 }  // namespace vordb::cluster

@@ -9,7 +9,7 @@
 namespace vordb::cluster::due_changes_test {
 namespace {
 
-using Kind = ChainOperation::Kind;
+using Kind = ConfigOperation::Kind;
 
 struct Node {
   Node() {
@@ -23,12 +23,12 @@ struct Node {
       members[i].address = "h" + std::to_string(i + 1) + ":1";
       members[i].features = options.features;
     }
-    current = found_cluster(std::string(16, 'c'), 4, members, BucketConfig{});
+    current = initial_configuration(std::string(16, 'c'), 4, members, BucketConfig{});
   }
 
-  std::vector<Kind> due(const std::vector<NodeNumber>& silent = {}) const {
+  std::vector<Kind> changes(const std::vector<NodeNumber>& silent = {}) const {
     std::vector<Kind> kinds;
-    for (const ChainOperation& operation : due_changes(current, 1, options, silent)) {
+    for (const ConfigOperation& operation : automatic_changes(current, 1, options, silent)) {
       kinds.push_back(operation.kind);
     }
     return kinds;
@@ -40,11 +40,11 @@ struct Node {
 
 TEST_CASE("automatic changes: a joiner proposes only to confirm its join (C8)") {
   Node node;
-  CHECK(node.due().empty());
+  CHECK(node.changes().empty());
   node.options.address = "elsewhere:1";
   node.current.members[0].status = MemberStatus::kJoining;
-  REQUIRE(node.due() == std::vector<Kind>{Kind::kConfirm});
-  CHECK(due_changes(node.current, 1, node.options, {})[0].nonce == 1001);
+  REQUIRE(node.changes() == std::vector<Kind>{Kind::kConfirm});
+  CHECK(automatic_changes(node.current, 1, node.options, {})[0].nonce == 1001);
 }
 
 TEST_CASE("automatic changes: a member updates its status, location and features") {
@@ -52,16 +52,16 @@ TEST_CASE("automatic changes: a member updates its status, location and features
   node.current.members[0].status = MemberStatus::kDown;
   node.options.zone = "z";
   node.options.features = {};
-  CHECK(node.due() == std::vector<Kind>{Kind::kUp, Kind::kSetPlace, Kind::kSetFeatures});
+  CHECK(node.changes() == std::vector<Kind>{Kind::kUp, Kind::kSetLocation, Kind::kSetFeatures});
 }
 
 TEST_CASE("automatic changes: other members finish a leave only if the leaving member is silent") {
   Node node;
   node.current.members[2].status = MemberStatus::kLeaving;
-  CHECK(node.due({3}).empty());
+  CHECK(node.changes({3}).empty());
   for (Partition& partition : node.current.partitions) partition.owners = {1, 2};
-  CHECK(node.due().empty());
-  CHECK(node.due({3}) == std::vector<Kind>{Kind::kFinishLeave});
+  CHECK(node.changes().empty());
+  CHECK(node.changes({3}) == std::vector<Kind>{Kind::kFinishLeave});
 }
 
 }  // namespace

@@ -4,19 +4,19 @@
 
 namespace vordb::cluster {
 
-ClientError to_error(const absl::Status& status, ChainOperation::Kind kind) {
-  const bool of_bucket =
-      kind == ChainOperation::Kind::kCreateBucket || kind == ChainOperation::Kind::kDeleteBucket;
+ClientError to_client_error(const absl::Status& status, ConfigOperation::Kind kind) {
+  const bool is_bucket_operation =
+      kind == ConfigOperation::Kind::kCreateBucket || kind == ConfigOperation::Kind::kDeleteBucket;
   ErrorCode code = ErrorCode::kBadRequest;
   if (absl::IsAlreadyExists(status)) code = ErrorCode::kBucketExists;
-  if (absl::IsNotFound(status) && of_bucket) code = ErrorCode::kBucketNotFound;
+  if (absl::IsNotFound(status) && is_bucket_operation) code = ErrorCode::kBucketNotFound;
   if (absl::IsPermissionDenied(status)) code = ErrorCode::kForbidden;
   if (absl::IsFailedPrecondition(status)) code = ErrorCode::kConflict;
   if (absl::IsUnavailable(status)) code = ErrorCode::kUnavailable;
   return ClientError{code, Outcome::kRejected, std::string(status.message()), ""};
 }
 
-ClientError out_of_time(bool never_proposed) {
+ClientError timeout_error(bool never_proposed) {
   return ClientError{ErrorCode::kUnavailable,
                      never_proposed ? Outcome::kRejected : Outcome::kUnknown,
                      "timed out waiting for a majority of the members",

@@ -8,9 +8,9 @@
 namespace vordb::cluster {
 
 // Converts a failure of apply() for an operation of this kind.
-ClientError to_error(const absl::Status& status, ChainOperation::Kind kind);
+ClientError to_client_error(const absl::Status& status, ConfigOperation::Kind kind);
 
 // No majority responded in time. The outcome is unknown unless `never_proposed`.
-ClientError out_of_time(bool never_proposed);
+ClientError timeout_error(bool never_proposed);
 
 }  // namespace vordb::cluster

@@ -11,15 +11,15 @@
 
 namespace vordb::cluster {
 
-std::string founder_settings(const NodeOptions& options) {
+std::string bootstrap_settings(const NodeOptions& options) {
   std::string nodes;
   if (options.initial_members.empty()) {
     const std::set<std::string> seeds = seed_addresses(options.seed_nodes);
-    nodes =
-        "seed_nodes = " + (seeds.size() <= kFoundersMax ? absl::StrJoin(seeds, ",")
-                                                        : absl::StrCat(seeds.size(), " addresses"));
+    nodes = "seed_nodes = " + (seeds.size() <= kInitialMembersMax
+                                   ? absl::StrJoin(seeds, ",")
+                                   : absl::StrCat(seeds.size(), " addresses"));
   } else {
-    nodes = "initial_members = " + members_text(*listed_members(options));
+    nodes = "initial_members = " + members_text(*parse_initial_members(options));
   }
   return absl::StrCat(nodes, "\nring_size = ", options.ring_size,
                       "\nreplication_n = ", int(options.replication_n),

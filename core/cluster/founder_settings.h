@@ -8,7 +8,7 @@
 namespace vordb::cluster {
 
 // Returns one line per setting. Node lists are sorted, so their configured order does not matter.
-std::string founder_settings(const NodeOptions& options);
+std::string bootstrap_settings(const NodeOptions& options);
 
 // Describes the first differing line, for the log. `name` and `other_name` are node IDs.
 std::string settings_difference(const std::string& name, const std::string& settings,

@@ -9,45 +9,46 @@
 
 namespace vordb::cluster {
 
-void Membership::heal(Turn& turn) {
+void Membership::tick_rebuild(Turn& turn) {
   if (join_ || !pending_.empty()) return;
-  const Healing::Situation now{has_status(MemberStatus::kUp), takes_part(),
-                               current_->has_others(self_)};
-  switch (healing_.next(now, moves_.has_damage())) {
-    case Healing::Step::kNone:
+  const Rebuild::MemberState state{has_status(MemberStatus::kUp), is_member(),
+                                   current_->has_other_members(self_)};
+  switch (rebuild_.next(state, moves_.has_corruption())) {
+    case Rebuild::Action::kNone:
       return;
-    case Healing::Step::kNoteDamage:
-      return note_damage(true, turn);
-    case Healing::Step::kForgetDamage:
-      return note_damage(false, turn);
-    case Healing::Step::kRetreat:
-      return retreat(turn);
-    case Healing::Step::kReturn:
-      return give_up_disk("this disk contains corrupt data", turn);
+    case Rebuild::Action::kRecordCorruption:
+      return store_corruption_flag(true, turn);
+    case Rebuild::Action::kClearCorruption:
+      return store_corruption_flag(false, turn);
+    case Rebuild::Action::kLeave:
+      return leave_for_rebuild(turn);
+    case Rebuild::Action::kRejoin:
+      return discard_disk("this disk contains corrupt data", turn);
   }
 }
 
-void Membership::retreat(Turn& turn) {
-  ChainOperation operation;
-  operation.kind = ChainOperation::Kind::kRetreat;
+void Membership::leave_for_rebuild(Turn& turn) {
+  ConfigOperation operation;
+  operation.kind = ConfigOperation::Kind::kLeaveForRebuild;
   operation.node = self_;
-  if (!heartbeats_.suspected().empty() || changes_.has_own(operation.kind, self_)) return;
-  operation.alone = healing_.retreat(turn.env.clock.monotonic_us(),
-                                     turn.env.knobs.membership.retreat_patience_us);
-  enqueue_own(std::move(operation), turn);
+  if (!failure_detector_.suspected().empty() || changes_.has_internal(operation.kind, self_))
+    return;
+  operation.exclusive = rebuild_.request_leave(turn.env.clock.monotonic_us(),
+                                               turn.env.knobs.membership.rebuild_exclusive_us);
+  enqueue_internal(std::move(operation), turn);
 }
 
-void Membership::note_damage(bool damaged, Turn& turn) {
-  healing_.note(damaged);
-  const std::string key = vnode::damage_record_key();
+void Membership::store_corruption_flag(bool corrupt, Turn& turn) {
+  rebuild_.set_corrupt(corrupt);
+  const std::string key = vnode::corruption_record_key();
   Batch batch;
-  if (damaged) {
+  if (corrupt) {
     turn.env.telemetry.log(LogLevel::kError,
                            "corrupt data detected: this node will leave the cluster and rejoin "
                            "empty as soon as the other members can take over");
-    pb::DamageRecord record;
+    pb::CorruptionRecord record;
     record.set_node(self_);
-    batch.put(kMetaFamily, key, seal_record(key, record));
+    batch.put(kMetaFamily, key, encode_record(key, record));
   } else {
     batch.erase(kMetaFamily, key);
   }

@@ -6,24 +6,24 @@
 
 namespace vordb::cluster {
 
-Healing::Step Healing::next(const Situation& now, bool met_damage) const {
-  if (!damaged_) {
-    const bool leaves = met_damage && now.is_up && now.has_others;
-    return leaves ? Step::kNoteDamage : Step::kNone;
+Rebuild::Action Rebuild::next(const MemberState& state, bool found_corruption) const {
+  if (!corrupt_) {
+    const bool should_rebuild = found_corruption && state.is_up && state.has_other_members;
+    return should_rebuild ? Action::kRecordCorruption : Action::kNone;
   }
-  if (now.is_up) return Step::kRetreat;
-  if (!retreats_) return Step::kForgetDamage;
-  return now.takes_part ? Step::kNone : Step::kReturn;
+  if (state.is_up) return Action::kLeave;
+  if (!leaving_) return Action::kClearCorruption;
+  return state.is_member ? Action::kNone : Action::kRejoin;
 }
 
-bool Healing::retreat(uint64_t now_us, uint64_t patience_us) {
-  retreats_ = true;
-  if (since_us_ == 0) since_us_ = std::max<uint64_t>(now_us, 1);
-  return now_us < since_us_ + patience_us;
+bool Rebuild::request_leave(uint64_t now_us, uint64_t timeout_us) {
+  leaving_ = true;
+  if (first_attempt_us_ == 0) first_attempt_us_ = std::max<uint64_t>(now_us, 1);
+  return now_us < first_attempt_us_ + timeout_us;
 }
 
-void Healing::check() const {
-  VORDB_ASSERT(damaged_ || !retreats_, "leaving for a rebuild without recorded corruption");
+void Rebuild::check() const {
+  VORDB_ASSERT(corrupt_ || !leaving_, "leaving for a rebuild without recorded corruption");
 }
 
 }  // namespace vordb::cluster

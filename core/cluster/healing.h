@@ -10,48 +10,48 @@
 
 namespace vordb::cluster {
 
-class Healing {
+class Rebuild {
  public:
-  enum class Step : uint8_t {
+  enum class Action : uint8_t {
     kNone,
-    kNoteDamage,    // persist the decision to rebuild
-    kRetreat,       // propose to leave; see request_leave()
-    kForgetDamage,  // an operator requested the leave, so do not rejoin
-    kReturn,        // discard the data and join as a new member
+    kRecordCorruption,  // persist the decision to rebuild
+    kLeave,             // propose to leave; see request_leave()
+    kClearCorruption,   // an operator requested the leave, so do not rejoin
+    kRejoin,            // discard the data and join as a new member
   };
   // The member's state in the current configuration.
-  struct Situation {
+  struct MemberState {
     bool is_up = false;
-    bool takes_part = false;
-    bool has_others = false;
+    bool is_member = false;
+    bool has_other_members = false;
   };
 
   // `corrupt`: an earlier start has recorded corruption.
-  explicit Healing(bool damaged) : damaged_(damaged), retreats_(damaged) {}
+  explicit Rebuild(bool corrupt) : corrupt_(corrupt), leaving_(corrupt) {}
 
   // `found_corruption`: a local vnode has detected corruption.
-  Step next(const Situation& now, bool met_damage) const;
-  void note(bool damaged) { damaged_ = damaged; }
+  Action next(const MemberState& state, bool found_corruption) const;
+  void set_corrupt(bool corrupt) { corrupt_ = corrupt; }
   // Records an attempt to leave. Returns true if the leave must be exclusive, that is, no other
   // member may be joining or leaving. This restriction ends after `timeout_us`, because a leaving
   // member waits until all owners hold its data, which another corrupt owner never will.
-  bool retreat(uint64_t now_us, uint64_t patience_us);
+  bool request_leave(uint64_t now_us, uint64_t timeout_us);
   // Sets whether the member leaves in order to rebuild. False if the proposal was rejected or an
   // operator requested the leave.
-  void decided(bool retreats) { retreats_ = retreats; }
+  void set_leaving(bool leaving) { leaving_ = leaving; }
 
   // Whether corruption has been recorded.
-  bool is_damaged() const { return damaged_; }
+  bool is_corrupt() const { return corrupt_; }
   // Whether the node leaves in order to rebuild, rather than at an operator's request.
-  bool retreats() const { return retreats_; }
+  bool is_leaving() const { return leaving_; }
 
   void check() const;
 
  private:
-  bool damaged_;
-  bool retreats_;
-  uint64_t since_us_ = 0;  // time of the first attempt to leave
-  VORDB_FIELDS(Healing, damaged_, retreats_, since_us_)
+  bool corrupt_;
+  bool leaving_;
+  uint64_t first_attempt_us_ = 0;  // time of the first attempt to leave
+  VORDB_FIELDS(Rebuild, corrupt_, leaving_, first_attempt_us_)
 };
 
 }  // namespace vordb::cluster

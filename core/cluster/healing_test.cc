@@ -6,45 +6,47 @@
 namespace vordb::cluster::healing_test {
 namespace {
 
-using Step = Healing::Step;
+using Action = Rebuild::Action;
 
-constexpr Healing::Situation kUp{.is_up = true, .takes_part = true, .has_others = true};
-constexpr Healing::Situation kLeaving{.is_up = false, .takes_part = true, .has_others = true};
-constexpr Healing::Situation kGone{.is_up = false, .takes_part = false, .has_others = true};
-constexpr uint64_t kPatienceUs = 30;
+constexpr Rebuild::MemberState kUp{.is_up = true, .is_member = true, .has_other_members = true};
+constexpr Rebuild::MemberState kLeaving{
+    .is_up = false, .is_member = true, .has_other_members = true};
+constexpr Rebuild::MemberState kRemoved{
+    .is_up = false, .is_member = false, .has_other_members = true};
+constexpr uint64_t kTimeoutUs = 30;
 
 TEST_CASE("rebuild: a corrupt member leaves, and rejoins once it has left") {
-  Healing healing(false);
-  CHECK(healing.next(kUp, false) == Step::kNone);
-  CHECK(healing.next(kLeaving, true) == Step::kNone);
-  REQUIRE(healing.next(kUp, true) == Step::kNoteDamage);
-  healing.note(true);
-  CHECK(healing.next(kUp, false) == Step::kRetreat);
-  healing.retreat(100, kPatienceUs);
-  healing.decided(true);
-  CHECK(healing.next(kLeaving, false) == Step::kNone);
-  CHECK(healing.next(kGone, false) == Step::kReturn);
-  healing.check();
+  Rebuild rebuild(false);
+  CHECK(rebuild.next(kUp, false) == Action::kNone);
+  CHECK(rebuild.next(kLeaving, true) == Action::kNone);
+  REQUIRE(rebuild.next(kUp, true) == Action::kRecordCorruption);
+  rebuild.set_corrupt(true);
+  CHECK(rebuild.next(kUp, false) == Action::kLeave);
+  rebuild.request_leave(100, kTimeoutUs);
+  rebuild.set_leaving(true);
+  CHECK(rebuild.next(kLeaving, false) == Action::kNone);
+  CHECK(rebuild.next(kRemoved, false) == Action::kRejoin);
+  rebuild.check();
 }
 
 TEST_CASE("rebuild: the only member keeps its corrupt data") {
-  CHECK(Healing(false).next({.is_up = true, .takes_part = true, .has_others = false}, true) ==
-        Step::kNone);
+  CHECK(Rebuild(false).next({.is_up = true, .is_member = true, .has_other_members = false}, true) ==
+        Action::kNone);
 }
 
 TEST_CASE("rebuild: a member that leaves at an operator's request does not rejoin") {
-  Healing healing(true);
-  CHECK(healing.next(kGone, false) == Step::kReturn);
-  healing.decided(false);
-  CHECK(healing.next(kLeaving, false) == Step::kForgetDamage);
-  CHECK(healing.next(kUp, false) == Step::kRetreat);
+  Rebuild rebuild(true);
+  CHECK(rebuild.next(kRemoved, false) == Action::kRejoin);
+  rebuild.set_leaving(false);
+  CHECK(rebuild.next(kLeaving, false) == Action::kClearCorruption);
+  CHECK(rebuild.next(kUp, false) == Action::kLeave);
 }
 
 TEST_CASE("rebuild: the leave is exclusive until the timeout expires") {
-  Healing healing(true);
-  CHECK(healing.retreat(100, kPatienceUs));
-  CHECK(healing.retreat(129, kPatienceUs));
-  CHECK_FALSE(healing.retreat(130, kPatienceUs));
+  Rebuild rebuild(true);
+  CHECK(rebuild.request_leave(100, kTimeoutUs));
+  CHECK(rebuild.request_leave(129, kTimeoutUs));
+  CHECK_FALSE(rebuild.request_leave(130, kTimeoutUs));
 }
 
 }  // namespace

@@ -9,92 +9,94 @@
 
 namespace vordb::cluster {
 
-void Heartbeats::begin(uint64_t now_us) {
+void FailureDetector::start(uint64_t now_us) {
   if (started_us_ == 0) started_us_ = std::max<uint64_t>(now_us, 1);
 }
 
-void Heartbeats::begin_anew(uint64_t now_us) {
+void FailureDetector::reset(uint64_t now_us) {
   const uint64_t due_us = due_us_;
   *this = {};
-  begin(now_us);
+  start(now_us);
   due_us_ = due_us;
 }
 
-bool Heartbeats::is_past_start(uint64_t now_us, const Patience& patience) const {
-  return started_us_ != 0 && now_us > started_us_ + patience.silence_us;
+bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const {
+  return started_us_ != 0 && now_us > started_us_ + timeouts.silence_us;
 }
 
-bool Heartbeats::is_due(uint64_t now_us, const Patience& patience) {
+bool FailureDetector::is_due(uint64_t now_us, const Timeouts& timeouts) {
   if (now_us < due_us_) return false;
-  due_us_ = now_us + patience.heartbeat_us;
+  due_us_ = now_us + timeouts.heartbeat_us;
   return true;
 }
 
-void Heartbeats::heard(NodeNumber from, uint64_t epoch, bool counts, uint64_t now_us) {
+void FailureDetector::record_message(NodeNumber from, uint64_t epoch, bool is_verified,
+                                     uint64_t now_us) {
   Peer& peer = peers_[from];
-  if (counts) peer.heard_us = now_us;
+  if (is_verified) peer.last_message_us = now_us;
   peer.epoch = std::max(peer.epoch, epoch);
 }
 
-bool Heartbeats::hears(NodeNumber node, uint64_t now_us, const Patience& patience) const {
+bool FailureDetector::is_reachable(NodeNumber node, uint64_t now_us,
+                                   const Timeouts& timeouts) const {
   const auto peer = peers_.find(node);
-  return peer != peers_.end() && peer->second.heard_us != 0 &&
-         now_us <= peer->second.heard_us + patience.silence_us;
+  return peer != peers_.end() && peer->second.last_message_us != 0 &&
+         now_us <= peer->second.last_message_us + timeouts.silence_us;
 }
 
-bool Heartbeats::was_there_lately(NodeNumber node, uint64_t now_us,
-                                  const Patience& patience) const {
+bool FailureDetector::was_seen_recently(NodeNumber node, uint64_t now_us,
+                                        const Timeouts& timeouts) const {
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return false;
-  const uint64_t last_us = std::max(peer->second.heard_us, peer->second.rival_us);
-  return last_us != 0 && now_us < last_us + patience.patience_us;
+  const uint64_t last_us = std::max(peer->second.last_message_us, peer->second.rejected_start_us);
+  return last_us != 0 && now_us < last_us + timeouts.wait_us;
 }
 
-uint64_t Heartbeats::epoch_of(NodeNumber node) const {
+uint64_t FailureDetector::epoch_of(NodeNumber node) const {
   const auto peer = peers_.find(node);
   return peer == peers_.end() ? 0 : peer->second.epoch;
 }
 
-bool Heartbeats::majority_holds(const Configuration& current, NodeNumber self) const {
-  const std::vector<NodeNumber> deciders = acceptors(current);
-  const auto holds = std::count_if(deciders.begin(), deciders.end(), [&](NodeNumber node) {
+bool FailureDetector::is_stored_by_majority(const Configuration& current, NodeNumber self) const {
+  const std::vector<NodeNumber> voters = acceptors(current);
+  const auto stored = std::count_if(voters.begin(), voters.end(), [&](NodeNumber node) {
     return node == self || epoch_of(node) >= current.epoch;
   });
-  return is_majority(size_t(holds), deciders.size());
+  return is_majority(size_t(stored), voters.size());
 }
 
-bool Heartbeats::may_send_news(NodeNumber to, uint64_t now_us, uint64_t interval_us) {
+bool FailureDetector::may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us) {
   Peer& peer = peers_[to];
-  if (peer.news_us != 0 && now_us < peer.news_us + interval_us) return false;
-  peer.news_us = std::max<uint64_t>(now_us, 1);
+  if (peer.last_update_us != 0 && now_us < peer.last_update_us + interval_us) return false;
+  peer.last_update_us = std::max<uint64_t>(now_us, 1);
   return true;
 }
 
-bool Heartbeats::update_suspects(const Configuration& current, NodeNumber self,
-                                 const std::vector<NodeNumber>& silent) {
-  PeersSuspected found;
+bool FailureDetector::update_suspects(const Configuration& current, NodeNumber self,
+                                      const std::vector<NodeNumber>& silent) {
+  PeersSuspected health;
   for (const Member& m : current.members) {
     if (m.node == self || m.status == MemberStatus::kRemoved) continue;
     const HealthReport& report = peers_[m.node].health;
     const bool is_silent = contains(silent, m.node);
     const bool drops_data = report.disk_stalled || report.quarantined;
     const bool is_blocked = !is_silent && (drops_data || contains(report.silent, self));
-    if (is_blocked) found.blocked.push_back(m.node);
-    if (is_silent || is_blocked || m.status == MemberStatus::kDown) found.nodes.push_back(m.node);
-    if (!is_silent && report.slow) found.slow.push_back(m.node);
+    if (is_blocked) health.blocked.push_back(m.node);
+    if (is_silent || is_blocked || m.status == MemberStatus::kDown) health.nodes.push_back(m.node);
+    if (!is_silent && report.slow) health.slow.push_back(m.node);
     for (const NodeNumber other : report.silent)
-      found.broken_links.emplace_back(std::minmax(m.node, other));
+      health.broken_links.emplace_back(std::minmax(m.node, other));
   }
-  std::erase_if(found.broken_links, [&](const PeersSuspected::Link& link) {
-    return found.is_suspected(link.first) || found.is_suspected(link.second);
+  std::erase_if(health.broken_links, [&](const PeersSuspected::Link& link) {
+    return health.is_suspected(link.first) || health.is_suspected(link.second);
   });
-  sort_unique(found.broken_links);
-  if (found == suspected_) return false;
-  suspected_ = std::move(found);
+  sort_unique(health.broken_links);
+  if (health == suspected_) return false;
+  suspected_ = std::move(health);
   return true;
 }
 
-void Heartbeats::check() const {
+void FailureDetector::check() const {
   VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "heartbeats were scheduled before the start");
   VORDB_ASSERT(std::is_sorted(suspected().begin(), suspected().end()),
                "the suspected members are not sorted");

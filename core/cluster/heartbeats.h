@@ -28,41 +28,43 @@ struct HealthReport {
   VORDB_FIELDS(HealthReport, disk_stalled, slow, silent, quarantined)
 };
 
-class Heartbeats {
+class FailureDetector {
  public:
   // Records the node's start time. Later calls have no effect.
-  void begin(uint64_t now_us);
+  void start(uint64_t now_us);
   // Forgets all peers after the node has become a new member.
-  void begin_anew(uint64_t now_us);
+  void reset(uint64_t now_us);
   uint64_t started_us() const { return started_us_; }
   // Whether live members have had enough time to send a message since this node started.
-  bool is_past_start(uint64_t now_us, const Patience& patience) const;
+  bool is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const;
 
   // Whether heartbeats are due. If so, also schedules the next round.
-  bool is_due(uint64_t now_us, const Patience& patience);
+  bool is_due(uint64_t now_us, const Timeouts& timeouts);
   // Makes the next heartbeats due immediately.
-  void hurry() { due_us_ = 0; }
+  void make_due() { due_us_ = 0; }
 
   // Records a message from a member that uses `epoch`. The message proves liveness only if
   // `is_verified`: it is from the accepted start and addressed to this member (C24, C27).
-  void heard(NodeNumber from, uint64_t epoch, bool counts, uint64_t now_us);
-  bool hears(NodeNumber node, uint64_t now_us, const Patience& patience) const;
-  bool is_silent(NodeNumber node, uint64_t now_us, const Patience& patience) const {
-    return is_past_start(now_us, patience) && !hears(node, now_us, patience);
+  void record_message(NodeNumber from, uint64_t epoch, bool is_verified, uint64_t now_us);
+  bool is_reachable(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
+  bool is_silent(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
+    return is_past_grace_period(now_us, timeouts) && !is_reachable(node, now_us, timeouts);
   }
   // Records a handshake from a start of the member that was rejected.
-  void met_rival(NodeNumber node, uint64_t now_us) { peers_[node].rival_us = now_us; }
+  void record_rejected_start(NodeNumber node, uint64_t now_us) {
+    peers_[node].rejected_start_us = now_us;
+  }
   // Whether any start of the member, accepted or not, was seen within `timeouts.wait_us`. A node
   // that would replace the member must wait longer than a restart takes.
-  bool was_there_lately(NodeNumber node, uint64_t now_us, const Patience& patience) const;
+  bool was_seen_recently(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
   // The highest epoch that the member has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const;
   // Whether a majority of the acceptors of `current` have stored it (C9).
-  bool majority_holds(const Configuration& current, NodeNumber self) const;
+  bool is_stored_by_majority(const Configuration& current, NodeNumber self) const;
 
   // Limits configuration updates and requests for them to one per member and interval. A true
   // result counts as a send.
-  bool may_send_news(NodeNumber to, uint64_t now_us, uint64_t interval_us);
+  bool may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us);
 
   void record_health(NodeNumber from, HealthReport report) {
     peers_[from].health = std::move(report);
@@ -79,18 +81,18 @@ class Heartbeats {
  private:
   struct Peer {
     uint64_t epoch = 0;  // highest reported
-    uint64_t heard_us = 0;
-    uint64_t news_us = 0;   // last configuration update or request sent
-    uint64_t rival_us = 0;  // last handshake from a rejected start
+    uint64_t last_message_us = 0;
+    uint64_t last_update_us = 0;     // last configuration update or request sent
+    uint64_t rejected_start_us = 0;  // last handshake from a rejected start
     HealthReport health;
-    VORDB_FIELDS(Peer, epoch, heard_us, news_us, rival_us, health)
+    VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_start_us, health)
   };
 
   std::map<NodeNumber, Peer> peers_;
   PeersSuspected suspected_;
   uint64_t started_us_ = 0;
   uint64_t due_us_ = 0;
-  VORDB_FIELDS(Heartbeats, peers_, suspected_, started_us_, due_us_)
+  VORDB_FIELDS(FailureDetector, peers_, suspected_, started_us_, due_us_)
 };
 
 }  // namespace vordb::cluster

@@ -10,10 +10,10 @@ namespace vordb::cluster {
 
 namespace {
 
-constexpr uint64_t kJoinUs = 28'000'000;
+constexpr uint64_t kJoinTimeoutUs = 28'000'000;
 // Delay and interval for logging the reason why a join is still waiting.
-constexpr uint64_t kTellAfterUs = 3'000'000;
-constexpr uint64_t kTellEveryUs = 60'000'000;
+constexpr uint64_t kJoinLogDelayUs = 3'000'000;
+constexpr uint64_t kJoinLogIntervalUs = 60'000'000;
 
 }  // namespace
 
@@ -24,7 +24,7 @@ JoinAttempt::JoinAttempt(const NodeOptions& options, const Seed& seed, uint64_t 
                          uint64_t request, uint64_t now_us)
     : JoinAttempt(options, {seed.address}, nonce) {
   request_ = request;
-  deadline_us_ = now_us + kJoinUs;
+  deadline_us_ = now_us + kJoinTimeoutUs;
   seed_name_ = seed.name;
 }
 
@@ -37,69 +37,69 @@ JoinAttempt JoinAttempt::by_seeds(const NodeOptions& options, uint64_t nonce) {
   return JoinAttempt(options, std::move(seeds), nonce);
 }
 
-JoinAttempt JoinAttempt::without_data(const NodeOptions& options, std::vector<std::string> members,
-                                      uint64_t nonce) {
+JoinAttempt JoinAttempt::for_rejoin(const NodeOptions& options, std::vector<std::string> members,
+                                    uint64_t nonce) {
   JoinAttempt attempt(options, std::move(members), nonce);
-  attempt.lost_disk_ = true;
+  attempt.is_rejoin_ = true;
   attempt.pause();
   return attempt;
 }
 
 void JoinAttempt::pause() {
   phase_ = Phase::kPausing;
-  clean_reports_.assign(options_.shards, 0);
+  empty_reports_.assign(options_.shards, 0);
 }
 
 void JoinAttempt::count_empty(uint16_t shard, uint64_t reports_needed) {
-  uint8_t& clean = clean_reports_[shard];
-  if (clean < reports_needed) ++clean;
-  const bool all = std::all_of(clean_reports_.begin(), clean_reports_.end(),
+  uint8_t& count = empty_reports_[shard];
+  if (count < reports_needed) ++count;
+  const bool all = std::all_of(empty_reports_.begin(), empty_reports_.end(),
                                [&](uint8_t reports) { return reports >= reports_needed; });
-  if (all) phase_ = Phase::kAsking;
+  if (all) phase_ = Phase::kRequesting;
 }
 
 void JoinAttempt::confirm() {
   phase_ = Phase::kConfirming;
-  lost_disk_ = false;
+  is_rejoin_ = false;
 }
 
-JoinEffects JoinAttempt::tick(const Now& now, const Node& node) {
+JoinEffects JoinAttempt::tick(const Now& now, const NodeState& node) {
   JoinEffects effects;
-  const bool may_give_up = phase_ != Phase::kStoring;
-  if (deadline_us_ != 0 && now.us >= deadline_us_ && may_give_up) {
+  const bool can_time_out = phase_ != Phase::kStoring;
+  if (deadline_us_ != 0 && now.us >= deadline_us_ && can_time_out) {
     effects.failure = ClientError{
         ErrorCode::kUnavailable, phase_ == Phase::kPausing ? Outcome::kRejected : Outcome::kUnknown,
         "timed out waiting for the seed", ""};
     return effects;
   }
-  if (phase_ != Phase::kAsking) return effects;
-  if (now.us >= again_us_ && !node.stores) ask(now, node, effects);
-  obstacle_ = find_obstacle(now.us, node);
-  if (tell_us_ == 0) tell_us_ = now.us + kTellAfterUs;
-  if (now.us < tell_us_) return effects;
-  tell_us_ = now.us + kTellEveryUs;
-  effects.warning = "still joining: " + obstacle_;
+  if (phase_ != Phase::kRequesting) return effects;
+  if (now.us >= retry_us_ && !node.is_writing) send_request(now, node, effects);
+  wait_reason_ = find_wait_reason(now.us, node);
+  if (next_log_us_ == 0) next_log_us_ = now.us + kJoinLogDelayUs;
+  if (now.us < next_log_us_) return effects;
+  next_log_us_ = now.us + kJoinLogIntervalUs;
+  effects.warning = "still joining: " + wait_reason_;
   return effects;
 }
 
-std::string JoinAttempt::find_obstacle(uint64_t now_us, const Node& node) const {
-  if (!refusal_.empty()) return "rejected by a seed: " + refusal_;
-  if (node.founding && seeks(node.current)) return node.founding->obstacle(now_us);
-  return silence_text(absl::StrJoin(seeds_, ", "), options_.address);
+std::string JoinAttempt::find_wait_reason(uint64_t now_us, const NodeState& node) const {
+  if (!rejection_.empty()) return "rejected by a seed: " + rejection_;
+  if (node.bootstrap && is_first_join(node.current)) return node.bootstrap->wait_reason(now_us);
+  return no_response_message(absl::StrJoin(seeds_, ", "), options_.address);
 }
 
-void JoinAttempt::ask(const Now& now, const Node& node, JoinEffects& effects) {
-  const uint64_t wait_us = now.knobs.join_again_us;
-  again_us_ = now.us + wait_us + now.random.next() % wait_us;
+void JoinAttempt::send_request(const Now& now, const NodeState& node, JoinEffects& effects) {
+  const uint64_t wait_us = now.knobs.join_retry_us;
+  retry_us_ = now.us + wait_us + now.random.next() % wait_us;
   if (seeds_.empty()) return;
   const std::optional<Seed> seed = parse_seed(seeds_[next_seed_++ % seeds_.size()]);
   if (!seed) return;
   pb::ClusterMessage body = join_request(node);
   body.mutable_join()->set_seed(seed->name.empty() ? seed_name_ : seed->name);
-  effects.letter.emplace(seed->address, std::move(body));
+  effects.outgoing.emplace(seed->address, std::move(body));
 }
 
-pb::ClusterMessage JoinAttempt::join_request(const Node& node) const {
+pb::ClusterMessage JoinAttempt::join_request(const NodeState& node) const {
   pb::ClusterMessage body;
   pb::JoinRequest* request = body.mutable_join();
   request->set_node_id(options_.node_id);
@@ -109,29 +109,29 @@ pb::ClusterMessage JoinAttempt::join_request(const Node& node) const {
   request->set_nonce(nonce_);
   request->set_reply_address(options_.address);
   request->mutable_features()->Assign(options_.features.begin(), options_.features.end());
-  if (lost_disk_) request->set_returns_to(node.current.cluster_hash());
+  if (is_rejoin_) request->set_rejoin_cluster(node.current.cluster_hash());
   // Other nodes may already have stored this node's bootstrap entry.
-  if (node.founding && node.founding->record().entry)
-    request->set_returns_to(node.founding->record().entry->cluster_hash());
+  if (node.bootstrap && node.bootstrap->record().entry)
+    request->set_rejoin_cluster(node.bootstrap->record().entry->cluster_hash());
   return body;
 }
 
-JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
+JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const NodeState& node) {
   JoinEffects effects;
-  if (phase_ != Phase::kAsking || reply.nonce() != nonce_) return effects;
-  if (reply.has_invitation()) {
+  if (phase_ != Phase::kRequesting || reply.nonce() != nonce_) return effects;
+  if (reply.has_challenge()) {
     pb::ClusterMessage body = join_request(node);
-    *body.mutable_join()->mutable_invitation() = reply.invitation();
-    effects.letter.emplace(reply.invitation().address(), std::move(body));
+    *body.mutable_join()->mutable_challenge() = reply.challenge();
+    effects.outgoing.emplace(reply.challenge().address(), std::move(body));
     return effects;
   }
   if (reply.failed()) {
     const ErrorCode code =
         ErrorCode(std::min<uint32_t>(reply.error().code(), uint32_t(ErrorCode::kUndecodable)));
     // Discovery reports on seeds that are not in a cluster.
-    refusal_ = code == ErrorCode::kNotReady ? "" : reply.error().message();
-    const bool for_now = code == ErrorCode::kUnavailable || code == ErrorCode::kNotReady;
-    if (request_ && !for_now)
+    rejection_ = code == ErrorCode::kNotReady ? "" : reply.error().message();
+    const bool is_temporary = code == ErrorCode::kUnavailable || code == ErrorCode::kNotReady;
+    if (request_ && !is_temporary)
       effects.failure = ClientError{code, Outcome::kRejected, reply.error().message(), ""};
     return effects;
   }
@@ -143,8 +143,8 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
       configuration->cluster_id == current.cluster_id && configuration->epoch < current.epoch;
   const Configuration& newest = older ? current : *configuration;
   for (const Member& m : newest.members) {
-    const bool is_this = m.nonce == nonce_ && m.node_id == options_.node_id;
-    if (!is_this || m.status == MemberStatus::kRemoved) continue;
+    const bool is_self = m.nonce == nonce_ && m.node_id == options_.node_id;
+    if (!is_self || m.status == MemberStatus::kRemoved) continue;
     effects.admission = std::make_shared<const Configuration>(newest);
     effects.node = m.node;
     break;
@@ -155,9 +155,9 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const Node& node) {
 void JoinAttempt::check() const {
   VORDB_ASSERT(request_.has_value() == (deadline_us_ != 0),
                "a join must have a deadline exactly if an operator requested it");
-  VORDB_ASSERT(phase_ != Phase::kPausing || clean_reports_.size() == options_.shards,
+  VORDB_ASSERT(phase_ != Phase::kPausing || empty_reports_.size() == options_.shards,
                "the number of report counters differs from the number of shards");
-  VORDB_ASSERT(phase_ != Phase::kConfirming || !lost_disk_,
+  VORDB_ASSERT(phase_ != Phase::kConfirming || !is_rejoin_,
                "an admitted node is still marked as rejoining");
 }
 

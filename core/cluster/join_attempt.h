@@ -25,7 +25,7 @@
 namespace vordb::cluster {
 
 struct JoinEffects {
-  std::optional<std::pair<std::string, pb::ClusterMessage>> letter;  // with destination address
+  std::optional<std::pair<std::string, pb::ClusterMessage>> outgoing;  // with destination address
   std::string warning;
   std::optional<ClientError> failure;  // ends the attempt
   // The configuration that admits this node as member `node`. It must be persisted.
@@ -36,10 +36,10 @@ struct JoinEffects {
 class JoinAttempt {
  public:
   // The node state that the attempt depends on.
-  struct Node {
+  struct NodeState {
     const Configuration& current;
-    const std::optional<Founding>& founding;
-    bool stores = false;  // a membership write is not durable yet
+    const std::optional<Bootstrap>& bootstrap;
+    bool is_writing = false;  // a membership write is not durable yet
   };
   struct Now {
     uint64_t us = 0;
@@ -50,8 +50,8 @@ class JoinAttempt {
   // For a first start: tries seed_nodes until one admits the node. `nonce` identifies the disk.
   static JoinAttempt by_seeds(const NodeOptions& options, uint64_t nonce);
   // For a node that discards its data and rejoins its cluster through these member addresses.
-  static JoinAttempt without_data(const NodeOptions& options, std::vector<std::string> members,
-                                  uint64_t nonce);
+  static JoinAttempt for_rejoin(const NodeOptions& options, std::vector<std::string> members,
+                                uint64_t nonce);
   // For a join that an operator has requested through `seed`. It fails after a timeout.
   JoinAttempt(const NodeOptions& options, const Seed& seed, uint64_t nonce, uint64_t request,
               uint64_t now_us);
@@ -64,12 +64,12 @@ class JoinAttempt {
     return phase_ == Phase::kPausing && report.paused;
   }
   void count_empty(uint16_t shard, uint64_t reports_needed);
-  void forget_empty(uint16_t shard) { clean_reports_[shard] = 0; }
+  void reset_empty(uint16_t shard) { empty_reports_[shard] = 0; }
 
-  JoinEffects tick(const Now& now, const Node& node);
-  JoinEffects receive(const pb::JoinReply& reply, const Node& node);
+  JoinEffects tick(const Now& now, const NodeState& node);
+  JoinEffects receive(const pb::JoinReply& reply, const NodeState& node);
   // Called when the admission is being persisted.
-  void store() { phase_ = Phase::kStoring; }
+  void begin_storing() { phase_ = Phase::kStoring; }
   // Called when the admission is durable. The new member must still confirm its join.
   void confirm();
 
@@ -77,43 +77,43 @@ class JoinAttempt {
   // The operator's request ID; nullopt: not requested by an operator.
   std::optional<uint64_t> request() const { return request_; }
   // Explains to the operator why the node has not been admitted yet.
-  const std::string& obstacle() const { return obstacle_; }
-  bool is_without_data() const { return lost_disk_; }
+  const std::string& wait_reason() const { return wait_reason_; }
+  bool is_rejoin() const { return is_rejoin_; }
   bool is_confirming() const { return phase_ == Phase::kConfirming; }
   // Whether the attempt can still be abandoned by restoring the service level.
-  bool is_undecided() const { return phase_ == Phase::kPausing || phase_ == Phase::kAsking; }
+  bool is_undecided() const { return phase_ == Phase::kPausing || phase_ == Phase::kRequesting; }
   // Whether this is a first start that no seed has admitted yet.
-  bool seeks(const Configuration& current) const {
-    return !request_ && current.epoch == 0 && phase_ == Phase::kAsking;
+  bool is_first_join(const Configuration& current) const {
+    return !request_ && current.epoch == 0 && phase_ == Phase::kRequesting;
   }
 
   void check() const;
 
  private:
-  enum class Phase : uint8_t { kPausing, kAsking, kStoring, kConfirming };
+  enum class Phase : uint8_t { kPausing, kRequesting, kStoring, kConfirming };
 
   JoinAttempt(const NodeOptions& options, std::vector<std::string> seeds, uint64_t nonce);
-  pb::ClusterMessage join_request(const Node& node) const;
-  void ask(const Now& now, const Node& node, JoinEffects& effects);
-  std::string find_obstacle(uint64_t now_us, const Node& node) const;
+  pb::ClusterMessage join_request(const NodeState& node) const;
+  void send_request(const Now& now, const NodeState& node, JoinEffects& effects);
+  std::string find_wait_reason(uint64_t now_us, const NodeState& node) const;
 
   NodeOptions options_;
-  Phase phase_ = Phase::kAsking;
+  Phase phase_ = Phase::kRequesting;
   std::optional<uint64_t> request_;
   uint64_t deadline_us_ = 0;  // 0: none
   std::vector<std::string> seeds_;
   std::string seed_name_;
   size_t next_seed_ = 0;
-  uint64_t again_us_ = 0;
+  uint64_t retry_us_ = 0;
   uint64_t nonce_ = 0;
-  std::string refusal_;  // from the last reply
-  std::string obstacle_;
-  uint64_t tell_us_ = 0;  // next time to log wait_reason_
-  bool lost_disk_ = false;
-  std::vector<uint8_t> clean_reports_;  // by shard, since the pause
+  std::string rejection_;  // from the last reply
+  std::string wait_reason_;
+  uint64_t next_log_us_ = 0;  // next time to log wait_reason_
+  bool is_rejoin_ = false;
+  std::vector<uint8_t> empty_reports_;  // by shard, since the pause
   VORDB_FIELDS(JoinAttempt, options_, phase_, request_, deadline_us_, seeds_, seed_name_,
-               next_seed_, again_us_, nonce_, refusal_, obstacle_, tell_us_, lost_disk_,
-               clean_reports_)
+               next_seed_, retry_us_, nonce_, rejection_, wait_reason_, next_log_us_, is_rejoin_,
+               empty_reports_)
 };
 
 }  // namespace vordb::cluster

@@ -15,7 +15,7 @@ constexpr uint64_t kNonce = 77;
 constexpr uint64_t kRequest = 5;
 constexpr uint64_t kSecondUs = 1'000'000;
 
-struct NoChance final : Random {
+struct ZeroRandom final : Random {
   uint64_t next() override { return 0; }
 };
 
@@ -39,7 +39,7 @@ Configuration with_joiner(uint64_t epoch, MemberStatus status = MemberStatus::kJ
   joiner.node_id = "n3";
   joiner.nonce = kNonce;
   Configuration configuration =
-      found_cluster(std::string(16, 'c'), 4, {first, joiner}, BucketConfig{});
+      initial_configuration(std::string(16, 'c'), 4, {first, joiner}, BucketConfig{});
   configuration.epoch = epoch;
   configuration.members[1].status = status;
   return configuration;
@@ -52,7 +52,7 @@ pb::JoinReply admission(const Configuration& configuration, uint64_t nonce = kNo
   return reply;
 }
 
-pb::JoinReply refusal(ErrorCode code) {
+pb::JoinReply rejection(ErrorCode code) {
   pb::JoinReply reply;
   reply.set_nonce(kNonce);
   reply.set_failed(true);
@@ -62,23 +62,23 @@ pb::JoinReply refusal(ErrorCode code) {
 }
 
 struct Joining {
-  explicit Joining(JoinAttempt begun) : attempt(std::move(begun)) {}
+  explicit Joining(JoinAttempt initial) : attempt(std::move(initial)) {}
 
   JoinEffects tick(uint64_t now_us) {
     attempt.check();
-    return attempt.tick({now_us, chance, kKnobs}, {current, founding});
+    return attempt.tick({now_us, random, kKnobs}, {current, bootstrap});
   }
   JoinEffects receive(const pb::JoinReply& reply) {
-    return attempt.receive(reply, {current, founding});
+    return attempt.receive(reply, {current, bootstrap});
   }
-  std::string asked(uint64_t now_us) {
+  std::string request_target(uint64_t now_us) {
     const JoinEffects effects = tick(now_us);
-    return effects.letter ? effects.letter->first : "none";
+    return effects.outgoing ? effects.outgoing->first : "none";
   }
 
-  NoChance chance;
+  ZeroRandom random;
   Configuration current;
-  std::optional<Founding> founding;
+  std::optional<Bootstrap> bootstrap;
   JoinAttempt attempt;
 };
 
@@ -88,43 +88,43 @@ Joining by_operator() {
 
 TEST_CASE("join: a node tries its seeds in turn and skips itself") {
   Joining node(JoinAttempt::by_seeds(options(), kNonce));
-  CHECK(node.attempt.seeks(node.current));
-  CHECK(node.asked(0) == "h1:1");
-  CHECK(node.asked(kKnobs.join_again_us - 1) == "none");
-  CHECK(node.asked(kKnobs.join_again_us) == "h2:1");
-  CHECK(node.asked(2 * kKnobs.join_again_us) == "h1:1");
+  CHECK(node.attempt.is_first_join(node.current));
+  CHECK(node.request_target(0) == "h1:1");
+  CHECK(node.request_target(kKnobs.join_retry_us - 1) == "none");
+  CHECK(node.request_target(kKnobs.join_retry_us) == "h2:1");
+  CHECK(node.request_target(2 * kKnobs.join_retry_us) == "h1:1");
 }
 
 TEST_CASE(
     "join: a running node sends a request only after repeated empty reports from all shards") {
   Joining node = by_operator();
   node.attempt.pause();
-  CHECK(node.asked(kSecondUs) == "none");
+  CHECK(node.request_target(kSecondUs) == "none");
   ShardReport report;
   CHECK_FALSE(node.attempt.waits_for(report));
   report.paused = true;
   CHECK(node.attempt.waits_for(report));
   for (const uint16_t shard : {0, 0, 1}) node.attempt.count_empty(shard, 2);
-  node.attempt.forget_empty(0);
+  node.attempt.reset_empty(0);
   node.attempt.count_empty(1, 2);
-  CHECK(node.asked(kSecondUs) == "none");
+  CHECK(node.request_target(kSecondUs) == "none");
   for (const uint16_t shard : {0, 0}) node.attempt.count_empty(shard, 2);
   CHECK_FALSE(node.attempt.waits_for(report));
-  CHECK(node.asked(kSecondUs) == "h1:1");
+  CHECK(node.request_target(kSecondUs) == "h1:1");
 }
 
 TEST_CASE("join: a requested join fails on a permanent rejection or a timeout") {
   Joining node = by_operator();
-  CHECK_FALSE(node.receive(refusal(ErrorCode::kUnavailable)).failure);
+  CHECK_FALSE(node.receive(rejection(ErrorCode::kUnavailable)).failure);
   node.tick(kSecondUs);
-  CHECK(node.attempt.obstacle() == "rejected by a seed: no");
-  CHECK(node.receive(refusal(ErrorCode::kConflict)).failure);
+  CHECK(node.attempt.wait_reason() == "rejected by a seed: no");
+  CHECK(node.receive(rejection(ErrorCode::kConflict)).failure);
   CHECK_FALSE(node.tick(28 * kSecondUs).failure);
   REQUIRE(node.tick(29 * kSecondUs).failure);
-  node.attempt.store();
+  node.attempt.begin_storing();
   CHECK_MESSAGE(!node.tick(29 * kSecondUs).failure, "the node has already been admitted");
-  Joining seeker(JoinAttempt::by_seeds(options(), kNonce));
-  CHECK_FALSE(seeker.receive(refusal(ErrorCode::kConflict)).failure);
+  Joining first_start(JoinAttempt::by_seeds(options(), kNonce));
+  CHECK_FALSE(first_start.receive(rejection(ErrorCode::kConflict)).failure);
 }
 
 TEST_CASE("join: an admission must match this node and this attempt") {
@@ -135,7 +135,7 @@ TEST_CASE("join: an admission must match this node and this attempt") {
   REQUIRE(effects.admission);
   CHECK(effects.admission->epoch == 20);
   CHECK(effects.node == 3);
-  node.attempt.store();
+  node.attempt.begin_storing();
   CHECK_FALSE(node.receive(admission(with_joiner(20))).admission);
   node.attempt.confirm();
   CHECK(node.attempt.is_confirming());
@@ -143,12 +143,12 @@ TEST_CASE("join: an admission must match this node and this attempt") {
 }
 
 TEST_CASE("join: a rejoining node names its cluster and keeps a newer configuration (C23)") {
-  Joining node(JoinAttempt::without_data(options(), {"h1:1"}, kNonce));
+  Joining node(JoinAttempt::for_rejoin(options(), {"h1:1"}, kNonce));
   node.current = with_joiner(21);
   for (const uint16_t shard : {0, 1}) node.attempt.count_empty(shard, 1);
-  const JoinEffects asked = node.tick(0);
-  REQUIRE(asked.letter);
-  CHECK(asked.letter->second.join().returns_to() == node.current.cluster_hash());
+  const JoinEffects sent = node.tick(0);
+  REQUIRE(sent.outgoing);
+  CHECK(sent.outgoing->second.join().rejoin_cluster() == node.current.cluster_hash());
   const JoinEffects effects = node.receive(admission(with_joiner(20)));
   REQUIRE(effects.admission);
   CHECK(effects.admission->epoch == 21);
@@ -156,11 +156,11 @@ TEST_CASE("join: a rejoining node names its cluster and keeps a newer configurat
 
 TEST_CASE("join: the wait reason is logged after a delay, and then once a minute") {
   Joining node = by_operator();
-  const auto told = [&](uint64_t second) { return !node.tick(second * kSecondUs).warning.empty(); };
-  CHECK_FALSE(told(1));
-  CHECK_FALSE(told(3));
-  CHECK(told(4));
-  CHECK_FALSE(told(28));
+  const auto logs = [&](uint64_t second) { return !node.tick(second * kSecondUs).warning.empty(); };
+  CHECK_FALSE(logs(1));
+  CHECK_FALSE(logs(3));
+  CHECK(logs(4));
+  CHECK_FALSE(logs(28));
 }
 
 }  // namespace

@@ -4,92 +4,95 @@
 
 namespace vordb::cluster {
 
-LifePoint from_pb(const pb::LifePoint& point) {
-  return {point.life(), point.boot(), point.position()};
+StartPoint from_pb(const pb::StartPoint& point) {
+  return {point.start_id(), point.boot(), point.position()};
 }
 
-void to_pb(const LifePoint& from, pb::LifePoint* to) {
-  to->set_life(from.id);
+void to_pb(const StartPoint& from, pb::StartPoint* to) {
+  to->set_start_id(from.id);
   to->set_boot(from.boot);
   to->set_position(from.position);
 }
 
-Lives::Lives(const pb::LivesRecord& record) {
-  for (const pb::KnownLife& known : record.members()) {
-    lives_[known.node()] = {known.taken(), known.taken_at(), from_pb(known.served()),
-                            known.served_at(), false};
+StartTracker::StartTracker(const pb::StartsRecord& record) {
+  for (const pb::KnownStart& known : record.members()) {
+    starts_[known.node()] = {known.start_id(), known.address(), from_pb(known.last_serving()),
+                             known.serving_address(), false};
   }
 }
 
-void Lives::add_to(pb::LivesRecord& record) const {
-  for (const auto& [node, life] : lives_) {
-    pb::KnownLife* known = record.add_members();
+void StartTracker::add_to(pb::StartsRecord& record) const {
+  for (const auto& [node, start] : starts_) {
+    pb::KnownStart* known = record.add_members();
     known->set_node(node);
-    known->set_taken(life.taken);
-    known->set_taken_at(life.taken_at);
-    to_pb(life.served, known->mutable_served());
-    known->set_served_at(life.served_at);
+    known->set_start_id(start.id);
+    known->set_address(start.address);
+    to_pb(start.last_serving, known->mutable_last_serving());
+    known->set_serving_address(start.serving_address);
   }
 }
 
-const FollowedLife* Lives::find(NodeNumber node) const {
-  const auto at = lives_.find(node);
-  return at == lives_.end() ? nullptr : &at->second;
+const AcceptedStart* StartTracker::find(NodeNumber node) const {
+  const auto at = starts_.find(node);
+  return at == starts_.end() ? nullptr : &at->second;
 }
 
-std::map<NodeNumber, FoundMember> Lives::found() const {
-  std::map<NodeNumber, FoundMember> found;
-  for (const auto& [node, life] : lives_) found[node] = {life.taken, life.taken_at};
-  return found;
+std::map<NodeNumber, MemberEndpoint> StartTracker::endpoints() const {
+  std::map<NodeNumber, MemberEndpoint> endpoints;
+  for (const auto& [node, start] : starts_) endpoints[node] = {start.id, start.address};
+  return endpoints;
 }
 
-bool Lives::follows(NodeNumber node, uint64_t life) const {
-  const FollowedLife* followed = find(node);
-  return life == 0 || !followed || followed->taken == life;
+bool StartTracker::accepts(NodeNumber node, uint64_t start_id) const {
+  const AcceptedStart* accepted = find(node);
+  return start_id == 0 || !accepted || accepted->id == start_id;
 }
 
-Lives::Verdict Lives::meet(const Met& met) {
-  for (auto& [node, life] : lives_) {
-    if (life.taken_at == met.address && life.taken != met.life.now.id) life.gone = true;
+StartTracker::Verdict StartTracker::consider(const Candidate& candidate) {
+  for (auto& [node, start] : starts_) {
+    if (start.address == candidate.address && start.id != candidate.history.current.id)
+      start.gone = true;
   }
-  const auto [at, is_first] = lives_.try_emplace(met.node);
-  FollowedLife& followed = at->second;
-  const bool known = followed.taken == met.life.now.id;
-  if (!known && !is_first) {
-    const bool gone = followed.gone || met.silent;
-    if (!gone || !goes_on_from(met.life, followed.served)) return Verdict::kRefused;
+  const auto [at, is_first] = starts_.try_emplace(candidate.node);
+  AcceptedStart& accepted = at->second;
+  const bool is_accepted = accepted.id == candidate.history.current.id;
+  if (!is_accepted && !is_first) {
+    const bool gone = accepted.gone || candidate.accepted_is_silent;
+    if (!gone || !descends_from(candidate.history, accepted.last_serving))
+      return Verdict::kRejected;
   }
-  const bool changes = !known || followed.taken_at != met.address;
-  followed.taken = met.life.now.id;
-  followed.taken_at = met.address;
-  followed.gone = false;
-  const bool newly_serves = heard(met.node, met.life.now, met.serves);
-  return changes || newly_serves ? Verdict::kFollowed : Verdict::kKnown;
+  const bool changed = !is_accepted || accepted.address != candidate.address;
+  accepted.id = candidate.history.current.id;
+  accepted.address = candidate.address;
+  accepted.gone = false;
+  const bool newly_serving =
+      record_heartbeat(candidate.node, candidate.history.current, candidate.serving);
+  return changed || newly_serving ? Verdict::kUpdated : Verdict::kUnchanged;
 }
 
-bool Lives::heard(NodeNumber node, const LifePoint& life, bool serves) {
-  const auto at = lives_.find(node);
-  if (!serves || at == lives_.end() || at->second.taken != life.id) return false;
-  FollowedLife& followed = at->second;
-  const bool is_new = followed.served.id != life.id;
-  const uint64_t before = is_new ? 0 : followed.served.position;
-  followed.served = life;
-  followed.served.position = std::max(before, life.position);
-  followed.served_at = followed.taken_at;
+bool StartTracker::record_heartbeat(NodeNumber node, const StartPoint& start, bool serving) {
+  const auto at = starts_.find(node);
+  if (!serving || at == starts_.end() || at->second.id != start.id) return false;
+  AcceptedStart& accepted = at->second;
+  const bool is_new = accepted.last_serving.id != start.id;
+  const uint64_t before = is_new ? 0 : accepted.last_serving.position;
+  accepted.last_serving = start;
+  accepted.last_serving.position = std::max(before, start.position);
+  accepted.serving_address = accepted.address;
   return is_new;
 }
 
-bool Lives::is_copy(NodeNumber node, uint64_t life) {
-  const auto at = lives_.find(node);
-  if (at == lives_.end() || at->second.taken != life) return false;
-  FollowedLife& followed = at->second;
-  if (followed.served.id == 0) {
-    lives_.erase(at);
+bool StartTracker::record_clone(NodeNumber node, uint64_t start_id) {
+  const auto at = starts_.find(node);
+  if (at == starts_.end() || at->second.id != start_id) return false;
+  AcceptedStart& accepted = at->second;
+  if (accepted.last_serving.id == 0) {
+    starts_.erase(at);
     return true;
   }
-  followed.taken = followed.served.id;
-  followed.taken_at = followed.served_at;
-  followed.gone = true;
+  accepted.id = accepted.last_serving.id;
+  accepted.address = accepted.serving_address;
+  accepted.gone = true;
   return true;
 }
 

@@ -17,54 +17,54 @@
 
 namespace vordb::cluster {
 
-struct FollowedLife {
-  uint64_t taken = 0;  // start ID
-  std::string taken_at;
-  LifePoint served;  // last start seen serving
-  std::string served_at;
+struct AcceptedStart {
+  uint64_t id = 0;  // start ID
+  std::string address;
+  StartPoint last_serving;  // last start seen serving
+  std::string serving_address;
   bool gone = false;  // the accepted start has ended
-  VORDB_FIELDS(FollowedLife, taken, taken_at, served, served_at, gone)
+  VORDB_FIELDS(AcceptedStart, id, address, last_serving, serving_address, gone)
 };
 
-class Lives {
+class StartTracker {
  public:
-  Lives() = default;
-  explicit Lives(const pb::LivesRecord& record);
+  StartTracker() = default;
+  explicit StartTracker(const pb::StartsRecord& record);
   // Serializes the state that must be durable before a member is notified of its acceptance.
-  void add_to(pb::LivesRecord& record) const;
+  void add_to(pb::StartsRecord& record) const;
 
   // Whether messages from this start are accepted. Also true if no start of the member is known, or
   // if `start_id` is 0 (a version without start IDs).
-  bool follows(NodeNumber node, uint64_t life) const;
+  bool accepts(NodeNumber node, uint64_t start_id) const;
   // Returns null if no start of the member is known.
-  const FollowedLife* find(NodeNumber node) const;
-  std::map<NodeNumber, FoundMember> found() const;
+  const AcceptedStart* find(NodeNumber node) const;
+  std::map<NodeNumber, MemberEndpoint> endpoints() const;
 
-  struct Met {
+  struct Candidate {
     NodeNumber node = 0;
-    DiskLife life;
+    StartHistory history;
     std::string address;
-    bool serves = false;
-    bool silent = false;  // the accepted start has sent nothing recently
+    bool serving = false;
+    bool accepted_is_silent = false;  // the accepted start has sent nothing recently
   };
   // Considers a start whose address has been verified. It replaces the accepted start if that one
   // is gone and the candidate's disk descends from the last start seen serving. After kUpdated, the
   // state must be persisted.
-  enum class Verdict { kKnown, kFollowed, kRefused };
-  Verdict meet(const Met& met);
+  enum class Verdict { kUnchanged, kUpdated, kRejected };
+  Verdict consider(const Candidate& candidate);
   // Records a heartbeat of the accepted start. Returns true if it is seen serving for the first
   // time.
-  bool heard(NodeNumber node, const LifePoint& life, bool serves);
+  bool record_heartbeat(NodeNumber node, const StartPoint& start, bool serving);
   // Records that a start has identified its disk as a clone. If it was the accepted start, reverts
   // to the last start seen serving and returns true.
-  bool is_copy(NodeNumber node, uint64_t life);
+  bool record_clone(NodeNumber node, uint64_t start_id);
 
  private:
-  std::map<NodeNumber, FollowedLife> lives_;
-  VORDB_FIELDS(Lives, lives_)
+  std::map<NodeNumber, AcceptedStart> starts_;
+  VORDB_FIELDS(StartTracker, starts_)
 };
 
-LifePoint from_pb(const pb::LifePoint& point);
-void to_pb(const LifePoint& from, pb::LifePoint* to);
+StartPoint from_pb(const pb::StartPoint& point);
+void to_pb(const StartPoint& from, pb::StartPoint* to);
 
 }  // namespace vordb::cluster

@@ -16,7 +16,7 @@ namespace vordb::cluster {
 namespace {
 
 // Minimum interval between log messages about an outdated binary.
-constexpr uint64_t kLackingAgainUs = 10'000'000;
+constexpr uint64_t kMissingFeaturesLogIntervalUs = 10'000'000;
 
 const ClientError kNotAMember{ErrorCode::kNotReady, Outcome::kRejected,
                               "the node is not in a cluster yet", ""};
@@ -30,38 +30,38 @@ const ClientError kHasLeft{ErrorCode::kLeft, Outcome::kRejected, "the node has l
 Membership::Membership(const StartState& start, const NodeOptions& options)
     : options_(options),
       self_(start.node),
-      healing_(start.damaged),
+      rebuild_(start.corrupt),
       nonce_(start.nonce),
       current_(start.configuration),
       changes_(options.shards, start.configuration->epoch),
       clocks_(start.hlc_upper_bound.ms(), start.service == Service::kFull
                                               ? ClockMonitor::Verdict::kConfirmed
                                               : ClockMonitor::Verdict::kUnconfirmed),
-      lives_(start.lives),
-      recognition_(start.life, start.service, start.hlc_upper_bound.ms()),
-      contacts_(options),
-      founder_(start.founding.founder),
+      starts_(start.peer_starts),
+      clone_detector_(start.history, start.service, start.hlc_upper_bound.ms()),
+      prober_(options),
+      bootstrap_leader_(start.bootstrap.leader_disk_id),
       moves_(start.node, options.shards) {
   if (current_->epoch != 0) {
-    chain_.emplace(self_, recognition_.life().now.boot, current_, start.votes);
+    paxos_.emplace(self_, clone_detector_.history().current.boot, current_, start.votes);
   } else {
-    founding_.emplace(options_, start.founding);
+    bootstrap_.emplace(options_, start.bootstrap);
     if (options_.initial_members.empty()) join_ = JoinAttempt::by_seeds(options_, nonce_);
   }
 }
 
-void Membership::greet(Turn& turn) {
+void Membership::announce_start(Turn& turn) {
   clocks_.start(turn.env.clock.monotonic_us());
-  notice_pause(turn);
+  check_for_pause(turn);
   send_heartbeats(turn);
 }
 
 // ---- Requests
 
 void Membership::step(BucketChange change, Turn& turn) {
-  ChainOperation operation;
+  ConfigOperation operation;
   operation.kind =
-      change.create ? ChainOperation::Kind::kCreateBucket : ChainOperation::Kind::kDeleteBucket;
+      change.create ? ConfigOperation::Kind::kCreateBucket : ConfigOperation::Kind::kDeleteBucket;
   operation.bucket = std::move(change.config);
   enqueue(std::move(operation), {Requester::Kind::kClient, change.op, change.shard}, turn);
 }
@@ -71,9 +71,9 @@ void Membership::step(ClusterChange change, Turn& turn) {
   if (change.kind == Kind::kJoin) return begin_join(change, turn);
   if (current_->epoch == 0) return reply_operator(change.request, kNotAMember, turn);
   if (change.kind == Kind::kForce) return force(change, turn);
-  ChainOperation operation;
+  ConfigOperation operation;
   if (change.kind == Kind::kUser) {
-    operation.kind = ChainOperation::Kind::kUser;
+    operation.kind = ConfigOperation::Kind::kUser;
     operation.user = std::move(change.user);
     return enqueue(std::move(operation), {Requester::Kind::kOperator, change.request}, turn);
   }
@@ -84,54 +84,56 @@ void Membership::step(ClusterChange change, Turn& turn) {
     const ClientError unknown{ErrorCode::kBadRequest, Outcome::kRejected, "no such member", ""};
     return reply_operator(change.request, unknown, turn);
   }
-  if (change.kind == Kind::kLeave && member->node == self_) healing_.decided(false);
-  operation.kind = change.kind == Kind::kLeave    ? ChainOperation::Kind::kLeave
-                   : change.kind == Kind::kDown   ? ChainOperation::Kind::kDown
-                   : change.kind == Kind::kRemove ? ChainOperation::Kind::kRemove
-                                                  : ChainOperation::Kind::kReplace;
+  if (change.kind == Kind::kLeave && member->node == self_) rebuild_.set_leaving(false);
+  operation.kind = change.kind == Kind::kLeave    ? ConfigOperation::Kind::kLeave
+                   : change.kind == Kind::kDown   ? ConfigOperation::Kind::kDown
+                   : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
+                                                  : ConfigOperation::Kind::kReplace;
   operation.node = member->node;
   operation.accept_loss = change.accept_loss;
   enqueue(std::move(operation), {Requester::Kind::kOperator, change.request}, turn);
 }
 
-void Membership::enqueue(ChainOperation operation, Requester requester, Turn& turn) {
-  if (current_->epoch == 0) return answer(requester, kNotAMember, turn);
-  if (!takes_part()) return answer(requester, kHasLeft, turn);
-  if (joins()) return answer(requester, kIsJoining, turn);
+void Membership::enqueue(ConfigOperation operation, Requester requester, Turn& turn) {
+  if (current_->epoch == 0) return respond(requester, kNotAMember, turn);
+  if (!is_member()) return respond(requester, kHasLeft, turn);
+  if (is_joining()) return respond(requester, kIsJoining, turn);
   operation.id = turn.env.random.next();
   changes_.add(std::move(operation), std::move(requester), turn.env.clock.monotonic_us());
-  pump(turn);
+  propose_next(turn);
 }
 
-void Membership::enqueue_own(ChainOperation operation, Turn& turn) {
-  if (!changes_.has_own(operation.kind, operation.node)) enqueue(std::move(operation), {}, turn);
+void Membership::enqueue_internal(ConfigOperation operation, Turn& turn) {
+  if (!changes_.has_internal(operation.kind, operation.node))
+    enqueue(std::move(operation), {}, turn);
 }
 
 // Proposes the next queued change, unless a proposal is in progress.
-void Membership::pump(Turn& turn) {
-  while (takes_part() && recognition_.votes() && !installing_ && !chain_->proposing() &&
+void Membership::propose_next(Turn& turn) {
+  while (is_member() && clone_detector_.can_vote() && !installing_ && !paxos_->is_proposing() &&
          changes_.has_next()) {
     perform(changes_.advance(*current_, turn.env.clock.monotonic_us()), turn);
   }
 }
 
 void Membership::perform(ChangeEffects effects, Turn& turn) {
-  if (effects.retreats) healing_.decided(*effects.retreats);
-  if (!effects.refusal.empty()) turn.env.telemetry.log(LogLevel::kDebug, effects.refusal);
-  if (effects.gives_up) chain_->abandon();
-  for (ChangeEffects::Answer& a : effects.answers) answer(a.to, std::move(a.error), turn);
+  if (effects.rebuild_approved) rebuild_.set_leaving(*effects.rebuild_approved);
+  if (!effects.rejection.empty()) turn.env.telemetry.log(LogLevel::kDebug, effects.rejection);
+  if (effects.abandon_proposal) paxos_->abandon();
+  for (ChangeEffects::Response& response : effects.responses)
+    respond(response.to, std::move(response.error), turn);
   if (!effects.successor) return;
-  ChainEffects proposed;
-  chain_->propose(
+  PaxosEffects proposed;
+  paxos_->propose(
       std::move(effects.successor),
       {turn.env.clock.monotonic_us(), turn.env.random.next(), turn.env.knobs.membership}, proposed);
   perform(std::move(proposed), turn);
   deliver_to_self(turn);
 }
 
-void Membership::answer(const Requester& to, std::optional<ClientError> error, Turn& turn) {
+void Membership::respond(const Requester& to, std::optional<ClientError> error, Turn& turn) {
   switch (to.kind) {
-    case Requester::Kind::kNobody:
+    case Requester::Kind::kInternal:
       return;
     case Requester::Kind::kClient:
       turn.outbox.push_back(Envelope{ActorId{ActorKind::kCoordinator, to.shard, {}},
@@ -150,32 +152,32 @@ void Membership::reply_operator(uint64_t request, std::optional<ClientError> err
 
 // ---- Consensus and persistence
 
-void Membership::store(Batch batch, Pending then, Turn& turn) {
+void Membership::store(Batch batch, PendingWrite then, Turn& turn) {
   then.op = ++last_op_;
   turn.env.disk.commit(ActorId{ActorKind::kMembership, 0, {}}, then.op, std::move(batch));
   pending_.push_back(std::move(then));
 }
 
-void Membership::perform(ChainEffects effects, Turn& turn) {
-  for (ClusterLetter& letter : effects.requests) {
+void Membership::perform(PaxosEffects effects, Turn& turn) {
+  for (OutgoingMessage& outgoing : effects.requests) {
     if (turn.env.buggify(MembershipSite::kRequestsTwice))
-      send(letter.to, pb::ClusterMessage(letter.message), turn);
-    send(letter.to, std::move(letter.message), turn);
+      send(outgoing.to, pb::ClusterMessage(outgoing.message), turn);
+    send(outgoing.to, std::move(outgoing.message), turn);
   }
   if (effects.votes_changed) {
     pb::AcceptorRecord record;
-    to_pb(chain_->votes(), &record);
+    to_pb(paxos_->votes(), &record);
     const std::string key = vnode::acceptor_record_key();
     Batch batch;
-    batch.put(kMetaFamily, key, seal_record(key, record));
-    store(std::move(batch), {.kind = Pending::Kind::kVotes, .answers = std::move(effects.answers)},
-          turn);
+    batch.put(kMetaFamily, key, encode_record(key, record));
+    store(std::move(batch),
+          {.kind = PendingWrite::Kind::kVotes, .responses = std::move(effects.responses)}, turn);
   } else if (!pending_.empty()) {
-    auto& waiting = pending_.back().answers;
-    std::move(effects.answers.begin(), effects.answers.end(), std::back_inserter(waiting));
+    auto& waiting = pending_.back().responses;
+    std::move(effects.responses.begin(), effects.responses.end(), std::back_inserter(waiting));
   } else {
-    for (ClusterLetter& letter : effects.answers) {
-      send(letter.to, std::move(letter.message), turn);
+    for (OutgoingMessage& outgoing : effects.responses) {
+      send(outgoing.to, std::move(outgoing.message), turn);
     }
   }
   if (effects.chosen) install(std::move(effects.chosen), true, turn);
@@ -186,9 +188,9 @@ void Membership::deliver_to_self(Turn& turn) {
   while (!to_self_.empty()) {
     const pb::ClusterMessage message = std::move(to_self_.front());
     to_self_.pop_front();
-    if (installing_ || !chain_) continue;
-    ChainEffects effects;
-    chain_->step(self_, message, effects);
+    if (installing_ || !paxos_) continue;
+    PaxosEffects effects;
+    paxos_->step(self_, message, effects);
     perform(std::move(effects), turn);
   }
 }
@@ -200,31 +202,32 @@ void Membership::install(std::shared_ptr<const Configuration> chosen, bool chose
   if (installing_ || chosen->epoch <= current_->epoch) return;
   if (lacks_features(*chosen, turn)) return;
   installing_ = std::move(chosen);
-  chain_->abandon();
+  paxos_->abandon();
   Batch batch;
   put_configuration(*installing_, &batch);
-  store(std::move(batch), {.kind = Pending::Kind::kInstall, .chosen_here = chosen_here}, turn);
+  store(std::move(batch), {.kind = PendingWrite::Kind::kInstall, .chosen_here = chosen_here}, turn);
 }
 
 // A downgraded binary may lack features that the cluster has enabled since this member last ran.
 // The node then keeps its current configuration, as if it had received no update.
 bool Membership::lacks_features(const Configuration& chosen, Turn& turn) {
   const Member* own = chosen.member(self_);
-  const Features lacks = lacking(chosen.features_on, options_.features);
+  const Features missing = missing_features(chosen.enabled_features, options_.features);
   const bool stays = own && own->status != MemberStatus::kLeaving && chosen.is_member(self_);
-  if (lacks.empty() || !stays) return false;
+  if (missing.empty() || !stays) return false;
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  if (lacking_told_us_ == 0 || now_us >= lacking_told_us_ + kLackingAgainUs) {
-    lacking_told_us_ = std::max<uint64_t>(now_us, 1);
-    turn.env.telemetry.log(LogLevel::kError, switched_on_text(lacks));
+  if (missing_features_logged_us_ == 0 ||
+      now_us >= missing_features_logged_us_ + kMissingFeaturesLogIntervalUs) {
+    missing_features_logged_us_ = std::max<uint64_t>(now_us, 1);
+    turn.env.telemetry.log(LogLevel::kError, missing_features_message(missing));
   }
   return true;
 }
 
 // Logged once, to explain to the operator why the node serves nothing.
-void Membership::tell_removal(Turn& turn) {
-  if (removal_told_ || takes_part() || join_ || healing_.retreats()) return;
-  removal_told_ = true;
+void Membership::log_removal(Turn& turn) {
+  if (removal_logged_ || is_member() || join_ || rebuild_.is_leaving()) return;
+  removal_logged_ = true;
   const bool replaced = member_by_id(*current_, options_.node_id) != nullptr;
   turn.env.telemetry.log(LogLevel::kWarning,
                          replaced ? "this member was replaced by another disk with the same name; "
@@ -237,51 +240,53 @@ void Membership::step(const DiskEvent& event, Turn& turn) {
   VORDB_ASSERT(event.kind == DiskEvent::Kind::kCommitted && !pending_.empty() &&
                    pending_.front().op == event.op,
                "commits completed out of order");
-  Pending done = std::move(pending_.front());
+  PendingWrite done = std::move(pending_.front());
   pending_.pop_front();
-  if (done.kind == Pending::Kind::kInstall) installed(done.chosen_here, turn);
-  if (done.kind == Pending::Kind::kRebirth) reborn(done.node, turn);
-  if (done.kind == Pending::Kind::kFounding) founding_durable(turn);
-  if (done.kind == Pending::Kind::kFounded) founded(done.node, turn);
-  if (done.kind == Pending::Kind::kServes) serving_durable(turn);
-  if (done.call) send_call(*done.call, turn);
-  for (ClusterLetter& letter : done.answers) {
+  if (done.kind == PendingWrite::Kind::kInstall) on_installed(done.chosen_here, turn);
+  if (done.kind == PendingWrite::Kind::kAdmission) on_admission_durable(done.node, turn);
+  if (done.kind == PendingWrite::Kind::kBootstrapRecord) on_bootstrap_record_durable(turn);
+  if (done.kind == PendingWrite::Kind::kBootstrapEntry) on_bootstrap_entry_durable(done.node, turn);
+  if (done.kind == PendingWrite::Kind::kServing) on_serving_durable(turn);
+  if (done.handshake) send_handshake(*done.handshake, turn);
+  for (OutgoingMessage& outgoing : done.responses) {
     if (turn.env.buggify(MembershipSite::kVotesTwice))
-      send(letter.to, pb::ClusterMessage(letter.message), turn);
-    send(letter.to, std::move(letter.message), turn);
+      send(outgoing.to, pb::ClusterMessage(outgoing.message), turn);
+    send(outgoing.to, std::move(outgoing.message), turn);
   }
   deliver_to_self(turn);
-  if (done.kind != Pending::Kind::kVotes) pump(turn);
+  if (done.kind != PendingWrite::Kind::kVotes) propose_next(turn);
 }
 
-void Membership::installed(bool chosen_here, Turn& turn) {
+void Membership::on_installed(bool chosen_here, Turn& turn) {
   current_ = std::exchange(installing_, nullptr);
-  chain_->use(current_);
-  tell_shards(ConfigurationChosen{current_}, turn);
+  paxos_->advance_to(current_);
+  notify_shards(ConfigurationChosen{current_}, turn);
   if (chosen_here) {
     for (const Member& m : current_->members) {
-      if (m.node != self_ && m.status != MemberStatus::kRemoved) send(m.node, news(false), turn);
+      if (m.node != self_ && m.status != MemberStatus::kRemoved)
+        send(m.node, make_config_update(false), turn);
     }
   }
-  perform(changes_.installed(*current_, turn.env.clock.monotonic_us()), turn);
-  for (const auto& [from, message] : std::exchange(early_, {})) receive_vote(from, message, turn);
-  if (!takes_part()) perform(changes_.refuse(kHasLeft), turn);
+  perform(changes_.on_installed(*current_, turn.env.clock.monotonic_us()), turn);
+  for (const auto& [from, message] : std::exchange(deferred_votes_, {}))
+    receive_vote(from, message, turn);
+  if (!is_member()) perform(changes_.reject_queued(kHasLeft), turn);
 }
 
-void Membership::tell_shards(const Message& message, Turn& turn) {
+void Membership::notify_shards(const Message& message, Turn& turn) {
   for (uint16_t shard = 0; shard < options_.shards; ++shard) {
     turn.outbox.push_back(Envelope{ActorId{ActorKind::kCoordinator, shard, {}}, message});
   }
 }
 
 void Membership::change_service(Service service, Turn& turn) {
-  recognition_.change(service);
+  clone_detector_.set_service(service);
   if (service == Service::kFull && is_quarantined()) service = Service::kQuarantined;
-  tell_shards(ServiceChanged{service}, turn);
+  notify_shards(ServiceChanged{service}, turn);
 }
 
 void Membership::step(ConfigurationInUse in_use, Turn& turn) {
-  perform(changes_.use(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()), turn);
+  perform(changes_.on_shard_epoch(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()), turn);
 }
 
 // Recovers from the permanent loss of a majority (C10). Creates a new cluster ID with this node as
@@ -293,10 +298,10 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
                             "send the request to the named node"};
     return reply_operator(change.request, other, turn);
   }
-  if (!change.accept_loss || installing_ || !takes_part()) {
-    const ClientError refused{ErrorCode::kConflict, Outcome::kRejected,
-                              "data that only other members hold would be lost", "accept_loss"};
-    return reply_operator(change.request, refused, turn);
+  if (!change.accept_loss || installing_ || !is_member()) {
+    const ClientError rejected{ErrorCode::kConflict, Outcome::kRejected,
+                               "data that only other members hold would be lost", "accept_loss"};
+    return reply_operator(change.request, rejected, turn);
   }
   std::string cluster_id = current_->cluster_id;
   const uint64_t generation = turn.env.random.next();
@@ -304,36 +309,37 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
     cluster_id[i] = char(uint8_t(generation >> (8 * i)));
   }
   changes_.wait_for(current_->epoch + 1, {Requester::Kind::kOperator, change.request});
-  install(std::make_shared<const Configuration>(alone(*current_, self_, std::move(cluster_id))),
+  install(std::make_shared<const Configuration>(
+              force_single_member(*current_, self_, std::move(cluster_id))),
           false, turn);
 }
 
 void Membership::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  notice_pause(turn);
-  if (recognition_.service() == Service::kNothing && !join_) renew(turn);
-  if (recognition_.service() == Service::kCopy &&
-      recognition_.is_in_place(options_.address, now_us, patience(turn)))
-    give_up_disk("this disk is a stale backup that replaced the member's current disk", turn);
+  check_for_pause(turn);
+  if (clone_detector_.service() == Service::kNoData && !join_) begin_rejoin(turn);
+  if (clone_detector_.service() == Service::kClone &&
+      clone_detector_.is_restored_backup(options_.address, now_us, timeouts(turn)))
+    discard_disk("this disk is a stale backup that replaced the member's current disk", turn);
   if (join_) tick_join(turn);
-  tick_founding(turn);
+  tick_bootstrap(turn);
   check_own_health(turn);
   if (current_->epoch == 0) return;
-  tell_removal(turn);
-  heal(turn);
+  log_removal(turn);
+  tick_rebuild(turn);
   send_heartbeats(turn);
-  judge_start(turn);
+  evaluate_start(turn);
   find_suspects(turn);
-  if (!is_held(recognition_.service())) judge_clock(turn);
-  if (turn.env.buggify(MembershipSite::kGivesUpBallot)) chain_->abandon();
-  if (chain_->proposing()) {
-    ChainEffects effects;
-    chain_->tick({now_us, turn.env.random.next(), turn.env.knobs.membership}, effects);
+  if (!is_held(clone_detector_.service())) check_clock(turn);
+  if (turn.env.buggify(MembershipSite::kAbandonsBallot)) paxos_->abandon();
+  if (paxos_->is_proposing()) {
+    PaxosEffects effects;
+    paxos_->tick({now_us, turn.env.random.next(), turn.env.knobs.membership}, effects);
     perform(std::move(effects), turn);
   }
   perform(changes_.expire(now_us), turn);
-  keep_house(turn);
-  pump(turn);
+  run_maintenance(turn);
+  propose_next(turn);
   deliver_to_self(turn);
 }
 
@@ -341,17 +347,18 @@ bool Membership::idle() const { return pending_.empty() && !changes_.has_clients
 
 void Membership::check() const {
   changes_.check();
-  heartbeats_.check();
-  healing_.check();
+  failure_detector_.check();
+  rebuild_.check();
   moves_.check();
   if (join_) join_->check();
-  VORDB_ASSERT((current_->epoch == 0) == !chain_,
+  VORDB_ASSERT((current_->epoch == 0) == !paxos_,
                "Paxos must be active exactly while the node is in a cluster");
   VORDB_ASSERT(!installing_ || !pending_.empty(),
                "a configuration is being installed without a pending write");
-  const DiskLife& life = recognition_.life();
-  VORDB_ASSERT(!chain_ || !recognition_.serves() || life.served.id == life.now.id,
-               "a serving node has not recorded its start as the last serving one");
+  const StartHistory& history = clone_detector_.history();
+  VORDB_ASSERT(
+      !paxos_ || !clone_detector_.is_serving() || history.last_serving.id == history.current.id,
+      "a serving node has not recorded its start as the last serving one");
 }
 
 }  // namespace vordb::cluster

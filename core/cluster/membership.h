@@ -55,8 +55,8 @@ struct Turn {
 };
 
 // A message from another node, with its addressing.
-struct Letter {
-  Delivery by;
+struct IncomingMessage {
+  Addressing addressing;
   const pb::PeerMessage& message;
 };
 
@@ -65,31 +65,31 @@ class Membership {
   Membership(const StartState& start, const NodeOptions& options);
 
   // Called once at startup. Sends the first heartbeats and handshakes.
-  void greet(Turn& turn);
+  void announce_start(Turn& turn);
   void step(BucketChange change, Turn& turn);
   void step(ConfigurationInUse in_use, Turn& turn);
   void step(ShardReport report, Turn& turn);
   void step(ClusterChange change, Turn& turn);
-  void step(const Letter& letter, Turn& turn);
+  void step(const IncomingMessage& incoming, Turn& turn);
   // Classifies the actor's state as the receiver of this message.
-  ReceiverState state_for(const Letter& letter) const;
+  ReceiverState state_for(const IncomingMessage& incoming) const;
   void step(const DiskEvent& event, Turn& turn);
   // Records that the node has received a message of any kind from a member that uses `epoch`.
-  void heard(const Delivery& by, NodeNumber from, uint64_t epoch, Turn& turn);
+  void record_message(const Addressing& addressing, NodeNumber from, uint64_t epoch, Turn& turn);
   void tick(Turn& turn);
   // The local wall clock minus each other member's, in ms, as of that member's last report.
   std::vector<std::pair<NodeNumber, int64_t>> clock_leads() const;
   // The highest epoch that another member has reported; 0: none.
-  uint64_t epoch_of(NodeNumber node) const { return heartbeats_.epoch_of(node); }
+  uint64_t epoch_of(NodeNumber node) const { return failure_detector_.epoch_of(node); }
 
   // The members that must still accept this start before the node serves.
-  const std::vector<NodeNumber>& awaited() const { return recognition_.awaited(); }
+  const std::vector<NodeNumber>& awaited() const { return clone_detector_.awaited(); }
 
   // Explains why a join has not completed; empty if the node is not joining.
-  std::string why_joining() const { return join_ ? join_->obstacle() : ""; }
+  std::string join_wait_reason() const { return join_ ? join_->wait_reason() : ""; }
 
   // Whether the node has corrupt data and is leaving in order to rejoin empty.
-  bool heals() const { return healing_.is_damaged(); }
+  bool is_rebuilding() const { return rebuild_.is_corrupt(); }
 
   // Whether no commit is in flight and no client is waiting for a bucket change.
   bool idle() const;
@@ -99,66 +99,67 @@ class Membership {
 
  private:
   // One message of a handshake (pb::Handshake) that is yet to be sent.
-  struct NextCall {
+  struct HandshakeStep {
     std::string address;
     NodeNumber to = 0;  // the member expected at the address; 0: unknown
     uint32_t step = 1;
-    uint64_t answers = 0;
-    VORDB_FIELDS(NextCall, address, to, step, answers)
+    uint64_t echo_nonce = 0;
+    VORDB_FIELDS(HandshakeStep, address, to, step, echo_nonce)
   };
   // A commit in flight, and the actions to take once it is durable.
-  struct Pending {
+  struct PendingWrite {
     enum class Kind : uint8_t {
-      kNote,
+      kOther,
       kVotes,
       kInstall,
-      kRebirth,
-      kFounding,
-      kFounded,
-      kLives,
-      kServes
+      kAdmission,
+      kBootstrapRecord,
+      kBootstrapEntry,
+      kStarts,
+      kServing
     };
-    Kind kind = Kind::kNote;
-    std::vector<ClusterLetter> answers = {};      // to be sent
+    Kind kind = Kind::kOther;
+    std::vector<OutgoingMessage> responses = {};  // to be sent
     NodeNumber node = 0;                          // the member number that this node assumes
     bool chosen_here = false;                     // the other members must be notified
-    std::optional<NextCall> call = std::nullopt;  // to be sent
+    std::optional<HandshakeStep> handshake = std::nullopt;  // to be sent
     OpId op = 0;
-    VORDB_FIELDS(Pending, kind, answers, node, chosen_here, call, op)
+    VORDB_FIELDS(PendingWrite, kind, responses, node, chosen_here, handshake, op)
   };
 
   // ---- Configuration changes
-  void enqueue(ChainOperation operation, Requester requester, Turn& turn);
-  void enqueue_own(ChainOperation operation, Turn& turn);
-  void pump(Turn& turn);
+  void enqueue(ConfigOperation operation, Requester requester, Turn& turn);
+  void enqueue_internal(ConfigOperation operation, Turn& turn);
+  void propose_next(Turn& turn);
   void perform(ChangeEffects effects, Turn& turn);
-  void answer(const Requester& to, std::optional<ClientError> error, Turn& turn);
-  void perform(ChainEffects effects, Turn& turn);
+  void respond(const Requester& to, std::optional<ClientError> error, Turn& turn);
+  void perform(PaxosEffects effects, Turn& turn);
   void deliver_to_self(Turn& turn);
   void install(std::shared_ptr<const Configuration> chosen, bool chosen_here, Turn& turn);
   bool lacks_features(const Configuration& chosen, Turn& turn);
-  void tell_removal(Turn& turn);
-  void installed(bool chosen_here, Turn& turn);
+  void log_removal(Turn& turn);
+  void on_installed(bool chosen_here, Turn& turn);
   void force(const ClusterChange& change, Turn& turn);
-  void tell_shards(const Message& message, Turn& turn);
+  void notify_shards(const Message& message, Turn& turn);
   void reply_operator(uint64_t request, std::optional<ClientError> error, Turn& turn);
-  void store(Batch batch, Pending then, Turn& turn);
+  void store(Batch batch, PendingWrite then, Turn& turn);
   const Member* self() const { return current_->member(self_); }
   bool has_status(MemberStatus status) const { return self() && self()->status == status; }
   void change_service(Service service, Turn& turn);
   // Whether the node is trying to join or rejoin a cluster and has not been admitted yet.
-  bool joins() const { return join_ && !join_->is_confirming(); }
-  bool takes_part() const { return current_->epoch != 0 && current_->is_member(self_); }
+  bool is_joining() const { return join_ && !join_->is_confirming(); }
+  bool is_member() const { return current_->epoch != 0 && current_->is_member(self_); }
 
   // ---- Messages and health
   ReceiverState receiver_state() const;
   void send(NodeNumber to, pb::ClusterMessage body, Turn& turn);
   void send_to(const std::string& address, pb::ClusterMessage body, Turn& turn);
-  pb::PeerMessage sealed(pb::ClusterMessage body) const;
-  pb::ClusterMessage news(bool ask) const;
-  bool may_send_news(NodeNumber to, Turn& turn);
+  pb::PeerMessage with_header(pb::ClusterMessage body) const;
+  pb::ClusterMessage make_config_update(bool is_request) const;
+  bool may_send_update(NodeNumber to, Turn& turn);
   void receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
-  void receive_news(const pb::ConfigurationNews& news, uint64_t epoch, NodeNumber from, Turn& turn);
+  void receive_config_update(const pb::ConfigurationUpdate& update, uint64_t epoch, NodeNumber from,
+                             Turn& turn);
   void receive_vote(NodeNumber from, const pb::ClusterMessage& message, Turn& turn);
   pb::Heartbeat heartbeat(NodeNumber to, Turn& turn) const;
   void send_heartbeat(NodeNumber to, Turn& turn);
@@ -167,106 +168,109 @@ class Membership {
   void find_suspects(Turn& turn);
   void record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
-  void judge_clock(Turn& turn);
+  void check_clock(Turn& turn);
   void report_quarantine(Turn& turn);
   bool is_quarantined() const { return clocks_.verdict() == ClockMonitor::Verdict::kQuarantined; }
-  bool silent(NodeNumber node, const Turn& turn) const;
+  bool is_silent(NodeNumber node, const Turn& turn) const;
 
   // ---- Handshakes
-  Patience patience(const Turn& turn) const;
+  Timeouts timeouts(const Turn& turn) const;
   const std::string& address_of(const Member& member) const;
   bool is_missing(const Member& member, const Turn& turn) const;
-  void call_missing(Turn& turn);
-  void send_call(const NextCall& next, Turn& turn);
-  void receive_call(const pb::PeerMessage& message, Turn& turn);
-  bool meet(NodeNumber from, const pb::Call& call, const DiskLife& life, Turn& turn);
-  void meet_namesake(const pb::Call& call, const DiskLife& life, const NextCall& next, Turn& turn);
-  void notice_pause(Turn& turn);
-  void judge_start(Turn& turn);
-  void begin_to_serve(Turn& turn);
-  void serving_durable(Turn& turn);
-  void become_copy(const std::string& other_at, Turn& turn);
-  void put_first_lives(Batch* batch);
-  void note_lives(std::optional<NextCall> then, Turn& turn);
-  bool is_under_way(Pending::Kind kind) const;
+  void probe_missing(Turn& turn);
+  void send_handshake(const HandshakeStep& next, Turn& turn);
+  void receive_handshake(const pb::PeerMessage& message, Turn& turn);
+  bool consider_start(NodeNumber from, const pb::Handshake& handshake, const StartHistory& history,
+                      Turn& turn);
+  void handle_duplicate(const pb::Handshake& handshake, const StartHistory& history,
+                        const HandshakeStep& next, Turn& turn);
+  void check_for_pause(Turn& turn);
+  void evaluate_start(Turn& turn);
+  void begin_serving(Turn& turn);
+  void on_serving_durable(Turn& turn);
+  void mark_clone(const std::string& other_address, Turn& turn);
+  void put_first_start(Batch* batch);
+  void store_starts(std::optional<HandshakeStep> then, Turn& turn);
+  bool is_in_flight(PendingWrite::Kind kind) const;
 
   // ---- Joining and admission
   void begin_join(const ClusterChange& change, Turn& turn);
-  void give_up_disk(const char* why, Turn& turn);
-  void renew(Turn& turn);
-  bool may_return() const;
+  void discard_disk(const char* reason, Turn& turn);
+  void begin_rejoin(Turn& turn);
+  bool may_rejoin() const;
   void tick_join(Turn& turn);
-  void see_whether_empty(const ShardReport& report, Turn& turn);
+  void check_shard_empty(const ShardReport& report, Turn& turn);
   void perform(JoinEffects effects, Turn& turn);
-  void invite(const pb::JoinRequest& request, NodeNumber replaces, Turn& turn);
+  void send_join_challenge(const pb::JoinRequest& request, NodeNumber replaces, Turn& turn);
   void receive_join(const pb::JoinRequest& request, Turn& turn);
   void reply_to_joiner(const std::string& address, uint64_t nonce,
                        const std::optional<ClientError>& error, Turn& turn);
-  void store_rebirth(std::shared_ptr<const Configuration> admission, NodeNumber node, Turn& turn);
-  void reborn(NodeNumber node, Turn& turn);
-  void become(NodeNumber node, Turn& turn);
+  void store_admission(std::shared_ptr<const Configuration> admission, NodeNumber node, Turn& turn);
+  void on_admission_durable(NodeNumber node, Turn& turn);
+  void become_member(NodeNumber node, Turn& turn);
   void end_join(std::optional<ClientError> error, Turn& turn);
 
   // ---- Bootstrap
-  bool founds() const;
-  void tick_founding(Turn& turn);
-  void receive_founding(const pb::ClusterMessage& message, Turn& turn);
-  void answer_founding(const pb::ClusterMessage& message, Turn& turn);
-  void perform(FoundingEffects effects, Turn& turn);
-  void put_founding_record(Batch& batch, NodeNumber node) const;
-  void store_founding(std::shared_ptr<const Configuration> chosen, Turn& turn);
-  void founding_durable(Turn& turn);
-  void founded(NodeNumber node, Turn& turn);
+  bool is_bootstrapping() const;
+  void tick_bootstrap(Turn& turn);
+  void receive_bootstrap(const pb::ClusterMessage& message, Turn& turn);
+  void respond_to_bootstrap(const pb::ClusterMessage& message, Turn& turn);
+  void perform(BootstrapEffects effects, Turn& turn);
+  void put_bootstrap_record(Batch& batch, NodeNumber node) const;
+  void store_bootstrap_entry(std::shared_ptr<const Configuration> chosen, Turn& turn);
+  void on_bootstrap_record_durable(Turn& turn);
+  void on_bootstrap_entry_durable(NodeNumber node, Turn& turn);
 
   // ---- Periodic maintenance
-  void send_moves(Turn& turn);
-  NodeNumber one_of_all(uint64_t since_us, const Turn& turn) const;
+  void send_move_report(Turn& turn);
+  NodeNumber pick_proposer(uint64_t since_us, const Turn& turn) const;
   void propose_progress(Turn& turn);
-  void keep_house(Turn& turn);
+  void run_maintenance(Turn& turn);
   void propose_features(Turn& turn);
-  void tell_who_holds_up(Turn& turn);
+  void report_blocked_moves(Turn& turn);
 
   // ---- Rebuild
-  void heal(Turn& turn);
-  void retreat(Turn& turn);
-  void note_damage(bool damaged, Turn& turn);
+  void tick_rebuild(Turn& turn);
+  void leave_for_rebuild(Turn& turn);
+  void store_corruption_flag(bool corrupt, Turn& turn);
 
   NodeOptions options_;
   NodeNumber self_ = 0;
-  Healing healing_;
+  Rebuild rebuild_;
   uint64_t nonce_ = 0;
   std::shared_ptr<const Configuration> current_;  // durable
-  std::optional<Chain> chain_;                    // nullopt while the node is not in a cluster
+  std::optional<Paxos> paxos_;                    // nullopt while the node is not in a cluster
 
   ChangeQueue changes_;
   std::shared_ptr<const Configuration> installing_;
-  std::deque<Pending> pending_;  // in commit order
+  std::deque<PendingWrite> pending_;  // in commit order
   OpId last_op_ = 0;
   std::deque<pb::ClusterMessage> to_self_;
   // The last Paxos request of each proposer that must wait until the preceding configuration is
   // durable here.
-  std::map<NodeNumber, pb::ClusterMessage> early_;
+  std::map<NodeNumber, pb::ClusterMessage> deferred_votes_;
 
-  Heartbeats heartbeats_;
+  FailureDetector failure_detector_;
   ClockMonitor clocks_;
   HealthReport health_;  // of this node
   uint64_t slow_until_us_ = 0;
-  Lives lives_;
-  Recognition recognition_;
-  Contacts contacts_;
+  StartTracker starts_;
+  CloneDetector clone_detector_;
+  AddressProber prober_;
 
   std::optional<JoinAttempt> join_;
-  std::optional<Founding> founding_;  // until the node becomes a member
-  std::string founder_;               // disk ID; known to initial members only
+  std::optional<Bootstrap> bootstrap_;  // until the node becomes a member
+  std::string bootstrap_leader_;        // disk ID; known to initial members only
 
   MoveTracker moves_;
-  uint64_t features_seen_us_ = 0;  // last time that no feature could be enabled
-  uint64_t lacking_told_us_ = 0;
-  bool removal_told_ = false;
-  VORDB_FIELDS(Membership, options_, self_, healing_, nonce_, current_, chain_, changes_,
-               installing_, pending_, last_op_, to_self_, early_, heartbeats_, clocks_, health_,
-               slow_until_us_, lives_, recognition_, contacts_, join_, founding_, founder_, moves_,
-               features_seen_us_, lacking_told_us_, removal_told_)
+  uint64_t features_current_us_ = 0;  // last time that no feature could be enabled
+  uint64_t missing_features_logged_us_ = 0;
+  bool removal_logged_ = false;
+  VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, changes_,
+               installing_, pending_, last_op_, to_self_, deferred_votes_, failure_detector_,
+               clocks_, health_, slow_until_us_, starts_, clone_detector_, prober_, join_,
+               bootstrap_, bootstrap_leader_, moves_, features_current_us_,
+               missing_features_logged_us_, removal_logged_)
 };
 
 }  // namespace vordb::cluster

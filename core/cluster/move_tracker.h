@@ -27,12 +27,12 @@ class MoveTracker {
 
   MoveTracker(NodeNumber self, uint16_t shards) : self_(self), reports_(shards) {}
   // Discards all reports after the node has become a new member.
-  void become(NodeNumber self);
+  void reset(NodeNumber self);
 
   // Records the latest report of a local shard.
-  void report(ShardReport report);
+  void record_shard_report(ShardReport report);
   // Whether any local vnode has detected corruption.
-  bool has_damage() const;
+  bool has_corruption() const;
   // Records the latest report of another member.
   void receive(NodeNumber from, const pb::MoveReport& report, uint32_t ring_size);
 
@@ -45,46 +45,47 @@ class MoveTracker {
   bool is_proposal_due(const Now& now) const;
   // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
   // Cutovers do not wait for `silent` members.
-  ChainOperation propose(const Configuration& current, const std::vector<NodeNumber>& silent,
-                         const Now& now);
+  ConfigOperation propose(const Configuration& current, const std::vector<NodeNumber>& silent,
+                          const Now& now);
 
   // Returns the silent members that have blocked moves for 30 s. Returns them at most once a
   // minute, and an empty list otherwise.
-  std::vector<NodeNumber> held_up_by(const Configuration& current,
-                                     const std::vector<NodeNumber>& silent, uint64_t now_us);
+  std::vector<NodeNumber> blockers_to_report(const Configuration& current,
+                                             const std::vector<NodeNumber>& silent,
+                                             uint64_t now_us);
 
   void check() const;
 
  private:
   // A member's latest report.
-  struct Evidence {
-    uint64_t epoch = 0;                         // lowest epoch among its shards
-    std::vector<ShardReport::Counted> counted;  // sorted by placement
+  struct Progress {
+    uint64_t epoch = 0;                            // lowest epoch among its shards
+    std::vector<ShardReport::CaughtUp> caught_up;  // sorted by placement
     std::vector<uint16_t> drained;
-    bool operator==(const Evidence&) const = default;
-    VORDB_FIELDS(Evidence, epoch, counted, drained)
+    bool operator==(const Progress&) const = default;
+    VORDB_FIELDS(Progress, epoch, caught_up, drained)
   };
-  struct Countable {
+  struct ReadyMove {
     uint64_t move = 0;
     uint64_t since_us = 0;
-    VORDB_FIELDS(Countable, move, since_us)
+    VORDB_FIELDS(ReadyMove, move, since_us)
   };
 
-  Evidence own_evidence() const;
-  bool counts(NodeNumber node, PlacementId placement, uint64_t move) const;
+  Progress own_progress() const;
+  bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
   bool may_cut_over(const Configuration& current, uint16_t partition,
                     const std::vector<NodeNumber>& silent, const Now& now);
 
   NodeNumber self_;
   std::vector<ShardReport> reports_;  // latest, by shard
-  std::map<NodeNumber, Evidence> evidence_;
-  std::map<uint16_t, Countable> countable_;  // by partition: moves with a cutover quorum
+  std::map<NodeNumber, Progress> progress_;
+  std::map<uint16_t, ReadyMove> ready_;  // by partition: moves with a cutover quorum
   uint64_t reported_us_ = 0;
   uint64_t proposed_us_ = 0;
   uint64_t progress_seen_us_ = 0;
-  uint64_t held_up_us_ = 0;  // next time to report blocking members
-  VORDB_FIELDS(MoveTracker, self_, reports_, evidence_, countable_, reported_us_, proposed_us_,
-               progress_seen_us_, held_up_us_)
+  uint64_t next_blocked_report_us_ = 0;  // next time to report blocking members
+  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_, reported_us_, proposed_us_,
+               progress_seen_us_, next_blocked_report_us_)
 };
 
 }  // namespace vordb::cluster

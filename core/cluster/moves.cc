@@ -15,37 +15,37 @@ Nodes first_n(const Nodes& nodes, size_t n) {
   return Nodes(nodes.begin(), nodes.begin() + ptrdiff_t(std::min(n, nodes.size())));
 }
 
-bool has_part(const Partition& partition, NodeNumber node) {
+bool has_role_in(const Partition& partition, NodeNumber node) {
   return contains(partition.owners, node) || contains(partition.next, node) ||
          contains(partition.draining, node);
 }
 
-bool in_use(const Configuration& configuration, size_t n) {
+bool is_replication_in_use(const Configuration& configuration, size_t n) {
   return configuration.replication_since[n - 1] != 0;
 }
 
 // Whether all placements in use have the same owners in both lists.
 bool same_owners(const Configuration& configuration, const Nodes& a, const Nodes& b) {
   for (size_t n = 1; n <= kReplicationMax; ++n) {
-    if (!in_use(configuration, n)) continue;
-    Nodes of_a = first_n(a, n);
-    Nodes of_b = first_n(b, n);
-    std::sort(of_a.begin(), of_a.end());
-    std::sort(of_b.begin(), of_b.end());
-    if (of_a != of_b) return false;
+    if (!is_replication_in_use(configuration, n)) continue;
+    Nodes owners_a = first_n(a, n);
+    Nodes owners_b = first_n(b, n);
+    std::sort(owners_a.begin(), owners_a.end());
+    std::sort(owners_b.begin(), owners_b.end());
+    if (owners_a != owners_b) return false;
   }
   return true;
 }
 
 // Marks as draining the members of `before` that may hold data and are no longer owners or pending
 // owners.
-void drain(Configuration& next, Partition& partition, const Nodes& before) {
+void mark_draining(Configuration& next, Partition& partition, const Nodes& before) {
   for (size_t n = 1; n <= kReplicationMax; ++n) {
-    if (!in_use(next, n)) continue;
+    if (!is_replication_in_use(next, n)) continue;
     const Nodes owners = first_n(partition.owners, n);
-    const Nodes to_be = first_n(partition.next, n);
+    const Nodes pending = first_n(partition.next, n);
     for (const NodeNumber node : first_n(before, n)) {
-      if (!next.is_member(node) || contains(owners, node) || contains(to_be, node)) continue;
+      if (!next.is_member(node) || contains(owners, node) || contains(pending, node)) continue;
       Nodes& draining = partition.draining;
       const auto at = std::lower_bound(draining.begin(), draining.end(), node);
       if (at == draining.end() || *at != node) draining.insert(at, node);
@@ -67,12 +67,12 @@ std::vector<RingMember> ring_members(const Configuration& configuration) {
 
 size_t replication_in_use(const Configuration& configuration) {
   for (size_t n = kReplicationMax; n > 0; --n) {
-    if (in_use(configuration, n)) return n;
+    if (is_replication_in_use(configuration, n)) return n;
   }
   return 1;
 }
 
-OwnerLists owners_to_come(const Configuration& configuration) {
+OwnerLists target_owners(const Configuration& configuration) {
   OwnerLists lists;
   lists.reserve(configuration.partitions.size());
   for (const Partition& p : configuration.partitions) {
@@ -83,34 +83,34 @@ OwnerLists owners_to_come(const Configuration& configuration) {
 
 void move_partition(Configuration& next, uint16_t index, std::vector<NodeNumber> target) {
   Partition& partition = next.partitions[index];
-  const Nodes aim = partition.move == 0 ? partition.owners : partition.next;
-  if (same_owners(next, aim, target)) {
-    if (partition.move != 0 || aim == target) return;
+  const Nodes current_target = partition.move == 0 ? partition.owners : partition.next;
+  if (same_owners(next, current_target, target)) {
+    if (partition.move != 0 || current_target == target) return;
     partition.owners = std::move(target);  // only the order changes: no data moves
     partition.pv = next.epoch;
     return;
   }
   const Nodes aborted = std::move(partition.next);
-  const bool back = same_owners(next, partition.owners, target);
-  partition.next = back ? Nodes{} : std::move(target);
-  partition.move = back ? 0 : next.epoch;
+  const bool cancels = same_owners(next, partition.owners, target);
+  partition.next = cancels ? Nodes{} : std::move(target);
+  partition.move = cancels ? 0 : next.epoch;
   partition.pv = next.epoch;
-  drain(next, partition, aborted);
+  mark_draining(next, partition, aborted);
 }
 
-void move_to_members(Configuration& next) {
+void rebalance(Configuration& next) {
   OwnerLists target =
-      assign_owners(owners_to_come(next), ring_members(next), replication_in_use(next));
+      assign_owners(target_owners(next), ring_members(next), replication_in_use(next));
   for (size_t p = 0; p < target.size(); ++p) {
     move_partition(next, uint16_t(p), std::move(target[p]));
   }
 }
 
-void lengthen_owners(Configuration& next, size_t before) {
+void extend_owner_lists(Configuration& next, size_t before) {
   const std::vector<RingMember> members = ring_members(next);
   const size_t width = std::min(replication_in_use(next), members.size());
   std::vector<size_t> load(next.last_node + 1);
-  const auto lengthen = [&](Nodes& nodes) {
+  const auto extend = [&](Nodes& nodes) {
     bool longer = false;
     while (nodes.size() >= before && nodes.size() < width) {
       const RingMember* best = nullptr;
@@ -129,8 +129,8 @@ void lengthen_owners(Configuration& next, size_t before) {
     for (const NodeNumber node : p.owners) ++load[node];
   }
   for (Partition& p : next.partitions) {
-    const bool owners_longer = lengthen(p.owners);
-    const bool next_longer = p.move != 0 && lengthen(p.next);
+    const bool owners_longer = extend(p.owners);
+    const bool next_longer = p.move != 0 && extend(p.next);
     if (owners_longer || next_longer) p.pv = next.epoch;
   }
 }
@@ -142,31 +142,31 @@ void cut_over(Configuration& next, uint16_t partition) {
   p.next.clear();
   p.move = 0;
   p.pv = next.epoch;
-  drain(next, p, before);
+  mark_draining(next, p, before);
 }
 
 void stop_draining(Configuration& next, NodeNumber node) {
   for (Partition& p : next.partitions) std::erase(p.draining, node);
 }
 
-bool has_part_in_ring(const Configuration& configuration, NodeNumber node) {
+bool has_role_in_ring(const Configuration& configuration, NodeNumber node) {
   for (const Partition& p : configuration.partitions) {
-    if (has_part(p, node)) return true;
+    if (has_role_in(p, node)) return true;
   }
   return false;
 }
 
-std::vector<NodeNumber> holding_up(const Configuration& configuration,
-                                   const std::vector<NodeNumber>& silent) {
-  std::vector<NodeNumber> found;
+std::vector<NodeNumber> blocking_members(const Configuration& configuration,
+                                         const std::vector<NodeNumber>& silent) {
+  std::vector<NodeNumber> blocking;
   for (const NodeNumber node : silent) {
-    const bool holds_up = std::any_of(
+    const bool blocks = std::any_of(
         configuration.partitions.begin(), configuration.partitions.end(), [&](const Partition& p) {
-          return (p.move != 0 || !p.draining.empty()) && has_part(p, node);
+          return (p.move != 0 || !p.draining.empty()) && has_role_in(p, node);
         });
-    if (holds_up) found.push_back(node);
+    if (blocks) blocking.push_back(node);
   }
-  return found;
+  return blocking;
 }
 
 }  // namespace vordb::cluster

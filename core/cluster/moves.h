@@ -19,7 +19,7 @@ std::vector<RingMember> ring_members(const Configuration& configuration);
 size_t replication_in_use(const Configuration& configuration);
 
 // Returns the owners that each partition will have once its current move, if any, completes.
-OwnerLists owners_to_come(const Configuration& configuration);
+OwnerLists target_owners(const Configuration& configuration);
 
 // Begins a move to `target`, retargets the current move, or cancels it if `target` already owns the
 // partition.
@@ -28,12 +28,12 @@ void move_partition(Configuration& next, uint16_t partition, std::vector<NodeNum
 // Moves every partition to the owners that assign_owners() selects among the current members. Moves
 // that already have this target continue, and a partition does not move if none of its placements
 // changes owners.
-void move_to_members(Configuration& next);
+void rebalance(Configuration& next);
 
 // Extends the owner lists after a bucket has raised the largest replication_n above `before`. The
 // new positions hold no data, so nothing moves. Lists shorter than `before` are left unchanged
 // until their move completes, because their missing positions already have data.
-void lengthen_owners(Configuration& next, size_t before);
+void extend_owner_lists(Configuration& next, size_t before);
 
 // Promotes the pending owners to owners. Former owners start draining.
 void cut_over(Configuration& next, uint16_t partition);
@@ -42,10 +42,10 @@ void cut_over(Configuration& next, uint16_t partition);
 void stop_draining(Configuration& next, NodeNumber node);
 
 // Whether the node is an owner, pending owner or draining owner of any partition.
-bool has_part_in_ring(const Configuration& configuration, NodeNumber node);
+bool has_role_in_ring(const Configuration& configuration, NodeNumber node);
 
 // Returns the `silent` members that have a role in a moving or draining partition.
-std::vector<NodeNumber> holding_up(const Configuration& configuration,
-                                   const std::vector<NodeNumber>& silent);
+std::vector<NodeNumber> blocking_members(const Configuration& configuration,
+                                         const std::vector<NodeNumber>& silent);
 
 }  // namespace vordb::cluster

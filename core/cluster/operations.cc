@@ -44,17 +44,18 @@ Result admit(const Joiner& joiner, const Configuration& current) {
   if (current.last_node >= kNodesMax) {
     return absl::FailedPreconditionError("the cluster has run out of member numbers");
   }
-  if (const Features lacks = lacking(current.features_on, joiner.features); !lacks.empty()) {
-    return absl::FailedPreconditionError(switched_on_text(lacks));
+  if (const Features missing = missing_features(current.enabled_features, joiner.features);
+      !missing.empty()) {
+    return absl::FailedPreconditionError(missing_features_message(missing));
   }
   // If the member with this name was admitted after the request was sent, the request may come from
   // the disk that it replaced.
-  const Member* before = member_by_id(current, joiner.node_id);
-  if (before && before->node != joiner.replaces)
+  const Member* previous = member_by_id(current, joiner.node_id);
+  if (previous && previous->node != joiner.replaces)
     return absl::UnavailableError("another disk with this node name was admitted concurrently");
   Configuration next = successor(current);
   // The node has a new disk, so its previous disk is considered lost.
-  if (before) remove_member(next, before->node);
+  if (previous) remove_member(next, previous->node);
   Member member;
   member.node = ++next.last_node;
   member.node_id = joiner.node_id;
@@ -79,11 +80,11 @@ Result confirm(NodeNumber node, uint64_t nonce, const Configuration& current) {
   }
   Configuration next = successor(current);
   find(next, node)->status = MemberStatus::kUp;
-  move_to_members(next);
+  rebalance(next);
   return next;
 }
 
-size_t others_that_own(const Configuration& configuration, NodeNumber node) {
+size_t count_other_ring_members(const Configuration& configuration, NodeNumber node) {
   size_t count = 0;
   for (const auto& member : ring_members(configuration)) count += member.node != node;
   return count;
@@ -96,25 +97,25 @@ Result leave(NodeNumber node, const Configuration& current) {
   if (member->status == MemberStatus::kLeaving) {
     return absl::AlreadyExistsError("the member is already leaving");
   }
-  if (others_that_own(current, node) == 0) {
+  if (count_other_ring_members(current, node) == 0) {
     return absl::FailedPreconditionError("the last member cannot leave");
   }
   Configuration next = successor(current);
   find(next, node)->status = MemberStatus::kLeaving;
-  move_to_members(next);
+  rebalance(next);
   return next;
 }
 
 // Two members that leave at the same time could leave a partition with a single owner.
-Result retreat(NodeNumber node, bool alone, const Configuration& current) {
+Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration& current) {
   for (const Member& m : current.members) {
     const bool stays = m.status == MemberStatus::kUp || m.status == MemberStatus::kRemoved;
-    if (m.node == node || stays || (!alone && m.status != MemberStatus::kDown)) continue;
+    if (m.node == node || stays || (!exclusive && m.status != MemberStatus::kDown)) continue;
     return absl::FailedPreconditionError(
         absl::StrCat(m.node_id, " is ", to_string(m.status), "; the rebuild must wait"));
   }
   for (const Partition& p : current.partitions) {
-    if (p.move != 0 || (alone && !p.draining.empty()))
+    if (p.move != 0 || (exclusive && !p.draining.empty()))
       return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
   return leave(node, current);
@@ -127,7 +128,7 @@ Result finish_leave(NodeNumber node, const Configuration& current) {
   if (member->status != MemberStatus::kLeaving) {
     return absl::FailedPreconditionError("the member is not leaving");
   }
-  if (has_part_in_ring(current, node)) {
+  if (has_role_in_ring(current, node)) {
     return absl::FailedPreconditionError("the member has not finished its handoff");
   }
   Configuration next = successor(current);
@@ -154,13 +155,13 @@ Result set_status(NodeNumber node, MemberStatus from, MemberStatus to,
 // Whether any placement has too few remaining owners to hold all acknowledged writes (C25).
 bool loses_data(const Configuration& next) {
   for (uint8_t n = 1; n <= kReplicationMax; ++n) {
-    const bool used = std::any_of(next.buckets.begin(), next.buckets.end(), [&](const auto& each) {
-      return each.second.config.replication_n == n;
-    });
+    const bool used = std::any_of(
+        next.buckets.begin(), next.buckets.end(),
+        [&](const auto& candidate) { return candidate.second.config.replication_n == n; });
     if (!used) continue;
     for (uint32_t p = 0; p < next.ring_size; ++p) {
       const PlacementId id{n, uint16_t(p)};
-      if (owners_to_hold(next, id) < owners_needed(next, id)) return true;
+      if (handoff_quorum(next, id) < full_handoff_quorum(next, id)) return true;
     }
   }
   return false;
@@ -171,7 +172,7 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
   const Member* member = current.member(node);
   if (!member) return unknown_member();
   if (member->status == MemberStatus::kRemoved) return already_removed();
-  const size_t others = others_that_own(current, node);
+  const size_t others = count_other_ring_members(current, node);
   if (others == 0) return absl::FailedPreconditionError("the last member cannot be removed");
   size_t width = 0;
   for (const Partition& p : current.partitions) width = std::max(width, p.owners.size());
@@ -186,17 +187,17 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
         "acknowledged writes may be lost because too few of their owners would remain; set "
         "accept_loss to proceed");
   }
-  move_to_members(next);
+  rebalance(next);
   return next;
 }
 
-Result progress(const ChainOperation& operation, const Configuration& current) {
+Result progress(const ConfigOperation& operation, const Configuration& current) {
   Configuration next = successor(current);
   bool changed = false;
-  for (const EndedMove& ended : operation.ended) {
-    if (ended.partition >= next.ring_size || ended.move == 0) continue;
-    if (next.partitions[ended.partition].move != ended.move) continue;
-    cut_over(next, ended.partition);
+  for (const CompletedMove& completed : operation.completed) {
+    if (completed.partition >= next.ring_size || completed.move == 0) continue;
+    if (next.partitions[completed.partition].move != completed.move) continue;
+    cut_over(next, completed.partition);
     changed = true;
   }
   for (const Drained& drained : operation.drained) {
@@ -213,7 +214,7 @@ Result progress(const ChainOperation& operation, const Configuration& current) {
 
 // Members that have swapped addresses report them one at a time, so duplicate addresses are
 // allowed.
-Result set_place(const ChainOperation& operation, const Configuration& current) {
+Result set_location(const ConfigOperation& operation, const Configuration& current) {
   const Member* member = current.member(operation.node);
   if (!member || member->status == MemberStatus::kRemoved) return unknown_member();
   if (member->address == operation.address && member->zone == operation.zone)
@@ -229,32 +230,32 @@ Result set_features(NodeNumber node, const Features& features, const Configurati
   const Member* member = current.member(node);
   if (!member || member->status == MemberStatus::kRemoved) return unknown_member();
   if (member->features == features) return absl::AlreadyExistsError("the features are unchanged");
-  const Features lacks = lacking(current.features_on, features);
-  if (!lacks.empty() && member->status != MemberStatus::kLeaving) {
-    return absl::FailedPreconditionError(switched_on_text(lacks));
+  const Features missing = missing_features(current.enabled_features, features);
+  if (!missing.empty() && member->status != MemberStatus::kLeaving) {
+    return absl::FailedPreconditionError(missing_features_message(missing));
   }
   Configuration next = successor(current);
   find(next, node)->features = features;
   return next;
 }
 
-Result switch_on(const Features& features, const Configuration& current) {
-  const Features off = lacking(features, current.features_on);
-  if (off.empty()) return absl::AlreadyExistsError("the features are already enabled");
+Result enable_features(const Features& features, const Configuration& current) {
+  const Features disabled = missing_features(features, current.enabled_features);
+  if (disabled.empty()) return absl::AlreadyExistsError("the features are already enabled");
   for (const Member* m : staying_members(current)) {
-    const Features lacks = lacking(off, m->features);
-    if (lacks.empty()) continue;
+    const Features missing = missing_features(disabled, m->features);
+    if (missing.empty()) continue;
     return absl::FailedPreconditionError(
-        absl::StrCat(m->node_id, " does not support the feature ", lacks[0]));
+        absl::StrCat(m->node_id, " does not support the feature ", missing[0]));
   }
   Configuration next = successor(current);
-  next.features_on.insert(next.features_on.end(), off.begin(), off.end());
-  std::sort(next.features_on.begin(), next.features_on.end());
+  next.enabled_features.insert(next.enabled_features.end(), disabled.begin(), disabled.end());
+  std::sort(next.enabled_features.begin(), next.enabled_features.end());
   return next;
 }
 
-Result applied_to(const ChainOperation& operation, const Configuration& current) {
-  using Kind = ChainOperation::Kind;
+Result dispatch_operation(const ConfigOperation& operation, const Configuration& current) {
+  using Kind = ConfigOperation::Kind;
   switch (operation.kind) {
     case Kind::kCreateBucket:
       return create_bucket(current, operation.bucket);
@@ -266,8 +267,8 @@ Result applied_to(const ChainOperation& operation, const Configuration& current)
       return confirm(operation.node, operation.nonce, current);
     case Kind::kLeave:
       return leave(operation.node, current);
-    case Kind::kRetreat:
-      return retreat(operation.node, operation.alone, current);
+    case Kind::kLeaveForRebuild:
+      return begin_rebuild_leave(operation.node, operation.exclusive, current);
     case Kind::kFinishLeave:
       return finish_leave(operation.node, current);
     case Kind::kDown:
@@ -280,12 +281,12 @@ Result applied_to(const ChainOperation& operation, const Configuration& current)
       return remove(operation.node, operation.accept_loss, true, current);
     case Kind::kProgress:
       return progress(operation, current);
-    case Kind::kSetPlace:
-      return set_place(operation, current);
+    case Kind::kSetLocation:
+      return set_location(operation, current);
     case Kind::kSetFeatures:
       return set_features(operation.node, operation.features, current);
-    case Kind::kSwitchOn:
-      return switch_on(operation.features, current);
+    case Kind::kEnableFeatures:
+      return enable_features(operation.features, current);
     case Kind::kUser:
       return change_user(current, operation.user);
   }
@@ -294,11 +295,11 @@ Result applied_to(const ChainOperation& operation, const Configuration& current)
 
 // A new idempotency owner also changes the partition version, so nodes that disagree on the
 // idempotency owner also disagree on the version (D17).
-void note_answerers(const Configuration& current, Configuration& next) {
+void update_idempotency_owners(const Configuration& current, Configuration& next) {
   for (uint32_t p = 0; p < next.ring_size; ++p) {
     const PlacementId widest{kReplicationMax, uint16_t(p)};
-    if (current.answerer(widest) == next.answerer(widest)) continue;
-    next.partitions[p].answering_since = next.partitions[p].pv = next.epoch;
+    if (current.idempotency_owner(widest) == next.idempotency_owner(widest)) continue;
+    next.partitions[p].idempotency_owner_since = next.partitions[p].pv = next.epoch;
   }
 }
 
@@ -310,17 +311,19 @@ void remove_member(Configuration& next, NodeNumber node) {
   stop_draining(next, node);
 }
 
-absl::StatusOr<Configuration> apply(const ChainOperation& operation, const Configuration& current) {
-  Result next = applied_to(operation, current);
+absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
+                                    const Configuration& current) {
+  Result next = dispatch_operation(operation, current);
   if (!next.ok()) return next;
-  note_answerers(current, *next);
+  update_idempotency_owners(current, *next);
   std::vector<uint64_t>& recent = next->recent_operations;
   recent.push_back(operation.id);
   if (recent.size() > kRecentOperations) recent.erase(recent.begin());
   return next;
 }
 
-Configuration alone(const Configuration& current, NodeNumber node, std::string cluster_id) {
+Configuration force_single_member(const Configuration& current, NodeNumber node,
+                                  std::string cluster_id) {
   Configuration next = successor(current);
   next.epoch = current.epoch + kForcedEpochs;
   next.cluster_id = std::move(cluster_id);
@@ -335,7 +338,7 @@ Configuration alone(const Configuration& current, NodeNumber node, std::string c
     p.move = 0;
     p.pv = next.epoch;
   }
-  note_answerers(current, next);
+  update_idempotency_owners(current, next);
   return next;
 }
 
@@ -351,29 +354,29 @@ absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration
                                               std::string_view zone) {
   const Member* member = member_by_id(configuration, node_id);
   if (change != PlannedChange::kJoin && !member) return unknown_member();
-  ChainOperation operation;
+  ConfigOperation operation;
   Configuration current = configuration;
   if (change == PlannedChange::kJoin) {
-    ChainOperation admission;
-    admission.kind = ChainOperation::Kind::kAdmit;
+    ConfigOperation admission;
+    admission.kind = ConfigOperation::Kind::kAdmit;
     admission.joiner = {std::string(node_id),     "planned:1", std::string(zone),
-                        configuration.ring_size,  0,           configuration.features_on,
+                        configuration.ring_size,  0,           configuration.enabled_features,
                         member ? member->node : 0};
     Result admitted = apply(admission, configuration);
     if (!admitted.ok()) return admitted.status();
     current = *std::move(admitted);
-    operation.kind = ChainOperation::Kind::kConfirm;
+    operation.kind = ConfigOperation::Kind::kConfirm;
     operation.node = current.last_node;
   } else {
-    operation.kind = change == PlannedChange::kLeave ? ChainOperation::Kind::kLeave
-                                                     : ChainOperation::Kind::kRemove;
+    operation.kind = change == PlannedChange::kLeave ? ConfigOperation::Kind::kLeave
+                                                     : ConfigOperation::Kind::kRemove;
     operation.node = member->node;
     operation.accept_loss = true;
   }
   Result next = apply(operation, current);
   if (!next.ok()) return next.status();
-  const OwnerLists from = owners_to_come(configuration);
-  const OwnerLists to = owners_to_come(*next);
+  const OwnerLists from = target_owners(configuration);
+  const OwnerLists to = target_owners(*next);
   std::vector<PlannedMove> moves;
   for (size_t p = 0; p < from.size(); ++p) {
     if (from[p] != to[p]) moves.push_back({uint16_t(p), from[p], to[p]});

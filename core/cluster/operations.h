@@ -18,15 +18,16 @@ namespace vordb::cluster {
 // The number of current owners whose data a pending owner must hold to be caught up: q of C18, over
 // all buckets of the placement. It is capped at the number of owners that have not been removed,
 // which matters after an operator has accepted data loss.
-size_t owners_to_hold(const Configuration& configuration, PlacementId placement);
+size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
 // The same number without the cap.
-size_t owners_needed(const Configuration& configuration, PlacementId placement);
+size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement);
 
 // The number of pending owners that must be caught up before the cutover (C20).
-size_t owners_to_count(const Configuration& configuration, PlacementId placement);
+size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
 // Whether every placement of the partition that is in use has a cutover quorum.
-using Counts = std::function<bool(NodeNumber node, PlacementId placement)>;
-bool enough_count(const Configuration& configuration, uint16_t partition, const Counts& counts);
+using IsCaughtUp = std::function<bool(NodeNumber node, PlacementId placement)>;
+bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
+                        const IsCaughtUp& is_caught_up);
 
 struct Joiner {
   std::string node_id;
@@ -40,11 +41,11 @@ struct Joiner {
 };
 
 // A move that has a cutover quorum.
-struct EndedMove {
+struct CompletedMove {
   uint16_t partition = 0;
   uint64_t move = 0;
-  bool operator==(const EndedMove&) const = default;
-  VORDB_FIELDS(EndedMove, partition, move)
+  bool operator==(const CompletedMove&) const = default;
+  VORDB_FIELDS(CompletedMove, partition, move)
 };
 
 // As of `epoch`, `node` has handed off and deleted its data of the partition.
@@ -56,25 +57,25 @@ struct Drained {
   VORDB_FIELDS(Drained, node, partition, epoch)
 };
 
-struct ChainOperation {
+struct ConfigOperation {
   // The comment on each kind lists the fields that it uses.
   enum class Kind : uint8_t {
-    kCreateBucket,  // bucket
-    kDeleteBucket,  // bucket.name
-    kAdmit,         // joiner: adds a member without partitions or a vote
-    kConfirm,       // node, nonce: the joiner has stored its admission and takes partitions
-    kLeave,         // node: starts handing off its partitions
-    kRetreat,       // node, exclusive: like kLeave, but rejected while partitions move
-    kFinishLeave,   // node: removes it after its handoff
-    kDown,          // node: marks it as down
-    kUp,            // node: marks it as up again
-    kRemove,        // node, accept_loss: its disk is lost
-    kReplace,       // like kRemove, but requires a member that can take its place
-    kProgress,      // completed, drained: cutovers and finished handoffs
-    kSetPlace,      // node, address, zone
-    kSetFeatures,   // node, features: those that its binary supports
-    kSwitchOn,      // features: all staying members must support them
-    kUser,          // user
+    kCreateBucket,     // bucket
+    kDeleteBucket,     // bucket.name
+    kAdmit,            // joiner: adds a member without partitions or a vote
+    kConfirm,          // node, nonce: the joiner has stored its admission and takes partitions
+    kLeave,            // node: starts handing off its partitions
+    kLeaveForRebuild,  // node, exclusive: like kLeave, but rejected while partitions move
+    kFinishLeave,      // node: removes it after its handoff
+    kDown,             // node: marks it as down
+    kUp,               // node: marks it as up again
+    kRemove,           // node, accept_loss: its disk is lost
+    kReplace,          // like kRemove, but requires a member that can take its place
+    kProgress,         // completed, drained: cutovers and finished handoffs
+    kSetLocation,      // node, address, zone
+    kSetFeatures,      // node, features: those that its binary supports
+    kEnableFeatures,   // features: all staying members must support them
+    kUser,             // user
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // random; the same for all attempts
@@ -83,15 +84,15 @@ struct ChainOperation {
   NodeNumber node = 0;
   uint64_t nonce = 0;
   bool accept_loss = false;
-  bool alone = false;  // fail if another member is joining or leaving
+  bool exclusive = false;  // fail if another member is joining or leaving
   std::string address;
   std::string zone;
   Features features;
-  std::vector<EndedMove> ended;
+  std::vector<CompletedMove> completed;
   std::vector<Drained> drained;
   UserChange user;
-  VORDB_FIELDS(ChainOperation, kind, id, bucket, joiner, node, nonce, accept_loss, alone, address,
-               zone, features, ended, drained, user)
+  VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, exclusive,
+               address, zone, features, completed, drained, user)
 };
 
 // Returns the next configuration, or:
@@ -99,7 +100,7 @@ struct ChainOperation {
 // - NotFound: the member, bucket or user is unknown.
 // - InvalidArgument, PermissionDenied, FailedPrecondition: the operation is not allowed.
 // - Unavailable: a retry may succeed.
-absl::StatusOr<Configuration> apply(const ChainOperation& operation, const Configuration& current);
+absl::StatusOr<Configuration> apply(const ConfigOperation& operation, const Configuration& current);
 
 // Marks the member as removed and stops waiting for its handoffs.
 void remove_member(Configuration& next, NodeNumber node);
@@ -109,7 +110,8 @@ void remove_member(Configuration& next, NodeNumber node);
 inline constexpr uint64_t kForcedEpochs = 1 << 20;
 // Returns a configuration with a new cluster ID and `node` as the only member. Data that only the
 // other members hold is lost (C10). This is not part of apply(), because it bypasses consensus.
-Configuration alone(const Configuration& current, NodeNumber node, std::string cluster_id);
+Configuration force_single_member(const Configuration& current, NodeNumber node,
+                                  std::string cluster_id);
 
 // Returns the member with this node ID, ignoring removed members; null if there is none.
 const Member* member_by_id(const Configuration& configuration, std::string_view node_id);

@@ -22,9 +22,9 @@ constexpr uint64_t kSlowDiskDivisor = 4;
 constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
 
 // Whether the message belongs to bootstrap or discovery, whose senders need not be members.
-bool is_of_founders(const pb::ClusterMessage& body) {
-  return body.has_founding_hello() || body.has_founding_entry() || body.has_founding_stored() ||
-         body.has_founding_refusal() || body.has_seed_call();
+bool is_bootstrap_message(const pb::ClusterMessage& body) {
+  return body.has_bootstrap_hello() || body.has_bootstrap_entry() || body.has_bootstrap_stored() ||
+         body.has_bootstrap_rejection() || body.has_discovery_probe();
 }
 
 std::string describe_clock_error(ClockMonitor::State state, int64_t error_ms, uint64_t drift_ms) {
@@ -40,7 +40,7 @@ std::string describe_clock_error(ClockMonitor::State state, int64_t error_ms, ui
 
 }  // namespace
 
-pb::PeerMessage Membership::sealed(pb::ClusterMessage body) const {
+pb::PeerMessage Membership::with_header(pb::ClusterMessage body) const {
   pb::PeerMessage message;
   message.set_from_node(self_);
   message.set_cluster(current_->cluster_hash());
@@ -54,7 +54,7 @@ void Membership::send(NodeNumber to, pb::ClusterMessage body, Turn& turn) {
     to_self_.push_back(std::move(body));
     return;
   }
-  turn.env.network.send(to, sealed(std::move(body)));
+  turn.env.network.send(to, with_header(std::move(body)));
 }
 
 void Membership::send_to(const std::string& address, pb::ClusterMessage body, Turn& turn) {
@@ -64,43 +64,46 @@ void Membership::send_to(const std::string& address, pb::ClusterMessage body, Tu
     const int64_t error_ms = own_ms - clocks_.cluster_offset_ms().value_or(own_ms);
     body.mutable_join_reply()->set_wall_ms(wall_ms - uint64_t(error_ms));
   }
-  if (body.has_founding_hello()) body.mutable_founding_hello()->set_wall_ms(wall_ms);
-  if (!address.empty()) turn.env.network.send_to(address, sealed(std::move(body)));
+  if (body.has_bootstrap_hello()) body.mutable_bootstrap_hello()->set_wall_ms(wall_ms);
+  if (!address.empty()) turn.env.network.send_to(address, with_header(std::move(body)));
 }
 
-void Membership::step(const Letter& letter, Turn& turn) {
+void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   using Body = pb::ClusterMessage::BodyCase;
-  const pb::PeerMessage& message = letter.message;
+  const pb::PeerMessage& message = incoming.message;
   const pb::ClusterMessage& body = message.cluster_message();
-  if (join_ || founding_) record_clock_before_joining(message, turn);
+  if (join_ || bootstrap_) record_clock_before_joining(message, turn);
   if (body.body_case() == Body::kJoin) return receive_join(body.join(), turn);
   if (body.body_case() == Body::kJoinReply) {
     if (join_)
-      perform(join_->receive(body.join_reply(), {*current_, founding_, !pending_.empty()}), turn);
+      perform(join_->receive(body.join_reply(), {*current_, bootstrap_, !pending_.empty()}), turn);
     return;
   }
-  if (is_of_founders(body)) return receive_founding(body, turn);
+  if (is_bootstrap_message(body)) return receive_bootstrap(body, turn);
   const NodeNumber from = message.from_node();
   // Ignore the message unless both nodes are in the same cluster.
   if (current_->epoch == 0 || message.cluster() != current_->cluster_hash()) return;
   if (from == 0) return;
-  if (body.has_call()) return receive_call(message, turn);
+  if (body.has_handshake()) return receive_handshake(message, turn);
   if (from == self_) return;
   if (!current_->member(from)) {
     // The sender was admitted by a configuration that this node lacks, so only a configuration
     // update is processed. Meanwhile a starting node keeps waiting, because all members that know
     // its disk may have been replaced.
-    if (body.body_case() == Body::kNews) receive_news(body.news(), message.epoch(), from, turn);
-    if (is_held(recognition_.service()) && message.epoch() > current_->epoch)
-      recognition_.begin_anew(turn.env.clock.monotonic_us());
+    if (body.body_case() == Body::kConfigUpdate)
+      receive_config_update(body.config_update(), message.epoch(), from, turn);
+    if (is_held(clone_detector_.service()) && message.epoch() > current_->epoch)
+      clone_detector_.restart_wait(turn.env.clock.monotonic_us());
     return;
   }
-  heard(letter.by, from, message.epoch(), turn);
+  record_message(incoming.addressing, from, message.epoch(), turn);
   // A chosen configuration is valid regardless of its sender. All other messages are ignored if
   // they were meant for a previous member at this address, or come from a start that is not
   // accepted.
-  if (body.has_news()) receive_news(body.news(), message.epoch(), from, turn);
-  if (letter.by.to != self_ || !lives_.follows(from, letter.by.life)) return;
+  if (body.has_config_update())
+    receive_config_update(body.config_update(), message.epoch(), from, turn);
+  if (incoming.addressing.to != self_ || !starts_.accepts(from, incoming.addressing.start_id))
+    return;
   if (body.body_case() == Body::kHeartbeat) {
     receive_heartbeat(from, body.heartbeat(), turn);
   } else if (body.body_case() == Body::kMoves) {
@@ -108,34 +111,37 @@ void Membership::step(const Letter& letter, Turn& turn) {
   } else {
     receive_vote(from, body, turn);
   }
-  pump(turn);
+  propose_next(turn);
   deliver_to_self(turn);
 }
 
-ReceiverState Membership::state_for(const Letter& letter) const {
-  const pb::PeerMessage& message = letter.message;
+ReceiverState Membership::state_for(const IncomingMessage& incoming) const {
+  const pb::PeerMessage& message = incoming.message;
   const pb::ClusterMessage& body = message.cluster_message();
-  if (body.has_join() || body.has_join_reply() || is_of_founders(body)) return receiver_state();
+  if (body.has_join() || body.has_join_reply() || is_bootstrap_message(body))
+    return receiver_state();
   const NodeNumber from = message.from_node();
   if (current_->epoch == 0) return ReceiverState::kNoCluster;
   if (message.cluster() != current_->cluster_hash()) return ReceiverState::kForeign;
   if (from == 0) return ReceiverState::kFromSelf;
-  if (body.has_call()) return receiver_state();
+  if (body.has_handshake()) return receiver_state();
   if (from == self_) return ReceiverState::kFromSelf;
   if (!current_->member(from)) return ReceiverState::kUnknownSender;
-  if (letter.by.to != self_) return ReceiverState::kMisaddressed;
-  return lives_.follows(from, letter.by.life) ? receiver_state() : ReceiverState::kUnfollowedSender;
+  if (incoming.addressing.to != self_) return ReceiverState::kMisaddressed;
+  return starts_.accepts(from, incoming.addressing.start_id) ? receiver_state()
+                                                             : ReceiverState::kUnacceptedSender;
 }
 
 ReceiverState Membership::receiver_state() const {
-  if (installing_ && (current_->epoch == 0 || joins())) return ReceiverState::kStoring;
+  if (installing_ && (current_->epoch == 0 || is_joining())) return ReceiverState::kStoring;
   if (current_->epoch == 0)
-    return founds() && !join_ ? ReceiverState::kFounding : ReceiverState::kSeeking;
-  if (joins())
-    return join_->is_without_data() ? ReceiverState::kRenewing : ReceiverState::kMovingOver;
-  const Member* me = self();
-  if (!me) return ReceiverState::kRemoved;
-  switch (me->status) {
+    return is_bootstrapping() && !join_ ? ReceiverState::kBootstrapping
+                                        : ReceiverState::kRequestingJoin;
+  if (is_joining())
+    return join_->is_rejoin() ? ReceiverState::kRejoining : ReceiverState::kSwitchingCluster;
+  const Member* member = self();
+  if (!member) return ReceiverState::kRemoved;
+  switch (member->status) {
     case MemberStatus::kJoining:
       return ReceiverState::kJoining;
     case MemberStatus::kUp:
@@ -152,52 +158,52 @@ ReceiverState Membership::receiver_state() const {
 
 // A sender that addresses a previous member at this address does not know where this node is. It is
 // treated as missing, which triggers a handshake.
-void Membership::heard(const Delivery& by, NodeNumber from, uint64_t epoch, Turn& turn) {
+void Membership::record_message(const Addressing& by, NodeNumber from, uint64_t epoch, Turn& turn) {
   if (current_->epoch == 0 || from == self_ || !current_->member(from)) return;
-  const bool counts = by.to == self_ && lives_.follows(from, by.life);
-  heartbeats_.heard(from, epoch, counts, turn.env.clock.monotonic_us());
+  const bool is_verified = by.to == self_ && starts_.accepts(from, by.start_id);
+  failure_detector_.record_message(from, epoch, is_verified, turn.env.clock.monotonic_us());
   if (epoch > current_->epoch) {
-    if (!installing_ && may_send_news(from, turn)) send(from, news(true), turn);
+    if (!installing_ && may_send_update(from, turn)) send(from, make_config_update(true), turn);
   } else if (epoch < current_->epoch) {
-    if (may_send_news(from, turn)) send(from, news(false), turn);
-  } else if (!current_->is_member(from) && may_send_news(from, turn)) {
+    if (may_send_update(from, turn)) send(from, make_config_update(false), turn);
+  } else if (!current_->is_member(from) && may_send_update(from, turn)) {
     // The sender was removed, and is waiting for confirmation that the others have stored that
     // (C9).
     send_heartbeat(from, turn);
   }
 }
 
-bool Membership::may_send_news(NodeNumber to, Turn& turn) {
-  return heartbeats_.may_send_news(to, turn.env.clock.monotonic_us(),
-                                   turn.env.knobs.membership.news_us);
+bool Membership::may_send_update(NodeNumber to, Turn& turn) {
+  return failure_detector_.may_send_update(to, turn.env.clock.monotonic_us(),
+                                           turn.env.knobs.membership.config_update_us);
 }
 
-pb::ClusterMessage Membership::news(bool ask) const {
+pb::ClusterMessage Membership::make_config_update(bool is_request) const {
   pb::ClusterMessage body;
-  body.mutable_news()->set_ask(ask);
-  if (!ask) to_pb(*current_, body.mutable_news()->mutable_configuration());
+  body.mutable_config_update()->set_is_request(is_request);
+  if (!is_request) to_pb(*current_, body.mutable_config_update()->mutable_configuration());
   return body;
 }
 
-void Membership::receive_news(const pb::ConfigurationNews& body, uint64_t epoch, NodeNumber from,
-                              Turn& turn) {
-  if (body.ask() && epoch < current_->epoch) send(from, news(false), turn);
+void Membership::receive_config_update(const pb::ConfigurationUpdate& body, uint64_t epoch,
+                                       NodeNumber from, Turn& turn) {
+  if (body.is_request() && epoch < current_->epoch) send(from, make_config_update(false), turn);
   if (!body.has_configuration() || body.configuration().epoch() <= current_->epoch) return;
-  absl::StatusOr<Configuration> told = vordb::from_pb(body.configuration());
-  if (!told.ok() || told->cluster_id != current_->cluster_id || !told->member(self_) ||
-      told->ring_size != current_->ring_size) {
+  absl::StatusOr<Configuration> received = vordb::from_pb(body.configuration());
+  if (!received.ok() || received->cluster_id != current_->cluster_id || !received->member(self_) ||
+      received->ring_size != current_->ring_size) {
     turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed configuration update");
     return;
   }
   const bool forked =
-      told->epoch == current_->epoch + 1 && told->previous_checksum != checksum(*current_);
+      received->epoch == current_->epoch + 1 && received->previous_checksum != checksum(*current_);
   if (forked) {
     turn.env.telemetry.log(LogLevel::kError,
                            "rejected a configuration update: its predecessor checksum does not "
                            "match the local configuration");
     return;
   }
-  install(std::make_shared<const Configuration>(*std::move(told)), false, turn);
+  install(std::make_shared<const Configuration>(*std::move(received)), false, turn);
 }
 
 // An acceptor that already has the chosen configuration responds with it. A lagging acceptor first
@@ -206,50 +212,51 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
   uint64_t epoch = 0;
   if (message.has_prepare()) epoch = message.prepare().epoch();
   if (message.has_accept()) epoch = message.accept().epoch();
-  const bool asks = epoch != 0;
+  const bool is_request = epoch != 0;
   if (message.has_promise()) epoch = message.promise().epoch();
   if (message.has_accepted()) epoch = message.accepted().epoch();
-  if (epoch == 0 || !recognition_.votes()) return;
-  if (asks && health_.disk_stalled) return;  // the votes would pile up behind the stalled commit
-  if (asks && epoch > (installing_ ? current_->epoch : current_->epoch + 1)) {
-    early_[from] = message;
+  if (epoch == 0 || !clone_detector_.can_vote()) return;
+  if (is_request && health_.disk_stalled)
+    return;  // the votes would pile up behind the stalled commit
+  if (is_request && epoch > (installing_ ? current_->epoch : current_->epoch + 1)) {
+    deferred_votes_[from] = message;
     return;
   }
   if (installing_) return;
-  if (asks && epoch <= current_->epoch && may_send_news(from, turn)) {
-    send(from, news(false), turn);
+  if (is_request && epoch <= current_->epoch && may_send_update(from, turn)) {
+    send(from, make_config_update(false), turn);
   }
   if (epoch != current_->epoch + 1 || !current_->is_member(from)) return;
-  ChainEffects effects;
-  chain_->step(from, message, effects);
+  PaxosEffects effects;
+  paxos_->step(from, message, effects);
   perform(std::move(effects), turn);
 }
 
 void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
-  const LifePoint life{heartbeat.life(), heartbeat.boot(), heartbeat.position()};
-  if (lives_.heard(from, life, heartbeat.serves())) note_lives(std::nullopt, turn);
+  const StartPoint start{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
+  if (starts_.record_heartbeat(from, start, heartbeat.serving())) store_starts(std::nullopt, turn);
   record_clock(from, heartbeat, turn);
-  heartbeats_.record_health(from, {heartbeat.disk_stalled(),
-                                   heartbeat.slow(),
-                                   {heartbeat.silent().begin(), heartbeat.silent().end()},
-                                   heartbeat.quarantined()});
+  failure_detector_.record_health(from, {heartbeat.disk_stalled(),
+                                         heartbeat.slow(),
+                                         {heartbeat.silent().begin(), heartbeat.silent().end()},
+                                         heartbeat.quarantined()});
 }
 
 pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
   pb::Heartbeat heartbeat;
   heartbeat.set_wall_ms(turn.env.clock.wall_ms());
-  heartbeat.set_boot(recognition_.life().now.boot);
-  heartbeat.set_life(recognition_.life().now.id);
+  heartbeat.set_boot(clone_detector_.history().current.boot);
+  heartbeat.set_start_id(clone_detector_.history().current.id);
   heartbeat.set_position(turn.env.disk.position());
   const uint64_t now_us = turn.env.clock.monotonic_us();
   heartbeat.set_sent_us(now_us);
   if (const Member* receiver = current_->member(to))
     heartbeat.set_echo_us(clocks_.echo_us(receiver->node_id, now_us));
-  heartbeat.set_hybrid_ms(clocks_.hybrid_ms(now_us));
-  heartbeat.set_hybrid_confirmed(clocks_.verdict() == ClockMonitor::Verdict::kConfirmed);
+  heartbeat.set_hlc_ms(clocks_.hlc_ms(now_us));
+  heartbeat.set_hlc_confirmed(clocks_.verdict() == ClockMonitor::Verdict::kConfirmed);
   heartbeat.set_quarantined(is_quarantined());
   heartbeat.set_disk_stalled(health_.disk_stalled);
-  heartbeat.set_slow(health_.slow || is_held(recognition_.service()));
+  heartbeat.set_slow(health_.slow || is_held(clone_detector_.service()));
   heartbeat.mutable_silent()->Assign(health_.silent.begin(), health_.silent.end());
   return heartbeat;
 }
@@ -257,29 +264,31 @@ pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
 void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
   pb::ClusterMessage body;
   *body.mutable_heartbeat() = heartbeat(to, turn);
-  body.mutable_heartbeat()->set_serves(recognition_.serves());
+  body.mutable_heartbeat()->set_serving(clone_detector_.is_serving());
   send(to, std::move(body), turn);
 }
 
 void Membership::send_heartbeats(Turn& turn) {
-  if (!heartbeats_.is_due(turn.env.clock.monotonic_us(), patience(turn))) return;
-  if (!takes_part() && !changes_.has_leavers()) return;
+  if (!failure_detector_.is_due(turn.env.clock.monotonic_us(), timeouts(turn))) return;
+  if (!is_member() && !changes_.has_pending_leaves()) return;
   // A heartbeat would make other members wait for this node to accept their starts.
-  if (is_without_vnodes(recognition_.service())) return call_missing(turn);
+  if (has_no_vnodes(clone_detector_.service())) return probe_missing(turn);
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
     // A silent member may have been down for so long that all members known to it are gone.
-    const bool away = silent(m.node, turn) && may_send_news(m.node, turn);
-    if (away || turn.env.buggify(MembershipSite::kTellsNews)) send(m.node, news(false), turn);
-    if (turn.env.buggify(MembershipSite::kAsksForNews)) send(m.node, news(true), turn);
+    const bool send_update = is_silent(m.node, turn) && may_send_update(m.node, turn);
+    if (send_update || turn.env.buggify(MembershipSite::kSendsConfigUpdate))
+      send(m.node, make_config_update(false), turn);
+    if (turn.env.buggify(MembershipSite::kRequestsConfigUpdate))
+      send(m.node, make_config_update(true), turn);
     if (!turn.env.buggify(MembershipSite::kSkipsHeartbeat)) send_heartbeat(m.node, turn);
   }
-  call_missing(turn);
+  probe_missing(turn);
 }
 
-bool Membership::silent(NodeNumber node, const Turn& turn) const {
-  if (turn.env.buggify(MembershipSite::kSuspects)) return true;
-  return heartbeats_.is_silent(node, turn.env.clock.monotonic_us(), patience(turn));
+bool Membership::is_silent(NodeNumber node, const Turn& turn) const {
+  if (turn.env.buggify(MembershipSite::kSuspectsMember)) return true;
+  return failure_detector_.is_silent(node, turn.env.clock.monotonic_us(), timeouts(turn));
 }
 
 void Membership::check_own_health(Turn& turn) {
@@ -291,7 +300,7 @@ void Membership::check_own_health(Turn& turn) {
     slow_until_us_ = now_us + kSlowDiskPenaltyUs;
   HealthReport health{backlog.stalled(), now_us < slow_until_us_, {}};
   for (const Member& m : current_->members) {
-    if (m.node != self_ && m.status != MemberStatus::kRemoved && silent(m.node, turn))
+    if (m.node != self_ && m.status != MemberStatus::kRemoved && is_silent(m.node, turn))
       health.silent.push_back(m.node);
   }
   if (health == health_) return;
@@ -305,25 +314,25 @@ void Membership::check_own_health(Turn& turn) {
     turn.env.telemetry.log(LogLevel::kWarning, "the disk has recovered from its stall");
   }
   health_ = std::move(health);
-  heartbeats_.hurry();
+  failure_detector_.make_due();
 }
 
 void Membership::find_suspects(Turn& turn) {
-  if (heartbeats_.update_suspects(*current_, self_, health_.silent))
-    tell_shards(heartbeats_.peer_health(), turn);
+  if (failure_detector_.update_suspects(*current_, self_, health_.silent))
+    notify_shards(failure_detector_.peer_health(), turn);
 }
 
 void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   if (!current_->is_member(from)) return;
   clocks_.record(current_->member(from)->node_id,
-                 {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(),
-                  heartbeat.hybrid_ms(), heartbeat.hybrid_confirmed()},
+                 {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(), heartbeat.hlc_ms(),
+                  heartbeat.hlc_confirmed()},
                  turn.env.clock.now());
 }
 
 // A new member serves requests before it receives its first heartbeat.
 void Membership::record_clock_before_joining(const pb::PeerMessage& message, Turn& turn) {
-  const pb::FoundingHello& hello = message.cluster_message().founding_hello();
+  const pb::BootstrapHello& hello = message.cluster_message().bootstrap_hello();
   if (hello.wall_ms() != 0)
     clocks_.record(hello.node_id(), {hello.wall_ms()}, turn.env.clock.now());
   const pb::JoinReply& reply = message.cluster_message().join_reply();
@@ -342,7 +351,7 @@ std::vector<std::pair<NodeNumber, int64_t>> Membership::clock_leads() const {
   return leads;
 }
 
-void Membership::judge_clock(Turn& turn) {
+void Membership::check_clock(Turn& turn) {
   using State = ClockMonitor::State;
   std::vector<std::string_view> peers;
   for (const Member& m : current_->members) {
@@ -353,9 +362,9 @@ void Membership::judge_clock(Turn& turn) {
   const bool was_quarantined = is_quarantined();
   if (!clocks_.update(peers, options_.max_clock_drift_ms, now)) return;
   const State state = clocks_.state();
-  tell_shards(
-      ClockJudged{state == State::kAhead, clocks_.cluster_offset_ms(), state == State::kUncompared,
-                  clocks_.verdict() != ClockMonitor::Verdict::kConfirmed},
+  notify_shards(
+      ClockChecked{state == State::kAhead, clocks_.cluster_offset_ms(), state == State::kUncompared,
+                   clocks_.verdict() != ClockMonitor::Verdict::kConfirmed},
       turn);
   if (is_quarantined() != was_quarantined) report_quarantine(turn);
   if (state == before || state == State::kUncompared) return;
@@ -367,9 +376,9 @@ void Membership::judge_clock(Turn& turn) {
 }
 
 void Membership::report_quarantine(Turn& turn) {
-  if (is_without_vnodes(recognition_.service())) return;
-  if (recognition_.service() == Service::kFull) change_service(Service::kFull, turn);
-  heartbeats_.hurry();
+  if (has_no_vnodes(clone_detector_.service())) return;
+  if (clone_detector_.service() == Service::kFull) change_service(Service::kFull, turn);
+  failure_detector_.make_due();
   if (!is_quarantined()) {
     const bool confirmed = clocks_.verdict() == ClockMonitor::Verdict::kConfirmed;
     return turn.env.telemetry.log(
@@ -380,10 +389,10 @@ void Membership::report_quarantine(Turn& turn) {
   }
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const int64_t lead_ms =
-      clock_offset_ms({clocks_.hybrid_ms(now_us), now_us}) - *clocks_.cluster_offset_ms();
+      clock_offset_ms({clocks_.hlc_ms(now_us), now_us}) - *clocks_.cluster_offset_ms();
   turn.env.telemetry.log(
       LogLevel::kError,
-      absl::StrCat("the node is quarantined: its timestamps (", clocks_.hybrid_ms(now_us),
+      absl::StrCat("the node is quarantined: its timestamps (", clocks_.hlc_ms(now_us),
                    " ms since 1970, ", lead_ms,
                    " ms ahead of its cluster time) are later than those of all reachable members "
                    "and would expire their keys. It rejects requests and replicates nothing until "

@@ -13,57 +13,57 @@ constexpr bool is_majority(size_t some, size_t all) { return 2 * some > all; }
 constexpr size_t smallest_majority(size_t all) { return all / 2 + 1; }
 
 // Whether every write quorum of w and read quorum of r among n owners overlap.
-constexpr bool quorums_meet(size_t w, size_t r, size_t n) { return w + r > n; }
+constexpr bool quorums_overlap(size_t w, size_t r, size_t n) { return w + r > n; }
 
 // The fewest of n owners that overlap every set of `quorum` owners (C18); 0 if n < quorum.
-constexpr size_t enough_to_meet(size_t quorum, size_t n) { return n < quorum ? 0 : n - quorum + 1; }
+constexpr size_t min_to_overlap(size_t quorum, size_t n) { return n < quorum ? 0 : n - quorum + 1; }
 
 namespace quorum_laws {
 
 // The size of the largest subset of n members that is disjoint from a subset of size `some`, found
 // by brute force. By symmetry, it suffices to take the first `some` members.
-constexpr size_t most_apart(size_t some, size_t n) {
+constexpr size_t largest_disjoint(size_t some, size_t n) {
   const unsigned first = (1u << some) - 1;
-  int most = 0;
-  for (unsigned part = 0; part < 1u << n; ++part) {
-    if ((part & first) == 0) most = std::max(most, std::popcount(part));
+  int largest = 0;
+  for (unsigned subset = 0; subset < 1u << n; ++subset) {
+    if ((subset & first) == 0) largest = std::max(largest, std::popcount(subset));
   }
-  return size_t(most);
+  return size_t(largest);
 }
 
 // Whether law(a, b, n, overlap) holds for every group size n and all subset sizes a and b.
 // `overlap`: every subset of size a intersects every subset of size b.
 template <typename Law>
-constexpr bool hold(Law law) {
+constexpr bool holds_for_all(Law law) {
   for (size_t n = 1; n <= 9; ++n) {
     for (size_t a = 1; a <= n; ++a) {
-      const size_t apart = most_apart(a, n);
+      const size_t disjoint = largest_disjoint(a, n);
       for (size_t b = 1; b <= n; ++b) {
-        if (!law(a, b, n, b > apart)) return false;
+        if (!law(a, b, n, b > disjoint)) return false;
       }
     }
   }
   return true;
 }
 
-static_assert(hold([](size_t a, size_t b, size_t n, bool meet) {
-                return !is_majority(a, n) || !is_majority(b, n) || meet;
+static_assert(holds_for_all([](size_t a, size_t b, size_t n, bool overlap) {
+                return !is_majority(a, n) || !is_majority(b, n) || overlap;
               }),
               "two majorities of one group share no member");
-static_assert(hold([](size_t a, size_t b, size_t n, bool meet) {
-                return a != b || is_majority(a, n) == meet;
+static_assert(holds_for_all([](size_t a, size_t b, size_t n, bool overlap) {
+                return a != b || is_majority(a, n) == overlap;
               }),
               "is_majority() rejects a size at which all subsets overlap");
-static_assert(hold([](size_t a, size_t, size_t n, bool) {
+static_assert(holds_for_all([](size_t a, size_t, size_t n, bool) {
                 return is_majority(a, n) == (a >= smallest_majority(n));
               }),
               "smallest_majority() is too small or too large");
-static_assert(hold([](size_t w, size_t r, size_t n, bool meet) {
-                return quorums_meet(w, r, n) == meet;
+static_assert(holds_for_all([](size_t w, size_t r, size_t n, bool overlap) {
+                return quorums_overlap(w, r, n) == overlap;
               }),
               "quorums_overlap() is wrong about a write quorum and a read quorum");
-static_assert(hold([](size_t quorum, size_t others, size_t n, bool meet) {
-                return (others >= enough_to_meet(quorum, n)) == meet;
+static_assert(holds_for_all([](size_t quorum, size_t others, size_t n, bool overlap) {
+                return (others >= min_to_overlap(quorum, n)) == overlap;
               }),
               "min_to_overlap() is too small or too large");
 

@@ -23,41 +23,41 @@ absl::Status read_record(Env& env, const std::string& key, google::protobuf::Mes
   const ReadResult result = env.disk.read_at_start(request);
   if (!result.status.ok()) return result.status;
   if (result.records.empty()) return absl::NotFoundError("record not found");
-  const absl::Status status = open_record(key, result.records[0].value, message);
+  const absl::Status status = decode_record(key, result.records[0].value, message);
   if (!status.ok() || !has_unknown_fields(*message)) return status;
   return absl::FailedPreconditionError(
       "data directory was written by a newer version; upgrade VorDB");
 }
 
 // Loads the start history of this disk and the accepted starts of the other members.
-absl::Status read_lives(Env& env, const pb::NodeRecord& node, StartState* state) {
+absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartState* state) {
   const uint64_t position = env.disk.position();
-  pb::LivesRecord record;
-  const absl::Status status = read_record(env, vnode::lives_record_key(), &record);
+  pb::StartsRecord record;
+  const absl::Status status = read_record(env, vnode::starts_record_key(), &record);
   if (!status.ok() && !absl::IsNotFound(status)) return status;
-  state->lives = cluster::Lives(record);
-  state->life.now = {record.life(), node.boot(), position};
+  state->peer_starts = cluster::StartTracker(record);
+  state->history.current = {record.start_id(), node.boot(), position};
   if (record.boot() != node.boot()) {
     // The previous version did not write this record, so assume that its start served.
-    state->life.served = {0, node.boot(), position};
-  } else if (record.serves()) {
-    state->life.served = {record.life(), record.boot(), position};
+    state->history.last_serving = {0, node.boot(), position};
+  } else if (record.serving()) {
+    state->history.last_serving = {record.start_id(), record.boot(), position};
   } else {
-    state->life.served = cluster::from_pb(record.served());
+    state->history.last_serving = cluster::from_pb(record.last_serving());
   }
   return absl::OkStatus();
 }
 
 absl::Status write_node(Env& env, const pb::NodeRecord& node, const StartState& state,
-                        const Configuration* founding) {
+                        const Configuration* initial) {
   Batch batch;
   put_node(node, &batch);
-  put_lives(state.life, state.lives, &batch);
-  if (founding) put_configuration(*founding, &batch);
+  put_starts(state.history, state.peer_starts, &batch);
+  if (initial) put_configuration(*initial, &batch);
   return env.disk.commit_at_start(batch);
 }
 
-Configuration founding_alone(const NodeOptions& options, uint64_t nonce, Env& env) {
+Configuration single_node_configuration(const NodeOptions& options, uint64_t nonce, Env& env) {
   Member first;
   first.node = 1;
   first.node_id = options.node_id;
@@ -65,32 +65,33 @@ Configuration founding_alone(const NodeOptions& options, uint64_t nonce, Env& en
   first.zone = options.zone;
   first.nonce = nonce;
   first.features = options.features;
-  return cluster::founding_entry(options, {first}, env.random);
+  return cluster::make_bootstrap_entry(options, {first}, env.random);
 }
 
 // Assigns a disk ID, which a node needs while it may still become an initial member.
-void name_disk(Env& env, pb::NodeRecord* node) {
-  node->set_disk_id(cluster::draw_disk_id(env.random));
+void assign_disk_id(Env& env, pb::NodeRecord* node) {
+  node->set_disk_id(cluster::random_disk_id(env.random));
   node->set_nonce(cluster::nonce_of(node->disk_id()));
 }
 
-void begin_life(uint64_t boot, Env& env, StartState* state) {
-  state->life.now.id = env.random.next() | 1;
-  state->life.now.boot = boot;
+void begin_start(uint64_t boot, Env& env, StartState* state) {
+  state->history.current.id = env.random.next() | 1;
+  state->history.current.boot = boot;
 }
 
 // Initializes an empty disk.
-absl::Status begin(const NodeOptions& options, Env& env, pb::NodeRecord* node, StartState* state) {
+absl::Status initialize_disk(const NodeOptions& options, Env& env, pb::NodeRecord* node,
+                             StartState* state) {
   *node = node_record(options, 1, 0);
-  begin_life(1, env, state);
+  begin_start(1, env, state);
   if (!options.initial_members.empty() || !options.seed_nodes.empty()) {
-    name_disk(env, node);
+    assign_disk_id(env, node);
     return write_node(env, *node, *state, nullptr);
   }
   node->set_nonce(env.random.next() | 1);
-  const Configuration founding = founding_alone(options, node->nonce(), env);
-  node->set_node(founding.last_node);
-  return write_node(env, *node, *state, &founding);
+  const Configuration initial = single_node_configuration(options, node->nonce(), env);
+  node->set_node(initial.last_node);
+  return write_node(env, *node, *state, &initial);
 }
 
 absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& node) {
@@ -134,27 +135,29 @@ absl::Status check_features(const NodeOptions& options, const StartState& state)
   if (!own || own->status == MemberStatus::kLeaving || own->status == MemberStatus::kRemoved) {
     return absl::OkStatus();
   }
-  const Features lacks = lacking(state.configuration->features_on, options.features);
-  if (lacks.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(switched_on_text(lacks));
+  const Features missing =
+      missing_features(state.configuration->enabled_features, options.features);
+  if (missing.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(missing_features_message(missing));
 }
 
 // initial_members takes effect only at the first start.
-void warn_of_other_members(const std::vector<Seed>& listed, const pb::NodeRecord& node, Env& env) {
+void warn_if_initial_members_differ(const std::vector<Seed>& listed, const pb::NodeRecord& node,
+                                    Env& env) {
   if (node.node() == 0 || listed.empty()) return;
-  if (node.founded_with() == cluster::members_text(listed)) return;
+  if (node.initial_members() == cluster::members_text(listed)) return;
   env.telemetry.log(LogLevel::kWarning,
                     "initial_members is ignored: this node is already a member, and was not "
                     "bootstrapped with this list");
 }
 
-absl::Status read_founding(const pb::NodeRecord& node, StartState* state) {
-  state->founding.disk_id = node.disk_id();
-  state->founding.founder = node.founder();
-  if (!node.has_founding_entry()) return absl::OkStatus();
-  absl::StatusOr<Configuration> entry = from_pb(node.founding_entry());
+absl::Status read_bootstrap_record(const pb::NodeRecord& node, StartState* state) {
+  state->bootstrap.disk_id = node.disk_id();
+  state->bootstrap.leader_disk_id = node.leader_disk_id();
+  if (!node.has_bootstrap_entry()) return absl::OkStatus();
+  absl::StatusOr<Configuration> entry = from_pb(node.bootstrap_entry());
   if (!entry.ok()) return entry.status();
-  state->founding.entry = std::make_shared<const Configuration>(*std::move(entry));
+  state->bootstrap.entry = std::make_shared<const Configuration>(*std::move(entry));
   return absl::OkStatus();
 }
 
@@ -170,18 +173,18 @@ absl::Status read_votes(Env& env, StartState* state) {
 }
 
 absl::Status read_hlc_upper_bound(Env& env, StartState* state) {
-  if (is_without_vnodes(state->service)) return absl::OkStatus();
+  if (has_no_vnodes(state->service)) return absl::OkStatus();
   const ReadResult rows = env.disk.read_at_start(vnode::read_hlc_upper_bounds());
   if (!rows.status.ok()) return rows.status;
   return vnode::decode_hlc_upper_bounds(rows.records, &state->hlc_upper_bound);
 }
 
 // Ignores a record that this disk wrote under a previous member number.
-absl::Status read_damage(Env& env, StartState* state) {
-  pb::DamageRecord record;
-  const absl::Status status = read_record(env, vnode::damage_record_key(), &record);
+absl::Status read_corruption_flag(Env& env, StartState* state) {
+  pb::CorruptionRecord record;
+  const absl::Status status = read_record(env, vnode::corruption_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
-  state->damaged = status.ok() && record.node() == state->node;
+  state->corrupt = status.ok() && record.node() == state->node;
   return status;
 }
 
@@ -189,25 +192,26 @@ absl::Status read_damage(Env& env, StartState* state) {
 
 void put_node(const pb::NodeRecord& node, Batch* batch) {
   const std::string key = vnode::node_record_key();
-  batch->put(kMetaFamily, key, seal_record(key, node));
+  batch->put(kMetaFamily, key, encode_record(key, node));
 }
 
-void put_lives(const cluster::DiskLife& life, const cluster::Lives& others, Batch* batch) {
-  const std::string key = vnode::lives_record_key();
-  pb::LivesRecord record;
-  record.set_boot(life.now.boot);
-  record.set_life(life.now.id);
-  cluster::to_pb(life.served, record.mutable_served());
-  record.set_serves(life.served.id == life.now.id);
+void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& others,
+                Batch* batch) {
+  const std::string key = vnode::starts_record_key();
+  pb::StartsRecord record;
+  record.set_boot(history.current.boot);
+  record.set_start_id(history.current.id);
+  cluster::to_pb(history.last_serving, record.mutable_last_serving());
+  record.set_serving(history.last_serving.id == history.current.id);
   others.add_to(record);
-  batch->put(kMetaFamily, key, seal_record(key, record));
+  batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
 void put_configuration(const Configuration& configuration, Batch* batch) {
   const std::string key = vnode::configuration_record_key();
   pb::Configuration record;
   to_pb(configuration, &record);
-  batch->put(kMetaFamily, key, seal_record(key, record));
+  batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
 pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t nonce) {
@@ -224,7 +228,7 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options, Env& env) {
   std::vector<Seed> listed;
   if (!options.initial_members.empty()) {
-    absl::StatusOr<std::vector<Seed>> members = cluster::listed_members(options);
+    absl::StatusOr<std::vector<Seed>> members = cluster::parse_initial_members(options);
     if (!members.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat("initial_members ", members.status().message()));
@@ -235,15 +239,15 @@ absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options
   pb::NodeRecord node;
   absl::Status status = read_record(env, vnode::node_record_key(), &node);
   if (absl::IsNotFound(status) && shard == 0) {
-    status = begin(options, env, &node, &state);
+    status = initialize_disk(options, env, &node, &state);
   } else if (status.ok()) {
     status = check_identity(options, node);
-    if (status.ok()) status = read_lives(env, node, &state);
+    if (status.ok()) status = read_starts(env, node, &state);
     if (status.ok() && shard == 0) {
       node.set_boot(node.boot() + 1);
-      begin_life(node.boot(), env, &state);
-      if (node.node() == 0 && node.disk_id().empty()) name_disk(env, &node);
-      warn_of_other_members(listed, node, env);
+      begin_start(node.boot(), env, &state);
+      if (node.node() == 0 && node.disk_id().empty()) assign_disk_id(env, &node);
+      warn_if_initial_members_differ(listed, node, env);
       status = write_node(env, node, state, nullptr);
     }
   }
@@ -253,20 +257,20 @@ absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options
   state.column_families = uint16_t(node.column_families());
   if (status = read_configuration(env, &state); !status.ok()) return status;
   if (node.outdated()) {
-    state.service = Service::kNothing;
+    state.service = Service::kNoData;
   } else if (env.knobs.membership.hold_intervals != 0 &&
-             state.configuration->has_others(state.node)) {
+             state.configuration->has_other_members(state.node)) {
     state.service = Service::kHeld;
   }
   if (status = read_hlc_upper_bound(env, &state); !status.ok()) return status;
   if (status = check_features(options, state); !status.ok()) return status;
-  if (status = read_founding(node, &state); !status.ok()) return status;
-  if (status = read_damage(env, &state); !status.ok()) return status;
+  if (status = read_bootstrap_record(node, &state); !status.ok()) return status;
+  if (status = read_corruption_flag(env, &state); !status.ok()) return status;
   if (status = read_votes(env, &state); !status.ok()) return status;
   if (shard != 0 || state.node == 0 || state.service != Service::kFull) return state;
-  state.life.served = state.life.now;
+  state.history.last_serving = state.history.current;
   Batch batch;
-  put_lives(state.life, state.lives, &batch);
+  put_starts(state.history, state.peer_starts, &batch);
   if (status = env.disk.commit_at_start(batch); !status.ok()) return status;
   return state;
 }

@@ -25,17 +25,17 @@ struct StartState {
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
   uint64_t incarnation = 0;
-  cluster::DiskLife life;
-  cluster::Lives lives;  // accepted starts of the other members
-  uint64_t nonce = 0;    // identifies this disk in join requests
+  cluster::StartHistory history;
+  cluster::StartTracker peer_starts;  // accepted starts of the other members
+  uint64_t nonce = 0;                 // identifies this disk in join requests
   uint16_t column_families = 0;
   Service service = Service::kFull;  // initial service level
   Hlc hlc_upper_bound;               // above all timestamps issued before this start
-  bool damaged = false;              // corruption was recorded: the node must rebuild
+  bool corrupt = false;              // corruption was recorded: the node must rebuild
   cluster::Votes votes;
-  cluster::FoundingRecord founding;  // empty unless started with initial_members or seed_nodes
-  VORDB_FIELDS(StartState, configuration, node, incarnation, life, lives, nonce, column_families,
-               service, hlc_upper_bound, damaged, votes, founding)
+  cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
+  VORDB_FIELDS(StartState, configuration, node, incarnation, history, peer_starts, nonce,
+               column_families, service, hlc_upper_bound, corrupt, votes, bootstrap)
 };
 
 // Returns the node's identity record, with member number 0.
@@ -44,7 +44,8 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 // The put_ functions add a record to `batch`.
 void put_node(const pb::NodeRecord& node, Batch* batch);
 // The current start is recorded as serving if it is also `history.last_serving`.
-void put_lives(const cluster::DiskLife& life, const cluster::Lives& others, Batch* batch);
+void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& others,
+                Batch* batch);
 void put_configuration(const Configuration& configuration, Batch* batch);
 
 // Loads the state for one shard. On an empty disk, shard 0 creates a single-node cluster, unless

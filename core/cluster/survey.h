@@ -18,53 +18,54 @@
 namespace vordb::cluster {
 
 // A node that responded to a probe. `disk_id` is empty if it is already a member of a cluster.
-struct Founder {
+struct DiscoveredNode {
   std::string node_id;
   std::string address;
   std::string disk_id;
-  VORDB_FIELDS(Founder, node_id, address, disk_id)
+  VORDB_FIELDS(DiscoveredNode, node_id, address, disk_id)
 };
 
-class Survey {
+class Discovery {
  public:
   // `settings`: the result of bootstrap_settings().
-  Survey(const NodeOptions& options, std::string disk_id, std::string settings);
+  Discovery(const NodeOptions& options, std::string disk_id, std::string settings);
 
   // When probes are due, appends them to `messages` as pairs of address and message.
   void tick(uint64_t now_us, Random& random,
-            std::vector<std::pair<std::string, pb::ClusterMessage>>* letters);
+            std::vector<std::pair<std::string, pb::ClusterMessage>>* messages);
   // Handles a response, or a probe that this node has sent to itself.
-  void hear(const pb::SeedCall& call, uint64_t now_us);
+  void receive(const pb::DiscoveryProbe& probe, uint64_t now_us);
 
   // Returns the nodes at all addresses, including this one, sorted by node ID. Returns none while
   // any address is silent, belongs to a member, or has different settings.
-  std::vector<Founder> founders(uint64_t now_us) const;
+  std::vector<DiscoveredNode> initial_members(uint64_t now_us) const;
   // The addresses in seed_nodes, except this node's.
   std::vector<std::string> seeds() const;
   // Explains to the operator why this node can neither join nor bootstrap a cluster yet.
-  std::string obstacle(uint64_t now_us) const;
+  std::string wait_reason(uint64_t now_us) const;
 
  private:
-  struct Answer {
-    Founder from;
+  struct Response {
+    DiscoveredNode from;
     std::string settings;
-    uint64_t heard_us = 0;
-    VORDB_FIELDS(Answer, from, settings, heard_us)
+    uint64_t received_us = 0;
+    VORDB_FIELDS(Response, from, settings, received_us)
   };
 
-  const Answer* answer(const std::string& seed, uint64_t now_us) const;
+  const Response* find_response(const std::string& seed, uint64_t now_us) const;
 
-  Founder self_;
+  DiscoveredNode self_;
   std::string settings_;
-  std::map<std::string, Answer> answers_;  // by address in seed_nodes
-  uint64_t again_us_ = 0;
-  VORDB_FIELDS(Survey, self_, settings_, answers_, again_us_)
+  std::map<std::string, Response> responses_;  // by address in seed_nodes
+  uint64_t retry_us_ = 0;
+  VORDB_FIELDS(Discovery, self_, settings_, responses_, retry_us_)
 };
 
 // Returns a message for the operator of the node at `address`, naming the `silent` nodes.
-std::string silence_text(const std::string& silent, const std::string& address);
+std::string no_response_message(const std::string& silent, const std::string& address);
 
 // Builds the response to a probe.
-pb::ClusterMessage answer_to(const pb::SeedCall& call, const Founder& by, std::string settings);
+pb::ClusterMessage make_probe_response(const pb::DiscoveryProbe& probe,
+                                       const DiscoveredNode& sender, std::string settings);
 
 }  // namespace vordb::cluster

@@ -13,19 +13,19 @@ namespace {
 
 // A leaving member does not block enabling a feature, but it still proposes configurations, and a
 // version without the feature would drop the users from them.
-absl::Status check_users_are_on(const Configuration& current) {
+absl::Status check_users_enabled(const Configuration& current) {
   for (const Member& m : current.members) {
-    if (m.status == MemberStatus::kRemoved || has(m.features, kUsers)) continue;
+    if (m.status == MemberStatus::kRemoved || has_feature(m.features, kUsers)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "member ", m.node_id, " does not support the feature users; upgrade all members"));
   }
-  if (has(current.features_on, kUsers)) return absl::OkStatus();
+  if (has_feature(current.enabled_features, kUsers)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the feature users is not enabled yet; retry once all members are up");
 }
 
 // Counts two hashes per user, so that a rotation never exceeds the limit.
-absl::Status check_room(const std::vector<User>& users) {
+absl::Status check_users_size(const std::vector<User>& users) {
   pb::Configuration message;
   for (User user : users) {
     user.secret_hashes.resize(2, std::string(kSecretHashBytes, '\0'));
@@ -105,12 +105,12 @@ absl::Status edit_users(const UserChange& change, Configuration& next) {
   using Kind = UserChange::Kind;
   std::vector<User>& users = next.users;
   auto user = std::find_if(users.begin(), users.end(),
-                           [&](const User& each) { return each.name == change.name; });
+                           [&](const User& candidate) { return candidate.name == change.name; });
   if (user == users.end() && change.kind != Kind::kCreate)
     return absl::NotFoundError(absl::StrCat("no such user: ", change.name));
   switch (change.kind) {
     case Kind::kCreate:
-      if (absl::Status on = check_users_are_on(next); !on.ok()) return on;
+      if (absl::Status enabled = check_users_enabled(next); !enabled.ok()) return enabled;
       if (user != users.end())
         return absl::FailedPreconditionError(
             absl::StrCat("the user ", change.name, " already exists"));
@@ -120,7 +120,7 @@ absl::Status edit_users(const UserChange& change, Configuration& next) {
     case Kind::kGrant:
       add_grants(change.grants, *user);
       if (absl::Status valid = check_user(*user); !valid.ok()) return valid;
-      return check_room(users);
+      return check_users_size(users);
     case Kind::kRevoke:
       return revoke_grants(change.grants, *user);
     case Kind::kRotate:

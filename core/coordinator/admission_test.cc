@@ -12,8 +12,8 @@
 namespace vordb::coordinator::admission_test {
 namespace {
 
-struct Lab : CoordinatorLab {
-  explicit Lab(uint32_t limit) : CoordinatorLab({1, 2, 3}) {
+struct Harness : CoordinatorHarness {
+  explicit Harness(uint32_t limit) : CoordinatorHarness({1, 2, 3}) {
     options().max_requests_in_flight = limit;
   }
   // Each put uses a different key.
@@ -25,7 +25,7 @@ struct Lab : CoordinatorLab {
   }
   KeyMutation complete_next() {
     const KeyMutation mutation = take<KeyMutation>(1);
-    deliver(done(mutation, 1));
+    deliver(mutation_reply(mutation, 1));
     return mutation;
   }
   int puts = 0;
@@ -34,56 +34,56 @@ struct Lab : CoordinatorLab {
 }  // namespace
 
 TEST_CASE("admission: requests above the limit wait, and run in order as others complete") {
-  Lab lab(2);
-  for (int i = 0; i < 5; ++i) lab.put(1);
+  Harness harness(2);
+  for (int i = 0; i < 5; ++i) harness.put(1);
   for (int i = 1; i <= 5; ++i) {
-    CHECK(lab.count<KeyMutation>() == size_t(std::min(2, 6 - i)));
-    CHECK(lab.complete_next().key == std::to_string(i));
+    CHECK(harness.count<KeyMutation>() == size_t(std::min(2, 6 - i)));
+    CHECK(harness.complete_next().key == std::to_string(i));
   }
-  CHECK(lab.waiting() == 0);
+  CHECK(harness.waiting() == 0);
 }
 
 TEST_CASE("admission: a request that waits too long is rejected and never runs") {
-  Lab lab(1);
-  lab.put(1);
-  const ClientId queued = lab.put(2);
-  lab.advance(950);
-  CHECK_FALSE(lab.answered(queued));
-  lab.advance(50);
-  CHECK(lab.failed(queued, Outcome::kRejected));
-  CHECK(lab.reply(queued).error.code == ErrorCode::kUnavailable);
-  lab.complete_next();
-  CHECK(lab.count<KeyMutation>() == 0);
+  Harness harness(1);
+  harness.put(1);
+  const ClientId queued = harness.put(2);
+  harness.advance(950);
+  CHECK_FALSE(harness.has_reply(queued));
+  harness.advance(50);
+  CHECK(harness.failed(queued, Outcome::kRejected));
+  CHECK(harness.reply(queued).error.code == ErrorCode::kUnavailable);
+  harness.complete_next();
+  CHECK(harness.count<KeyMutation>() == 0);
 }
 
 TEST_CASE("admission: a flood is rejected at once, and starves neither other clients nor pings") {
-  Lab lab(4);
+  Harness harness(4);
   ClientId last = 0;
-  for (int i = 0; i < 1000; ++i) last = lab.put(1);
-  CHECK(lab.failed(last, Outcome::kRejected));
-  CHECK(lab.waiting() < 100);
-  CHECK(lab.succeeded(lab.submit(Operation::kPing, "")));
-  CHECK(lab.succeeded(lab.submit(Operation::kListBuckets, "")));
-  const ClientId other = lab.put(2);
-  for (uint32_t i = 0; i < 4 + AdmissionQueue::kQuantum + 1; ++i) lab.complete_next();
-  CHECK(lab.succeeded(other));
+  for (int i = 0; i < 1000; ++i) last = harness.put(1);
+  CHECK(harness.failed(last, Outcome::kRejected));
+  CHECK(harness.waiting() < 100);
+  CHECK(harness.succeeded(harness.submit(Operation::kPing, "")));
+  CHECK(harness.succeeded(harness.submit(Operation::kListBuckets, "")));
+  const ClientId other = harness.put(2);
+  for (uint32_t i = 0; i < 4 + AdmissionQueue::kQuantum + 1; ++i) harness.complete_next();
+  CHECK(harness.succeeded(other));
 }
 
 TEST_CASE("admission: requests that wait for an unreachable replica do not block others (I10)") {
-  Lab lab(2);
+  Harness harness(2);
   for (int i = 0; i < 2; ++i) {
-    lab.submit(Operation::kSetAdd, "orswot 3,1");
-    lab.deliver(lab.ack(lab.complete_next().op, 2, 1));
+    harness.submit(Operation::kSetAdd, "orswot 3,1");
+    harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
   }
-  lab.put(2);
+  harness.put(2);
   bool responds = false;
   SUBCASE("the replica is silent") {}
   SUBCASE("the replica is overloaded, but responds") { responds = true; }
   for (int tick = 0; tick < 10; ++tick) {
-    if (responds) lab.deliver(lab.ack(0, 3, 1));
-    lab.advance(50);
+    if (responds) harness.deliver(harness.ack(0, 3, 1));
+    harness.advance(50);
   }
-  CHECK(lab.count<KeyMutation>() == (responds ? 0 : 1));
+  CHECK(harness.count<KeyMutation>() == (responds ? 0 : 1));
 }
 
 TEST_CASE("concurrency limit: it follows the capacity, not the distance to the replicas") {
@@ -109,17 +109,17 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
 
 TEST_CASE("retry budget: late acknowledgements cause a bounded number of pushes") {
   constexpr size_t kWrites = 2000;
-  Lab lab(kWrites);
+  Harness harness(kWrites);
   for (size_t i = 0; i < kWrites; ++i) {
-    lab.put(i + 1, "lww 2,1");
-    lab.complete_next();
+    harness.put(i + 1, "lww 2,1");
+    harness.complete_next();
   }
-  lab.advance(250);
-  CHECK(lab.count<KeyPush>(1) == RetryBudget::kBurst);
-  lab.lose_all();
-  lab.advance(1000);
-  CHECK(lab.count<KeyPush>(1) > 0);
-  CHECK(lab.count<KeyPush>(1) < kWrites / 2);
+  harness.advance(250);
+  CHECK(harness.count<KeyPush>(1) == RetryBudget::kBurst);
+  harness.drop_all();
+  harness.advance(1000);
+  CHECK(harness.count<KeyPush>(1) > 0);
+  CHECK(harness.count<KeyPush>(1) < kWrites / 2);
 }
 
 }  // namespace vordb::coordinator::admission_test

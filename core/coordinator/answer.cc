@@ -47,23 +47,23 @@ ClientReply members_reply(const KeyState& state, bool expired, uint32_t limit, b
   reply.kind = ReplyKind::kNotFound;
   if (expired) return reply;
   std::string_view last;
-  bool cut = false;
+  bool truncated = false;
   for (const KeyEntry& e : state.entries) {
     crdt::EntryKind kind;
     if (!crdt::parse_kind(e.subkey, &kind) || kind != crdt::EntryKind::kElement) continue;
     if (limit != 0 && reply.items.size() == limit) {
-      cut = true;
+      truncated = true;
       break;
     }
     last = crdt::element_of(e.subkey);
     if (crdt::element_present(*e.entry)) reply.items.emplace_back(last);
   }
   crdt::EntryKind end_kind;
-  if (!cut && crdt::parse_kind(end, &end_kind) && end_kind == crdt::EntryKind::kElement) {
+  if (!truncated && crdt::parse_kind(end, &end_kind) && end_kind == crdt::EntryKind::kElement) {
     last = crdt::element_of(end);
   }
-  if (cut || more) reply.next = last;
-  if (!reply.items.empty() || cut || more) reply.kind = ReplyKind::kMembers;
+  if (truncated || more) reply.next = last;
+  if (!reply.items.empty() || truncated || more) reply.kind = ReplyKind::kMembers;
   return reply;
 }
 

@@ -12,25 +12,25 @@ namespace {
 // that the request's handler reads.
 std::string_view bucket_acted_on(const ClientRequest& request) {
   const OperationRow& row = row_of(request.operation);
-  if (row.of_key && request.bucket.empty()) return row_of(row.type).default_bucket;
-  if (row.of_key || request.operation == Operation::kListKeys) return request.bucket;
-  return bucket_named(request);
+  if (row.is_key_op && request.bucket.empty()) return row_of(row.type).default_bucket;
+  if (row.is_key_op || request.operation == Operation::kListKeys) return request.bucket;
+  return target_bucket_name(request);
 }
 
 }  // namespace
 
 bool is_granted(const ClientRequest& request, const Configuration& configuration) {
   const std::string_view bucket = bucket_acted_on(request);
-  if (may(configuration, request.user, row_of(request.operation).right, bucket)) return true;
+  if (has_right(configuration, request.user, row_of(request.operation).right, bucket)) return true;
   if (request.operation == Operation::kGetBucket)
-    return may_see(configuration, request.user, bucket);
+    return can_see_bucket(configuration, request.user, bucket);
   // The list is filtered to the buckets that the user may see.
   return request.operation == Operation::kListBuckets && configuration.user(request.user);
 }
 
-void Coordinator::refuse_forbidden(const Admitted& request, Turn& turn) {
-  ClientError error = forbidden(row_of(request.operation).right, bucket_acted_on(request));
-  refuse(request, error.code, std::move(error.message), std::move(error.hint), turn);
+void Coordinator::reject_forbidden(const Admitted& request, Turn& turn) {
+  ClientError error = forbidden_error(row_of(request.operation).right, bucket_acted_on(request));
+  reject(request, error.code, std::move(error.message), std::move(error.hint), turn);
 }
 
 }  // namespace vordb::coordinator

@@ -41,9 +41,9 @@ OwnerMask awaited_replicas(const Work& work) {
     case Stage::kMutating:
     case Stage::kRepairingOwner:
       return work.sets.bit(work.mutator);
-    case Stage::kAsking:
-    case Stage::kGathering:
-      return work.sets.members & ~work.answered;
+    case Stage::kReadingOne:
+    case Stage::kReadingQuorum:
+      return work.sets.members & ~work.responded;
     case Stage::kCollecting:
     case Stage::kWritingBack:
       return work.sets.members & ~work.holders;
@@ -53,7 +53,7 @@ OwnerMask awaited_replicas(const Work& work) {
 
 // Pings and operations on buckets are served under overload too.
 bool needs_admission(Operation operation) {
-  return row_of(operation).of_key || operation == Operation::kListKeys;
+  return row_of(operation).is_key_op || operation == Operation::kListKeys;
 }
 
 // Trying another replica is cheap and bounded by the number of replicas, so it needs no budget.
@@ -66,12 +66,12 @@ bool needs_retry_budget(const Pending& pending) {
 }
 
 // Returns 0 for a healthy node that is connected to all replicas in `candidates`.
-int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask among, int link_penalty,
+int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates, int link_penalty,
                     const Turn& turn) {
   if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
   int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
   for (const NodeNumber other : sets.nodes) {
-    if (turn.peers.is_broken(node, other) && (sets.bit(other) & among) != 0)
+    if (turn.peers.is_broken(node, other) && (sets.bit(other) & candidates) != 0)
       penalty += link_penalty;
   }
   return penalty;
@@ -86,18 +86,18 @@ uint32_t apply_timeout_ms(const Pending& pending, const Turn& turn) {
 }
 
 uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kWaitsForNobody)) return 0;
+  if (turn.env.buggify(CoordinatorSite::kRetriesAtOnce)) return 0;
   return std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
                   turn.env.knobs.coordinator.retry_max_us);
 }
 
-NodeNumber first_choice(const OwnerSets& sets, OwnerMask among, OwnerMask without, bool self_last,
-                        const Turn& turn) {
-  const OwnerMask left = among & sets.members & ~without;
+NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
+                          bool self_last, const Turn& turn) {
+  const OwnerMask remaining = candidates & sets.members & ~excluded;
   NodeNumber best = 0;
   int best_rank = INT_MAX;
   for (const NodeNumber node : sets.nodes) {
-    if ((sets.bit(node) & left) == 0) continue;
+    if ((sets.bit(node) & remaining) == 0) continue;
     const int own_rank = self_last ? kSuspectedPenalty : -1;
     const int rank = node == turn.node
                          ? own_rank
@@ -126,20 +126,21 @@ OwnerMask preferred_quorum(const Work& work, const Turn& turn) {
       worst_penalty = penalty;
     }
     // Querying suspected members is harmless: one that responds has recovered.
-    if (worst == 0 || !sets.reached(preferred & ~worst, work.needed)) return preferred | suspected;
+    if (worst == 0 || !sets.has_quorum(preferred & ~worst, work.responses_needed))
+      return preferred | suspected;
     preferred &= ~worst;
   }
 }
 
-std::string_view bucket_named(const ClientRequest& request) {
+std::string_view target_bucket_name(const ClientRequest& request) {
   return request.config.name.empty() ? request.bucket : request.config.name;
 }
 
 void Coordinator::submit(ClientRequest&& request, Turn& turn) {
   window_ = load_.limit.value(turn.options.max_requests_in_flight);
   if (admission_.holds(request.connection)) return enqueue(std::move(request), turn);
-  if (answer_cached(request, turn)) return;
-  if ((admission_.empty() && has_room()) || !needs_admission(request.operation))
+  if (try_cached_read(request, turn)) return;
+  if ((admission_.empty() && has_capacity()) || !needs_admission(request.operation))
     return start(std::move(request), turn);
   enqueue(std::move(request), turn);
 }
@@ -165,7 +166,7 @@ void Coordinator::shed(const ClientRequest& request, Turn& turn) {
       ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
                            "retry after a delay, or send fewer requests"});
   reply.operation = request.operation;
-  answer(request.client, {}, std::move(reply), turn);
+  respond(request.client, {}, std::move(reply), turn);
 }
 
 void Coordinator::record_response(NodeNumber from, const Turn& turn) {
@@ -201,7 +202,7 @@ void Coordinator::release_stuck(Turn& turn) {
 void Coordinator::run_ready(Turn& turn) {
   if (next_ready_ == ready_.size()) {
     ClientRequest request = admission_.pop();
-    if (!answer_cached(request, turn)) start(std::move(request), turn);
+    if (!try_cached_read(request, turn)) start(std::move(request), turn);
     return;
   }
   Admitted request = std::move(ready_[next_ready_++]);
@@ -217,14 +218,14 @@ void Coordinator::run(Admitted&& request, Turn& turn) {
     ClientReply reply;
     reply.operation = Operation::kPing;
     reply.timestamp_ms = turn.env.clock.wall_ms();
-    return answer(request.client, request.use, std::move(reply), turn);
+    return respond(request.client, request.locks, std::move(reply), turn);
   }
-  if (!is_allowed(request, turn)) return refuse_forbidden(request, turn);
-  if (refuse_unready(request, turn)) return;
+  if (!is_allowed(request, turn)) return reject_forbidden(request, turn);
+  if (reject_if_unready(request, turn)) return;
   switch (request.operation) {
     case Operation::kListBuckets:
     case Operation::kGetBucket:
-      return answer_buckets(request, turn);
+      return serve_bucket_query(request, turn);
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket:
       return change_bucket(std::move(request), turn);
@@ -237,33 +238,34 @@ void Coordinator::run(Admitted&& request, Turn& turn) {
 
 // A node outside a cluster serves nothing. A node that is about to join another cluster rejects
 // mutations, because it would lose them. Returns true if the request was rejected.
-bool Coordinator::refuse_unready(const Admitted& request, Turn& turn) {
+bool Coordinator::reject_if_unready(const Admitted& request, Turn& turn) {
   if (turn.configuration.epoch == 0) {
-    const bool founds = !turn.options.initial_members.empty();
-    refuse(request, ErrorCode::kNotReady,
-           founds ? "the cluster is still bootstrapping" : "the node is still joining its cluster",
-           founds ? "retry once the initial members have bootstrapped the cluster"
-                  : "retry once the node has joined its cluster",
+    const bool bootstrapping = !turn.options.initial_members.empty();
+    reject(request, ErrorCode::kNotReady,
+           bootstrapping ? "the cluster is still bootstrapping"
+                         : "the node is still joining its cluster",
+           bootstrapping ? "retry once the initial members have bootstrapped the cluster"
+                         : "retry once the node has joined its cluster",
            turn);
   } else if (!turn.configuration.is_member(turn.node)) {
-    refuse(request, ErrorCode::kLeft, "this node has left its cluster",
+    reject(request, ErrorCode::kLeft, "this node has left its cluster",
            "send the request to a member of the cluster", turn);
-  } else if (turn.service == Service::kWaiting) {
-    refuse(request, ErrorCode::kNotReady,
+  } else if (turn.service == Service::kUnconfirmed) {
+    reject(request, ErrorCode::kNotReady,
            "the node has just started and is waiting for other members", "retry on another node",
            turn);
   } else if (turn.service == Service::kQuarantined) {
-    refuse(request, ErrorCode::kNotReady,
+    reject(request, ErrorCode::kNotReady,
            "the node is quarantined: its timestamps are too far ahead",
            "retry on another node; see this node's log for the remedy", turn);
-  } else if (is_without_vnodes(turn.service)) {
-    refuse(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
+  } else if (has_no_vnodes(turn.service)) {
+    reject(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
            "retry on another node", turn);
   } else if (turn.service != Service::kFull && mutates(request.operation)) {
-    refuse(request, ErrorCode::kNotReady, "the node is joining another cluster",
+    reject(request, ErrorCode::kNotReady, "the node is joining another cluster",
            "retry on another node", turn);
   } else if (turn.clock_ahead && mutates(request.operation)) {
-    refuse(request, ErrorCode::kUnavailable,
+    reject(request, ErrorCode::kUnavailable,
            "this node's clock is ahead of the other members by more than max_clock_drift_ms=" +
                std::to_string(turn.options.max_clock_drift_ms),
            "retry on another node, and correct this node's clock", turn);
@@ -273,8 +275,8 @@ bool Coordinator::refuse_unready(const Admitted& request, Turn& turn) {
   return true;
 }
 
-void Coordinator::answer(ClientId client, const LockRequest& locks, ClientReply&& reply,
-                         Turn& turn) {
+void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply&& reply,
+                          Turn& turn) {
   locks_.release(locks, ready_);
   if (!reply.context.empty()) sign_token(turn.configuration.cluster_id, &reply.context);
   if (reply.context.size() > kTokenBytesMax) {
@@ -288,12 +290,12 @@ void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const Pending pending = pending_.take(op);
   released_ -= pending.released;
   if (reply.kind != ClientReply::Kind::kError && !pending.released &&
-      row_of(pending.operation).of_key) {
+      row_of(pending.operation).is_key_op) {
     load_.limit.record_success(elapsed_us(pending, turn), pending.uncontended,
                                turn.env.clock.monotonic_us());
   }
   reply.operation = pending.operation;
-  answer(pending.client, pending.locks, std::move(reply), turn);
+  respond(pending.client, pending.locks, std::move(reply), turn);
 }
 
 void Coordinator::fail(OpId op, ClientError error, Turn& turn) {
@@ -303,32 +305,32 @@ void Coordinator::fail(OpId op, ClientError error, Turn& turn) {
   finish(op, ClientReply::failed(std::move(error)), turn);
 }
 
-void Coordinator::refuse(const Admitted& request, ErrorCode code, std::string message,
+void Coordinator::reject(const Admitted& request, ErrorCode code, std::string message,
                          std::string hint, Turn& turn) {
   ClientReply reply = ClientReply::failed(
       ClientError{code, Outcome::kRejected, std::move(message), std::move(hint)});
   reply.operation = request.operation;
-  answer(request.client, request.use, std::move(reply), turn);
+  respond(request.client, request.locks, std::move(reply), turn);
 }
 
-void Coordinator::answer_buckets(const Admitted& request, Turn& turn) {
+void Coordinator::serve_bucket_query(const Admitted& request, Turn& turn) {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kBuckets;
   reply.operation = request.operation;
   if (request.operation == Operation::kListBuckets) {
     for (const auto& [name, id] : turn.configuration.bucket_names) {
-      if (!may_see(turn.configuration, request.user, name)) continue;
+      if (!can_see_bucket(turn.configuration, request.user, name)) continue;
       reply.buckets.push_back(turn.configuration.bucket(id)->config);
     }
   } else {
-    const Bucket* bucket = turn.configuration.bucket(bucket_named(request));
+    const Bucket* bucket = turn.configuration.bucket(target_bucket_name(request));
     if (!bucket) {
-      return refuse(request, ErrorCode::kBucketNotFound, "bucket not found",
+      return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
                     "create it with POST /buckets", turn);
     }
     reply.buckets.push_back(bucket->config);
   }
-  answer(request.client, request.use, std::move(reply), turn);
+  respond(request.client, request.locks, std::move(reply), turn);
 }
 
 void Coordinator::change_bucket(Admitted&& request, Turn& turn) {
@@ -343,16 +345,16 @@ void Coordinator::change_bucket(Admitted&& request, Turn& turn) {
     if (config.read_quorum == 0) config.read_quorum = turn.options.default_read_quorum;
     const absl::Status valid = check_bucket_config(config);
     if (!valid.ok()) {
-      return refuse(request, ErrorCode::kBadRequest, std::string(valid.message()), "", turn);
+      return reject(request, ErrorCode::kBadRequest, std::string(valid.message()), "", turn);
     }
   }
   if (change.create && turn.env.disk.free_space() != FreeSpace::kEnough) {
-    return refuse(request, ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
+    return reject(request, ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
                   "free some disk space; reads are still served", turn);
   }
   Pending pending;
   pending.client = request.client;
-  pending.locks = request.use;
+  pending.locks = request.locks;
   pending.operation = request.operation;
   pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.write_quorum_timeout_ms * 1000;
   change.op = pending_.insert(std::move(pending));
@@ -367,25 +369,25 @@ void Coordinator::step(BucketChangeReply reply, Turn& turn) {
          turn);
 }
 
-ReceiverState Coordinator::state_for(const pb::PeerMessage& answer) const {
-  const OpId op = answer.has_mutate_reply() ? answer.mutate_reply().op()
-                  : answer.has_read_reply() ? answer.read_reply().op()
-                  : answer.has_list_reply() ? answer.list_reply().op()
-                                            : answer.ack().op();
+ReceiverState Coordinator::state_for(const pb::PeerMessage& response) const {
+  const OpId op = response.has_mutate_reply() ? response.mutate_reply().op()
+                  : response.has_read_reply() ? response.read_reply().op()
+                  : response.has_list_reply() ? response.list_reply().op()
+                                              : response.ack().op();
   const Pending* pending = pending_.find(op);
   if (!pending) return ReceiverState::kNoOperation;
   if (pending->part) return ReceiverState::kListing;
   if (!pending->work) return ReceiverState::kLocalOperation;
-  static_assert(uint8_t(ReceiverState::kWritingBack) - uint8_t(ReceiverState::kAsking) ==
+  static_assert(uint8_t(ReceiverState::kWritingBack) - uint8_t(ReceiverState::kReadingOne) ==
                 uint8_t(Stage::kWritingBack));
-  return ReceiverState(uint8_t(ReceiverState::kAsking) + uint8_t(pending->work->stage));
+  return ReceiverState(uint8_t(ReceiverState::kReadingOne) + uint8_t(pending->work->stage));
 }
 
 // ---- timeouts and retries
 
 void Coordinator::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  std::erase_if(troubled_until_us_, [&](const auto& row) { return row.second <= now_us; });
+  std::erase_if(avoid_local_until_us_, [&](const auto& row) { return row.second <= now_us; });
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
   load_.limit.adjust(turn.options.max_requests_in_flight, !admission_.empty(), now_us);
   window_ = load_.limit.value(turn.options.max_requests_in_flight);
@@ -394,19 +396,19 @@ void Coordinator::tick(Turn& turn) {
     release_stuck(turn);
   }
   if (pending_.empty()) return;
-  std::vector<OpId> late;
+  std::vector<OpId> expired;
   std::vector<OpId> due;
   pending_.for_each([&](OpId op, const Pending& pending) {
     if (pending.part) {
       if (pending.part->next_us <= now_us && !pending.part->done) due.push_back(op);
     } else if (pending.deadline_us <= now_us) {
-      late.push_back(op);
+      expired.push_back(op);
     } else if (pending.work && pending.work->next_us <= now_us) {
       due.push_back(op);
     }
   });
-  for (const OpId op : late) expire(op, turn);
-  for (const OpId op : due) wake(op, turn);
+  for (const OpId op : expired) expire(op, turn);
+  for (const OpId op : due) retry(op, turn);
 }
 
 // A mutation that was sent to an owner may have been applied, or may still be: its outcome is
@@ -420,14 +422,14 @@ void Coordinator::expire(OpId op, Turn& turn) {
                        turn);
   }
   const Work* work = pending.work ? &*pending.work : nullptr;
-  const bool handed_over = !work || work->may_be_applied();
-  const bool unknown = mutates(pending.operation) && handed_over;
+  const bool sent = !work || work->may_be_applied();
+  const bool unknown = mutates(pending.operation) && sent;
   if (!unknown && work && work->awaits_handoff()) {
     return fail(op,
                 ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                             absl::StrCat("the request needs ", work->largest_quorum(),
-                                         " replicas, and the partition has ", work->sets.present(),
-                                         " until its handoff completes"),
+                                         " replicas, and the partition has ",
+                                         work->sets.max_quorum(), " until its handoff completes"),
                             "retry; `vordb-cli cluster handoff` shows the progress"},
                 turn);
   }
@@ -436,20 +438,20 @@ void Coordinator::expire(OpId op, Turn& turn) {
     error.outcome = Outcome::kRejected;
     return fail(op, std::move(error), turn);
   }
-  const bool of_members = pending.operation == Operation::kCreateBucket ||
-                          pending.operation == Operation::kDeleteBucket;
-  const char* const who = of_members ? "timed out waiting for a majority of the members"
-                                     : "timed out waiting for replicas";
+  const bool needs_consensus = pending.operation == Operation::kCreateBucket ||
+                               pending.operation == Operation::kDeleteBucket;
+  const char* const message = needs_consensus ? "timed out waiting for a majority of the members"
+                                              : "timed out waiting for replicas";
   fail(op,
-       ClientError{ErrorCode::kUnavailable, unknown ? Outcome::kUnknown : Outcome::kRejected, who,
-                   "retry"},
+       ClientError{ErrorCode::kUnavailable, unknown ? Outcome::kUnknown : Outcome::kRejected,
+                   message, "retry"},
        turn);
 }
 
-void Coordinator::wake(OpId op, Turn& turn) {
+void Coordinator::retry(OpId op, Turn& turn) {
   Pending* pending = pending_.find(op);
   if (!pending) return;
-  if (pending->part) return ask_part(op, turn);
+  if (pending->part) return request_part(op, turn);
   if (needs_retry_budget(*pending) && !retry_budget_.take()) {
     ++load_.deferred_retries;
     return;
@@ -457,26 +459,26 @@ void Coordinator::wake(OpId op, Turn& turn) {
   Work& work = *pending->work;
   work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(++work.round, turn);
   switch (work.stage) {
-    case Stage::kAsking:
-      return work.answers.empty() ? ask(op, turn) : gathered(op, turn);
-    case Stage::kGathering:
+    case Stage::kReadingOne:
+      return work.responses.empty() ? read_next_replica(op, turn) : merge_reads(op, turn);
+    case Stage::kReadingQuorum:
       // All replicas have responded, but the responses were insufficient. Read them again, because
       // they may have received more data since.
-      if ((work.sets.members & ~work.answered) == 0) return gather(renew(op), turn);
-      return send_reads(op, ~work.answered, turn);
+      if ((work.sets.members & ~work.responded) == 0) return begin_quorum_read(renew_id(op), turn);
+      return send_reads(op, ~work.responded, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
       // A sender may be down, and gossip may have delivered its data anyway, so every other round
       // repeats the read.
-      if (work.answered == 0 ||
-          (work.round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kGathersAgain)))
-        return push_names(op, turn);
+      if (work.responded == 0 ||
+          (work.round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kRepeatsQuorumRead)))
+        return push_entries(op, turn);
       // The mutation has not been sent yet, so another owner may execute it instead.
       if (work.stage == Stage::kRepairingOwner) work.tried |= work.sets.bit(work.mutator);
-      return gather(renew(op), turn);
+      return begin_quorum_read(renew_id(op), turn);
     }
     case Stage::kWaiting:
-      return begin_mutation(renew(op), turn);
+      return begin_mutation(renew_id(op), turn);
     case Stage::kMutating:
       // An idempotency key makes it safe to resend the mutation, but only to the same owner.
       if (!work.mutation->request_token.empty()) {
@@ -493,21 +495,21 @@ void Coordinator::wake(OpId op, Turn& turn) {
 // ---- configuration changes
 
 void Coordinator::configuration_changed(Turn& turn) {
-  std::vector<OpId> concerned;
+  std::vector<OpId> affected;
   pending_.for_each([&](OpId op, const Pending& pending) {
-    if (pending.work) concerned.push_back(op);
+    if (pending.work) affected.push_back(op);
   });
-  for (const OpId op : concerned) adopt(op, turn);
+  for (const OpId op : affected) apply_configuration(op, turn);
 }
 
 // Gives the operation a new ID, so that responses to the previous attempt are ignored.
-OpId Coordinator::renew(OpId op) { return pending_.insert(pending_.take(op)); }
+OpId Coordinator::renew_id(OpId op) { return pending_.insert(pending_.take(op)); }
 
-void Coordinator::adopt(OpId op, Turn& turn) {
+void Coordinator::apply_configuration(OpId op, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Work& work = *pending.work;
   const BucketId bucket = work.mutation ? work.mutation->bucket : work.read.bucket;
-  if (bucket != 0 && !turn.configuration.bucket(bucket)) return bucket_dropped(op, turn);
+  if (bucket != 0 && !turn.configuration.bucket(bucket)) return fail_bucket_dropped(op, turn);
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
   if (sets == work.sets) return;
   if (sets.pv == work.sets.pv) {
@@ -518,16 +520,16 @@ void Coordinator::adopt(OpId op, Turn& turn) {
   const bool mutating = work.stage == Stage::kMutating;
   work.sets = sets;
   work.tried = work.round = 0;
-  if (work.stage == Stage::kAsking) work.clear_answers();
+  if (work.stage == Stage::kReadingOne) work.clear_responses();
   if (mutating) {
-    work.void_acks = true;
+    work.ignore_acks = true;
     work.holders = 0;
     return;
   }
-  op = renew(op);
+  op = renew_id(op);
   switch (pending_.find(op)->work->stage) {
-    case Stage::kAsking:
-      return ask(op, turn);
+    case Stage::kReadingOne:
+      return read_next_replica(op, turn);
     case Stage::kCollecting:
       pending_.find(op)->work->holders = 0;
       return push_dot(op, turn);
@@ -535,19 +537,19 @@ void Coordinator::adopt(OpId op, Turn& turn) {
       // A mutation does not read again: its write-back comes from the owner that executed it.
       if (mutates(pending_.find(op)->operation)) {
         pending_.find(op)->work->holders = 0;
-        return settle_untouched(op, turn);
+        return write_back_untouched(op, turn);
       }
-      return gather(op, turn);
+      return begin_quorum_read(op, turn);
     case Stage::kWaiting:
       return begin_mutation(op, turn);
     default:
-      return gather(op, turn);
+      return begin_quorum_read(op, turn);
   }
 }
 
 // Requests on a dropped bucket fail. A mutation that was sent to an owner may have been applied,
 // and read by a client, before the bucket was dropped.
-void Coordinator::bucket_dropped(OpId op, Turn& turn) {
+void Coordinator::fail_bucket_dropped(OpId op, Turn& turn) {
   const Pending& pending = *pending_.find(op);
   if (mutates(pending.operation) && pending.work->may_be_applied()) {
     return fail(op,

@@ -79,7 +79,7 @@ class Coordinator {
   // Whether a request that was waiting for admission or for locks (lock_table.h) can proceed. Each
   // call to run_ready() starts one such request, and its timeout begins then.
   bool has_ready() const {
-    return next_ready_ < ready_.size() || (!admission_.empty() && has_room());
+    return next_ready_ < ready_.size() || (!admission_.empty() && has_capacity());
   }
   void run_ready(Turn& turn);
   void step(KeyMutationReply&& reply, Turn& turn);
@@ -88,7 +88,7 @@ class Coordinator {
   void step(KeyAck ack, Turn& turn);
   void step(BucketChangeReply reply, Turn& turn);
   // Returns the state of the operation that a response from another node refers to.
-  ReceiverState state_for(const pb::PeerMessage& answer) const;
+  ReceiverState state_for(const pb::PeerMessage& response) const;
   // Applies a new configuration to pending operations. An operation starts a new attempt if its
   // placement version has changed, and stops counting members that were removed.
   void configuration_changed(Turn& turn);
@@ -130,7 +130,7 @@ class Coordinator {
   };
 
   // ---- coordinator.cc
-  bool has_room() const { return pending_.size() < window_ + released_; }
+  bool has_capacity() const { return pending_.size() < window_ + released_; }
   void start(ClientRequest&& request, Turn& turn);
   void enqueue(ClientRequest&& request, Turn& turn);
   void shed(const ClientRequest& request, Turn& turn);
@@ -138,69 +138,69 @@ class Coordinator {
   bool is_responsive(NodeNumber node, const Turn& turn) const;
   void release_stuck(Turn& turn);
   void run(Admitted&& request, Turn& turn);
-  bool refuse_unready(const Admitted& request, Turn& turn);
-  void answer(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
+  bool reject_if_unready(const Admitted& request, Turn& turn);
+  void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
   void finish(OpId op, ClientReply&& reply, Turn& turn);
   void fail(OpId op, ClientError error, Turn& turn);
-  void refuse(const Admitted& request, ErrorCode code, std::string message, std::string hint,
+  void reject(const Admitted& request, ErrorCode code, std::string message, std::string hint,
               Turn& turn);
-  void answer_buckets(const Admitted& request, Turn& turn);
+  void serve_bucket_query(const Admitted& request, Turn& turn);
   void change_bucket(Admitted&& request, Turn& turn);
   void expire(OpId op, Turn& turn);
-  void wake(OpId op, Turn& turn);
-  void adopt(OpId op, Turn& turn);
-  void bucket_dropped(OpId op, Turn& turn);
-  OpId renew(OpId op);
+  void retry(OpId op, Turn& turn);
+  void apply_configuration(OpId op, Turn& turn);
+  void fail_bucket_dropped(OpId op, Turn& turn);
+  OpId renew_id(OpId op);
 
   // ---- authorize.cc
-  void refuse_forbidden(const Admitted& request, Turn& turn);
+  void reject_forbidden(const Admitted& request, Turn& turn);
 
   // ---- key_request.cc
-  bool answer_cached(const ClientRequest& request, Turn& turn);
+  bool try_cached_read(const ClientRequest& request, Turn& turn);
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
   void access_key(Admitted&& request, Turn& turn);
   bool check_type(const Admitted& request, const Bucket& bucket, Turn& turn);
   bool check_quorum(const Admitted& request, const Bucket& bucket, PlacementId placement,
                     Turn& turn);
-  bool check_present(const Admitted& request, const Work& work, Turn& turn);
+  bool check_replica_count(const Admitted& request, const Work& work, Turn& turn);
   bool check_mutation(const Admitted& request, const Bucket& bucket, const KeyMutation& mutation,
                       Turn& turn);
-  bool take_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen, Turn& turn);
-  Pending begin(const Admitted& request, const Bucket& bucket, PlacementId placement,
-                Turn& turn) const;
-  template <typename Asked>
-  void send_to_vnode(Asked&& asked, Pending&& pending, Turn& turn);
+  bool parse_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen, Turn& turn);
+  Pending make_pending(const Admitted& request, const Bucket& bucket, PlacementId placement,
+                       Turn& turn) const;
+  template <typename Request>
+  void send_to_vnode(Request&& request, Pending&& pending, Turn& turn);
   void mutate(Admitted&& request, const Bucket& bucket, Turn& turn);
   void read(Admitted&& request, const Bucket& bucket, Turn& turn);
 
   // ---- read.cc
-  void ask(OpId op, Turn& turn);
-  void gather(OpId op, Turn& turn);
+  void read_next_replica(OpId op, Turn& turn);
+  void begin_quorum_read(OpId op, Turn& turn);
   void send_reads(OpId op, OwnerMask to, Turn& turn);
-  void take_one(OpId op, KeyReadReply&& reply, Turn& turn);
-  static void record_answer(Work& work, OwnerMask from, KeyReadReply&& reply);
-  void take_answer(OpId op, KeyReadReply&& reply, Turn& turn);
-  void gathered(OpId op, Turn& turn);
-  void answer_read(OpId op, MergedAnswers merged, Turn& turn);
-  bool seek_set(OpId op, ClientReply& reply, Turn& turn);
-  void repair(const Pending& pending, const MergedAnswers& merged, Turn& turn);
-  void prepare_mutation(OpId op, MergedAnswers merged, Turn& turn);
+  void handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn);
+  static void add_read_response(Work& work, OwnerMask from, KeyReadReply&& reply);
+  void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
+  void merge_reads(OpId op, Turn& turn);
+  void complete_read(OpId op, MergedResponses merged, Turn& turn);
+  bool probe_set(OpId op, ClientReply& reply, Turn& turn);
+  void read_repair(const Pending& pending, const MergedResponses& merged, Turn& turn);
+  void prepare_mutation(OpId op, MergedResponses merged, Turn& turn);
 
   // ---- write.cc
   NodeNumber choose_mutator(const Pending& pending, Turn& turn) const;
   void begin_mutation(OpId op, Turn& turn);
   void wait_for_owner(OpId op, Turn& turn);
   void send_mutation(OpId op, Turn& turn);
-  void mutation_refused(OpId op, ClientError error, Turn& turn);
-  void collect(OpId op, Turn& turn);
-  void settle_untouched(OpId op, Turn& turn);
-  void take_own(KeyMutationReply&& reply, Turn& turn);
+  void handle_rejection(OpId op, ClientError error, Turn& turn);
+  void check_write_quorum(OpId op, Turn& turn);
+  void write_back_untouched(OpId op, Turn& turn);
+  void handle_local_reply(KeyMutationReply&& reply, Turn& turn);
 
   // ---- repair.cc
-  void push_names(OpId op, Turn& turn);
+  void push_entries(OpId op, Turn& turn);
   void push_dot(OpId op, Turn& turn);
-  void check_spread(OpId op, Turn& turn);
-  static OwnerMask holding(const Work& work);
+  void check_push_acks(OpId op, Turn& turn);
+  static OwnerMask entry_holders(const Work& work);
 
   // ---- reply.cc
   // Expiry is evaluated at `now_ms`. For a page of a set, `limit` is the page size, `more` is
@@ -210,12 +210,12 @@ class Coordinator {
 
   // ---- list_keys.cc
   void list_keys(Admitted&& request, Turn& turn);
-  void list_ahead(OpId op, std::string after, Turn& turn);
-  void ask_part(OpId op, Turn& turn);
-  void gather_parts(OpId op, Turn& turn);
+  void request_next_parts(OpId op, std::string after, Turn& turn);
+  void request_part(OpId op, Turn& turn);
+  void collect_parts(OpId op, Turn& turn);
   void end_listing(OpId op, ClientReply reply, Turn& turn);
 
-  bool troubled(PlacementId placement, Turn& turn) const;
+  bool should_avoid_local(PlacementId placement, Turn& turn) const;
 
   uint16_t shard_;
   HlcClock hlc_;
@@ -232,13 +232,14 @@ class Coordinator {
   uint64_t repairs_ = 0;
   // Placements whose local vnode recently rejected a request. Other replicas are preferred until
   // the given time.
-  std::map<PlacementId, uint64_t> troubled_until_us_;
+  std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_, admission_, window_, released_, retry_budget_,
-               load_, locks_, ready_, next_ready_, contexts_withheld_, repairs_, troubled_until_us_)
+               load_, locks_, ready_, next_ready_, contexts_withheld_, repairs_,
+               avoid_local_until_us_)
 };
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.
-std::string_view bucket_named(const ClientRequest& request);
+std::string_view target_bucket_name(const ClientRequest& request);
 
 // Whether the grants of the request's user allow it.
 bool is_granted(const ClientRequest& request, const Configuration& configuration);
@@ -250,8 +251,8 @@ inline bool is_allowed(const ClientRequest& request, const Turn& turn) {
 // Returns the best member that is in `candidates` and not in `excluded`, or 0 if there is none. The
 // order of preference is this node (unless `self_last`), healthy nodes, slow or partly connected
 // nodes, and suspected nodes (C34).
-NodeNumber first_choice(const OwnerSets& sets, OwnerMask among, OwnerMask without, bool self_last,
-                        const Turn& turn);
+NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
+                          bool self_last, const Turn& turn);
 
 // Returns the members to query first for a read quorum. Slow and partly connected members are
 // omitted if the others suffice, because a replica that responds may have to repair other replicas.

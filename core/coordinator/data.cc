@@ -31,7 +31,7 @@ const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
 // Whether this node serves reads. If not, reject_if_unready() reports the reason.
 bool serves_reads(const Turn& turn) {
   return turn.configuration.is_member(turn.node) &&
-         (turn.service == Service::kFull || turn.service == Service::kReading);
+         (turn.service == Service::kFull || turn.service == Service::kReadOnly);
 }
 
 bool is_set_update(Operation operation) {
@@ -40,8 +40,8 @@ bool is_set_update(Operation operation) {
 
 // Whether every read quorum of the bucket overlaps every write quorum (W+R > N).
 bool is_strict(const Bucket& bucket) {
-  return quorums_meet(bucket.config.write_quorum, bucket.config.read_quorum,
-                      bucket.config.replication_n);
+  return quorums_overlap(bucket.config.write_quorum, bucket.config.read_quorum,
+                         bucket.config.replication_n);
 }
 
 // Whether this node is the only owner of the placement.
@@ -72,7 +72,7 @@ bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
 }
 
 // Returns the read of the entries that a mutation acts on. Without subkeys, it reads the whole key.
-KeyRead what_to_read(const KeyMutation& mutation, const Bucket& bucket) {
+KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket) {
   KeyRead read;
   read.shard = mutation.shard;
   read.placement = mutation.placement;
@@ -104,18 +104,18 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
 }
 
 // Returns the initial state for a mutation that involves other replicas.
-Work plan(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool reads,
-          const Turn& turn) {
+Work plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool read_first,
+                   const Turn& turn) {
   Work work;
   work.sets = OwnerSets::of(turn.configuration, mutation.placement);
   work.w = w;
-  work.reads_first = reads;
-  work.needed = bucket.config.read_quorum;
-  work.read = what_to_read(mutation, bucket);
+  work.reads_first = read_first;
+  work.responses_needed = bucket.config.read_quorum;
+  work.read = read_for_mutation(mutation, bucket);
   if (bucket.config.type != BucketType::kLww && mutation.operation == Operation::kDelete) {
     // If nothing is left to delete, W owners must agree on that. W owners are read, because an
     // owner that has removed an entry no longer knows its subkey.
-    work.needed = std::max(work.needed, bucket.config.write_quorum);
+    work.responses_needed = std::max(work.responses_needed, bucket.config.write_quorum);
   }
   return work;
 }
@@ -125,26 +125,26 @@ Work plan(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool rea
 // Locks use the bucket's name rather than its ID, because the bucket may not exist yet.
 LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& turn) const {
   if (request.connection == 0) return {};
-  std::string_view name = bucket_named(request);
-  if (name.empty() && row_of(request.operation).of_key) {
+  std::string_view name = target_bucket_name(request);
+  if (name.empty() && row_of(request.operation).is_key_op) {
     const Bucket* bucket = turn.configuration.bucket(default_bucket(request.operation));
     if (bucket) name = bucket->config.name;
   }
   // In a single-node cluster without a recent rejection, mutate() sends every mutation directly to
   // its vnode.
   const bool in_order =
-      turn.configuration.members.size() == 1 && troubled_until_us_.empty() && !turn.disk_stalled;
+      turn.configuration.members.size() == 1 && avoid_local_until_us_.empty() && !turn.disk_stalled;
   return locks_of(request, name, in_order);
 }
 
 // Serves a read of a whole key from the cache, if the local vnode may serve it alone. Returns false
 // if the read must take the normal path. It takes no locks, because it completes within this call.
-bool Coordinator::answer_cached(const ClientRequest& request, Turn& turn) {
-  const bool of_whole_key = row_of(request.operation).of_key && !mutates(request.operation) &&
-                            request.elements.empty() && request.limit == 0 && !request.after;
-  if (!of_whole_key || !request.context.empty() || request.key.empty()) return false;
+bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
+  const bool reads_whole_key = row_of(request.operation).is_key_op && !mutates(request.operation) &&
+                               request.elements.empty() && request.limit == 0 && !request.after;
+  if (!reads_whole_key || !request.context.empty() || request.key.empty()) return false;
   if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
-  if (locks_.locks() != 0 && !locks_.free(locks_for(request, turn))) return false;
+  if (locks_.locks() != 0 && !locks_.can_acquire(locks_for(request, turn))) return false;
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) return false;
   const Operation operation = row_of(bucket->config.type).read;
@@ -155,9 +155,9 @@ bool Coordinator::answer_cached(const ClientRequest& request, Turn& turn) {
   read.key = request.key;
   read.key_hash = cluster::ring_hash(bucket->id, request.key);
   read.placement = placement_of(read.key_hash, *bucket, turn);
-  const bool alone = is_sole_owner(read.placement, turn) ||
-                     (!is_strict(*bucket) && is_owned_here(read.placement, turn));
-  if (r != 1 || !alone || troubled(read.placement, turn)) return false;
+  const bool local_suffices = is_sole_owner(read.placement, turn) ||
+                              (!is_strict(*bucket) && is_owned_here(read.placement, turn));
+  if (r != 1 || !local_suffices || should_avoid_local(read.placement, turn)) return false;
   read.pv = turn.configuration.partition(read.placement).pv;
   const bool expires = bucket->config.ttl_seconds != 0;
   if (expires) read.now_ms = hlc_.tick(turn.env.clock.now()).ms();
@@ -168,19 +168,19 @@ bool Coordinator::answer_cached(const ClientRequest& request, Turn& turn) {
       to_reply(operation, *found->state, expires ? std::max(read.now_ms, found->now_ms) : 0);
   reply.operation = operation;
   reply.context = std::move(found->context);
-  answer(request.client, {}, std::move(reply), turn);
+  respond(request.client, {}, std::move(reply), turn);
   return true;
 }
 
 void Coordinator::access_key(Admitted&& request, Turn& turn) {
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) {
-    return refuse(request, ErrorCode::kBucketNotFound, "bucket not found",
+    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
                   "create it with POST /buckets", turn);
   }
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (request.key.empty()) {
-    return refuse(request, ErrorCode::kBadRequest, "the key is empty",
+    return reject(request, ErrorCode::kBadRequest, "the key is empty",
                   "a key must have at least 1 byte", turn);
   }
   if (!check_type(request, *bucket, turn)) return;
@@ -202,49 +202,49 @@ bool Coordinator::check_type(const Admitted& request, const Bucket& bucket, Turn
                   ""});
   reply.error.expected = to_string(type);
   reply.operation = request.operation;
-  answer(request.client, request.use, std::move(reply), turn);
+  respond(request.client, request.locks, std::move(reply), turn);
   return false;
 }
 
 bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, PlacementId placement,
                                Turn& turn) {
-  const bool changes = mutates(request.operation);
-  const uint32_t asked = changes ? request.w : request.r;
+  const bool is_write = mutates(request.operation);
+  const uint32_t requested = is_write ? request.w : request.r;
   const uint8_t n = bucket.config.replication_n;
-  if (asked > n) {
-    refuse(request, ErrorCode::kBadRequest,
-           absl::StrCat(changes ? "w" : "r", " is too large: ", asked),
+  if (requested > n) {
+    reject(request, ErrorCode::kBadRequest,
+           absl::StrCat(is_write ? "w" : "r", " is too large: ", requested),
            absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)),
            turn);
     return false;
   }
-  const uint32_t own = changes ? bucket.config.write_quorum : bucket.config.read_quorum;
-  const uint32_t needed = asked == 0 ? own : asked;
+  const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
+  const uint32_t needed = requested == 0 ? bucket_quorum : requested;
   if (needed == 1 && is_owned_here(placement, turn)) return true;
   Work work;
   work.sets = OwnerSets::of(turn.configuration, placement);
-  work.needed = uint8_t(needed);
-  return check_present(request, work, turn);
+  work.responses_needed = uint8_t(needed);
+  return check_replica_count(request, work, turn);
 }
 
 // Rejects a request that needs more replicas than the cluster can have: quorums are never lowered.
 // If there are enough members, a handoff will add the missing replicas, and the request waits.
-bool Coordinator::check_present(const Admitted& request, const Work& work, Turn& turn) {
-  if (work.needed <= work.sets.present()) return true;
-  const size_t have = staying_members(turn.configuration).size();
-  if (work.needed <= have) return true;
-  refuse(
-      request, ErrorCode::kUnavailable,
-      absl::StrCat("the request needs ", int(work.needed), " replicas, but the cluster has ", have),
-      "add nodes", turn);
+bool Coordinator::check_replica_count(const Admitted& request, const Work& work, Turn& turn) {
+  if (work.responses_needed <= work.sets.max_quorum()) return true;
+  const size_t members = staying_members(turn.configuration).size();
+  if (work.responses_needed <= members) return true;
+  reject(request, ErrorCode::kUnavailable,
+         absl::StrCat("the request needs ", int(work.responses_needed),
+                      " replicas, but the cluster has ", members),
+         "add nodes", turn);
   return false;
 }
 
-Pending Coordinator::begin(const Admitted& request, const Bucket& bucket, PlacementId placement,
-                           Turn& turn) const {
+Pending Coordinator::make_pending(const Admitted& request, const Bucket& bucket,
+                                  PlacementId placement, Turn& turn) const {
   Pending pending;
   pending.client = request.client;
-  pending.locks = request.use;
+  pending.locks = request.locks;
   pending.operation = request.operation;
   pending.type = bucket.config.type;
   pending.uncontended = pending_.size() <= ConcurrencyLimit::kMin + released_;
@@ -257,21 +257,21 @@ Pending Coordinator::begin(const Admitted& request, const Bucket& bucket, Placem
 }
 
 // Sends a request that the local vnode serves alone.
-template <typename Asked>
-void Coordinator::send_to_vnode(Asked&& asked, Pending&& pending, Turn& turn) {
-  asked.op = pending_.insert(std::move(pending));
-  const ActorId to{ActorKind::kVnode, 0, asked.placement};
-  turn.outbox.push_back(Envelope{to, std::forward<Asked>(asked)});
+template <typename Request>
+void Coordinator::send_to_vnode(Request&& request, Pending&& pending, Turn& turn) {
+  request.op = pending_.insert(std::move(pending));
+  const ActorId to{ActorKind::kVnode, 0, request.placement};
+  turn.outbox.push_back(Envelope{to, std::forward<Request>(request)});
 }
 
 // Verifies and decodes the request's causal context, if any. Returns false if the request was
 // rejected.
-bool Coordinator::take_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen,
-                               Turn& turn) {
+bool Coordinator::parse_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen,
+                                Turn& turn) {
   if (request.context.empty()) return true;
   absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
   if (!token.ok()) {
-    refuse(request, ErrorCode::kBadRequest, std::string(token.status().message()),
+    reject(request, ErrorCode::kBadRequest, std::string(token.status().message()),
            "send the context of a response unchanged, or read the key again without one", turn);
     return false;
   }
@@ -285,20 +285,20 @@ bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
   size_t bytes = 0;
   for (const std::string& element : request.elements) bytes += element.size();
   if (bytes > vnode::kDotBytesMax) {
-    refuse(request, ErrorCode::kTooLarge,
+    reject(request, ErrorCode::kTooLarge,
            "the elements of a request must not exceed 4 MiB in total",
            "send them in several requests", turn);
     return false;
   }
   if (is_set_update(request.operation) && request.elements.empty()) {
-    refuse(request, ErrorCode::kBadRequest, "no element was given", "send 1 to 1,000 elements",
+    reject(request, ErrorCode::kBadRequest, "no element was given", "send 1 to 1,000 elements",
            turn);
     return false;
   }
-  const bool takes_away =
+  const bool is_removal =
       request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
-  if (takes_away && mutation.seen && mutation.seen->placement != mutation.placement) {
-    refuse(request, ErrorCode::kBadRequest, "the context belongs to a key in another partition",
+  if (is_removal && mutation.seen && mutation.seen->placement != mutation.placement) {
+    reject(request, ErrorCode::kBadRequest, "the context belongs to a key in another partition",
            "use the context from a response for the same key", turn);
     return false;
   }
@@ -307,12 +307,12 @@ bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
 
 void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
   KeyMutation mutation;
-  if (!take_context(request, &mutation.seen, turn)) return;
+  if (!parse_context(request, &mutation.seen, turn)) return;
   mutation.bucket = bucket.id;
   mutation.key_hash = cluster::ring_hash(bucket.id, request.key);
   mutation.placement = placement_of(mutation.key_hash, bucket, turn);
   if (!check_mutation(request, bucket, mutation, turn)) return;
-  Pending pending = begin(request, bucket, mutation.placement, turn);
+  Pending pending = make_pending(request, bucket, mutation.placement, turn);
   mutation.pv = pending.pv;
   mutation.shard = shard_;
   mutation.operation = request.operation;
@@ -326,18 +326,18 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
 
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
-  const bool reads = !sole && reads_first(mutation, bucket);
+  const bool read_first = !sole && reads_first(mutation, bucket);
   // A mutation with a context or an idempotency key may need another owner: one that has seen every
   // dot of the context, or the one that is responsible for idempotency keys (D17).
-  const bool anywhere = sole || (!mutation.seen && mutation.request_token.empty());
-  if (w == 1 && !reads && anywhere && is_owned_here(mutation.placement, turn) &&
-      !troubled(mutation.placement, turn)) {
+  const bool any_owner = sole || (!mutation.seen && mutation.request_token.empty());
+  if (w == 1 && !read_first && any_owner && is_owned_here(mutation.placement, turn) &&
+      !should_avoid_local(mutation.placement, turn)) {
     mutation.timeout_ms = apply_timeout_ms(pending, turn);
     send_to_vnode(std::move(mutation), std::move(pending), turn);
     return;
   }
-  Work work = plan(mutation, bucket, w, reads, turn);
-  if (work.reads_first && !check_present(request, work, turn)) return;
+  Work work = plan_mutation(mutation, bucket, w, read_first, turn);
+  if (work.reads_first && !check_replica_count(request, work, turn)) return;
   work.mutation = Box<KeyMutation>(std::move(mutation));
   pending.work = Box<Work>(std::move(work));
   begin_mutation(pending_.insert(std::move(pending)), turn);
@@ -345,12 +345,12 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
 
 void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
   KeyRead read;
-  if (!take_context(request, &read.seen, turn)) return;
+  if (!parse_context(request, &read.seen, turn)) return;
   if (read.seen) {
-    take_token_time(*read.seen, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
+    observe_token_time(*read.seen, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
   }
   if (request.operation == Operation::kSetContains && request.elements.size() != 1) {
-    return refuse(request, ErrorCode::kBadRequest, "no element was given", "send exactly 1 element",
+    return reject(request, ErrorCode::kBadRequest, "no element was given", "send exactly 1 element",
                   turn);
   }
   read.bucket = bucket.id;
@@ -358,7 +358,7 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
   turn.cache.prefetch(read.key_hash);
   read.placement = placement_of(read.key_hash, bucket, turn);
   if (!check_quorum(request, bucket, read.placement, turn)) return;
-  Pending pending = begin(request, bucket, read.placement, turn);
+  Pending pending = make_pending(request, bucket, read.placement, turn);
   // HLC timestamps never decrease, so an expired key cannot become visible again.
   if (bucket.config.ttl_seconds != 0) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   if (request.operation == Operation::kSetMembers) pending.limit = request.limit;
@@ -382,26 +382,26 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
   // A request with an r below the bucket's R gets no consistency guarantee.
   work.strict = is_strict(bucket) && r >= bucket.config.read_quorum;
   work.w = work.strict ? bucket.config.write_quorum : 0;
-  work.needed = std::max(r, work.w);
+  work.responses_needed = std::max(r, work.w);
   work.read = std::move(read);
-  if (!check_present(request, work, turn)) return;
-  const bool one = work.needed == 1 && !work.strict;
-  work.read.alone = one;
-  if (!one) work.seen = std::move(work.read.seen);
+  if (!check_replica_count(request, work, turn)) return;
+  const bool single_replica = work.responses_needed == 1 && !work.strict;
+  work.read.single_replica = single_replica;
+  if (!single_replica) work.seen = std::move(work.read.seen);
   pending.work = Box<Work>(std::move(work));
   const OpId op = pending_.insert(std::move(pending));
-  if (one) {
-    ask(op, turn);
+  if (single_replica) {
+    read_next_replica(op, turn);
   } else {
-    gather(op, turn);
+    begin_quorum_read(op, turn);
   }
 }
 
-bool Coordinator::troubled(PlacementId placement, Turn& turn) const {
-  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAsksSelfLast)) return true;
-  if (troubled_until_us_.empty()) return false;
-  const auto at = troubled_until_us_.find(placement);
-  return at != troubled_until_us_.end() && turn.env.clock.monotonic_us() < at->second;
+bool Coordinator::should_avoid_local(PlacementId placement, Turn& turn) const {
+  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAvoidsLocalReplica)) return true;
+  if (avoid_local_until_us_.empty()) return false;
+  const auto at = avoid_local_until_us_.find(placement);
+  return at != avoid_local_until_us_.end() && turn.env.clock.monotonic_us() < at->second;
 }
 
 }  // namespace vordb::coordinator

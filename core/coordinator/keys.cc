@@ -16,26 +16,26 @@ namespace vordb::coordinator {
 namespace {
 
 constexpr uint32_t kDefaultPage = 1000;
-constexpr uint32_t kLargestPage = 10000;
+constexpr uint32_t kMaxPage = 10000;
 
-std::string page_end(uint32_t partition, std::string_view key) {
+std::string make_cursor(uint32_t partition, std::string_view key) {
   static constexpr char kDigits[] = "0123456789abcdef";
-  std::string end;
-  for (int shift = 12; shift >= 0; shift -= 4) end.push_back(kDigits[partition >> shift & 0xf]);
-  end.push_back(':');
-  end.append(key);
-  return end;
+  std::string cursor;
+  for (int shift = 12; shift >= 0; shift -= 4) cursor.push_back(kDigits[partition >> shift & 0xf]);
+  cursor.push_back(':');
+  cursor.append(key);
+  return cursor;
 }
 
-bool parse_page_end(std::string_view end, uint32_t* partition, std::string* key) {
-  if (end.size() < 5 || end[4] != ':') return false;
+bool parse_cursor(std::string_view cursor, uint32_t* partition, std::string* key) {
+  if (cursor.size() < 5 || cursor[4] != ':') return false;
   *partition = 0;
-  for (const char c : end.substr(0, 4)) {
+  for (const char c : cursor.substr(0, 4)) {
     const bool digit = c >= '0' && c <= '9';
     if (!digit && !(c >= 'a' && c <= 'f')) return false;
     *partition = *partition * 16 + uint32_t(digit ? c - '0' : c - 'a' + 10);
   }
-  *key = end.substr(5);
+  *key = cursor.substr(5);
   return true;
 }
 
@@ -44,43 +44,44 @@ bool parse_page_end(std::string_view end, uint32_t* partition, std::string* key)
 void Coordinator::list_keys(Admitted&& request, Turn& turn) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
   if (!bucket) {
-    return refuse(request, ErrorCode::kBucketNotFound, "bucket not found",
+    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
                   "create it with POST /buckets", turn);
   }
   Listing listing;
   std::string after;
-  const std::string end = request.after.value_or("");  // a valid cursor is never empty
-  if (!end.empty() && (!parse_page_end(end, &listing.next_partition, &after) ||
-                       listing.next_partition >= turn.configuration.ring_size)) {
-    return refuse(request, ErrorCode::kBadRequest, "`after` is not a valid page cursor",
+  const std::string cursor = request.after.value_or("");  // a valid cursor is never empty
+  if (!cursor.empty() && (!parse_cursor(cursor, &listing.next_partition, &after) ||
+                          listing.next_partition >= turn.configuration.ring_size)) {
+    return reject(request, ErrorCode::kBadRequest, "`after` is not a valid page cursor",
                   "pass the `next` value of the previous page unchanged", turn);
   }
-  if (request.limit > kLargestPage) {
-    return refuse(request, ErrorCode::kBadRequest, "`limit` is too large",
+  if (request.limit > kMaxPage) {
+    return reject(request, ErrorCode::kBadRequest, "`limit` is too large",
                   "use a value from 1 to 10000", turn);
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
   Pending pending;
   pending.client = request.client;
-  pending.locks = request.use;
+  pending.locks = request.locks;
   pending.operation = Operation::kListKeys;
   pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.read_quorum_timeout_ms * 1000;
   pending.limit = request.limit == 0 ? kDefaultPage : request.limit;
   pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   pending.listing = Box<Listing>(std::move(listing));
-  list_ahead(pending_.insert(std::move(pending)), std::move(after), turn);
+  request_next_parts(pending_.insert(std::move(pending)), std::move(after), turn);
 }
 
 // Queries further partitions, up to the concurrency limit. `after` applies to the first of them.
-void Coordinator::list_ahead(OpId op, std::string after, Turn& turn) {
+void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
   const bool one_by_one =
       turn.configuration.members.size() == 1 || turn.env.buggify(CoordinatorSite::kListsOneByOne);
-  const size_t ahead = one_by_one ? 1 : turn.env.knobs.coordinator.keys_ahead_max;
+  const size_t parallelism = one_by_one ? 1 : turn.env.knobs.coordinator.list_parallelism;
   for (;;) {
     Pending& pending = *pending_.find(op);
     Listing& listing = *pending.listing;
-    if (listing.parts.size() >= ahead || listing.next_partition >= turn.configuration.ring_size)
+    if (listing.parts.size() >= parallelism ||
+        listing.next_partition >= turn.configuration.ring_size)
       return;
     ListingPart part;
     part.listing = op;
@@ -91,22 +92,22 @@ void Coordinator::list_ahead(OpId op, std::string after, Turn& turn) {
     child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
     child.now_ms = pending.now_ms;
     child.part = Box<ListingPart>(std::move(part));
-    const OpId asked = pending_.insert(std::move(child));
-    pending_.find(op)->listing->parts.push_back(asked);
-    ask_part(asked, turn);
+    const OpId child_op = pending_.insert(std::move(child));
+    pending_.find(op)->listing->parts.push_back(child_op);
+    request_part(child_op, turn);
   }
 }
 
-void Coordinator::ask_part(OpId op, Turn& turn) {
+void Coordinator::request_part(OpId op, Turn& turn) {
   const Pending& pending = *pending_.find(op);
   ListingPart& part = *pending_.find(op)->part;
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
-  const bool self_last = troubled(pending.placement, turn);
-  NodeNumber to = first_choice(sets, sets.owners, part.tried, self_last, turn);
-  if (to == 0) to = first_choice(sets, sets.owners, part.tried = 0, self_last, turn);
+  const bool self_last = should_avoid_local(pending.placement, turn);
+  NodeNumber to = choose_replica(sets, sets.owners, part.tried, self_last, turn);
+  if (to == 0) to = choose_replica(sets, sets.owners, part.tried = 0, self_last, turn);
   part.next_us = turn.env.clock.monotonic_us();
-  if (!turn.env.buggify(CoordinatorSite::kListAsksNext))
-    part.next_us += turn.env.knobs.coordinator.keys_patience_us;
+  if (!turn.env.buggify(CoordinatorSite::kListFailsOverEarly))
+    part.next_us += turn.env.knobs.coordinator.list_failover_us;
   if (to == 0) return;  // no owner is left: the listing will time out
   part.tried |= sets.bit(to);
   KeyList list;
@@ -127,19 +128,19 @@ void Coordinator::step(KeyListReply reply, Turn& turn) {
   const OpId listing = part.listing;
   if (reply.error) {
     const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
-    const bool all_tried = first_choice(sets, sets.owners, part.tried, false, turn) == 0;
-    if (!all_tried) return ask_part(reply.op, turn);
+    const bool all_tried = choose_replica(sets, sets.owners, part.tried, false, turn) == 0;
+    if (!all_tried) return request_part(reply.op, turn);
     // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
     if (reply.error->code == ErrorCode::kNotReady) return;
     return end_listing(listing, ClientReply::failed(*std::move(reply.error)), turn);
   }
   part.done = true;
   part.keys = std::move(reply.keys);
-  gather_parts(listing, turn);
+  collect_parts(listing, turn);
 }
 
 // Consumes the completed parts, in partition order.
-void Coordinator::gather_parts(OpId op, Turn& turn) {
+void Coordinator::collect_parts(OpId op, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Listing& listing = *pending.listing;
   while (!listing.parts.empty() && pending_.find(listing.parts.front())->part->done) {
@@ -150,13 +151,13 @@ void Coordinator::gather_parts(OpId op, Turn& turn) {
     }
     if (listing.keys.size() < pending.limit) continue;
     ClientReply full;
-    full.next = page_end(child.placement.partition, listing.keys.back());
+    full.next = make_cursor(child.placement.partition, listing.keys.back());
     return end_listing(op, std::move(full), turn);
   }
   if (listing.parts.empty() && listing.next_partition >= turn.configuration.ring_size) {
     return end_listing(op, ClientReply{}, turn);
   }
-  list_ahead(op, {}, turn);
+  request_next_parts(op, {}, turn);
 }
 
 void Coordinator::end_listing(OpId op, ClientReply reply, Turn& turn) {

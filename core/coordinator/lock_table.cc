@@ -45,7 +45,7 @@ constexpr uint8_t conflicts(LockMode mode) {
 // The low bits of a lock ID, so that locks of different kinds never collide and no ID is 0.
 enum LockKind : uint64_t { kTable = 1, kBucket, kKey };
 
-uint64_t lock_name(uint64_t parent, LockKind kind, std::string_view name) {
+uint64_t lock_id(uint64_t parent, LockKind kind, std::string_view name) {
   return (cluster::ring_hash(parent, name) & ~uint64_t{3}) | kind;
 }
 
@@ -56,26 +56,26 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
   const uint64_t connection = request.connection;
   if (connection == 0 || request.operation == Operation::kPing) return {};
   if (request.operation == Operation::kListBuckets) {
-    return {{{{lock_name(connection, kTable, {}), kTableList}, {}}}};
+    return {{{{lock_id(connection, kTable, {}), kTableList}, {}}}};
   }
-  const uint64_t of_bucket = lock_name(connection, kBucket, bucket);
+  const uint64_t bucket_lock = lock_id(connection, kBucket, bucket);
   switch (request.operation) {
     case Operation::kGetBucket:
-      return {{{{of_bucket, kWholeBucket}, {}}}};
+      return {{{{bucket_lock, kWholeBucket}, {}}}};
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket:
-      return {{{{of_bucket, kWholeBucket}, {lock_name(connection, kTable, {}), kTableChange}}}};
+      return {{{{bucket_lock, kWholeBucket}, {lock_id(connection, kTable, {}), kTableChange}}}};
     case Operation::kListKeys:
-      return {{{{of_bucket, kListing}, {}}}};
+      return {{{{bucket_lock, kListing}, {}}}};
     default:
       break;
   }
-  const uint64_t of_key = lock_name(of_bucket, kKey, request.key);
-  if (!mutates(request.operation)) return {{{{of_bucket, kKeyRead}, {of_key, kRead}}}};
-  return {{{{of_bucket, kKeyMutation}, {of_key, in_order ? kMutationInOrder : kMutation}}}};
+  const uint64_t key_lock = lock_id(bucket_lock, kKey, request.key);
+  if (!mutates(request.operation)) return {{{{bucket_lock, kKeyRead}, {key_lock, kRead}}}};
+  return {{{{bucket_lock, kKeyMutation}, {key_lock, in_order ? kMutationInOrder : kMutation}}}};
 }
 
-uint8_t LockTable::granted(const Lock& lock) {
+uint8_t LockTable::granted_modes(const Lock& lock) {
   uint8_t modes = 0;
   for (unsigned i = 0; i < lock.granted.size(); ++i) {
     if (lock.granted[i] != 0) modes |= uint8_t(1u << i);
@@ -83,93 +83,94 @@ uint8_t LockTable::granted(const Lock& lock) {
   return modes;
 }
 
-bool LockTable::free(const Lock& lock, LockMode mode) {
-  return ((granted(lock) | lock.wanted) & conflicts(mode)) == 0;
+bool LockTable::can_acquire(const Lock& lock, LockMode mode) {
+  return ((granted_modes(lock) | lock.waiting_modes) & conflicts(mode)) == 0;
 }
 
-bool LockTable::free(const LockRequest& use) const {
-  return std::all_of(use.items.begin(), use.items.end(), [&](const LockRequest::Item& item) {
+bool LockTable::can_acquire(const LockRequest& locks) const {
+  return std::all_of(locks.items.begin(), locks.items.end(), [&](const LockRequest::Item& item) {
     const auto at = locks_.find(item.lock);
-    return at == locks_.end() || free(at->second, item.mode);
+    return at == locks_.end() || can_acquire(at->second, item.mode);
   });
 }
 
-bool LockTable::take(const LockRequest::Item& item) {
+bool LockTable::try_acquire(const LockRequest::Item& item) {
   if (item.lock == 0) return true;
   Lock& lock = locks_[item.lock];
-  if (!free(lock, item.mode)) return false;
+  if (!can_acquire(lock, item.mode)) return false;
   ++lock.granted[index_of(item.mode)];
   return true;
 }
 
 bool LockTable::acquire(Admitted& request) {
-  const auto& [first, second] = request.use.items;
-  if (!take(first)) return keep(request);
-  if (take(second)) return true;
+  const auto& [first, second] = request.locks.items;
+  if (!try_acquire(first)) return enqueue(request);
+  if (try_acquire(second)) return true;
   if (first.lock != 0) --locks_[first.lock].granted[index_of(first.mode)];
-  return keep(request);
+  return enqueue(request);
 }
 
-bool LockTable::keep(Admitted& request) {
-  std::array<LockRequest::Item, 2>& own = request.use.items;
-  for (LockRequest::Item& item : own) {
+bool LockTable::enqueue(Admitted& request) {
+  std::array<LockRequest::Item, 2>& request_items = request.locks.items;
+  for (LockRequest::Item& item : request_items) {
     if (item.mode == LockMode::kMutationInOrder) item.mode = LockMode::kMutation;
   }
-  const std::array<LockRequest::Item, 2> items = own;
-  const OpId kept = waiting_.insert({std::move(request), 0});
+  const std::array<LockRequest::Item, 2> items = request_items;
+  const OpId id = waiting_.insert({std::move(request), 0});
   for (const LockRequest::Item& item : items) {
     if (item.lock == 0) continue;
-    if (take(item)) continue;
-    ++waiting_.find(kept)->lacking;
+    if (try_acquire(item)) continue;
+    ++waiting_.find(id)->missing_locks;
     Lock& lock = locks_[item.lock];
-    lock.wanted |= bit_of(item.mode);
-    lock.waiters.push_back({kept, item.mode});
+    lock.waiting_modes |= bit_of(item.mode);
+    lock.waiters.push_back({id, item.mode});
   }
   return false;
 }
 
-void LockTable::release(const LockRequest& use, std::vector<Admitted>& ready) {
-  for (const LockRequest::Item& item : use.items) {
+void LockTable::release(const LockRequest& locks, std::vector<Admitted>& ready) {
+  for (const LockRequest::Item& item : locks.items) {
     if (item.lock == 0) continue;
     const auto at = locks_.find(item.lock);
     Lock& lock = at->second;
     if (--lock.granted[index_of(item.mode)] != 0) continue;
     if (!lock.waiters.empty()) grant(lock, ready);
-    if (lock.waiters.empty() && granted(lock) == 0) locks_.erase(at);
+    if (lock.waiters.empty() && granted_modes(lock) == 0) locks_.erase(at);
   }
 }
 
 // Grants the lock to each waiter that conflicts neither with a holder nor with an earlier waiter.
 void LockTable::grant(Lock& lock, std::vector<Admitted>& ready) {
   std::vector<Waiter>& waiters = lock.waiters;
-  uint8_t in = granted(lock);
+  uint8_t held_modes = granted_modes(lock);
   uint8_t blocked = 0;  // modes that conflict with a waiter that remains queued
-  uint8_t wanted = 0;
+  uint8_t waiting_modes = 0;
   size_t kept = lock.first;
   size_t at = lock.first;
   for (; at < waiters.size() && blocked != kAllModes; ++at) {
     const Waiter waiter = waiters[at];
     const uint8_t bit = bit_of(waiter.mode);
-    if ((in & conflicts(waiter.mode)) != 0 || (blocked & bit) != 0) {
-      wanted |= bit;
+    if ((held_modes & conflicts(waiter.mode)) != 0 || (blocked & bit) != 0) {
+      waiting_modes |= bit;
       blocked |= conflicts(waiter.mode);
       waiters[kept++] = waiter;
       continue;
     }
     ++lock.granted[index_of(waiter.mode)];
-    in |= bit;
-    if (--waiting_.find(waiter.request)->lacking == 0) {
+    held_modes |= bit;
+    if (--waiting_.find(waiter.request)->missing_locks == 0) {
       ready.push_back(waiting_.take(waiter.request).request);
     }
   }
   // The modes of unvisited waiters stay in `waiting_modes`, so that no later request overtakes
   // them.
-  lock.wanted = at == waiters.size() ? wanted : uint8_t(lock.wanted | wanted);
-  const auto looked_at = waiters.begin() + ptrdiff_t(at);
-  const size_t still = kept - lock.first;
+  lock.waiting_modes =
+      at == waiters.size() ? waiting_modes : uint8_t(lock.waiting_modes | waiting_modes);
+  const auto visited_end = waiters.begin() + ptrdiff_t(at);
+  const size_t still_waiting = kept - lock.first;
   std::move_backward(waiters.begin() + ptrdiff_t(lock.first), waiters.begin() + ptrdiff_t(kept),
-                     looked_at);
-  lock.first = at - still;
+                     visited_end);
+  lock.first = at - still_waiting;
   if (lock.first * 2 < waiters.size()) return;
   waiters.erase(waiters.begin(), waiters.begin() + ptrdiff_t(lock.first));
   lock.first = 0;

@@ -59,9 +59,9 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
 struct Admitted : ClientRequest {
   Admitted() = default;
   Admitted(ClientRequest&& request, const LockRequest& locks)
-      : ClientRequest(std::move(request)), use(locks) {}
-  LockRequest use;
-  VORDB_FIELDS_AND_BASE(Admitted, ClientRequest, use)
+      : ClientRequest(std::move(request)), locks(locks) {}
+  LockRequest locks;
+  VORDB_FIELDS_AND_BASE(Admitted, ClientRequest, locks)
 };
 
 class LockTable {
@@ -71,10 +71,10 @@ class LockTable {
   // exclusive, because the key may have more than one vnode by the time it proceeds.
   bool acquire(Admitted& request);
   // Whether acquire() would grant these locks immediately.
-  bool free(const LockRequest& use) const;
+  bool can_acquire(const LockRequest& locks) const;
   // Releases the locks. Requests that can now proceed are appended to `ready`, in arrival order for
   // each lock.
-  void release(const LockRequest& use, std::vector<Admitted>& ready);
+  void release(const LockRequest& locks, std::vector<Admitted>& ready);
 
   size_t waiting() const { return waiting_.size(); }
   size_t locks() const { return locks_.size(); }
@@ -88,22 +88,22 @@ class LockTable {
   struct Lock {
     // Holders per mode; some may be waiting for their other lock.
     std::array<uint32_t, 4> granted{};
-    uint8_t wanted = 0;           // bit mask of the waiters' modes
+    uint8_t waiting_modes = 0;    // bit mask of the waiters' modes
     std::vector<Waiter> waiters;  // valid from index `first`, in arrival order
     size_t first = 0;
-    VORDB_FIELDS(Lock, granted, wanted, waiters, first)
+    VORDB_FIELDS(Lock, granted, waiting_modes, waiters, first)
   };
   struct Waiting {
     Admitted request;
-    uint8_t lacking = 0;  // the number of locks not yet granted
-    VORDB_FIELDS(Waiting, request, lacking)
+    uint8_t missing_locks = 0;  // the number of locks not yet granted
+    VORDB_FIELDS(Waiting, request, missing_locks)
   };
 
-  static uint8_t granted(const Lock& lock);
-  static bool free(const Lock& lock, LockMode mode);
+  static uint8_t granted_modes(const Lock& lock);
+  static bool can_acquire(const Lock& lock, LockMode mode);
   // Returns false if the request must wait for holders or earlier waiters.
-  bool take(const LockRequest::Item& item);
-  bool keep(Admitted& request);
+  bool try_acquire(const LockRequest::Item& item);
+  bool enqueue(Admitted& request);
   void grant(Lock& lock, std::vector<Admitted>& ready);
 
   absl::flat_hash_map<uint64_t, Lock> locks_;  // never iterated: its order is not deterministic

@@ -17,39 +17,39 @@ using crdt::VersionVector;
 namespace {
 
 // Returns the lowest last subkey among the truncated pages. All responses are complete up to it.
-std::optional<std::string> common_end(std::span<const OwnerAnswer> answers) {
+std::optional<std::string> common_end(std::span<const OwnerResponse> responses) {
   std::optional<std::string> end;
-  for (const OwnerAnswer& answer : answers) {
-    if (!answer.more || !answer.state || answer.state->entries.empty()) continue;
-    const std::string& last = answer.state->entries.back().subkey;
+  for (const OwnerResponse& response : responses) {
+    if (!response.more || !response.state || response.state->entries.empty()) continue;
+    const std::string& last = response.state->entries.back().subkey;
     if (!end || last < *end) end = last;
   }
   return end;
 }
 
-std::vector<std::string> all_names(std::span<const OwnerAnswer> answers,
-                                   std::span<const std::string> asked,
-                                   const std::optional<std::string>& end) {
-  std::vector<std::string> names(asked.begin(), asked.end());
-  for (const OwnerAnswer& answer : answers) {
-    if (!answer.state) continue;
-    for (const KeyEntry& e : answer.state->entries) {
+std::vector<std::string> all_subkeys(std::span<const OwnerResponse> responses,
+                                     std::span<const std::string> requested,
+                                     const std::optional<std::string>& end) {
+  std::vector<std::string> subkeys(requested.begin(), requested.end());
+  for (const OwnerResponse& response : responses) {
+    if (!response.state) continue;
+    for (const KeyEntry& e : response.state->entries) {
       if (end && *end < e.subkey) break;
-      names.push_back(e.subkey);
+      subkeys.push_back(e.subkey);
     }
   }
-  sort_unique(names);
-  return names;
+  sort_unique(subkeys);
+  return subkeys;
 }
 
-bool shows_same(const Entry& a, const Entry& b) {
+bool has_same_state(const Entry& a, const Entry& b) {
   return a.live == b.live && a.baseline == b.baseline;
 }
 
-SharedEntry find(const OwnerAnswer& answer, const std::string& subkey) {
+SharedEntry find(const OwnerResponse& response, const std::string& subkey) {
   static const SharedEntry kAbsent = std::make_shared<const Entry>();
-  if (!answer.state) return kAbsent;
-  const auto& entries = answer.state->entries;
+  if (!response.state) return kAbsent;
+  const auto& entries = response.state->entries;
   const auto at =
       std::lower_bound(entries.begin(), entries.end(), subkey,
                        [](const KeyEntry& e, const std::string& s) { return e.subkey < s; });
@@ -57,28 +57,28 @@ SharedEntry find(const OwnerAnswer& answer, const std::string& subkey) {
 }
 
 // The versions of one entry across all responses.
-struct Column {
+struct EntryVersions {
   EntryKind kind;
-  std::span<const OwnerAnswer> answers;
+  std::span<const OwnerResponse> responses;
   std::vector<SharedEntry> entries;
 
-  Filled filled(size_t i) const { return Filled{*entries[i], answers[i].base}; }
+  Filled filled(size_t i) const { return Filled{*entries[i], responses[i].base}; }
 
   SharedEntry merged() const {
     const bool equal = std::all_of(entries.begin(), entries.end(), [&](const SharedEntry& e) {
-      return shows_same(*e, *entries[0]);
+      return has_same_state(*e, *entries[0]);
     });
     if (equal) return entries[0];
     Entry result = *entries[0];
     for (size_t i = 1; i < entries.size(); ++i) {
-      result = crdt::merge(kind, {result, answers[0].base}, filled(i));
+      result = crdt::merge(kind, {result, responses[0].base}, filled(i));
     }
     return std::make_shared<const Entry>(std::move(result));
   }
 
   // Whether owner `i` has seen every dot that the merge removed. Registers and counters keep only
   // their highest dot, so this matters only for elements and deadlines.
-  bool has_seen_what_went(size_t i, const Entry& result) const {
+  bool has_seen_removed(size_t i, const Entry& result) const {
     if (kind != EntryKind::kElement && kind != EntryKind::kMeta) return true;
     for (const SharedEntry& other : entries) {
       for (const LiveDot& live : other->live) {
@@ -89,41 +89,44 @@ struct Column {
   }
 
   bool has_seen_all(size_t i) const {
-    VersionVector mine = answers[i].base;
+    VersionVector mine = responses[i].base;
     mine.join(entries[i]->context);
     for (size_t other = 0; other < entries.size(); ++other) {
-      if (!mine.covers(answers[other].base) || !mine.covers(entries[other]->context)) return false;
+      if (!mine.covers(responses[other].base) || !mine.covers(entries[other]->context))
+        return false;
     }
     return true;
   }
 
   OwnerMask holders(const Entry& result, bool exact_absence) const {
-    OwnerMask who = 0;
+    OwnerMask mask = 0;
     for (size_t i = 0; i < entries.size(); ++i) {
-      const bool holds = shows_same(*entries[i], result) && has_seen_what_went(i, result) &&
+      const bool holds = has_same_state(*entries[i], result) && has_seen_removed(i, result) &&
                          (!exact_absence || !result.live.empty() || has_seen_all(i));
-      if (holds) who |= answers[i].owner;
+      if (holds) mask |= responses[i].owner;
     }
-    return who;
+    return mask;
   }
 };
 
 }  // namespace
 
-MergedAnswers merge_answers(std::span<const OwnerAnswer> answers,
-                            std::span<const std::string> asked, bool exact_absence) {
-  MergedAnswers merged;
-  const std::optional<std::string> end = common_end(answers);
+MergedResponses merge_responses(std::span<const OwnerResponse> responses,
+                                std::span<const std::string> requested, bool exact_absence) {
+  MergedResponses merged;
+  const std::optional<std::string> end = common_end(responses);
   auto state = std::make_shared<KeyState>();
-  for (std::string& subkey : all_names(answers, asked, end)) {
-    Column column{EntryKind::kRegister, answers, {}};
-    if (!crdt::parse_kind(subkey, &column.kind)) continue;
-    for (const OwnerAnswer& answer : answers) column.entries.push_back(find(answer, subkey));
-    SharedEntry result = column.merged();
-    const bool named = exact_absence && std::binary_search(asked.begin(), asked.end(), subkey);
-    const OwnerMask holders = column.holders(*result, named);
+  for (std::string& subkey : all_subkeys(responses, requested, end)) {
+    EntryVersions versions{EntryKind::kRegister, responses, {}};
+    if (!crdt::parse_kind(subkey, &versions.kind)) continue;
+    for (const OwnerResponse& response : responses)
+      versions.entries.push_back(find(response, subkey));
+    SharedEntry result = versions.merged();
+    const bool exact =
+        exact_absence && std::binary_search(requested.begin(), requested.end(), subkey);
+    const OwnerMask holders = versions.holders(*result, exact);
     if (!result->vacant()) state->entries.push_back(KeyEntry{subkey, std::move(result)});
-    merged.names.push_back({std::move(subkey), holders});
+    merged.entries.push_back({std::move(subkey), holders});
   }
   merged.state = std::move(state);
   merged.more = end.has_value();

@@ -28,31 +28,31 @@
 
 namespace vordb::coordinator {
 
-struct OwnerAnswer {
+struct OwnerResponse {
   OwnerMask owner = 0;                    // one bit
   std::shared_ptr<const KeyState> state;  // null: no entries
   crdt::VersionVector base;
   bool more = false;  // the set continues after this page
-  VORDB_FIELDS(OwnerAnswer, owner, state, base, more)
+  VORDB_FIELDS(OwnerResponse, owner, state, base, more)
 };
 
-struct MergedAnswers {
+struct MergedResponses {
   std::shared_ptr<const KeyState> state;
   // For pages: entries beyond the shortest page were not compared and are omitted.
   bool more = false;
   std::string last;  // if `more`: the last subkey that was compared
   // An entry that was requested or appears in a response, and the owners that hold its merged
   // state.
-  struct Name {
+  struct EntryHolders {
     std::string subkey;
     OwnerMask holders = 0;
   };
-  std::vector<Name> names;
+  std::vector<EntryHolders> entries;
 };
 
 // `requested` lists the explicitly requested subkeys, sorted. The result's `entries` are sorted by
 // subkey.
-MergedAnswers merge_answers(std::span<const OwnerAnswer> answers,
-                            std::span<const std::string> asked, bool exact_absence);
+MergedResponses merge_responses(std::span<const OwnerResponse> responses,
+                                std::span<const std::string> requested, bool exact_absence);
 
 }  // namespace vordb::coordinator

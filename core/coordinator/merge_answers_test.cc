@@ -12,34 +12,34 @@ using namespace vordb::coordinator;
 
 namespace {
 
-using Lab = CoordinatorLab;
+using Harness = CoordinatorHarness;
 constexpr OwnerMask kA = 1, kB = 2, kC = 4;
 
-OwnerAnswer says(OwnerMask owner, std::shared_ptr<KeyState> state,
-                 const std::vector<crdt::Dot>& seen, bool more = false) {
-  OwnerAnswer answer{owner, std::move(state), {}, more};
-  for (const crdt::Dot& dot : seen) answer.base.raise(dot);
-  return answer;
+OwnerResponse make_response(OwnerMask owner, std::shared_ptr<KeyState> state,
+                            const std::vector<crdt::Dot>& seen, bool more = false) {
+  OwnerResponse response{owner, std::move(state), {}, more};
+  for (const crdt::Dot& dot : seen) response.base.raise(dot);
+  return response;
 }
 
-OwnerMask holders(const MergedAnswers& merged, const std::string& subkey) {
-  for (const MergedAnswers::Name& name : merged.names) {
-    if (name.subkey == subkey) return name.holders;
+OwnerMask holders(const MergedResponses& merged, const std::string& subkey) {
+  for (const MergedResponses::EntryHolders& entry : merged.entries) {
+    if (entry.subkey == subkey) return entry.holders;
   }
   FAIL("the subkey is missing from the result");
   return 0;
 }
 
 const std::string kX = crdt::element_subkey("x");
-const crdt::Dot d1 = Lab::dot(1, 1), d2 = Lab::dot(2, 1);
+const crdt::Dot d1 = Harness::dot(1, 1), d2 = Harness::dot(2, 1);
 
 }  // namespace
 
 TEST_CASE("merged responses: the newer register wins, and its owner is the holder") {
-  const OwnerAnswer answers[] = {says(kA, Lab::value("old", d1, 10), {d1}),
-                                 says(kB, Lab::value("new", d2, 20), {d1, d2}),
-                                 says(kC, nullptr, {})};
-  const MergedAnswers merged = merge_answers(answers, {}, false);
+  const OwnerResponse responses[] = {make_response(kA, Harness::value("old", d1, 10), {d1}),
+                                     make_response(kB, Harness::value("new", d2, 20), {d1, d2}),
+                                     make_response(kC, nullptr, {})};
+  const MergedResponses merged = merge_responses(responses, {}, false);
   const crdt::Entry* entry = merged.state->find("");
   REQUIRE(entry);
   CHECK(entry->live.size() == 1);
@@ -48,16 +48,18 @@ TEST_CASE("merged responses: the newer register wins, and its owner is the holde
 }
 
 TEST_CASE("merged responses: a missing entry is interpreted with its owner's clock base") {
-  const auto x = Lab::members({{"x", d1}});
+  const auto x = Harness::members({{"x", d1}});
   SUBCASE("seen and removed") {
-    const OwnerAnswer answers[] = {says(kA, x, {d1}), says(kB, nullptr, {d1, d2})};
-    const MergedAnswers merged = merge_answers(answers, {}, false);
+    const OwnerResponse responses[] = {make_response(kA, x, {d1}),
+                                       make_response(kB, nullptr, {d1, d2})};
+    const MergedResponses merged = merge_responses(responses, {}, false);
     CHECK_FALSE((merged.state->find(kX) && !merged.state->find(kX)->live.empty()));
     CHECK(holders(merged, kX) == kB);
   }
   SUBCASE("never seen") {
-    const OwnerAnswer answers[] = {says(kA, x, {d1}), says(kB, nullptr, {d2})};
-    const MergedAnswers merged = merge_answers(answers, {}, false);
+    const OwnerResponse responses[] = {make_response(kA, x, {d1}),
+                                       make_response(kB, nullptr, {d2})};
+    const MergedResponses merged = merge_responses(responses, {}, false);
     REQUIRE(merged.state->find(kX));
     CHECK(merged.state->find(kX)->live.size() == 1);
     CHECK(holders(merged, kX) == kA);
@@ -67,10 +69,10 @@ TEST_CASE("merged responses: a missing entry is interpreted with its owner's clo
 // B has the same live dots as the result, but has not seen the dot that C has removed. After
 // merging B's entry, A would have both dots.
 TEST_CASE("merged responses: a holder must have seen every removed dot") {
-  const OwnerAnswer answers[] = {says(kA, Lab::members({{"x", d1}}), {d1}),
-                                 says(kB, Lab::members({{"x", d2}}), {d2}),
-                                 says(kC, Lab::members({{"x", d2}}), {d1, d2})};
-  const MergedAnswers merged = merge_answers(answers, {}, false);
+  const OwnerResponse responses[] = {make_response(kA, Harness::members({{"x", d1}}), {d1}),
+                                     make_response(kB, Harness::members({{"x", d2}}), {d2}),
+                                     make_response(kC, Harness::members({{"x", d2}}), {d1, d2})};
+  const MergedResponses merged = merge_responses(responses, {}, false);
   REQUIRE(merged.state->find(kX));
   REQUIRE(merged.state->find(kX)->live.size() == 1);
   CHECK(merged.state->find(kX)->live[0].dot == d2);
@@ -78,49 +80,54 @@ TEST_CASE("merged responses: a holder must have seen every removed dot") {
 }
 
 TEST_CASE("merged responses: equal entries are held by all, regardless of contexts and clocks") {
-  const OwnerAnswer answers[] = {says(kA, Lab::members({{"x", d1}}), {d1}),
-                                 says(kB, Lab::members({{"x", d1}}), {d1, d2})};
-  CHECK(holders(merge_answers(answers, {}, false), kX) == (kA | kB));
+  const OwnerResponse responses[] = {make_response(kA, Harness::members({{"x", d1}}), {d1}),
+                                     make_response(kB, Harness::members({{"x", d1}}), {d1, d2})};
+  CHECK(holders(merge_responses(responses, {}, false), kX) == (kA | kB));
 }
 
 TEST_CASE("merged responses: a requested entry is listed even if it is absent") {
-  const std::string asked[] = {kX};
-  const OwnerAnswer answers[] = {says(kA, nullptr, {d1}), says(kB, nullptr, {})};
-  CHECK(holders(merge_answers(answers, asked, false), kX) == (kA | kB));
+  const std::string requested[] = {kX};
+  const OwnerResponse responses[] = {make_response(kA, nullptr, {d1}),
+                                     make_response(kB, nullptr, {})};
+  CHECK(holders(merge_responses(responses, requested, false), kX) == (kA | kB));
   // One owner may have seen a removal that the other has not.
-  CHECK(holders(merge_answers(answers, asked, true), kX) == kA);
-  const OwnerAnswer apart[] = {says(kA, nullptr, {d1}), says(kB, nullptr, {d2})};
-  CHECK(holders(merge_answers(apart, asked, true), kX) == 0);
+  CHECK(holders(merge_responses(responses, requested, true), kX) == kA);
+  const OwnerResponse concurrent[] = {make_response(kA, nullptr, {d1}),
+                                      make_response(kB, nullptr, {d2})};
+  CHECK(holders(merge_responses(concurrent, requested, true), kX) == 0);
 }
 
 TEST_CASE("merged responses: pages are compared up to the end of the shortest") {
-  const auto abc = Lab::members({{"a", d1}, {"b", d1}, {"c", d1}});
-  const auto acd = Lab::members({{"a", d1}, {"c", d1}, {"d", d1}});
-  const OwnerAnswer answers[] = {says(kA, abc, {d1}, true), says(kB, acd, {d1}, true)};
-  const MergedAnswers merged = merge_answers(answers, {}, false);
+  const auto abc = Harness::members({{"a", d1}, {"b", d1}, {"c", d1}});
+  const auto acd = Harness::members({{"a", d1}, {"c", d1}, {"d", d1}});
+  const OwnerResponse responses[] = {make_response(kA, abc, {d1}, true),
+                                     make_response(kB, acd, {d1}, true)};
+  const MergedResponses merged = merge_responses(responses, {}, false);
   CHECK(merged.more);
   CHECK(merged.last == crdt::element_subkey("c"));
-  CHECK(merged.names.size() == 3);  // a, b and c; d is beyond the first page
+  CHECK(merged.entries.size() == 3);  // a, b and c; d is beyond the first page
   CHECK(holders(merged, crdt::element_subkey("b")) == kB);  // removed there
-  const OwnerAnswer whole[] = {says(kA, abc, {d1}), says(kB, acd, {d1})};
-  CHECK(merge_answers(whole, {}, false).names.size() == 4);
-  CHECK_FALSE(merge_answers(whole, {}, false).more);
+  const OwnerResponse whole[] = {make_response(kA, abc, {d1}), make_response(kB, acd, {d1})};
+  CHECK(merge_responses(whole, {}, false).entries.size() == 4);
+  CHECK_FALSE(merge_responses(whole, {}, false).more);
   // A final page does not limit the comparison.
-  const OwnerAnswer last[] = {says(kA, abc, {d1}, true), says(kB, Lab::members({}), {d1})};
-  CHECK(merge_answers(last, {}, false).more);
+  const OwnerResponse last[] = {make_response(kA, abc, {d1}, true),
+                                make_response(kB, Harness::members({}), {d1})};
+  CHECK(merge_responses(last, {}, false).more);
 }
 
 TEST_CASE("merged responses: counters keep the newest totals of each replica") {
   const std::string subkey = crdt::counter_subkey(d1.replica);
   const auto counter = [&](uint64_t counter, uint64_t p) {
     crdt::Entry entry;
-    entry.live.push_back({Lab::dot(1, counter), {.birth = 1, .p = p}});
+    entry.live.push_back({Harness::dot(1, counter), {.counter_epoch = 1, .p = p}});
     auto state = std::make_shared<KeyState>();
     state->set(subkey, std::make_shared<const crdt::Entry>(entry));
     return state;
   };
-  const OwnerAnswer answers[] = {says(kA, counter(3, 7), {}), says(kB, counter(2, 5), {})};
-  const MergedAnswers merged = merge_answers(answers, {}, false);
+  const OwnerResponse responses[] = {make_response(kA, counter(3, 7), {}),
+                                     make_response(kB, counter(2, 5), {})};
+  const MergedResponses merged = merge_responses(responses, {}, false);
   CHECK(merged.state->find(subkey)->live[0].payload.p == 7);
   CHECK(holders(merged, subkey) == kA);
 }

@@ -30,15 +30,15 @@ OwnerMask OwnerSets::bit(NodeNumber node) const {
   return 0;
 }
 
-bool OwnerSets::reached(OwnerMask who, unsigned needed) const {
-  const OwnerMask counted = who & members;
+bool OwnerSets::has_quorum(OwnerMask mask, unsigned needed) const {
+  const OwnerMask counted = mask & members;
   return unsigned(std::popcount(counted & owners)) >= needed &&
          (next == 0 || unsigned(std::popcount(counted & next)) >= needed);
 }
 
-unsigned OwnerSets::present() const {
-  const unsigned now = unsigned(std::popcount(owners & members));
-  return next == 0 ? now : std::min(now, unsigned(std::popcount(next & members)));
+unsigned OwnerSets::max_quorum() const {
+  const unsigned current = unsigned(std::popcount(owners & members));
+  return next == 0 ? current : std::min(current, unsigned(std::popcount(next & members)));
 }
 
 }  // namespace vordb::coordinator

@@ -31,9 +31,9 @@ struct OwnerSets {
   // Returns the node's bit, or 0 if it is in neither set.
   OwnerMask bit(NodeNumber node) const;
   // Whether `mask` contains `needed` members of each set.
-  bool reached(OwnerMask who, unsigned needed) const;
+  bool has_quorum(OwnerMask mask, unsigned needed) const;
   // Returns the number of members in the smaller set, which is the largest reachable quorum.
-  unsigned present() const;
+  unsigned max_quorum() const;
 
   bool operator==(const OwnerSets&) const = default;
   VORDB_FIELDS(OwnerSets, pv, nodes, owners, next, members)

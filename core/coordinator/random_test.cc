@@ -18,25 +18,25 @@ using namespace vordb::coordinator;
 
 namespace {
 
-using Lab = CoordinatorLab;
+using Harness = CoordinatorHarness;
 constexpr NodeNumber kNodes = 3;
 
 class RandomRegister {
  public:
   RandomRegister(uint64_t seed, const std::string& bucket)
-      : state_(seed * 2 + 1), bucket_(bucket), lab_({1, 2, 3}) {}
+      : state_(seed * 2 + 1), bucket_(bucket), harness_({1, 2, 3}) {}
 
   void run(int steps) {
     for (int i = 0; i < steps; ++i) step();
     // Stop losing messages: every client must now get a reply.
-    calm_ = true;
+    quiescent_ = true;
     for (int i = 0; i < 150; ++i) {
       for (NodeNumber node = 1; node <= kNodes; ++node) owner(node).pv = version();
-      for (int j = 0; j < 200; ++j) move_message();
-      lab_.advance(50);
-      look();
+      for (int j = 0; j < 200; ++j) deliver_message();
+      harness_.advance(50);
+      check_replies();
     }
-    CHECK(lab_.waiting() == 0);
+    CHECK(harness_.waiting() == 0);
     CHECK(open_.empty());
   }
 
@@ -74,51 +74,51 @@ class RandomRegister {
     return (state_ >> 11) % below;
   }
   Owner& owner(NodeNumber node) { return owners_[node - 1]; }
-  uint64_t version() { return lab_.configuration().partitions[0].pv; }
+  uint64_t version() { return harness_.configuration().partitions[0].pv; }
 
   void step() {
-    const uint64_t what = random(40);
-    if (what < 3 && open_.size() < 4) {
+    const uint64_t action = random(40);
+    if (action < 3 && open_.size() < 4) {
       const bool put = random(2) == 0;
-      const ClientId client = lab_.submit(put ? Operation::kPut : Operation::kGet, bucket_);
+      const ClientId client = harness_.submit(put ? Operation::kPut : Operation::kGet, bucket_);
       open_[client] = Call{put, newest_};
-    } else if (what == 3) {
-      lab_.advance(50);
-    } else if (what == 4 && random(10) == 0) {
-      lab_.change_owners({1, 2, 3});
-    } else if (what == 5) {
+    } else if (action == 3) {
+      harness_.advance(50);
+    } else if (action == 4 && random(10) == 0) {
+      harness_.change_owners({1, 2, 3});
+    } else if (action == 5) {
       owner(NodeNumber(1 + random(kNodes))).pv = version();
     } else {
-      move_message();
+      deliver_message();
     }
-    look();
+    check_replies();
   }
 
-  bool lost() { return !calm_ && random(8) == 0; }
+  bool should_drop() { return !quiescent_ && random(8) == 0; }
 
   // Delivers or drops one message: from the coordinator, to it, or between owners.
-  void move_message() {
-    const uint64_t where = random(3);
-    if (where == 0 && !lab_.sent().empty()) {
-      const size_t at = random(lab_.sent().size());
-      auto [node, message] = std::move(lab_.sent()[at]);
-      lab_.sent().erase(lab_.sent().begin() + ptrdiff_t(at));
+  void deliver_message() {
+    const uint64_t channel = random(3);
+    if (channel == 0 && !harness_.sent().empty()) {
+      const size_t at = random(harness_.sent().size());
+      auto [node, message] = std::move(harness_.sent()[at]);
+      harness_.sent().erase(harness_.sent().begin() + ptrdiff_t(at));
       // A mutation is delivered at most once.
-      if (!lost()) std::visit([&, to = node](auto& m) { take(to, m); }, message);
-    } else if (where == 1 && !replies_.empty()) {
+      if (!should_drop()) std::visit([&, to = node](auto& m) { handle(to, m); }, message);
+    } else if (channel == 1 && !replies_.empty()) {
       const size_t at = random(replies_.size());
       Message message = replies_[at];
       // Else duplicate.
-      if (calm_ || random(10) != 0) replies_.erase(replies_.begin() + ptrdiff_t(at));
-      if (lost()) return;
-      if (auto* m = std::get_if<KeyMutationReply>(&message)) lab_.deliver(*m);
-      if (auto* r = std::get_if<KeyReadReply>(&message)) lab_.deliver(*r);
-      if (auto* a = std::get_if<KeyAck>(&message)) lab_.deliver(*a);
-    } else if (where == 2 && !transfers_.empty()) {
+      if (quiescent_ || random(10) != 0) replies_.erase(replies_.begin() + ptrdiff_t(at));
+      if (should_drop()) return;
+      if (auto* m = std::get_if<KeyMutationReply>(&message)) harness_.deliver(*m);
+      if (auto* r = std::get_if<KeyReadReply>(&message)) harness_.deliver(*r);
+      if (auto* a = std::get_if<KeyAck>(&message)) harness_.deliver(*a);
+    } else if (channel == 2 && !transfers_.empty()) {
       const size_t at = random(transfers_.size());
       const Transfer transfer = transfers_[at];
       transfers_.erase(transfers_.begin() + ptrdiff_t(at));
-      if (lost()) return;
+      if (should_drop()) return;
       merge(owner(transfer.to), transfer.value);
       acknowledge(transfer.to, transfer.from, transfer.op, transfer.pv);
     }
@@ -133,8 +133,8 @@ class RandomRegister {
     }
   }
   void acknowledge(NodeNumber node, NodeNumber source, OpId op, uint64_t pv) {
-    KeyAck ack = lab_.ack(op, node, source);
-    ack.refused = owner(node).pv != pv;
+    KeyAck ack = harness_.ack(op, node, source);
+    ack.rejected = owner(node).pv != pv;
     replies_.push_back(ack);
   }
   void transfer(NodeNumber from, NodeNumber to, OpId op) {
@@ -143,12 +143,12 @@ class RandomRegister {
   }
 
   // The owners' clocks are far apart, so an owner learns of higher timestamps only by merging.
-  void take(NodeNumber node, KeyMutation& m) {
+  void handle(NodeNumber node, KeyMutation& m) {
     Owner& at = owner(node);
     at.clock = std::max(at.clock + 1, uint64_t(1000 / node));
-    const Value value{Lab::dot(node, ++last_dot_), at.clock};
+    const Value value{Harness::dot(node, ++last_dot_), at.clock};
     merge(at, value);
-    KeyMutationReply reply = lab_.done(m, node, last_dot_);
+    KeyMutationReply reply = harness_.mutation_reply(m, node, last_dot_);
     reply.timestamp_ms = value.ms;
     reply.moved = at.pv != m.pv;
     replies_.push_back(reply);
@@ -156,15 +156,15 @@ class RandomRegister {
       if (other != node) transfer(node, other, reply.moved ? 0 : m.op);
     }
   }
-  void take(NodeNumber node, KeyRead& r) {
+  void handle(NodeNumber node, KeyRead& r) {
     Owner& at = owner(node);
     const Value& v = at.value;
-    auto state = v.dot.counter == 0 ? nullptr : Lab::value("", v.dot, v.ms);
-    KeyReadReply reply = lab_.answer(r, node, std::move(state));
+    auto state = v.dot.counter == 0 ? nullptr : Harness::value("", v.dot, v.ms);
+    KeyReadReply reply = harness_.read_reply(r, node, std::move(state));
     reply.moved = at.pv != r.pv;
     replies_.push_back(reply);
   }
-  void take(NodeNumber node, KeyPush& push) {
+  void handle(NodeNumber node, KeyPush& push) {
     Owner& at = owner(node);
     const bool has = push.dot.counter == 0 ||
                      std::find(at.dots.begin(), at.dots.end(), push.dot) != at.dots.end();
@@ -172,18 +172,18 @@ class RandomRegister {
     for (const NodeNumber target : push.targets) transfer(node, target, push.op);
   }
   template <typename Other>
-  void take(NodeNumber, Other&) {
+  void handle(NodeNumber, Other&) {
     FAIL("unexpected message type for a vnode");
   }
 
   // Checks the replies that have arrived.
-  void look() {
+  void check_replies() {
     for (auto call = open_.begin(); call != open_.end();) {
-      if (!lab_.answered(call->first)) {
+      if (!harness_.has_reply(call->first)) {
         ++call;
         continue;
       }
-      const ClientReply& reply = lab_.reply(call->first);
+      const ClientReply& reply = harness_.reply(call->first);
       if (reply.kind == ClientReply::Kind::kError) {
         if (reply.error.outcome == Outcome::kUnknown) ++unknown;
       } else {
@@ -202,14 +202,14 @@ class RandomRegister {
 
   uint64_t state_;
   std::string bucket_;
-  CoordinatorLab lab_;
+  CoordinatorHarness harness_;
   Owner owners_[kNodes];
   uint64_t last_dot_ = 0;
   std::vector<Message> replies_;
   std::vector<Transfer> transfers_;
   std::map<ClientId, Call> open_;
   uint64_t newest_ = 0;
-  bool calm_ = false;
+  bool quiescent_ = false;
 };
 
 }  // namespace

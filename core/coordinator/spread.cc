@@ -15,11 +15,12 @@
 
 namespace vordb::coordinator {
 
-void Coordinator::push_names(OpId op, Turn& turn) {
+void Coordinator::push_entries(OpId op, Turn& turn) {
   const Pending& pending = *pending_.find(op);
   Work& work = *pending_.find(op)->work;
   const OwnerSets& sets = work.sets;
-  if (work.taken.size() != sets.nodes.size()) work.taken.assign(sets.nodes.size(), 0);
+  if (work.acked_senders.size() != sets.nodes.size())
+    work.acked_senders.assign(sets.nodes.size(), 0);
   KeyPush push;
   push.op = op;
   push.shard = shard_;
@@ -27,39 +28,40 @@ void Coordinator::push_names(OpId op, Turn& turn) {
   push.placement = pending.placement;
   push.bucket = work.read.bucket;
   push.key = work.read.key;
-  push.subkeys = work.names;
-  const OwnerMask wanted =
+  push.subkeys = work.subkeys;
+  const OwnerMask targets =
       work.stage == Stage::kRepairingOwner ? sets.bit(work.mutator) : sets.members;
   for (const NodeNumber sender : sets.nodes) {
     const OwnerMask from = sets.bit(sender) & work.senders;
     if (from == 0) continue;
     push.targets.clear();
     for (size_t i = 0; i < sets.nodes.size(); ++i) {
-      const OwnerMask to = (OwnerMask{1} << i) & wanted & ~work.holders;
-      if (to != 0 && (work.taken[i] & from) == 0) push.targets.push_back(sets.nodes[i]);
+      const OwnerMask to = (OwnerMask{1} << i) & targets & ~work.holders;
+      if (to != 0 && (work.acked_senders[i] & from) == 0) push.targets.push_back(sets.nodes[i]);
     }
     if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
   }
   work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(work.round, turn);
 }
 
-OwnerMask Coordinator::holding(const Work& work) {
-  OwnerMask who = work.holders;
-  for (size_t i = 0; i < work.taken.size(); ++i) {
-    if (work.senders != 0 && (work.senders & ~work.taken[i]) == 0) who |= OwnerMask{1} << i;
+OwnerMask Coordinator::entry_holders(const Work& work) {
+  OwnerMask holders = work.holders;
+  for (size_t i = 0; i < work.acked_senders.size(); ++i) {
+    if (work.senders != 0 && (work.senders & ~work.acked_senders[i]) == 0)
+      holders |= OwnerMask{1} << i;
   }
-  return who;
+  return holders;
 }
 
-void Coordinator::check_spread(OpId op, Turn& turn) {
+void Coordinator::check_push_acks(OpId op, Turn& turn) {
   Work& work = *pending_.find(op)->work;
-  const OwnerMask who = holding(work);
-  if (work.stage == Stage::kRepairingOwner && (who & work.sets.bit(work.mutator)) != 0) {
+  const OwnerMask holders = entry_holders(work);
+  if (work.stage == Stage::kRepairingOwner && (holders & work.sets.bit(work.mutator)) != 0) {
     // The mutation gets a new ID, so that a late acknowledgement of the push does not count for it.
-    return send_mutation(renew(op), turn);
+    return send_mutation(renew_id(op), turn);
   }
-  if (work.stage == Stage::kWritingBack && work.sets.reached(who, work.w)) {
-    if (!seek_set(op, work.reply, turn)) finish(op, std::move(work.reply), turn);
+  if (work.stage == Stage::kWritingBack && work.sets.has_quorum(holders, work.w)) {
+    if (!probe_set(op, work.reply, turn)) finish(op, std::move(work.reply), turn);
   }
 }
 
@@ -91,7 +93,7 @@ void Coordinator::push_dot(OpId op, Turn& turn) {
 void Coordinator::step(KeyAck ack, Turn& turn) {
   record_response(ack.node, turn);
   Pending* pending = pending_.find(ack.op);
-  if (!pending || !pending->work || ack.refused || turn.env.buggify(CoordinatorSite::kIgnoresAck))
+  if (!pending || !pending->work || ack.rejected || turn.env.buggify(CoordinatorSite::kIgnoresAck))
     return;
   Work& work = *pending->work;
   const OwnerSets& sets = work.sets;
@@ -99,18 +101,18 @@ void Coordinator::step(KeyAck ack, Turn& turn) {
   if (bit == 0) return;
   switch (work.stage) {
     case Stage::kMutating:
-      if (!work.void_acks) work.holders |= bit;
+      if (!work.ignore_acks) work.holders |= bit;
       return;
     case Stage::kCollecting:
       work.holders |= bit;
-      return collect(ack.op, turn);
+      return check_write_quorum(ack.op, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
       const OwnerMask source = sets.bit(ack.source == 0 ? turn.node : ack.source);
-      for (size_t i = 0; i < work.taken.size(); ++i) {
-        if (bit == OwnerMask{1} << i) work.taken[i] |= source;
+      for (size_t i = 0; i < work.acked_senders.size(); ++i) {
+        if (bit == OwnerMask{1} << i) work.acked_senders[i] |= source;
       }
-      return check_spread(ack.op, turn);
+      return check_push_acks(ack.op, turn);
     }
     default:
       return;

@@ -11,42 +11,42 @@ using namespace vordb::coordinator;
 
 namespace {
 
-void answer_otherwise(CoordinatorLab& lab, OpId op, NodeNumber node) {
+void send_stray_responses(CoordinatorHarness& harness, OpId op, NodeNumber node) {
   KeyMutationReply mutated;
   mutated.op = op;
   mutated.node = node;
-  lab.deliver(mutated);
+  harness.deliver(mutated);
   KeyReadReply read;
   read.op = op;
   read.node = node;
-  lab.deliver(read);
+  harness.deliver(read);
   read.error = ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "no", ""};
-  lab.deliver(read);
+  harness.deliver(read);
 }
 
 }  // namespace
 
 TEST_CASE("coordinator: a response of the wrong type to a key listing is ignored") {
-  CoordinatorLab lab({2, 3, 4});
-  const ClientId client = lab.submit(Operation::kListKeys, "lww 1,1");
-  const KeyList list = lab.take<KeyList>(2);
-  answer_otherwise(lab, list.op, 2);
-  CHECK_FALSE(lab.answered(client));
+  CoordinatorHarness harness({2, 3, 4});
+  const ClientId client = harness.submit(Operation::kListKeys, "lww 1,1");
+  const KeyList list = harness.take<KeyList>(2);
+  send_stray_responses(harness, list.op, 2);
+  CHECK_FALSE(harness.has_reply(client));
   KeyListReply listed;
   listed.op = list.op;
   listed.keys = {"k"};
-  lab.deliver(listed);
-  CHECK(lab.reply(client).items == std::vector<std::string>{"k"});
+  harness.deliver(listed);
+  CHECK(harness.reply(client).items == std::vector<std::string>{"k"});
 }
 
 TEST_CASE("coordinator: a peer's response to a local-only request is ignored") {
-  CoordinatorLab lab({1, 2, 3});
-  const ClientId client = lab.submit(Operation::kPut, "lww 1,1");
-  const KeyMutation put = lab.take<KeyMutation>(1);
-  answer_otherwise(lab, put.op, 2);
-  CHECK_FALSE(lab.answered(client));
-  lab.deliver(lab.done(put, 1));
-  CHECK(lab.succeeded(client));
+  CoordinatorHarness harness({1, 2, 3});
+  const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
+  const KeyMutation put = harness.take<KeyMutation>(1);
+  send_stray_responses(harness, put.op, 2);
+  CHECK_FALSE(harness.has_reply(client));
+  harness.deliver(harness.mutation_reply(put, 1));
+  CHECK(harness.succeeded(client));
 }
 
 }  // namespace stray_answers_test

@@ -22,8 +22,8 @@ namespace vordb::coordinator {
 
 // The stages of a request. Nothing is applied before kMutating.
 enum class Stage : uint8_t {
-  kAsking,          // trying one owner at a time until one responds
-  kGathering,       // waiting for the responses of a read quorum
+  kReadingOne,      // trying one owner at a time until one responds
+  kReadingQuorum,   // waiting for the responses of a read quorum
   kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
   kWaiting,         // no owner has accepted the mutation; waiting to retry
   kMutating,        // the mutation was sent to one owner; waiting for its reply
@@ -33,50 +33,52 @@ enum class Stage : uint8_t {
 
 // The quorum state of a request that involves other replicas.
 struct Work {
-  Stage stage = Stage::kAsking;
-  OwnerSets sets;            // of the current attempt
-  uint8_t needed = 1;        // read responses required per owner set
-  uint8_t w = 1;             // owners per set that must hold the result before the reply
-  bool strict = false;       // a read with W+R > N
-  bool seeks_set = false;    // the page was empty: checking whether the set exists
-  bool reads_first = false;  // a mutation that needs a quorum read first (C16)
+  Stage stage = Stage::kReadingOne;
+  OwnerSets sets;                // of the current attempt
+  uint8_t responses_needed = 1;  // read responses required per owner set
+  uint8_t w = 1;                 // owners per set that must hold the result before the reply
+  bool strict = false;           // a read with W+R > N
+  bool probing_set = false;      // the page was empty: checking whether the set exists
+  bool reads_first = false;      // a mutation that needs a quorum read first (C16)
 
   KeyRead read;                             // the read that is sent to owners
   std::shared_ptr<const CausalToken> seen;  // the result must cover this token; may be null
   Box<KeyMutation> mutation;
 
   // The largest quorum that any stage of the request needs.
-  unsigned largest_quorum() const { return mutation && !reads_first ? w : std::max(w, needed); }
+  unsigned largest_quorum() const {
+    return mutation && !reads_first ? w : std::max(w, responses_needed);
+  }
   // True if the placement has too few replicas for the request until a handoff completes.
-  bool awaits_handoff() const { return sets.present() < largest_quorum(); }
+  bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
 
   // ---- reads
   OwnerMask tried = 0;  // owners that were tried without success; a mutation goes to another one
-  OwnerMask answered = 0;
-  std::vector<OwnerAnswer> answers;
-  CausalToken known;                 // join of the responses' causal tokens
+  OwnerMask responded = 0;
+  std::vector<OwnerResponse> responses;
+  CausalToken merged_token;          // join of the responses' causal tokens
   std::optional<ClientError> error;  // the last error from an owner
-  void clear_answers() {
-    answered = 0;
-    answers.clear();
-    known = CausalToken{read.placement, {}, {}};
+  void clear_responses() {
+    responded = 0;
+    responses.clear();
+    merged_token = CausalToken{read.placement, {}, {}};
   }
 
   // ---- read repair and write-back: `senders` push the entries in `subkeys`. An owner holds them
   // if it did before, or has acknowledged the pushes of all senders.
-  std::vector<std::string> names;
+  std::vector<std::string> subkeys;
   OwnerMask senders = 0;
   OwnerMask holders = 0;  // owners that held `subkeys` before any push, or acknowledged the dot
-  std::vector<OwnerMask> taken;  // per owner: the senders whose pushes it acknowledged
+  std::vector<OwnerMask> acked_senders;  // per owner: the senders whose pushes it acknowledged
 
   // ---- the mutation
   NodeNumber mutator = 0;
-  bool sent_twice = false;  // if so, a rejection does not prove that nothing was applied
-  bool void_acks = false;   // the placement version changed after the mutation was sent
+  bool sent_twice = false;   // if so, a rejection does not prove that nothing was applied
+  bool ignore_acks = false;  // the placement version changed after the mutation was sent
   // For the deletion of a set or counter: all entries that any owner reported, and those among them
   // that the mutation's dot may not touch although other owners still have them.
-  std::vector<std::string> shown;
-  std::vector<std::string> unsure;
+  std::vector<std::string> reported_subkeys;
+  std::vector<std::string> uncovered_subkeys;
   crdt::Dot dot;
   bool applied() const { return dot.counter != 0; }  // false for a no-op
   bool may_be_applied() const { return stage == Stage::kMutating || applied(); }
@@ -85,9 +87,10 @@ struct Work {
 
   uint64_t next_us = UINT64_MAX;  // when to retry
   uint8_t round = 0;
-  VORDB_FIELDS(Work, stage, sets, needed, w, strict, seeks_set, reads_first, read, seen, mutation,
-               tried, answered, answers, known, error, names, senders, holders, taken, mutator,
-               sent_twice, void_acks, shown, unsure, dot, reply, next_us, round)
+  VORDB_FIELDS(Work, stage, sets, responses_needed, w, strict, probing_set, reads_first, read, seen,
+               mutation, tried, responded, responses, merged_token, error, subkeys, senders,
+               holders, acked_senders, mutator, sent_twice, ignore_acks, reported_subkeys,
+               uncovered_subkeys, dot, reply, next_us, round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).

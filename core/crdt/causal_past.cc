@@ -6,56 +6,56 @@ namespace vordb::crdt {
 
 namespace {
 
-template <typename Lives>
-auto of_node(Lives& lives, NodeNumber node) {
-  return std::lower_bound(lives.begin(), lives.end(), node,
-                          [](const ReplicaId& life, NodeNumber n) { return life.node < n; });
+template <typename Replicas>
+auto find_node(Replicas& replicas, NodeNumber node) {
+  return std::lower_bound(replicas.begin(), replicas.end(), node,
+                          [](const ReplicaId& replica, NodeNumber n) { return replica.node < n; });
 }
 
 }  // namespace
 
-bool CausalPast::is_full(const ReplicaId& life) const {
-  const auto at = of_node(full_below_, life.node);
-  return at != full_below_.end() && at->node == life.node && life < *at;
+bool CausalPast::is_fully_covered(const ReplicaId& replica) const {
+  const auto at = find_node(full_below_, replica.node);
+  return at != full_below_.end() && at->node == replica.node && replica < *at;
 }
 
 bool CausalPast::contains(const Dot& dot) const {
-  return is_full(dot.replica) || clock_.contains(dot);
+  return is_fully_covered(dot.replica) || clock_.contains(dot);
 }
 
 bool CausalPast::covers(const CausalPast& other) const {
-  const bool as_full =
-      std::all_of(other.full_below_.begin(), other.full_below_.end(), [&](const ReplicaId& life) {
-        const auto at = of_node(full_below_, life.node);
-        return at != full_below_.end() && at->node == life.node && life <= *at;
+  const bool covers_bounds = std::all_of(
+      other.full_below_.begin(), other.full_below_.end(), [&](const ReplicaId& replica) {
+        const auto at = find_node(full_below_, replica.node);
+        return at != full_below_.end() && at->node == replica.node && replica <= *at;
       });
-  if (!as_full) return false;
+  if (!covers_bounds) return false;
   const auto& replicas = other.clock_.replicas();
   return std::all_of(replicas.begin(), replicas.end(), [&](const VnodeClock::Replica& replica) {
-    return is_full(replica.id) || clock_.covers(replica);
+    return is_fully_covered(replica.id) || clock_.covers(replica);
   });
 }
 
 void CausalPast::add(const Dot& dot) {
-  if (!is_full(dot.replica)) clock_.add(dot);
+  if (!is_fully_covered(dot.replica)) clock_.add(dot);
 }
 
 void CausalPast::join(const CausalPast& other) {
   clock_.join(other.clock_);
-  for (const ReplicaId& life : other.full_below_) fill_below(life);
-  for (const ReplicaId& life : full_below_) clock_.drop_below(life);
+  for (const ReplicaId& replica : other.full_below_) fill_below(replica);
+  for (const ReplicaId& replica : full_below_) clock_.drop_below(replica);
 }
 
-void CausalPast::fill_below(const ReplicaId& life) {
-  const auto at = of_node(full_below_, life.node);
-  if (at == full_below_.end() || at->node != life.node) {
-    full_below_.insert(at, life);
-  } else if (*at < life) {
-    *at = life;
+void CausalPast::fill_below(const ReplicaId& replica) {
+  const auto at = find_node(full_below_, replica.node);
+  if (at == full_below_.end() || at->node != replica.node) {
+    full_below_.insert(at, replica);
+  } else if (*at < replica) {
+    *at = replica;
   } else {
     return;
   }
-  clock_.drop_below(life);
+  clock_.drop_below(replica);
 }
 
 }  // namespace vordb::crdt

@@ -26,12 +26,12 @@ class CausalPast {
   void add(const Dot& dot);
   void join(const CausalPast& other);
   // Adds all dots of the same node's generations below `replica`.
-  void fill_below(const ReplicaId& life);
+  void fill_below(const ReplicaId& replica);
 
   bool operator==(const CausalPast&) const = default;
 
  private:
-  bool is_full(const ReplicaId& life) const;
+  bool is_fully_covered(const ReplicaId& replica) const;
 
   VnodeClock clock_;  // omits generations that are fully covered
   std::vector<ReplicaId> full_below_;

@@ -20,7 +20,7 @@ Entry counter_raise(const Entry& current, const Dot& dot, Number p, Number n) {
   if (const LiveDot* last = newest(current)) {
     payload = last->payload;
   } else {
-    payload.birth = dot.counter;
+    payload.counter_epoch = dot.counter;
   }
   payload.p += p;
   payload.n += n;
@@ -33,7 +33,7 @@ Entry counter_reset(const Entry& current, Hlc hlc) {
   if (!counter_present(current)) return delta;
   const Payload& totals = newest(current)->payload;
   delta.baseline =
-      Baseline{totals.birth, totals.p, totals.n, std::max(hlc, current.baseline.reset_hlc)};
+      Baseline{totals.counter_epoch, totals.p, totals.n, std::max(hlc, current.baseline.reset_hlc)};
   return delta;
 }
 
@@ -41,14 +41,14 @@ CounterShare counter_share(const Entry& entry) {
   const LiveDot* last = newest(entry);
   if (!last) return {};
   const Payload& totals = last->payload;
-  if (entry.baseline.birth != totals.birth) return {totals.p, totals.n};
+  if (entry.baseline.counter_epoch != totals.counter_epoch) return {totals.p, totals.n};
   // A baseline never exceeds the totals that it observed. Smaller totals are an older state whose
   // update is still in flight.
   return {totals.p - std::min(totals.p, entry.baseline.p),
           totals.n - std::min(totals.n, entry.baseline.n)};
 }
 
-bool counter_spent(const Entry& entry, Hlc global_stable) {
+bool can_drop_counter(const Entry& entry, Hlc global_stable) {
   return !entry.live.empty() && !counter_present(entry) && entry.baseline.reset_hlc < global_stable;
 }
 

@@ -38,7 +38,7 @@ inline bool counter_present(const Entry& entry) {
 }
 
 // Whether the entry is fully reset and every owner has merged the reset (`global_stable`).
-bool counter_spent(const Entry& entry, Hlc global_stable);
+bool can_drop_counter(const Entry& entry, Hlc global_stable);
 
 // The exact sum of the shares of several entries. Reads saturate at the limits of int64, and
 // increments that would exceed them are rejected.

@@ -27,10 +27,10 @@ Entry raise(const Entry& state, uint64_t counter, uint64_t p, uint64_t n) {
 
 TEST_CASE("counter: totals are cumulative, and a vacant entry starts a counter epoch") {
   const Entry one = raise({}, 7, 5, 0);
-  CHECK(one.live[0].payload.birth == 7);
+  CHECK(one.live[0].payload.counter_epoch == 7);
   const Entry two = raise(one, 8, 1, 4);
   REQUIRE(two.live.size() == 1);
-  CHECK(two.live[0].payload.birth == 7);
+  CHECK(two.live[0].payload.counter_epoch == 7);
   CHECK(two.live[0].payload.p == 6);
   CHECK(two.live[0].payload.n == 4);
   CHECK(apply(two, one).live == two.live);
@@ -79,11 +79,11 @@ TEST_CASE("counter: a baseline of another counter epoch is ignored") {
 
 TEST_CASE("counter: a reset entry can be dropped only once the reset is globally stable") {
   const Entry ten = raise({}, 1, 10, 0);
-  CHECK_FALSE(counter_spent(ten, Hlc{UINT64_MAX}));
+  CHECK_FALSE(can_drop_counter(ten, Hlc{UINT64_MAX}));
   const Entry reset = apply(ten, counter_reset(ten, Hlc{5}));
-  CHECK_FALSE(counter_spent(reset, Hlc{5}));
-  CHECK(counter_spent(reset, Hlc{6}));
-  CHECK_FALSE(counter_spent({}, Hlc{UINT64_MAX}));
+  CHECK_FALSE(can_drop_counter(reset, Hlc{5}));
+  CHECK(can_drop_counter(reset, Hlc{6}));
+  CHECK_FALSE(can_drop_counter({}, Hlc{UINT64_MAX}));
 }
 
 TEST_CASE("counter: totals may exceed 64 bits while the value fits") {

@@ -15,31 +15,31 @@ namespace vordb::crdt {
 struct ReplicaId {
   NodeNumber node = 0;
   Number incarnation = 0;  // identifies the disk: the epoch of the entry that admitted it
-  Number life = 0;         // see make_generation()
+  Number generation = 0;   // see make_generation()
   constexpr auto operator<=>(const ReplicaId&) const = default;
-  VORDB_FIELDS(ReplicaId, node, incarnation, life)
+  VORDB_FIELDS(ReplicaId, node, incarnation, generation)
 };
 
 // A generation consists of a 32-bit boot number, which is durably incremented at each start; 16
 // bits that count the creations of the vnode within that boot; and 16 random bits, which
 // distinguish clones of a disk. Later generations compare higher.
-constexpr Number make_life(Number boot, Number creation, Number random) {
+constexpr Number make_generation(Number boot, Number creation, Number random) {
   return boot << 32 | (creation & 0xffff) << 16 | (random & 0xffff);
 }
-constexpr Number boot_of(Number life) { return life >> 32; }
-constexpr Number creation_of(Number life) { return life >> 16 & 0xffff; }
+constexpr Number boot_of(Number generation) { return generation >> 32; }
+constexpr Number creation_of(Number generation) { return generation >> 16 & 0xffff; }
 
-constexpr bool later_lives_are_higher() {
+constexpr bool generations_increase() {
   Number last = 0;
   for (const Number boot : {1u, 2u, UINT32_MAX}) {
     for (const Number creation : {0, 1, 0x100, 0xffff}) {
-      if (make_life(boot, creation, 0) <= last) return false;
-      last = make_life(boot, creation, 0xffff);
+      if (make_generation(boot, creation, 0) <= last) return false;
+      last = make_generation(boot, creation, 0xffff);
     }
   }
   return true;
 }
-static_assert(later_lives_are_higher());
+static_assert(generations_increase());
 
 inline constexpr Number kDotCounterMax = Number{1} << 62;
 

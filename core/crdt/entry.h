@@ -24,13 +24,13 @@ enum class EntryKind : uint8_t { kRegister, kElement, kCounter, kMeta };
 struct Payload {
   Hlc hlc;                   // registers
   Number expires_at_ms = 0;  // registers and meta entries; 0 = never
-  Number birth = 0;          // counters: identifies this series of totals (D13)
+  Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
   CounterTotal p = 0;        // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;        // counters: cumulative decrements in this counter epoch
   bool tombstone = false;    // registers
   std::string value;         // registers
   auto operator<=>(const Payload&) const = default;
-  VORDB_FIELDS(Payload, hlc, expires_at_ms, birth, p, n, tombstone, value)
+  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, p, n, tombstone, value)
 };
 
 struct LiveDot {
@@ -43,12 +43,12 @@ struct LiveDot {
 // The totals that resets of a counter entry have observed. Baselines of the same counter epoch
 // merge by maximum; otherwise the later epoch wins.
 struct Baseline {
-  Number birth = 0;
+  Number counter_epoch = 0;
   CounterTotal p = 0;
   CounterTotal n = 0;
   Hlc reset_hlc;  // time of the latest merged reset
   auto operator<=>(const Baseline&) const = default;
-  VORDB_FIELDS(Baseline, birth, p, n, reset_hlc)
+  VORDB_FIELDS(Baseline, counter_epoch, p, n, reset_hlc)
 };
 
 struct Entry {

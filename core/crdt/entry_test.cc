@@ -66,7 +66,7 @@ TEST_CASE("an entry is vacant only without live dots, context and baseline") {
   context.context.raise(kA, 1);
   CHECK_FALSE(context.vacant());
   Entry baseline;
-  baseline.baseline.birth = 1;
+  baseline.baseline.counter_epoch = 1;
   CHECK_FALSE(baseline.vacant());
 }
 
@@ -94,11 +94,11 @@ TEST_CASE("highest_hlc covers all live dots and the last reset") {
 }
 
 TEST_CASE("generations of a node are ordered by boot, regardless of their random bits") {
-  CHECK(make_life(1, 0xffff, 0xffff) < make_life(2, 0, 0));
-  CHECK(make_life(1, 1, 0xffff) < make_life(1, 2, 0));
-  CHECK(make_life(1, 2, 0x1ffff) == make_life(1, 2, 0xffff));
-  CHECK(boot_of(make_life(7, 2, 3)) == 7);
-  CHECK(creation_of(make_life(7, 2, 3)) == 2);
+  CHECK(make_generation(1, 0xffff, 0xffff) < make_generation(2, 0, 0));
+  CHECK(make_generation(1, 1, 0xffff) < make_generation(1, 2, 0));
+  CHECK(make_generation(1, 2, 0x1ffff) == make_generation(1, 2, 0xffff));
+  CHECK(boot_of(make_generation(7, 2, 3)) == 7);
+  CHECK(creation_of(make_generation(7, 2, 3)) == 2);
   CHECK((ReplicaId{1, 9, 9} < ReplicaId{2, 0, 0}));
   CHECK((ReplicaId{1, 1, 9} < ReplicaId{1, 2, 0}));
   CHECK((Dot{kA, 9} < Dot{kB, 1}));

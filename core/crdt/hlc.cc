@@ -18,10 +18,10 @@ constexpr bool holds(Law law) {
     for (const Number observed : kTimes) {
       for (const Number then_ms : {0, 2}) {
         for (const Number wall_ms : {0, 1, 3}) {
-          for (const Number passed_us : {0, 7999, 24000}) {
+          for (const Number elapsed_us : {0, 7999, 24000}) {
             HlcClock clock{Hlc{start}};
             clock.observe(Hlc{observed}, {then_ms, 5000});
-            if (!law(clock, Hlc{observed}, Instant{wall_ms, 5000 + passed_us})) return false;
+            if (!law(clock, Hlc{observed}, Instant{wall_ms, 5000 + elapsed_us})) return false;
           }
         }
       }

@@ -42,13 +42,14 @@ class HlcClock {
  public:
   // `start` must be at least as high as all earlier timestamps.
   constexpr explicit HlcClock(Hlc start = {})
-      : last_(no_later_than_the_last(start)), anchor_us_(last_.ms() * 1000) {}
+      : last_(clamp_to_max(start)), anchor_us_(last_.ms() * 1000) {}
 
   // Returns the result of advance() without modifying the clock.
   constexpr Hlc at(const Instant& now) const {
-    const Hlc flowed = Hlc::from_ms(flowed_us(now) / 1000);
+    const Hlc extrapolated = Hlc::from_ms(extrapolated_us(now) / 1000);
     const Hlc wall = Hlc::from_ms(now.wall_ms);
-    return flowed > wall ? (flowed > last_ ? flowed : last_) : (wall > last_ ? wall : last_);
+    return extrapolated > wall ? (extrapolated > last_ ? extrapolated : last_)
+                               : (wall > last_ ? wall : last_);
   }
 
   // Advances to the current time and returns it. Unlike tick(), it may repeat a timestamp.
@@ -66,8 +67,8 @@ class HlcClock {
 
   // Ensures that later ticks are greater than `seen`.
   constexpr void observe(Hlc seen, const Instant& now) {
-    if (seen > last_) last_ = no_later_than_the_last(seen);
-    if (anchored_at_us_ == kNever || last_.ms() * 1000 > flowed_us(now)) {
+    if (seen > last_) last_ = clamp_to_max(seen);
+    if (anchored_at_us_ == kNever || last_.ms() * 1000 > extrapolated_us(now)) {
       anchor_us_ = last_.ms() * 1000;
       anchored_at_us_ = now.monotonic_us;
     }
@@ -81,11 +82,11 @@ class HlcClock {
  private:
   static constexpr Number kNever = UINT64_MAX;
 
-  static constexpr Hlc no_later_than_the_last(Hlc time) {
+  static constexpr Hlc clamp_to_max(Hlc time) {
     return time.word > Hlc::kWordMax ? Hlc{Hlc::kWordMax} : time;
   }
 
-  constexpr Number flowed_us(const Instant& now) const {
+  constexpr Number extrapolated_us(const Instant& now) const {
     if (anchored_at_us_ == kNever || now.monotonic_us < anchored_at_us_) return anchor_us_;
     return anchor_us_ + (now.monotonic_us - anchored_at_us_) / 8 * 7;
   }

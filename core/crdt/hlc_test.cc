@@ -72,8 +72,8 @@ TEST_CASE("hlc: with the wall clock set back an hour, time advances at 7/8 of th
   CHECK(clock.at({kHourMs + 8'000, 13'000'000}) == Hlc::from_ms(2 * kHourMs + 7'000));
   // Ticks less than a millisecond apart do not accumulate rounding errors.
   for (uint64_t us = 0; us < 8'000'000; us += 700) clock.tick({kHourMs, 5'000'000 + us});
-  const uint64_t flowed_ms = clock.advance({kHourMs, 13'000'000}).ms() - 2 * kHourMs;
-  CHECK(flowed_ms == 7'000);
+  const uint64_t advanced_ms = clock.advance({kHourMs, 13'000'000}).ms() - 2 * kHourMs;
+  CHECK(advanced_ms == 7'000);
 }
 
 TEST_CASE("hlc: an observed lead over the wall clock shrinks to zero") {
@@ -94,22 +94,22 @@ TEST_CASE("hlc: after a restart, time is extrapolated from the first reading, no
 }
 
 TEST_CASE("hlc: the clock saturates at the maximum timestamp") {
-  constexpr Hlc kLast{Hlc::kWordMax};
-  for (const Hlc seen : {kLast, Hlc{uint64_t{1} << 63}, Hlc{UINT64_MAX}}) {
+  constexpr Hlc kMax{Hlc::kWordMax};
+  for (const Hlc seen : {kMax, Hlc{uint64_t{1} << 63}, Hlc{UINT64_MAX}}) {
     HlcClock clock;
     clock.tick(wall(1000));
     clock.observe(seen, wall(1000));
-    CHECK(clock.last() == kLast);
-    CHECK(clock.tick(wall(1001)) == kLast);
-    CHECK(clock.advance({1001, 8'000'000}) == kLast);
-    CHECK(clock.tick({1001, 16'000'000}) == kLast);
-    CHECK(HlcClock(seen).tick(wall(1)) == kLast);
+    CHECK(clock.last() == kMax);
+    CHECK(clock.tick(wall(1001)) == kMax);
+    CHECK(clock.advance({1001, 8'000'000}) == kMax);
+    CHECK(clock.tick({1001, 16'000'000}) == kMax);
+    CHECK(HlcClock(seen).tick(wall(1)) == kMax);
   }
   HlcClock before(Hlc{Hlc::kWordMax - 1});
-  CHECK(before.tick(wall(1)) == kLast);
-  CHECK(before.tick(wall(1)) == kLast);
+  CHECK(before.tick(wall(1)) == kMax);
+  CHECK(before.tick(wall(1)) == kMax);
   HlcClock far;
-  CHECK(far.tick(wall(UINT64_MAX)) == kLast);
+  CHECK(far.tick(wall(UINT64_MAX)) == kMax);
 }
 
 static_assert(Hlc::from_ms(Hlc::kMsMax).ms() == Hlc::kMsMax);

@@ -26,11 +26,11 @@ const crdt::Entry* KeyState::find(std::string_view subkey) const {
 
 void KeyState::set(std::string_view subkey, SharedEntry entry) {
   const auto at = lower(entries, subkey);
-  const bool there = at != entries.end() && at->subkey == subkey;
+  const bool exists = at != entries.end() && at->subkey == subkey;
   const bool vacant = !entry || entry->vacant();
-  if (there && vacant) {
+  if (exists && vacant) {
     entries.erase(at);
-  } else if (there) {
+  } else if (exists) {
     at->entry = std::move(entry);
   } else if (!vacant) {
     entries.insert(at, KeyEntry{std::string(subkey), std::move(entry)});
@@ -47,7 +47,7 @@ size_t KeyState::bytes() const {
   return total;
 }
 
-bool shows(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms) {
+bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms) {
   crdt::EntryKind kind;
   if (!crdt::parse_kind(subkey, &kind)) return false;
   switch (kind) {

@@ -34,7 +34,7 @@ struct KeyState {
 // Whether the entry contributes a value, an element or a count to a read. Always false for a
 // deadline entry. `now_ms` applies only to registers; sets and counters keep their deadline in a
 // separate entry.
-bool shows(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms);
+bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms);
 // Whether a register or deadline entry is unexpired at `earlier_ms` and expired at `later_ms`. The
 // second overload checks a whole key.
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,

@@ -10,9 +10,9 @@ using namespace vordb;
 namespace {
 
 SharedEntry entry(std::string value) {
-  auto made = std::make_shared<crdt::Entry>();
-  made->live.push_back({{{1, 16, 1}, 1}, {.value = std::move(value)}});
-  return made;
+  auto result = std::make_shared<crdt::Entry>();
+  result->live.push_back({{{1, 16, 1}, 1}, {.value = std::move(value)}});
+  return result;
 }
 
 }  // namespace

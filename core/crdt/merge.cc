@@ -22,16 +22,16 @@ void keep_highest(EntryKind kind, Entry& entry) {
 }
 
 Baseline join(const Baseline& a, const Baseline& b) {
-  if (a.birth != b.birth) return a.birth > b.birth ? a : b;
-  return Baseline{a.birth, std::max(a.p, b.p), std::max(a.n, b.n),
+  if (a.counter_epoch != b.counter_epoch) return a.counter_epoch > b.counter_epoch ? a : b;
+  return Baseline{a.counter_epoch, std::max(a.p, b.p), std::max(a.n, b.n),
                   std::max(a.reset_hlc, b.reset_hlc)};
 }
 
 // A baseline is obsolete if the entry has no totals, or has totals of a later counter epoch. An
 // owner that has dropped the entry has no baseline, so keeping it here would make the replicas
 // diverge permanently if a duplicate of the reset arrives late.
-void forget_stale_baseline(Entry& entry) {
-  if (entry.live.empty() || entry.baseline.birth < entry.live.back().payload.birth)
+void drop_stale_baseline(Entry& entry) {
+  if (entry.live.empty() || entry.baseline.counter_epoch < entry.live.back().payload.counter_epoch)
     entry.baseline = {};
 }
 
@@ -62,7 +62,7 @@ Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs) {
   merged.context.join(theirs.entry.context);
   merged.context.join(theirs.base);
   merged.baseline = join(ours.entry.baseline, theirs.entry.baseline);
-  forget_stale_baseline(merged);
+  drop_stale_baseline(merged);
   return merged;
 }
 

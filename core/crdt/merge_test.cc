@@ -87,8 +87,8 @@ TEST_CASE("merge: a register keeps the highest hlc, then the highest dot") {
 }
 
 TEST_CASE("merge: a counter entry keeps its newest dot, regardless of the totals") {
-  const Entry older = live({{{kA, 1}, {.birth = 1, .p = 100}}});
-  const Entry newer = live({{{kA, 2}, {.birth = 2, .p = 1}}});
+  const Entry older = live({{{kA, 1}, {.counter_epoch = 1, .p = 100}}});
+  const Entry newer = live({{{kA, 2}, {.counter_epoch = 2, .p = 1}}});
   CHECK(merge(EntryKind::kCounter, {older, kNothing}, {newer, kNothing}) == newer);
   CHECK(merge(EntryKind::kCounter, {newer, kNothing}, {older, kNothing}) == newer);
 }
@@ -101,7 +101,7 @@ TEST_CASE("merge: elements and meta entries keep every concurrent dot") {
 }
 
 TEST_CASE("merge: baselines of one counter epoch are joined, and a later epoch replaces them") {
-  Entry a = live({{{kA, 4}, {.birth = 3, .p = 9, .n = 9}}});
+  Entry a = live({{{kA, 4}, {.counter_epoch = 3, .p = 9, .n = 9}}});
   Entry b = a;
   a.baseline = {3, 5, 1, Hlc{10}};
   b.baseline = {3, 2, 4, Hlc{20}};
@@ -113,10 +113,11 @@ TEST_CASE("merge: baselines of one counter epoch are joined, and a later epoch r
 }
 
 TEST_CASE("merge: a baseline of an earlier counter epoch is dropped with its totals") {
-  Entry reset = live({{{kA, 1}, {.birth = 1, .p = 2}}});
+  Entry reset = live({{{kA, 1}, {.counter_epoch = 1, .p = 2}}});
   reset.baseline = {1, 2, 0, Hlc{5}};
-  const Entry reborn = live({{{kA, 3}, {.birth = 3, .n = 1}}});
-  CHECK(merge(EntryKind::kCounter, {reset, kNothing}, {reborn, kNothing}).baseline == Baseline{});
+  const Entry next_epoch = live({{{kA, 3}, {.counter_epoch = 3, .n = 1}}});
+  CHECK(merge(EntryKind::kCounter, {reset, kNothing}, {next_epoch, kNothing}).baseline ==
+        Baseline{});
 }
 
 }  // namespace merge_test

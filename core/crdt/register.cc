@@ -50,7 +50,7 @@ const Payload* register_read(const Entry& entry, Number now_ms) {
   return expires != 0 && expires <= now_ms ? nullptr : &best->payload;
 }
 
-bool register_spent(const Entry& entry, Hlc stable) {
+bool can_drop_register(const Entry& entry, Hlc stable) {
   const LiveDot* best = winner(entry);
   if (!best) return false;
   if (best->payload.tombstone) return best->payload.hlc < stable;

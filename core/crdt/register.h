@@ -22,6 +22,6 @@ const Payload* register_read(const Entry& entry, Number now_ms);
 
 // Whether the entry is a tombstone or expired value older than the stable time, which each replica
 // may drop locally (D11).
-bool register_spent(const Entry& entry, Hlc stable);
+bool can_drop_register(const Entry& entry, Hlc stable);
 
 }  // namespace vordb::crdt

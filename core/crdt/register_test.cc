@@ -68,18 +68,18 @@ TEST_CASE("register: an older put does not undo a deletion") {
 
 TEST_CASE("register: a tombstone is kept until it is stable, and a value indefinitely") {
   const Entry deleted = register_delete({}, {kA, 1}, Hlc{9});
-  CHECK_FALSE(register_spent(deleted, Hlc{9}));
-  CHECK(register_spent(deleted, Hlc{10}));
-  CHECK_FALSE(register_spent(register_put({}, {kA, 1}, Hlc{1}, "v", 0), Hlc{UINT64_MAX}));
-  CHECK_FALSE(register_spent({}, Hlc{UINT64_MAX}));
+  CHECK_FALSE(can_drop_register(deleted, Hlc{9}));
+  CHECK(can_drop_register(deleted, Hlc{10}));
+  CHECK_FALSE(can_drop_register(register_put({}, {kA, 1}, Hlc{1}, "v", 0), Hlc{UINT64_MAX}));
+  CHECK_FALSE(can_drop_register({}, Hlc{UINT64_MAX}));
 }
 
 TEST_CASE("register: an expired value is kept until its write and its deadline are stable") {
   const Entry expiring = register_put({}, {kA, 1}, Hlc::from_ms(500), "v", 1000);
-  CHECK_FALSE(register_spent(expiring, Hlc::from_ms(1000)));
-  CHECK(register_spent(expiring, Hlc{Hlc::from_ms(1000).word + 1}));
+  CHECK_FALSE(can_drop_register(expiring, Hlc::from_ms(1000)));
+  CHECK(can_drop_register(expiring, Hlc{Hlc::from_ms(1000).word + 1}));
   const Entry late = register_put({}, {kA, 1}, Hlc::from_ms(2000), "v", 1000);
-  CHECK_FALSE(register_spent(late, Hlc::from_ms(2000)));
+  CHECK_FALSE(can_drop_register(late, Hlc::from_ms(2000)));
 }
 
 }  // namespace register_test

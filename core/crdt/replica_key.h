@@ -14,7 +14,7 @@ inline constexpr size_t kReplicaKeyBytes = 4 + 8 + 8;
 inline void append_replica(std::string& out, const ReplicaId& replica) {
   append_big_endian(out, replica.node);
   append_big_endian(out, replica.incarnation);
-  append_big_endian(out, replica.life);
+  append_big_endian(out, replica.generation);
 }
 
 // Decodes the first kReplicaKeyBytes of `in`, which must be at least that long.

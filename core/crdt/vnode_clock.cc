@@ -125,8 +125,9 @@ bool VnodeClock::join(const Replica& theirs) {
   return grew;
 }
 
-void VnodeClock::drop_below(const ReplicaId& life) {
-  std::erase_if(replicas_, [&](const Replica& r) { return r.id.node == life.node && r.id < life; });
+void VnodeClock::drop_below(const ReplicaId& bound) {
+  std::erase_if(replicas_,
+                [&](const Replica& r) { return r.id.node == bound.node && r.id < bound; });
 }
 
 Number VnodeClock::count_missing(const VnodeClock& other) const {

@@ -62,7 +62,7 @@ class VnodeClock {
   bool join(const Replica& theirs);
 
   // Removes the same node's generations below `bound`.
-  void drop_below(const ReplicaId& life);
+  void drop_below(const ReplicaId& bound);
 
   // Calls visit(Dot) for the dots of this clock that `other` lacks, in order, until visit returns
   // false.

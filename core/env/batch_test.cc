@@ -12,20 +12,20 @@ using vordb::Batch;
 
 namespace {
 
-struct Seen {
+struct OwnedWrite {
   Batch::Kind kind;
   vordb::Family family;
   std::string key;
   std::string value;
-  bool operator==(const Seen&) const = default;
+  bool operator==(const OwnedWrite&) const = default;
 };
 
-std::vector<Seen> writes_of(const Batch& batch) {
-  std::vector<Seen> seen;
+std::vector<OwnedWrite> writes_of(const Batch& batch) {
+  std::vector<OwnedWrite> writes;
   batch.for_each([&](const Batch::Write& w) {
-    seen.push_back({w.kind, w.family, std::string(w.key), std::string(w.value)});
+    writes.push_back({w.kind, w.family, std::string(w.key), std::string(w.value)});
   });
-  return seen;
+  return writes;
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ TEST_CASE("batch: writes are visited in insertion order") {
   batch.put(1, "", std::string(100'000, 'x'));
   CHECK(batch.writes() == 5);
   CHECK_FALSE(batch.empty());
-  CHECK(writes_of(batch) == std::vector<Seen>{
+  CHECK(writes_of(batch) == std::vector<OwnedWrite>{
                                 {Batch::Kind::kPut, 1, "k", "v"},
                                 {Batch::Kind::kDelete, 2, "k", ""},
                                 {Batch::Kind::kDeleteRange, 65535, "a", "b"},

@@ -19,23 +19,23 @@ enum class MembershipSite : uint8_t;
 
 // A fault point of any kind of actor.
 struct Site {
-  enum class Of : uint8_t { kVnode, kShard, kCoordinator, kMembership };
+  enum class Kind : uint8_t { kVnode, kShard, kCoordinator, kMembership };
 
-  constexpr Site(VnodeSite site) : of(Of::kVnode), place(uint8_t(site)) {}
-  constexpr Site(ShardSite site) : of(Of::kShard), place(uint8_t(site)) {}
-  constexpr Site(CoordinatorSite site) : of(Of::kCoordinator), place(uint8_t(site)) {}
-  constexpr Site(MembershipSite site) : of(Of::kMembership), place(uint8_t(site)) {}
+  constexpr Site(VnodeSite site) : kind(Kind::kVnode), index(uint8_t(site)) {}
+  constexpr Site(ShardSite site) : kind(Kind::kShard), index(uint8_t(site)) {}
+  constexpr Site(CoordinatorSite site) : kind(Kind::kCoordinator), index(uint8_t(site)) {}
+  constexpr Site(MembershipSite site) : kind(Kind::kMembership), index(uint8_t(site)) {}
   bool operator==(const Site&) const = default;
 
-  Of of;
-  uint8_t place;
+  Kind kind;
+  uint8_t index;
 };
 
 class Buggify {
  public:
   virtual ~Buggify() = default;
   // Returns whether the fault point fires this time.
-  virtual bool strikes(Site site) = 0;
+  virtual bool should_fire(Site site) = 0;
 };
 
 }  // namespace vordb

@@ -6,16 +6,16 @@
 namespace vordb {
 
 enum class CoordinatorSite : uint8_t {
-  kAsksSelfLast,
+  kAvoidsLocalReplica,
   kReadsTwice,
-  kIgnoresAnswer,
+  kIgnoresReadResponse,
   kIgnoresAck,
-  kWaitsForNobody,  // retries have no delay
-  kRepairsNothing,
+  kRetriesAtOnce,  // retries have no delay
+  kSkipsReadRepair,
   kMutatesTwice,  // a mutation for another node is sent twice
   kListsOneByOne,
-  kListAsksNext,
-  kGathersAgain,  // a pending repair or write-back repeats the quorum read
+  kListFailsOverEarly,
+  kRepeatsQuorumRead,  // a pending repair or write-back repeats the quorum read
 };
 
 }  // namespace vordb

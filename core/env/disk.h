@@ -66,8 +66,8 @@ struct DiskEvent {
 // space too.
 enum class FreeSpace : uint8_t {
   kEnough,
-  kLow,     // less than the reserve: clients may not add data
-  kLittle,  // less than half of the reserve: only writes that free space are allowed
+  kLow,       // less than the reserve: clients may not add data
+  kCritical,  // less than half of the reserve: only writes that free space are allowed
 };
 
 // The incomplete operations of a node's disk, over all shards.
@@ -116,7 +116,7 @@ class Disk {
 
   // Whether any read has detected corruption in a data family that has not been erased since. Other
   // reads may still succeed.
-  virtual bool damaged() = 0;
+  virtual bool has_corruption() = 0;
 
   // A sequence number that grows with every batch that can no longer be lost in a crash. It never
   // decreases on one disk, even across restarts, so a lower number than before identifies a stale

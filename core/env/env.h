@@ -23,7 +23,7 @@ struct Env {
   Buggify* sites = nullptr;  // null in production
 
   // Whether the fault point fires this time (core/env/buggify.h).
-  bool buggify(Site site) const { return sites != nullptr && sites->strikes(site); }
+  bool buggify(Site site) const { return sites != nullptr && sites->should_fire(site); }
 };
 
 }  // namespace vordb

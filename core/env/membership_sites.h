@@ -7,18 +7,18 @@ namespace vordb {
 
 enum class MembershipSite : uint8_t {
   kSkipsHeartbeat,
-  kTellsNews,  // sends the configuration unrequested
-  kAsksForNews,
-  kSuspects,
+  kSendsConfigUpdate,  // sends the configuration unrequested
+  kRequestsConfigUpdate,
+  kSuspectsMember,
   kReportsMoves,
-  kMovesToNext,  // the report on moves goes to the next member
+  kMoveReportFailsOver,  // the report on moves goes to the next member
   kProposesAtOnce,
-  kGivesUpBallot,
+  kAbandonsBallot,
   kRequestsTwice,
   kVotesTwice,
   kHousekeepsLater,
-  kForgetsCleanReports,
-  kFoundsLater,
+  kResetsEmptyReports,
+  kBootstrapsLater,
 };
 
 }  // namespace vordb

@@ -30,7 +30,7 @@ struct Peers {
   uint64_t epoch = 0;
   NodeNumber self = 0;
   uint64_t incarnation = 0;
-  uint64_t life = 0;  // this process's start ID
+  uint64_t start_id = 0;  // this process's start ID
   // Includes removed members, which must be notified of their removal and may still have data to
   // hand off.
   std::map<NodeNumber, std::string> addresses;

@@ -6,7 +6,7 @@
 namespace vordb {
 
 enum class ShardSite : uint8_t {
-  kDigestAnyway,
+  kResendsDigest,
   kReportsAgain,  // an unchanged report is sent to membership
   kReportsLater,
 };

@@ -7,31 +7,31 @@ namespace vordb {
 
 struct VnodeKnobs {
   // Lead of the HLC upper bound over the wall clock. A restart may wait this long.
-  uint64_t ceiling_lead_ms = 500;
+  uint64_t hlc_bound_lead_ms = 500;
   // Lead of the upper bound over the HLC when the HLC is already ahead of the wall clock. A larger
   // lead would let repeated restarts push the clock further and further ahead.
-  uint64_t ceiling_lead_ahead_ms = 250;
+  uint64_t hlc_bound_lead_ahead_ms = 250;
   uint64_t own_clock_lead = 1000;     // in dots (core/vnode/state/own_clock_row.h)
   uint64_t strips_max = 256;          // entries stripped at once
   uint64_t body_bytes_max = 1 << 20;  // an update message ends with the key that exceeds this size,
   uint64_t body_dots_max = 1000;      // or this number of dots,
-  uint64_t body_asked_max = 128;      // or this number of requested dots
+  uint64_t body_requested_max = 128;  // or this number of requested dots
   uint64_t entry_dots_max = 16;       // older dots per entry and replica in a causal delta
-  uint64_t gossip_wanted_max = 4096;  // missing dots per gossip round
-  uint64_t gossip_patience_intervals = 3;  // timeout of a catch-up request, in sync intervals
-  uint64_t gossip_large = 16;              // a backlog of more dots is sent only on request
-  uint64_t catch_ups_max = 3;              // vnodes of one shard that catch up at once
-  uint64_t push_entries_max = 2000;        // a larger causal delta is left to gossip
-  uint64_t fetches_max = 8;                // snapshots received at once by one shard's vnodes
-  uint64_t fetch_again_us = 2'000'000;
-  uint64_t fetch_asked_max = 5;  // requests for one part before the transfer is abandoned
+  uint64_t gossip_dots_max = 4096;    // missing dots per gossip round
+  uint64_t catch_up_timeout_intervals = 3;  // timeout of a catch-up request, in sync intervals
+  uint64_t catch_up_threshold = 16;         // a backlog of more dots is sent only on request
+  uint64_t catch_ups_max = 3;               // vnodes of one shard that catch up at once
+  uint64_t push_entries_max = 2000;         // a larger causal delta is left to gossip
+  uint64_t fetches_max = 8;                 // snapshots received at once by one shard's vnodes
+  uint64_t fetch_retry_us = 2'000'000;
+  uint64_t fetch_attempts_max = 5;  // requests for one part before the transfer is abandoned
   uint64_t fetch_scan_records = 2000;
   // The size of a snapshot part. Reading, sending and merging a part each take one turn, during
   // which clients wait.
   uint64_t part_records = 100;
   uint64_t part_bytes = 128 << 10;
   // A disk snapshot occupies space, so the sender closes it if the receiver is idle for this long.
-  uint64_t give_patience_us = 30'000'000;
+  uint64_t snapshot_idle_timeout_us = 30'000'000;
   uint64_t list_page_records = 256;
   uint64_t sweep_page_records = 256;
   // When garbage collection falls behind, a few vnodes per shard read larger pages without pausing.
@@ -41,14 +41,14 @@ struct VnodeKnobs {
   uint64_t purge_steps_max = 64;     // an expired key that needs more steps is left to the sweep
   // The delay that each successive owner adds before it purges an expired key, so that normally
   // only the first owner does.
-  uint64_t purge_turn_ms = 30'000;
+  uint64_t purge_stagger_ms = 30'000;
   // Acks deferred until their placement version arrives; more are dropped.
   uint64_t early_acks_max = 1000;
   uint64_t scrub_records = 1000;  // records compared at once
-  uint64_t scrub_patience_us = 3'000'000;
+  uint64_t scrub_timeout_us = 3'000'000;
   // The recheck of a suspected mismatch must first wait until all owners have announced a requested
   // stable time.
-  uint64_t scrub_doubt_patience_us = 20'000'000;
+  uint64_t scrub_recheck_timeout_us = 20'000'000;
   bool operator==(const VnodeKnobs&) const = default;
 };
 

@@ -11,9 +11,9 @@ class PeerMessage;
 class Request;
 }  // namespace pb
 
-bool keeps_rules(const pb::CausalToken& message);
+bool satisfies_rules(const pb::CausalToken& message);
 // Also returns false if the message has unknown fields.
-bool keeps_rules(const pb::PeerMessage& message);
-bool keeps_rules(const pb::Request& message);
+bool satisfies_rules(const pb::PeerMessage& message);
+bool satisfies_rules(const pb::Request& message);
 
 }  // namespace vordb

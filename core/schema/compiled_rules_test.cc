@@ -28,15 +28,14 @@ using AnyMessage = google::protobuf::Message;
 using Change = std::function<void(AnyMessage* part)>;
 
 template <typename M>
-std::vector<M> samples(const std::string& folder, const std::string& prefix) {
+std::vector<M> samples(const std::string& directory, const std::string& prefix) {
   std::vector<M> found;
-  const std::string path = std::string(VORDB_SOURCE_DIR) + "/proto/samples/" + folder;
+  const std::string path = std::string(VORDB_SOURCE_DIR) + "/proto/samples/" + directory;
   for (const auto& file : std::filesystem::directory_iterator(path)) {
     const std::string name = file.path().filename().string();
     // Hello and Welcome are not PeerMessages, and short forms are validated only after expansion.
-    const bool is_other =
-        name == "hello.txt" || name == "welcome.txt" || name.ends_with(".short.txt");
-    if (!name.starts_with(prefix) || is_other) continue;
+    const bool skip = name == "hello.txt" || name == "welcome.txt" || name.ends_with(".short.txt");
+    if (!name.starts_with(prefix) || skip) continue;
     std::ifstream stream(file.path());
     std::string text;
     for (std::string line; std::getline(stream, line) && !line.starts_with("---");)
@@ -83,7 +82,7 @@ void set_number(AnyMessage* part, const FieldDescriptor* field, uint64_t number)
 }
 
 // Boundary values: the field's min and max and all named bounds, each with its neighbors.
-std::vector<uint64_t> numbers_of(const FieldDescriptor* field) {
+std::vector<uint64_t> boundary_numbers(const FieldDescriptor* field) {
   const auto& options = field->options();
   std::vector<uint64_t> numbers = {0, 1, 1ull << 31, 1ull << 62, 1ull << 63, UINT64_MAX};
   for (const uint64_t bound :
@@ -93,7 +92,7 @@ std::vector<uint64_t> numbers_of(const FieldDescriptor* field) {
   return numbers;
 }
 
-std::vector<std::string> texts_of(const FieldDescriptor* field) {
+std::vector<std::string> boundary_strings(const FieldDescriptor* field) {
   std::vector<std::string> texts = {"", "\xff", std::string(1, '\0'), "\1a", "\2", "\3b", "\4"};
   const auto& options = field->options();
   for (const size_t bound :
@@ -120,13 +119,13 @@ std::vector<Change> changes_of_list(const FieldDescriptor* field, int size) {
       part->GetReflection()->AddMessage(part, field)->ParseFromString(last);
     });
   } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
-    for (const std::string& text : texts_of(field)) {
+    for (const std::string& text : boundary_strings(field)) {
       changes.push_back([=](AnyMessage* part) {
         part->GetReflection()->SetRepeatedString(part, field, 0, text);
       });
     }
-    const uint32_t most = field->options().GetExtension(pb::max_items);
-    for (const int items : {int(most), int(most) + 1}) {
+    const uint32_t max_items = field->options().GetExtension(pb::max_items);
+    for (const int items : {int(max_items), int(max_items) + 1}) {
       changes.push_back([=](AnyMessage* part) {
         for (int i = size; i < items; ++i) part->GetReflection()->AddString(part, field, "a");
       });
@@ -149,7 +148,7 @@ std::vector<Change> changes_of(const AnyMessage& part) {
       for (Change& change : changes_of_list(field, reflection.FieldSize(part, field)))
         changes.push_back(std::move(change));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
-      for (const std::string& text : texts_of(field)) {
+      for (const std::string& text : boundary_strings(field)) {
         changes.push_back([=](AnyMessage* changed) {
           changed->GetReflection()->SetString(changed, field, text);
         });
@@ -158,7 +157,7 @@ std::vector<Change> changes_of(const AnyMessage& part) {
       changes.push_back(
           [=](AnyMessage* changed) { changed->GetReflection()->MutableMessage(changed, field); });
     } else {
-      for (const uint64_t number : numbers_of(field))
+      for (const uint64_t number : boundary_numbers(field))
         changes.push_back([=](AnyMessage* changed) { set_number(changed, field, number); });
     }
   }
@@ -166,39 +165,40 @@ std::vector<Change> changes_of(const AnyMessage& part) {
 }
 
 template <typename M>
-void check_all(const std::string& folder, const std::string& prefix, Constraints::Unknown unknown) {
+void check_all(const std::string& directory, const std::string& prefix,
+               Constraints::Unknown unknown) {
   const Constraints constraints({M::descriptor()}, unknown);
-  uint32_t kept = 0, broken = 0;
-  for (M sample : samples<M>(folder, prefix)) {
-    REQUIRE(keeps_rules(sample));
+  uint32_t valid = 0, invalid = 0;
+  for (M sample : samples<M>(directory, prefix)) {
+    REQUIRE(satisfies_rules(sample));
     std::vector<AnyMessage*> parts;
     collect(&sample, &parts);
-    for (size_t at = 0; at < parts.size(); ++at) {
-      for (const Change& change : changes_of(*parts[at])) {
+    for (size_t index = 0; index < parts.size(); ++index) {
+      for (const Change& change : changes_of(*parts[index])) {
         M changed = sample;
         std::vector<AnyMessage*> changed_parts;
         collect(&changed, &changed_parts);
-        change(changed_parts[at]);
+        change(changed_parts[index]);
         const absl::Status status = constraints.check(changed);
-        REQUIRE_MESSAGE(keeps_rules(changed) == status.ok(), status);
-        ++(status.ok() ? kept : broken);
+        REQUIRE_MESSAGE(satisfies_rules(changed) == status.ok(), status);
+        ++(status.ok() ? valid : invalid);
       }
     }
   }
-  CHECK(kept > 0);
-  CHECK(broken > 0);
+  CHECK(valid > 0);
+  CHECK(invalid > 0);
 }
 
 TEST_CASE("compiled rules: agree with the constraints on client requests") {
-  check_all<pb::Request>("client", "Request", Constraints::Unknown::kLetPass);
+  check_all<pb::Request>("client", "Request", Constraints::Unknown::kAllow);
 }
 
 TEST_CASE("compiled rules: agree with the constraints on causal tokens") {
-  check_all<pb::CausalToken>("client", "CausalToken", Constraints::Unknown::kLetPass);
+  check_all<pb::CausalToken>("client", "CausalToken", Constraints::Unknown::kAllow);
 }
 
 TEST_CASE("compiled rules: agree with the constraints on peer messages") {
-  check_all<pb::PeerMessage>("peer", "", Constraints::Unknown::kRefuse);
+  check_all<pb::PeerMessage>("peer", "", Constraints::Unknown::kReject);
 }
 
 }  // namespace

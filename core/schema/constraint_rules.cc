@@ -19,7 +19,7 @@ struct Limits {
 };
 
 // The maximum value of a field with this named bound.
-std::optional<uint64_t> highest(pb::Bound bound) {
+std::optional<uint64_t> max_value(pb::Bound bound) {
   switch (bound) {
     case pb::HLC:
       return Hlc::kWordMax;
@@ -37,7 +37,7 @@ Limits limits_of(const FieldDescriptor* field) {
   Limits limits;
   if (options.HasExtension(pb::min)) limits.min = options.GetExtension(pb::min);
   if (options.HasExtension(pb::max)) limits.max = uint64_t(options.GetExtension(pb::max));
-  if (options.HasExtension(pb::bound)) limits.max = highest(options.GetExtension(pb::bound));
+  if (options.HasExtension(pb::bound)) limits.max = max_value(options.GetExtension(pb::bound));
   return limits;
 }
 
@@ -54,9 +54,9 @@ bool is_integer(FieldDescriptor::CppType type) {
 NumberRange range_of(const FieldDescriptor* field) {
   const Limits limits = limits_of(field);
   if (!limits.min && !limits.max) return {};
-  const bool with_sign = is_signed(field->cpp_type());
-  const uint64_t first = limits.min ? uint64_t(*limits.min) : with_sign ? uint64_t(INT64_MIN) : 0;
-  const uint64_t last = limits.max ? *limits.max : with_sign ? uint64_t(INT64_MAX) : UINT64_MAX;
+  const bool signed_type = is_signed(field->cpp_type());
+  const uint64_t first = limits.min ? uint64_t(*limits.min) : signed_type ? uint64_t(INT64_MIN) : 0;
+  const uint64_t last = limits.max ? *limits.max : signed_type ? uint64_t(INT64_MAX) : UINT64_MAX;
   return {first, last - first};
 }
 
@@ -77,20 +77,21 @@ FieldRule read_options(const FieldDescriptor* field) {
 
   const bool is_bytes = rule.type == FieldDescriptor::CPPTYPE_STRING;
   const bool is_message = rule.type == FieldDescriptor::CPPTYPE_MESSAGE;
-  VORDB_ASSERT(is_integer(rule.type) || rule.range.is_all(),
+  VORDB_ASSERT(is_integer(rule.type) || rule.range.is_unbounded(),
                "min and max apply only to integer fields");
-  VORDB_ASSERT(is_bytes || !rule.of_bytes(), "byte rules apply only to string and bytes fields");
+  VORDB_ASSERT(is_bytes || !rule.has_byte_rules(),
+               "byte rules apply only to string and bytes fields");
   VORDB_ASSERT(!rule.required || (is_message && !rule.is_repeated),
                "required applies only to singular message fields");
   VORDB_ASSERT(!rule.ascending || rule.is_repeated, "ascending applies only to repeated fields");
   return rule;
 }
 
-bool one_required(const OneofDescriptor* oneof) {
+bool is_oneof_required(const OneofDescriptor* oneof) {
   return oneof->options().GetExtension(pb::one_required);
 }
 
-OneofRules& choice_of(const OneofDescriptor* oneof, MessageRules* out) {
+OneofRules& oneof_rules(const OneofDescriptor* oneof, MessageRules* out) {
   for (OneofRules& rules : out->oneofs) {
     if (rules.oneof == oneof) return rules;
   }
@@ -111,8 +112,8 @@ std::string range_text(const FieldDescriptor* field) {
 }
 
 // Collects all types first, so that the rules of recursive types can refer to each other.
-RuleTables::RuleTables(const std::vector<const Descriptor*>& roots, bool refuses_unknown)
-    : refuses_unknown_(refuses_unknown) {
+RuleTables::RuleTables(const std::vector<const Descriptor*>& roots, bool rejects_unknown)
+    : rejects_unknown_(rejects_unknown) {
   for (const Descriptor* root : roots) add(root);
   for (const Descriptor* type : types_) fill(type, rules_.at(type).get());
 }
@@ -132,41 +133,44 @@ void RuleTables::add(const Descriptor* type) {
 }
 
 // Whether the type or any nested type has a rule. Validation skips all other types.
-bool RuleTables::matters(const Descriptor* type, std::vector<const Descriptor*>* above) const {
-  if (refuses_unknown_) return true;
-  for (const Descriptor* seen : *above) {
-    if (seen == type) return false;
+bool RuleTables::needs_check(const Descriptor* type,
+                             std::vector<const Descriptor*>* ancestors) const {
+  if (rejects_unknown_) return true;
+  for (const Descriptor* ancestor : *ancestors) {
+    if (ancestor == type) return false;
   }
-  above->push_back(type);
+  ancestors->push_back(type);
   bool found = false;
   for (int i = 0; i < type->field_count() && !found; ++i) {
     const FieldDescriptor* field = type->field(i);
     found = read_options(field).has_rules() ||
-            (field->message_type() != nullptr && matters(field->message_type(), above));
+            (field->message_type() != nullptr && needs_check(field->message_type(), ancestors));
   }
-  for (int i = 0; i < type->oneof_decl_count(); ++i) found |= one_required(type->oneof_decl(i));
-  above->pop_back();
+  for (int i = 0; i < type->oneof_decl_count(); ++i)
+    found |= is_oneof_required(type->oneof_decl(i));
+  ancestors->pop_back();
   return found;
 }
 
 void RuleTables::fill(const Descriptor* type, MessageRules* out) const {
-  out->refuses_unknown = refuses_unknown_;
+  out->rejects_unknown = rejects_unknown_;
   for (int i = 0; i < type->field_count(); ++i) {
     const FieldDescriptor* field = type->field(i);
     FieldRule rule = read_options(field);
-    std::vector<const Descriptor*> above;
-    if (field->message_type() != nullptr && matters(field->message_type(), &above)) {
+    std::vector<const Descriptor*> ancestors;
+    if (field->message_type() != nullptr && needs_check(field->message_type(), &ancestors)) {
       rule.message = find(field->message_type());
     }
     if (!rule.has_rules()) continue;
     if (field->real_containing_oneof() == nullptr) {
       out->fields.push_back(rule);
     } else {
-      choice_of(field->real_containing_oneof(), out).by_index[field->index_in_oneof()] = rule;
+      oneof_rules(field->real_containing_oneof(), out).by_index[field->index_in_oneof()] = rule;
     }
   }
   for (int i = 0; i < type->oneof_decl_count(); ++i) {
-    if (one_required(type->oneof_decl(i))) choice_of(type->oneof_decl(i), out).required = true;
+    if (is_oneof_required(type->oneof_decl(i)))
+      oneof_rules(type->oneof_decl(i), out).required = true;
   }
 }
 

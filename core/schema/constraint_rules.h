@@ -18,10 +18,10 @@ namespace vordb {
 // The inclusive range [first, first + span] of any integer type, in wrapping 64-bit arithmetic.
 struct NumberRange {
   uint64_t first = 0;
-  uint64_t more = std::numeric_limits<uint64_t>::max();
+  uint64_t span = std::numeric_limits<uint64_t>::max();
 
-  bool is_all() const { return more == std::numeric_limits<uint64_t>::max(); }
-  bool has(uint64_t bits) const { return bits - first <= more; }
+  bool is_unbounded() const { return span == std::numeric_limits<uint64_t>::max(); }
+  bool contains(uint64_t bits) const { return bits - first <= span; }
 };
 
 struct MessageRules;
@@ -42,12 +42,12 @@ struct FieldRule {
   bool required = false;
   bool ascending = false;
 
-  bool of_bytes() const {
+  bool has_byte_rules() const {
     return min_bytes > 0 || max_bytes != std::numeric_limits<uint32_t>::max() || utf8 || subkey;
   }
   bool has_rules() const {
-    return !range.is_all() || of_bytes() || required || ascending || message != nullptr ||
-           max_items != std::numeric_limits<uint32_t>::max();
+    return !range.is_unbounded() || has_byte_rules() || required || ascending ||
+           message != nullptr || max_items != std::numeric_limits<uint32_t>::max();
   }
 };
 
@@ -59,7 +59,7 @@ struct OneofRules {
 };
 
 struct MessageRules {
-  bool refuses_unknown = false;  // whether unknown fields are a violation
+  bool rejects_unknown = false;  // whether unknown fields are a violation
   std::vector<FieldRule> fields;
   std::vector<OneofRules> oneofs;
 };
@@ -70,7 +70,7 @@ std::string range_text(const google::protobuf::FieldDescriptor* field);
 class RuleTables {
  public:
   // Builds tables for `roots` and all message types that they contain.
-  RuleTables(const std::vector<const google::protobuf::Descriptor*>& roots, bool refuses_unknown);
+  RuleTables(const std::vector<const google::protobuf::Descriptor*>& roots, bool rejects_unknown);
 
   // Null if there is no table for the type.
   const MessageRules* find(const google::protobuf::Descriptor* type) const;
@@ -79,13 +79,13 @@ class RuleTables {
 
  private:
   void add(const google::protobuf::Descriptor* type);
-  bool matters(const google::protobuf::Descriptor* type,
-               std::vector<const google::protobuf::Descriptor*>* above) const;
+  bool needs_check(const google::protobuf::Descriptor* type,
+                   std::vector<const google::protobuf::Descriptor*>* ancestors) const;
   void fill(const google::protobuf::Descriptor* type, MessageRules* out) const;
 
   absl::flat_hash_map<const google::protobuf::Descriptor*, std::unique_ptr<MessageRules>> rules_;
   std::vector<const google::protobuf::Descriptor*> types_;
-  bool refuses_unknown_;
+  bool rejects_unknown_;
 };
 
 }  // namespace vordb

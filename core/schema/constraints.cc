@@ -22,8 +22,9 @@ using AnyMessage = google::protobuf::Message;
 using google::protobuf::Reflection;
 
 // Each check returns true if the rules hold. Otherwise it sets `error` and returns false.
-bool broken(const FieldRule& rule, const std::string& what, std::string* wrong) {
-  *wrong = absl::StrCat(rule.field->containing_type()->name(), ".", rule.field->name(), ": ", what);
+bool fail(const FieldRule& rule, const std::string& reason, std::string* error) {
+  *error =
+      absl::StrCat(rule.field->containing_type()->name(), ".", rule.field->name(), ": ", reason);
   return false;
 }
 
@@ -33,21 +34,21 @@ std::string length_text(const FieldRule& rule) {
   return absl::StrCat(rule.min_bytes, "..", rule.max_bytes);
 }
 
-bool check_bytes(const FieldRule& rule, std::string_view bytes, std::string* wrong) {
+bool check_bytes(const FieldRule& rule, std::string_view bytes, std::string* error) {
   if (bytes.size() < rule.min_bytes || bytes.size() > rule.max_bytes) [[unlikely]]
-    return broken(rule, absl::StrCat(bytes.size(), " bytes, must be ", length_text(rule)), wrong);
+    return fail(rule, absl::StrCat(bytes.size(), " bytes, must be ", length_text(rule)), error);
   if (rule.utf8 && !bytes.empty() && !is_utf8(bytes)) [[unlikely]]
-    return broken(rule, "must be valid UTF-8", wrong);
+    return fail(rule, "must be valid UTF-8", error);
   crdt::EntryKind kind;
   if (rule.subkey && !crdt::parse_kind(bytes, &kind)) [[unlikely]]
-    return broken(rule, "must be a valid subkey", wrong);
+    return fail(rule, "must be a valid subkey", error);
   return true;
 }
 
-bool check_number(const FieldRule& rule, uint64_t bits, std::string* wrong) {
-  if (rule.range.has(bits)) [[likely]]
+bool check_number(const FieldRule& rule, uint64_t bits, std::string* error) {
+  if (rule.range.contains(bits)) [[likely]]
     return true;
-  return broken(rule, absl::StrCat("must be ", range_text(rule.field)), wrong);
+  return fail(rule, absl::StrCat("must be ", range_text(rule.field)), error);
 }
 
 // Returns an integer field of any type as 64 bits, sign-extended if it is signed.
@@ -84,14 +85,15 @@ uint64_t bits_at(const AnyMessage& message, const Reflection& reflection, const 
 }
 
 // Compares two integers, as signed values if their type is signed.
-std::strong_ordering order(uint64_t a, uint64_t b, FieldDescriptor::CppType type) {
-  const bool without_sign =
+std::strong_ordering compare(uint64_t a, uint64_t b, FieldDescriptor::CppType type) {
+  const bool is_unsigned =
       type == FieldDescriptor::CPPTYPE_UINT32 || type == FieldDescriptor::CPPTYPE_UINT64;
-  return without_sign ? a <=> b : int64_t(a) <=> int64_t(b);
+  return is_unsigned ? a <=> b : int64_t(a) <=> int64_t(b);
 }
 
 // Compares a field of two messages. Submessages are compared field by field.
-std::strong_ordering order(const AnyMessage& a, const AnyMessage& b, const FieldDescriptor* field) {
+std::strong_ordering compare(const AnyMessage& a, const AnyMessage& b,
+                             const FieldDescriptor* field) {
   const Reflection& reflection = *a.GetReflection();
   std::string scratch_a, scratch_b;
   const FieldDescriptor::CppType type = field->cpp_type();
@@ -104,93 +106,95 @@ std::strong_ordering order(const AnyMessage& a, const AnyMessage& b, const Field
       const AnyMessage& inner_b = reflection.GetMessage(b, field);
       for (int i = 0; i < field->message_type()->field_count(); ++i) {
         const std::strong_ordering by_field =
-            order(inner_a, inner_b, field->message_type()->field(i));
+            compare(inner_a, inner_b, field->message_type()->field(i));
         if (by_field != 0) return by_field;
       }
       return std::strong_ordering::equal;
     }
     default:
-      return order(bits_of(a, reflection, field, type), bits_of(b, reflection, field, type), type);
+      return compare(bits_of(a, reflection, field, type), bits_of(b, reflection, field, type),
+                     type);
   }
 }
 
-bool rises(const FieldRule& rule, const AnyMessage& message, const Reflection& reflection, int i) {
+bool is_ascending_at(const FieldRule& rule, const AnyMessage& message, const Reflection& reflection,
+                     int i) {
   std::string scratch_a, scratch_b;
   switch (rule.type) {
     case FieldDescriptor::CPPTYPE_STRING:
       return reflection.GetRepeatedStringReference(message, rule.field, i - 1, &scratch_a) <
              reflection.GetRepeatedStringReference(message, rule.field, i, &scratch_b);
     case FieldDescriptor::CPPTYPE_MESSAGE:
-      return order(reflection.GetRepeatedMessage(message, rule.field, i - 1),
-                   reflection.GetRepeatedMessage(message, rule.field, i),
-                   rule.field->message_type()->field(0)) < 0;
+      return compare(reflection.GetRepeatedMessage(message, rule.field, i - 1),
+                     reflection.GetRepeatedMessage(message, rule.field, i),
+                     rule.field->message_type()->field(0)) < 0;
     default:
-      return order(bits_at(message, reflection, rule, i - 1), bits_at(message, reflection, rule, i),
-                   rule.type) < 0;
+      return compare(bits_at(message, reflection, rule, i - 1),
+                     bits_at(message, reflection, rule, i), rule.type) < 0;
   }
 }
 
-bool check_message(const MessageRules& rules, const AnyMessage& message, std::string* wrong);
+bool check_message(const MessageRules& rules, const AnyMessage& message, std::string* error);
 
 bool check_repeated(const FieldRule& rule, const AnyMessage& message, const Reflection& reflection,
-                    std::string* wrong) {
+                    std::string* error) {
   const int items = reflection.FieldSize(message, rule.field);
   if (uint32_t(items) > rule.max_items) [[unlikely]]
-    return broken(rule, absl::StrCat(items, " items, must be at most ", rule.max_items), wrong);
+    return fail(rule, absl::StrCat(items, " items, must be at most ", rule.max_items), error);
   std::string scratch;
   for (int i = 0; i < items; ++i) {
-    if (rule.ascending && i > 0 && !rises(rule, message, reflection, i)) [[unlikely]]
-      return broken(rule, "must be in strictly ascending order", wrong);
-    bool holds = true;
+    if (rule.ascending && i > 0 && !is_ascending_at(rule, message, reflection, i)) [[unlikely]]
+      return fail(rule, "must be in strictly ascending order", error);
+    bool valid = true;
     if (rule.message != nullptr) {
-      holds = check_message(*rule.message, reflection.GetRepeatedMessage(message, rule.field, i),
-                            wrong);
-    } else if (rule.of_bytes()) {
+      valid = check_message(*rule.message, reflection.GetRepeatedMessage(message, rule.field, i),
+                            error);
+    } else if (rule.has_byte_rules()) {
       const std::string& bytes =
           reflection.GetRepeatedStringReference(message, rule.field, i, &scratch);
-      holds = check_bytes(rule, bytes, wrong);
-    } else if (!rule.range.is_all()) {
-      holds = check_number(rule, bits_at(message, reflection, rule, i), wrong);
+      valid = check_bytes(rule, bytes, error);
+    } else if (!rule.range.is_unbounded()) {
+      valid = check_number(rule, bits_at(message, reflection, rule, i), error);
     }
-    if (!holds) return false;
+    if (!valid) return false;
   }
   return true;
 }
 
 bool check_field(const FieldRule& rule, const AnyMessage& message, const Reflection& reflection,
-                 std::string* scratch, std::string* wrong) {
-  if (rule.is_repeated) return check_repeated(rule, message, reflection, wrong);
+                 std::string* scratch, std::string* error) {
+  if (rule.is_repeated) return check_repeated(rule, message, reflection, error);
   if (rule.type == FieldDescriptor::CPPTYPE_MESSAGE) {
     if (!reflection.HasField(message, rule.field))
-      return !rule.required || broken(rule, "is required", wrong);
+      return !rule.required || fail(rule, "is required", error);
     return rule.message == nullptr ||
-           check_message(*rule.message, reflection.GetMessage(message, rule.field), wrong);
+           check_message(*rule.message, reflection.GetMessage(message, rule.field), error);
   }
   if (rule.type == FieldDescriptor::CPPTYPE_STRING)
-    return check_bytes(rule, reflection.GetStringReference(message, rule.field, scratch), wrong);
-  return check_number(rule, bits_of(message, reflection, rule.field, rule.type), wrong);
+    return check_bytes(rule, reflection.GetStringReference(message, rule.field, scratch), error);
+  return check_number(rule, bits_of(message, reflection, rule.field, rule.type), error);
 }
 
-bool check_message(const MessageRules& rules, const AnyMessage& message, std::string* wrong) {
+bool check_message(const MessageRules& rules, const AnyMessage& message, std::string* error) {
   const Reflection& reflection = *message.GetReflection();
-  if (rules.refuses_unknown && !reflection.GetUnknownFields(message).empty()) [[unlikely]] {
-    *wrong = absl::StrCat(message.GetDescriptor()->name(), ": has an unknown field");
+  if (rules.rejects_unknown && !reflection.GetUnknownFields(message).empty()) [[unlikely]] {
+    *error = absl::StrCat(message.GetDescriptor()->name(), ": has an unknown field");
     return false;
   }
   std::string scratch;
   for (const FieldRule& rule : rules.fields) {
-    if (!check_field(rule, message, reflection, &scratch, wrong)) return false;
+    if (!check_field(rule, message, reflection, &scratch, error)) return false;
   }
-  for (const OneofRules& choice : rules.oneofs) {
-    const FieldDescriptor* set = reflection.GetOneofFieldDescriptor(message, choice.oneof);
-    if (set == nullptr && choice.required) [[unlikely]] {
-      *wrong =
-          absl::StrCat(message.GetDescriptor()->name(), ".", choice.oneof->name(), ": is required");
+  for (const OneofRules& oneof_rules : rules.oneofs) {
+    const FieldDescriptor* set = reflection.GetOneofFieldDescriptor(message, oneof_rules.oneof);
+    if (set == nullptr && oneof_rules.required) [[unlikely]] {
+      *error = absl::StrCat(message.GetDescriptor()->name(), ".", oneof_rules.oneof->name(),
+                            ": is required");
       return false;
     }
     if (set == nullptr) continue;
-    const std::optional<FieldRule>& rule = choice.by_index[set->index_in_oneof()];
-    if (rule && !check_field(*rule, message, reflection, &scratch, wrong)) return false;
+    const std::optional<FieldRule>& rule = oneof_rules.by_index[set->index_in_oneof()];
+    if (rule && !check_field(*rule, message, reflection, &scratch, error)) return false;
   }
   return true;
 }
@@ -199,18 +203,22 @@ bool check_message(const MessageRules& rules, const AnyMessage& message, std::st
 class LengthPrinter : public google::protobuf::TextFormat::FastFieldValuePrinter {
  public:
   using Generator = google::protobuf::TextFormat::BaseTextGenerator;
-  void PrintString(const std::string& value, Generator* out) const override { length(value, out); }
-  void PrintBytes(const std::string& value, Generator* out) const override { length(value, out); }
-  void PrintInt32(int32_t, Generator* out) const override { hidden(out); }
-  void PrintUInt32(uint32_t, Generator* out) const override { hidden(out); }
-  void PrintInt64(int64_t, Generator* out) const override { hidden(out); }
-  void PrintUInt64(uint64_t, Generator* out) const override { hidden(out); }
+  void PrintString(const std::string& value, Generator* out) const override {
+    print_length(value, out);
+  }
+  void PrintBytes(const std::string& value, Generator* out) const override {
+    print_length(value, out);
+  }
+  void PrintInt32(int32_t, Generator* out) const override { print_hidden(out); }
+  void PrintUInt32(uint32_t, Generator* out) const override { print_hidden(out); }
+  void PrintInt64(int64_t, Generator* out) const override { print_hidden(out); }
+  void PrintUInt64(uint64_t, Generator* out) const override { print_hidden(out); }
 
  private:
-  static void length(const std::string& value, Generator* out) {
+  static void print_length(const std::string& value, Generator* out) {
     out->PrintString(absl::StrCat("<", value.size(), " bytes>"));
   }
-  static void hidden(Generator* out) { out->PrintLiteral("<hidden>"); }
+  static void print_hidden(Generator* out) { out->PrintLiteral("<hidden>"); }
 };
 
 }  // namespace
@@ -222,7 +230,7 @@ struct Constraints::Tables {
 
 Constraints::Constraints(const std::vector<const google::protobuf::Descriptor*>& roots,
                          Unknown unknown)
-    : tables_(new Tables{RuleTables(roots, unknown == Unknown::kRefuse), {}}) {
+    : tables_(new Tables{RuleTables(roots, unknown == Unknown::kReject), {}}) {
   google::protobuf::TextFormat::Printer& printer = tables_->printer;
   for (const google::protobuf::Descriptor* type : tables_->rules.types()) {
     for (int i = 0; i < type->field_count(); ++i) {
@@ -256,9 +264,9 @@ Constraints::~Constraints() = default;
 absl::Status Constraints::check(const AnyMessage& message) const {
   const MessageRules* rules = tables_->rules.find(message.GetDescriptor());
   VORDB_ASSERT(rules != nullptr, "no rule table for this message type");
-  std::string wrong;
-  if (check_message(*rules, message, &wrong)) return absl::OkStatus();
-  return absl::InvalidArgumentError(wrong);
+  std::string error;
+  if (check_message(*rules, message, &error)) return absl::OkStatus();
+  return absl::InvalidArgumentError(error);
 }
 
 std::string Constraints::redact(const AnyMessage& message) const {

@@ -20,10 +20,10 @@ namespace vordb {
 class Constraints {
  public:
   // How to treat fields that are not in the schema.
-  enum class Unknown : uint8_t { kLetPass, kRefuse };
+  enum class Unknown : uint8_t { kAllow, kReject };
   // Builds tables for `roots` and all message types that they contain.
   explicit Constraints(const std::vector<const google::protobuf::Descriptor*>& roots,
-                       Unknown unknown = Unknown::kLetPass);
+                       Unknown unknown = Unknown::kAllow);
   ~Constraints();
   Constraints(const Constraints&) = delete;
   Constraints& operator=(const Constraints&) = delete;

@@ -23,7 +23,7 @@ const Constraints& client_constraints() {
   return constraints;
 }
 
-std::string broken_rule(const google::protobuf::Message& message) {
+std::string violation(const google::protobuf::Message& message) {
   return std::string(client_constraints().check(message).message());
 }
 
@@ -84,46 +84,46 @@ struct RuntimeType {
 }  // namespace
 
 TEST_CASE("constraints: valid messages pass, including at both bounds") {
-  CHECK(broken_rule(put("k", "")) == "");
-  CHECK(broken_rule(put(std::string(65535, 'k'), "v")) == "");
-  CHECK(broken_rule(pb::Request()) == "");
+  CHECK(violation(put("k", "")) == "");
+  CHECK(violation(put(std::string(65535, 'k'), "v")) == "");
+  CHECK(violation(pb::Request()) == "");
 }
 
 TEST_CASE("constraints: an error names the field and its range but never the value") {
-  CHECK(broken_rule(put("", "v")) == "PutRequest.key: 0 bytes, must be 1..65535");
-  CHECK(broken_rule(put(std::string(65536, 'k'), "v")) ==
+  CHECK(violation(put("", "v")) == "PutRequest.key: 0 bytes, must be 1..65535");
+  CHECK(violation(put(std::string(65536, 'k'), "v")) ==
         "PutRequest.key: 65536 bytes, must be 1..65535");
-  CHECK(broken_rule(put("secret\xff", "v")) == "PutRequest.key: must be valid UTF-8");
+  CHECK(violation(put("secret\xff", "v")) == "PutRequest.key: must be valid UTF-8");
 
   pb::Request increment;
   increment.mutable_counter_increment()->set_key("k");
   increment.mutable_counter_increment()->set_amount(-77);
-  CHECK(broken_rule(increment) == "CounterIncrementRequest.amount: must be at least 0");
+  CHECK(violation(increment) == "CounterIncrementRequest.amount: must be at least 0");
 
   pb::Request wide = put("k", "v");
   wide.mutable_put()->set_w(256);
-  CHECK(broken_rule(wide) == "PutRequest.w: must be at most 255");
+  CHECK(violation(wide) == "PutRequest.w: must be at most 255");
 }
 
 TEST_CASE("constraints: a repeated field's elements and length are checked") {
   pb::Request add;
   add.mutable_set_add()->set_key("k");
   for (int i = 0; i < 1000; ++i) add.mutable_set_add()->add_elements("e");
-  CHECK(broken_rule(add) == "");
+  CHECK(violation(add) == "");
   *add.mutable_set_add()->mutable_elements(999) = "\xc0\x80";
-  CHECK(broken_rule(add) == "SetAddRequest.elements: must be valid UTF-8");
+  CHECK(violation(add) == "SetAddRequest.elements: must be valid UTF-8");
   *add.mutable_set_add()->mutable_elements(999) = "e";
   add.mutable_set_add()->add_elements("e");
-  CHECK(broken_rule(add) == "SetAddRequest.elements: 1001 items, must be at most 1000");
+  CHECK(violation(add) == "SetAddRequest.elements: 1001 items, must be at most 1000");
 }
 
 TEST_CASE("constraints: nested messages are checked") {
   pb::Request create;
   pb::BucketConfig* config = create.mutable_create_bucket()->mutable_config();
   config->set_name("b");
-  CHECK(broken_rule(create) == "");
+  CHECK(violation(create) == "");
   config->set_replication_n(10);
-  CHECK(broken_rule(create) == "BucketConfig.replication_n: must be 0..9");
+  CHECK(violation(create) == "BucketConfig.replication_n: must be 0..9");
 }
 
 TEST_CASE("constraints: a type built at run time is checked and redacted") {

@@ -30,61 +30,62 @@ std::string accessor(const FieldDescriptor* field) {
 }
 
 // Returns an expression that tests whether `number` is in [first, first + span].
-std::string lies_in(const std::string& number, uint64_t first, uint64_t more) {
-  return absl::StrCat(number, first == 0 ? "" : absl::StrCat(" - ", first, "u"), " <= ", more, "u");
+std::string range_condition(const std::string& number, uint64_t first, uint64_t span) {
+  return absl::StrCat(number, first == 0 ? "" : absl::StrCat(" - ", first, "u"), " <= ", span, "u");
 }
 
 // Returns an expression that tests whether `value`, one value of the field, satisfies `rule`.
-std::string value_keeps(const FieldRule& rule, const std::string& value) {
+std::string value_condition(const FieldRule& rule, const std::string& value) {
   if (rule.message != nullptr) return absl::StrCat("is_valid(", value, ")");
   std::vector<std::string> parts;
-  if (!rule.range.is_all()) {
+  if (!rule.range.is_unbounded()) {
     const std::string number = absl::StrCat("uint64_t(", value, ")");
-    parts.push_back(lies_in(number, rule.range.first, rule.range.more));
+    parts.push_back(range_condition(number, rule.range.first, rule.range.span));
   }
   if (rule.min_bytes > 0 || rule.max_bytes != UINT32_MAX) {
     const std::string size = absl::StrCat(value, ".size()");
-    parts.push_back(lies_in(size, rule.min_bytes, rule.max_bytes - rule.min_bytes));
+    parts.push_back(range_condition(size, rule.min_bytes, rule.max_bytes - rule.min_bytes));
   }
   if (rule.utf8) parts.push_back(absl::StrCat("is_utf8(", value, ")"));
   if (rule.subkey) parts.push_back(absl::StrCat("is_subkey(", value, ")"));
-  std::string all;
-  for (const std::string& part : parts) absl::StrAppend(&all, all.empty() ? "" : " && ", part);
-  return all.empty() ? "true" : all;
+  std::string joined;
+  for (const std::string& part : parts)
+    absl::StrAppend(&joined, joined.empty() ? "" : " && ", part);
+  return joined.empty() ? "true" : joined;
 }
 
 // Returns the sort key of `value` as a comma-separated list of expressions.
-std::string order_of(const FieldDescriptor* field, const std::string& value) {
+std::string sort_key(const FieldDescriptor* field, const std::string& value) {
   if (field->message_type() == nullptr) return value;
-  std::string all;
+  std::string joined;
   const Descriptor* type = field->message_type();
   for (int i = 0; i < type->field_count(); ++i) {
     const std::string part = absl::StrCat(value, ".", accessor(type->field(i)), "()");
-    absl::StrAppend(&all, all.empty() ? "" : ", ", order_of(type->field(i), part));
+    absl::StrAppend(&joined, joined.empty() ? "" : ", ", sort_key(type->field(i), part));
   }
-  return all;
+  return joined;
 }
 
 void print_repeated(const FieldRule& rule, const std::string& field) {
   if (rule.max_items != UINT32_MAX)
     std::printf("  if (uint32_t(%s.size()) > %uu) return false;\n", field.c_str(), rule.max_items);
-  const std::string keeps = value_keeps(rule, "value");
-  if (keeps != "true") {
+  const std::string condition = value_condition(rule, "value");
+  if (condition != "true") {
     std::printf("  for (const auto& value : %s) {\n    if (!(%s)) return false;\n  }\n",
-                field.c_str(), keeps.c_str());
+                field.c_str(), condition.c_str());
   }
   if (!rule.ascending) return;
   // Messages are ordered by their first field.
   const Descriptor* type = rule.field->message_type();
-  const auto order = [&](const std::string& value) {
+  const auto element_key = [&](const std::string& value) {
     return type == nullptr
                ? value
-               : order_of(type->field(0), absl::StrCat(value, ".", accessor(type->field(0)), "()"));
+               : sort_key(type->field(0), absl::StrCat(value, ".", accessor(type->field(0)), "()"));
   };
   std::printf("  for (int i = 1; i < %s.size(); ++i) {\n", field.c_str());
   std::printf("    if (!(std::forward_as_tuple(%s) <\n          std::forward_as_tuple(%s)))\n",
-              order(absl::StrCat(field, "[i - 1]")).c_str(),
-              order(absl::StrCat(field, "[i]")).c_str());
+              element_key(absl::StrCat(field, "[i - 1]")).c_str(),
+              element_key(absl::StrCat(field, "[i]")).c_str());
   std::printf("      return false;\n  }\n");
 }
 
@@ -92,29 +93,30 @@ void print_field(const FieldRule& rule) {
   const std::string name = accessor(rule.field);
   const std::string field = absl::StrCat("message.", name, "()");
   if (rule.is_repeated) return print_repeated(rule, field);
-  const std::string keeps = value_keeps(rule, field);
+  const std::string condition = value_condition(rule, field);
   if (rule.required) std::printf("  if (!message.has_%s()) return false;\n", name.c_str());
-  if (keeps == "true") return;
+  if (condition == "true") return;
   // A submessage or a oneof field is checked only if it is present.
-  const bool may_lack =
+  const bool is_optional =
       rule.field->message_type() != nullptr || rule.field->real_containing_oneof() != nullptr;
-  const std::string there = may_lack ? absl::StrCat("message.has_", name, "() && ") : "";
-  std::printf("  if (%s!(%s)) return false;\n", there.c_str(), keeps.c_str());
+  const std::string presence_check =
+      is_optional ? absl::StrCat("message.has_", name, "() && ") : "";
+  std::printf("  if (%s!(%s)) return false;\n", presence_check.c_str(), condition.c_str());
 }
 
 void print_type(const MessageRules& rules, const Descriptor* type) {
   std::printf("\nbool is_valid([[maybe_unused]] const %s& message) {\n", class_of(type).c_str());
-  if (rules.refuses_unknown)
+  if (rules.rejects_unknown)
     std::printf(
         "  if (!message.GetReflection()->GetUnknownFields(message).empty()) return false;\n");
   for (const FieldRule& rule : rules.fields) print_field(rule);
-  for (const OneofRules& choice : rules.oneofs) {
-    if (choice.required) {
+  for (const OneofRules& oneof_rules : rules.oneofs) {
+    if (oneof_rules.required) {
       std::printf("  if (message.%s_case() == %s::%s_NOT_SET) return false;\n",
-                  choice.oneof->name().c_str(), class_of(type).c_str(),
-                  absl::AsciiStrToUpper(choice.oneof->name()).c_str());
+                  oneof_rules.oneof->name().c_str(), class_of(type).c_str(),
+                  absl::AsciiStrToUpper(oneof_rules.oneof->name()).c_str());
     }
-    for (const auto& rule : choice.by_index) {
+    for (const auto& rule : oneof_rules.by_index) {
       if (rule) print_field(*rule);
     }
   }
@@ -122,16 +124,16 @@ void print_type(const MessageRules& rules, const Descriptor* type) {
 }
 
 // Each root has its own namespace, because roots share types but may differ in `rejects_unknown`.
-void print_root(const Descriptor* root, bool refuses_unknown) {
-  const RuleTables tables({root}, refuses_unknown);
-  const std::string space = absl::StrCat("rules_of_", absl::AsciiStrToLower(root->name()));
-  std::printf("\nnamespace %s {\nnamespace {\n\n", space.c_str());
+void print_root(const Descriptor* root, bool rejects_unknown) {
+  const RuleTables tables({root}, rejects_unknown);
+  const std::string name_space = absl::StrCat("rules_of_", absl::AsciiStrToLower(root->name()));
+  std::printf("\nnamespace %s {\nnamespace {\n\n", name_space.c_str());
   for (const Descriptor* type : tables.types())
     std::printf("[[maybe_unused]] bool is_valid(const %s& message);\n", class_of(type).c_str());
   for (const Descriptor* type : tables.types()) print_type(*tables.find(type), type);
-  std::printf("\n}  // namespace\n}  // namespace %s\n", space.c_str());
+  std::printf("\n}  // namespace\n}  // namespace %s\n", name_space.c_str());
   std::printf("\nbool keeps_rules(const %s& message) { return %s::is_valid(message); }\n",
-              class_of(root).c_str(), space.c_str());
+              class_of(root).c_str(), name_space.c_str());
 }
 
 }  // namespace

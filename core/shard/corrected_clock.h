@@ -20,9 +20,10 @@ class CorrectedClock final : public Clock {
 };
 
 struct CorrectedEnv {
-  CorrectedEnv(const Env& of, uint64_t wall_ms)
-      : clock({wall_ms, of.clock.monotonic_us()}), env{clock,        of.network, of.disk, of.random,
-                                                       of.telemetry, of.knobs,   of.sites} {}
+  CorrectedEnv(const Env& base, uint64_t wall_ms)
+      : clock({wall_ms, base.clock.monotonic_us()}), env{clock,       base.network,   base.disk,
+                                                         base.random, base.telemetry, base.knobs,
+                                                         base.sites} {}
   CorrectedEnv(const CorrectedEnv&) = delete;
   CorrectedEnv& operator=(const CorrectedEnv&) = delete;
 

@@ -27,14 +27,14 @@ void add_stable(const std::vector<std::pair<int, Hlc>>& stable, pb::Announcement
   digest->set_stable_hlc(earliest.word);
   for (const auto& [index, time] : stable) {
     if (time == earliest) continue;
-    digest->mutable_stable_later()->Resize(index, 0);
-    digest->add_stable_later(time.word - earliest.word);
+    digest->mutable_stable_offsets()->Resize(index, 0);
+    digest->add_stable_offsets(time.word - earliest.word);
   }
 }
 
 Hlc stable_at(const pb::AnnouncementDigest& digest, int index) {
-  const uint64_t later = index < digest.stable_later_size() ? digest.stable_later(index) : 0;
-  return Hlc{std::min(Hlc::kWordMax, digest.stable_hlc() + later)};
+  const uint64_t offset = index < digest.stable_offsets_size() ? digest.stable_offsets(index) : 0;
+  return Hlc{std::min(Hlc::kWordMax, digest.stable_hlc() + offset)};
 }
 
 }  // namespace
@@ -44,9 +44,9 @@ void Digests::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::T
   std::map<Peer, Draft> drafts;
   vnodes.for_each([&](VnodeTable::Slot& vnode) {
     const PlacementId id = vnode->id();
-    const std::optional<vnode::IdleDigest> word = vnode->idle_digest(turn);
-    if (!word) return;
-    const bool settled = vnode->settled(turn.configuration);
+    const std::optional<vnode::IdleDigest> item = vnode->idle_digest(turn);
+    if (!item) return;
+    const bool settled = vnode->is_converged(turn.configuration);
     for (const NodeNumber other : vnode->roles().others) {
       Draft& draft = drafts[{other, id.n}];
       pb::AnnouncementDigest* digest = draft.message.mutable_digest();
@@ -54,19 +54,21 @@ void Digests::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::T
         digest->set_replication_n(id.n);
         digest->set_first(shard);
         digest->set_step(step);
-        digest->set_hlc(word->hlc.word);
+        digest->set_hlc(item->hlc.word);
       }
-      digest->set_hlc(std::min(digest->hlc(), word->hlc.word));
-      digest->set_awaited_hlc(std::max(digest->awaited_hlc(), word->requested_stable_time.word));
+      digest->set_hlc(std::min(digest->hlc(), item->hlc.word));
+      digest->set_requested_stable_hlc(
+          std::max(digest->requested_stable_hlc(), item->requested_stable_time.word));
       const int index = int((id.partition - shard) / step);
       digest->mutable_contents()->Resize(index, 0);
-      digest->add_contents(word->content);
-      draft.stable.emplace_back(index, word->stable);
+      digest->add_contents(item->content_hash);
+      draft.stable.emplace_back(index, item->stable);
       draft.settled = draft.settled && settled;
     }
-    if (vnode->highest_hlc() < word->hlc) vnode.edit().told(word->hlc, turn.env.clock.now());
+    if (vnode->highest_hlc() < item->hlc)
+      vnode.edit().record_announced(item->hlc, turn.env.clock.now());
   });
-  std::erase_if(told_, [&](const auto& told) { return !drafts.contains(told.first); });
+  std::erase_if(last_sent_, [&](const auto& last) { return !drafts.contains(last.first); });
   for (auto& [to, draft] : drafts) {
     pb::PeerMessage& message = draft.message;
     add_stable(draft.stable, message.mutable_digest());
@@ -81,31 +83,31 @@ bool Digests::is_due(const Peer& to, const pb::PeerMessage& message, bool settle
                      const vnode::Turn& turn) {
   Fingerprint fingerprint;
   fingerprint.add(message.SerializeAsString());
-  Told& told = told_[to];
-  const bool repeats = told.said == fingerprint.digest();
-  if (repeats && settled && ++told.unsent < turn.env.knobs.shard.digest_rest_intervals &&
-      !turn.env.buggify(ShardSite::kDigestAnyway))
+  LastSent& last = last_sent_[to];
+  const bool unchanged = last.hash == fingerprint.digest();
+  if (unchanged && settled && ++last.skipped < turn.env.knobs.shard.digest_resend_intervals &&
+      !turn.env.buggify(ShardSite::kResendsDigest))
     return false;
-  told = {fingerprint.digest(), 0};
+  last = {fingerprint.digest(), 0};
   return true;
 }
 
-void hear_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
-                 vnode::Turn& turn) {
+void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
+                     vnode::Turn& turn) {
   const pb::AnnouncementDigest& digest = message.digest();
   if (digest.step() == 0 || digest.replication_n() > kReplicationMax) return;
-  vnode::IdleDigest word;
-  word.hlc = Hlc{digest.hlc()};
-  word.requested_stable_time = Hlc{digest.awaited_hlc()};
+  vnode::IdleDigest item;
+  item.hlc = Hlc{digest.hlc()};
+  item.requested_stable_time = Hlc{digest.requested_stable_hlc()};
   uint64_t partition = digest.first();
   for (int i = 0; i < digest.contents_size(); ++i) {
     if (partition >= ring_size) return;
     if (digest.contents(i) != 0) {
       const PlacementId id{uint8_t(digest.replication_n()), uint16_t(partition)};
-      word.content = digest.contents(i);
-      word.stable = stable_at(digest, i);
+      item.content_hash = digest.contents(i);
+      item.stable = stable_at(digest, i);
       if (VnodeTable::Slot* vnode = vnodes.find(id)) {
-        vnode->edit().on_idle_digest(message.from_node(), word, message.epoch(), turn);
+        vnode->edit().on_idle_digest(message.from_node(), item, message.epoch(), turn);
       }
     }
     partition += digest.step();

@@ -28,22 +28,22 @@ class Digests {
 
  private:
   using Peer = std::pair<NodeNumber, uint8_t>;  // node and replication factor
-  struct Told {
-    std::pair<uint64_t, uint64_t> said{0, 0};  // fingerprint of the digest
-    uint32_t unsent = 0;                       // intervals since it was sent
-    bool operator==(const Told&) const = default;
-    VORDB_FIELDS(Told, said, unsent)
+  struct LastSent {
+    std::pair<uint64_t, uint64_t> hash{0, 0};  // fingerprint of the digest
+    uint32_t skipped = 0;                      // intervals since it was sent
+    bool operator==(const LastSent&) const = default;
+    VORDB_FIELDS(LastSent, hash, skipped)
   };
 
   bool is_due(const Peer& to, const pb::PeerMessage& message, bool settled,
               const vnode::Turn& turn);
 
-  std::map<Peer, Told> told_;
-  VORDB_FIELDS(Digests, told_)
+  std::map<Peer, LastSent> last_sent_;
+  VORDB_FIELDS(Digests, last_sent_)
 };
 
 // Passes each item of a digest to its vnode, if that is on this shard. Ignores malformed digests.
-void hear_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
-                 vnode::Turn& turn);
+void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
+                     vnode::Turn& turn);
 
 }  // namespace vordb

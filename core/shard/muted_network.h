@@ -12,27 +12,27 @@ namespace vordb {
 
 class MutedNetwork final : public Network {
  public:
-  explicit MutedNetwork(Network& within) : within_(within) {}
+  explicit MutedNetwork(Network& base) : base_(base) {}
 
   void send(NodeNumber, const pb::PeerMessage&) override {}
   void send_to(std::string_view, const pb::PeerMessage&) override {}
-  void set_peers(const Peers& peers) override { within_.set_peers(peers); }
-  void send_local(Envelope&& envelope) override { within_.send_local(std::move(envelope)); }
+  void set_peers(const Peers& peers) override { base_.set_peers(peers); }
+  void send_local(Envelope&& envelope) override { base_.send_local(std::move(envelope)); }
   void reply(ClientId client, ClientReply&& reply) override {
-    within_.reply(client, std::move(reply));
+    base_.reply(client, std::move(reply));
   }
   void reply_to_operator(ClusterChangeReply&& reply) override {
-    within_.reply_to_operator(std::move(reply));
+    base_.reply_to_operator(std::move(reply));
   }
 
  private:
-  Network& within_;
+  Network& base_;
 };
 
 struct MutedEnv {
-  explicit MutedEnv(const Env& of)
-      : network(of.network), env{of.clock,     network,  of.disk, of.random,
-                                 of.telemetry, of.knobs, of.sites} {}
+  explicit MutedEnv(const Env& base)
+      : network(base.network), env{base.clock,     network,    base.disk, base.random,
+                                   base.telemetry, base.knobs, base.sites} {}
   MutedEnv(const MutedEnv&) = delete;
   MutedEnv& operator=(const MutedEnv&) = delete;
 

@@ -43,7 +43,7 @@ bool pauses_replication(const DiskBacklog& backlog) {
 
 // The context of one call from the driver: the shard's state and the Env for that call.
 struct Shard::Call final : LocalVnodes {
-  Call(Impl& shard, Env& lent) : s(shard), env(lent) {}
+  Call(Impl& shard, Env& call_env) : s(shard), env(call_env) {}
 
   Impl& s;
   Env& env;
@@ -92,15 +92,15 @@ struct Shard::Call final : LocalVnodes {
             s.peers.nodes};
   }
 
-  void tell_network() {
+  void update_peers() {
     const Configuration& configuration = *s.configuration;
     Peers peers;
     peers.cluster = configuration.epoch == 0 ? 0 : configuration.cluster_hash();
     peers.epoch = configuration.epoch;
     peers.self = s.started.node;
     peers.incarnation = s.started.incarnation;
-    peers.life = s.started.life.now.id;
-    for (const auto& [node, found] : s.found) peers.addresses[node] = found.address;
+    peers.start_id = s.started.history.current.id;
+    for (const auto& [node, found] : s.endpoints) peers.addresses[node] = found.address;
     for (const Member& member : configuration.members)
       peers.addresses.try_emplace(member.node, member.address);
     // If another member is listed at this node's address, that address is stale.
@@ -110,20 +110,20 @@ struct Shard::Call final : LocalVnodes {
     env.network.set_peers(peers);
   }
 
-  void use(std::shared_ptr<const Configuration> chosen) {
-    s.configuration = std::move(chosen);
+  void apply_configuration(std::shared_ptr<const Configuration> configuration) {
+    s.configuration = std::move(configuration);
     s.configured_at = s.ticks;
-    tell_network();
+    update_peers();
     vnode::Turn turn = vnode_turn();
     s.vnodes.configuration_changed(turn);
-    coordinator::Turn coordinators = coordinator_turn();
-    s.coordinator.edit().configuration_changed(coordinators);
+    coordinator::Turn coordinator = coordinator_turn();
+    s.coordinator.edit().configuration_changed(coordinator);
   }
 
   // ---- dispatch
   void drain() {
-    if (s.draining) return;
-    s.draining = true;
+    if (s.dispatching) return;
+    s.dispatching = true;
     for (;;) {
       if (s.next_out < s.outbox.size()) {
         Envelope envelope = std::move(s.outbox[s.next_out++]);
@@ -141,23 +141,23 @@ struct Shard::Call final : LocalVnodes {
     s.outbox.clear();
     s.requests.clear();
     s.next_out = s.next_request = 0;
-    s.draining = false;
+    s.dispatching = false;
   }
 
   void submit(ClientRequest&& request) {
-    if (s.draining) {
+    if (s.dispatching) {
       // A reentrant call, made while a reply is being delivered: queue the request.
       s.requests.push_back(std::move(request));
       return;
     }
-    s.draining = true;
+    s.dispatching = true;
     accept(std::move(request));
-    s.draining = false;
+    s.dispatching = false;
     drain();
   }
 
   void accept(ClientRequest&& request) {
-    if (s.service == Service::kHeld) return s.held.push_back(std::move(request));
+    if (s.service == Service::kHeld) return s.held_requests.push_back(std::move(request));
     env.telemetry.received(ActorKind::kCoordinator, kTagRequest);
     coordinator::Turn turn = coordinator_turn();
     s.coordinator.edit().submit(std::move(request), turn);
@@ -170,7 +170,7 @@ struct Shard::Call final : LocalVnodes {
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
     env.telemetry.sent(to.kind, uint8_t(kTagMessages + message.index()));
-    put_in_form(wire_form(*s.configuration, node), &out);
+    convert_to_form(wire_form(*s.configuration, node), &out);
     env.network.send(node, out);
   }
 
@@ -203,37 +203,37 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, ConfigurationInUse&& m) { step_membership(std::move(m)); }
   void handle(ActorId, ShardReport&& m) { step_membership(std::move(m)); }
   void handle(ActorId, PeersSuspected&& m) { s.peers = std::move(m); }
-  void handle(ActorId, MembersFound&& m) {
-    s.found = std::move(m.members);
-    tell_network();
+  void handle(ActorId, MemberEndpoints&& m) {
+    s.endpoints = std::move(m.members);
+    update_peers();
   }
-  void handle(ActorId, ClockJudged&& m) { s.clock = m; }
+  void handle(ActorId, ClockChecked&& m) { s.clock = m; }
   void handle(ActorId, ServiceChanged&& m) {
     s.service = m.service;
-    std::move(s.held.begin(), s.held.end(), std::back_inserter(s.requests));
-    s.held.clear();
-    if (!is_without_vnodes(s.service)) return;
+    std::move(s.held_requests.begin(), s.held_requests.end(), std::back_inserter(s.requests));
+    s.held_requests.clear();
+    if (!has_no_vnodes(s.service)) return;
     s.cache.clear();
-    s.vnodes.become({});
+    s.vnodes.reset({});
   }
   void handle(ActorId, ConfigurationChosen&& m) {
-    use(std::move(m.configuration));
-    tell_membership(ConfigurationInUse{s.index, s.configuration->epoch});
+    apply_configuration(std::move(m.configuration));
+    send_to_membership(ConfigurationInUse{s.index, s.configuration->epoch});
   }
   // The node has rejoined as a new member with an empty store: discard all state of the old
   // identity.
-  void handle(ActorId, NodeReborn&& m) {
+  void handle(ActorId, NodeRejoined&& m) {
     s.cache.clear();
-    s.found.clear();
+    s.endpoints.clear();
     s.coordinator.edit().reset_clock();  // its HLC may never have been confirmed (C35)
     s.started.node = m.node;
     s.started.incarnation = m.configuration->member(m.node)->admitted;
-    s.vnodes.become(s.started);
-    use(std::move(m.configuration));
-    tell_membership(ConfigurationInUse{s.index, s.configuration->epoch});
+    s.vnodes.reset(s.started);
+    apply_configuration(std::move(m.configuration));
+    send_to_membership(ConfigurationInUse{s.index, s.configuration->epoch});
   }
 
-  void tell_membership(Message message) {
+  void send_to_membership(Message message) {
     s.outbox.push_back(Envelope{ActorId{ActorKind::kMembership, 0, {}}, std::move(message)});
   }
 
@@ -248,10 +248,10 @@ struct Shard::Call final : LocalVnodes {
   void step_vnode(PlacementId id, M&& message) {
     s.clock.uncompared = false;  // a request needs the time, and there is no better clock
     vnode::Turn turn = vnode_turn();
-    if (vnode::Vnode* vnode = s.vnodes.serving(id, turn)) {
+    if (vnode::Vnode* vnode = s.vnodes.find_or_create(id, turn)) {
       vnode->step(std::forward<M>(message), turn);
     } else {
-      vnode::answer_absent(message, s.started.node, s.outbox);
+      vnode::reject_absent(message, s.started.node, s.outbox);
     }
   }
   template <typename M>
@@ -268,31 +268,32 @@ struct Shard::Call final : LocalVnodes {
     s.committed_in_turn = true;
   }
 
-  void take_peer_message(const Delivery& by, const pb::PeerMessage& message) {
+  void handle_peer_message(const Addressing& addressing, const pb::PeerMessage& message) {
     const ActorKind actor = peer_target(message);
     env.telemetry.received(actor, kTagPeer);
-    if (const absl::Status sound = check_peer_message(message); !sound.ok()) {
-      return refuse_peer(sound);
+    if (const absl::Status status = check_peer_message(message); !status.ok()) {
+      return reject_invalid(status);
     }
     if (actor == ActorKind::kMembership) {
-      if (s.membership) step_membership(cluster::Letter{by, message});
+      if (s.membership) step_membership(cluster::IncomingMessage{addressing, message});
       return;
     }
     const NodeNumber from = message.from_node();
     if (s.membership && from != 0 && message.cluster() == s.configuration->cluster_hash()) {
       cluster::Turn turn = membership_turn();
-      s.membership->edit().heard(by, from, message.epoch(), turn);
+      s.membership->edit().record_message(addressing, from, message.epoch(), turn);
     }
     if (is_held(s.service)) return;
-    if (const auto why = s.stopped_at_door(by, message)) return turn_away(from, *why);
+    if (const auto reason = s.rejection_reason(addressing, message))
+      return reject_sender(from, *reason);
     if (pauses_replication(s.backlog) && (message.has_digest() || is_between_vnodes(message)))
       return;
     if (message.has_digest()) {
       vnode::Turn turn = vnode_turn();
-      return s.vnodes.hear_digest(message, turn);
+      return s.vnodes.on_digest(message, turn);
     }
     const PlacementId id{uint8_t(message.replication_n()), uint16_t(message.partition())};
-    if (actor == ActorKind::kVnode && !s.holds(id)) return;
+    if (actor == ActorKind::kVnode && !s.is_local(id)) return;
     if (is_between_vnodes(message)) {
       if (vnode::Vnode* vnode = s.vnodes.find(id)) {
         vnode::Turn turn = vnode_turn();
@@ -302,54 +303,53 @@ struct Shard::Call final : LocalVnodes {
       envelope->to.shard = s.index;
       s.outbox.push_back(*std::move(envelope));
     } else {
-      refuse_peer(envelope.status());
+      reject_invalid(envelope.status());
     }
   }
 
   // Rejected peers are logged with exponential back-off.
-  void turn_away(NodeNumber from, ReceiverState why) {
-    const uint64_t times = ++s.turned_away[why];
-    if (why == ReceiverState::kNoCluster || (times & (times - 1)) != 0) return;
+  void reject_sender(NodeNumber from, ReceiverState reason) {
+    const uint64_t count = ++s.rejected_messages[reason];
+    if (reason == ReceiverState::kNoCluster || (count & (count - 1)) != 0) return;
     env.telemetry.log(LogLevel::kWarning, "rejected a message from node " + std::to_string(from) +
-                                              ": " + to_string(why) +
-                                              "; total for this reason: " + std::to_string(times));
+                                              ": " + to_string(reason) +
+                                              "; total for this reason: " + std::to_string(count));
   }
 
-  void refuse_peer(const absl::Status& why) {
-    const std::string rule(why.message());
+  void reject_invalid(const absl::Status& reason) {
+    const std::string rule(reason.message());
     env.telemetry.violated(rule);
     env.telemetry.log(LogLevel::kWarning, "rejected an invalid peer message: " + rule);
   }
 
   // Reports the state of this shard's vnodes to the membership actor, periodically and on changes.
-  void report() {
+  void send_report() {
     ShardReport out;
     out.shard = s.index;
     out.epoch = s.configuration->epoch;
     out.shards = s.options->shards;
-    const bool nothing_under_way = s.coordinator->waiting() == 0 && s.vnodes.idle();
-    out.paused =
-        is_without_vnodes(s.service) || (s.service == Service::kReading && nothing_under_way);
-    out.damaged = env.disk.damaged();
+    const bool quiescent = s.coordinator->waiting() == 0 && s.vnodes.is_idle();
+    out.paused = has_no_vnodes(s.service) || (s.service == Service::kReadOnly && quiescent);
+    out.corrupt = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
-    const ShardReport& last = s.reported;
+    const ShardReport& last = s.last_report;
     if (env.buggify(ShardSite::kReportsLater)) return;
     const bool due = s.ticks >= s.reported_at + env.knobs.shard.report_ticks ||
                      env.buggify(ShardSite::kReportsAgain);
-    if (!due && out.counted == last.counted && out.drained == last.drained &&
-        out.paused == last.paused && out.epoch == last.epoch && out.damaged == last.damaged)
+    if (!due && out.caught_up == last.caught_up && out.drained == last.drained &&
+        out.paused == last.paused && out.epoch == last.epoch && out.corrupt == last.corrupt)
       return;
     s.reported_at = s.ticks;
-    s.reported = out;
-    tell_membership(std::move(out));
+    s.last_report = out;
+    send_to_membership(std::move(out));
   }
 };
 
 Shard::Shard(uint16_t index, NodeOptions options)
     : impl_(std::make_unique<Impl>(index, std::move(options))) {
-  const NodeOptions& given = *impl_->options;
-  VORDB_ASSERT(index < given.shards, "shard index out of range");
-  VORDB_ASSERT(given.sync_interval_ms > 0 && given.ttl_sweep_interval_ms > 0,
+  const NodeOptions& opts = *impl_->options;
+  VORDB_ASSERT(index < opts.shards, "shard index out of range");
+  VORDB_ASSERT(opts.sync_interval_ms > 0 && opts.ttl_sweep_interval_ms > 0,
                "sync and TTL sweep intervals must be positive");
 }
 
@@ -358,7 +358,7 @@ Shard::Shard(Shard&&) noexcept = default;
 Shard& Shard::operator=(Shard&&) noexcept = default;
 
 Shard::Shard(const Shard& other) : impl_(std::make_unique<Impl>(*other.impl_)) {
-  VORDB_ASSERT(!impl_->draining, "shard copied during a call");
+  VORDB_ASSERT(!impl_->dispatching, "shard copied during a call");
 }
 
 Shard& Shard::operator=(const Shard& other) { return *this = Shard(other); }
@@ -370,17 +370,17 @@ absl::Status Shard::start(Env& env) {
   s.started = *std::move(started);
   s.options.edit().column_families = s.started.column_families;
   s.configuration = s.started.configuration;
-  s.found = s.started.lives.found();
+  s.endpoints = s.started.peer_starts.endpoints();
   s.coordinator = Cow(coordinator::Coordinator(s.index, env.random.next()));
-  Call(s, env).tell_network();
+  Call(s, env).update_peers();
   if (s.index == 0) {
     s.membership.emplace(cluster::Membership(s.started, *s.options));
-    cluster::Turn greeting{env, s.outbox};
-    s.membership->edit().greet(greeting);
+    cluster::Turn startup_turn{env, s.outbox};
+    s.membership->edit().announce_start(startup_turn);
   }
   s.service = s.started.service;
-  if (is_without_vnodes(s.service)) return absl::OkStatus();
-  s.vnodes.become(s.started);
+  if (has_no_vnodes(s.service)) return absl::OkStatus();
+  s.vnodes.reset(s.started);
   Call call(s, env);
   vnode::Turn turn = call.vnode_turn();
   const absl::Status recovered = s.vnodes.recover(s.started.hlc_upper_bound, turn);
@@ -398,9 +398,10 @@ void Shard::on_message(Envelope&& envelope, Env& env) {
   Call(*impl_, env).drain();
 }
 
-void Shard::on_peer_message(const Delivery& by, const pb::PeerMessage& message, Env& env) {
+void Shard::on_peer_message(const Addressing& addressing, const pb::PeerMessage& message,
+                            Env& env) {
   Call call(*impl_, env);
-  call.take_peer_message(by, message);
+  call.handle_peer_message(addressing, message);
   call.drain();
 }
 
@@ -454,7 +455,7 @@ void Shard::tick(Env& env) {
     (*s.membership)->check();
     s.committed_in_turn = true;
   }
-  if (++s.ticks % env.knobs.shard.report_look_ticks == 0) call.report();
+  if (++s.ticks % env.knobs.shard.report_check_ticks == 0) call.send_report();
   // While the node is held, its disk may be a clone, from which nothing may be deleted. Paused
   // vnodes send no announcements, so their peers send no repairs that would be dropped.
   if (!is_held(s.service) && !pauses_replication(s.backlog)) {

@@ -34,7 +34,7 @@ struct Configuration;
 struct Envelope;
 
 namespace vnode {
-struct ScrubFigures;
+struct ScrubStats;
 }
 
 class Shard {
@@ -56,7 +56,7 @@ class Shard {
 
   void submit(ClientRequest&& request, Env& env);
   void on_message(Envelope&& envelope, Env& env);
-  void on_peer_message(const Delivery& by, const pb::PeerMessage& message, Env& env);
+  void on_peer_message(const Addressing& addressing, const pb::PeerMessage& message, Env& env);
   // Shard 0 only. The result is delivered through Network::reply_to_operator.
   void change_cluster(const ClusterChange& change, Env& env);
   void on_disk(DiskEvent event, Env& env);
@@ -71,17 +71,17 @@ class Shard {
 
   // Whether many requests are waiting. A driver should then apply backpressure by not reading from
   // connections that have a request in flight; otherwise the excess is rejected.
-  bool saturated() const;
+  bool is_saturated() const;
 
   // Whether no request or commit is in flight, so that the node can stop without dropping a
   // response.
-  bool idle() const;
+  bool is_idle() const;
 
   // Returns the shard's stats. `now_ms` is the wall time against which lag is measured.
-  ShardFigures figures(uint64_t now_ms) const;
+  ShardStats stats(uint64_t now_ms) const;
   // Cheap accessors for two stats that the simulator reads often.
   uint64_t keys_purged() const;
-  const vnode::ScrubFigures& scrubbed() const;
+  const vnode::ScrubStats& scrub_stats() const;
   // The configuration in use on this shard. Its epoch is 0 until the node has joined a cluster.
   std::shared_ptr<const Configuration> configuration() const;
 
@@ -96,17 +96,17 @@ class Shard {
   // Calls `visit` for each actor field that differs from `before`, with the field's name and its
   // index in the actor's field table.
   using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
-  void differences(const Shard& before, const VisitDifference& visit) const;
+  void diff_fields(const Shard& before, const VisitDifference& visit) const;
   // Like diff_fields(), but passes the old and new values as text, each truncated to `max` bytes.
   using VisitChange = std::function<void(ActorId, std::string_view field, const std::string& was,
                                          const std::string& is)>;
-  void changes(const Shard& before, size_t max, const VisitChange& visit) const;
+  void diff_values(const Shard& before, size_t max, const VisitChange& visit) const;
   // Calls `visit` for every field of every actor, with its value as text truncated to `max` bytes.
   using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
   void describe(size_t max, const VisitField& visit) const;
   // Returns the state of the receiving actor that determines how it handles this message
   // (core/wire/message_table.h). The message must have passed check_peer_message().
-  ReceiverState receiver_state(const Delivery& by, const pb::PeerMessage& message) const;
+  ReceiverState receiver_state(const Addressing& addressing, const pb::PeerMessage& message) const;
 
  private:
   struct Impl;

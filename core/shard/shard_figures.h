@@ -15,14 +15,14 @@
 namespace vordb {
 
 // Statistics about one peer.
-struct PeerFigures {
+struct PeerStats {
   uint64_t unacknowledged_dots = 0;       // stored locally but not acknowledged by the peer
   std::optional<int64_t> clock_ahead_ms;  // local wall clock minus the peer's; shard 0 only
   uint64_t epoch = 0;  // last epoch received from the peer; 0: unknown; shard 0 only
 };
 
 // A snapshot taken on the shard's thread. Counters are cumulative since the process started.
-struct ShardFigures {
+struct ShardStats {
   uint32_t vnodes = 0;
   Service service = Service::kFull;
   uint64_t cache_hits = 0;
@@ -33,7 +33,7 @@ struct ShardFigures {
   uint64_t commits = 0;
   DiskBacklog disk;  // for the whole node
   uint64_t corrupt_vnodes = 0;
-  bool heals = false;  // the node is leaving because of corruption, to rejoin empty
+  bool rebuilding = false;  // the node is leaving because of corruption, to rejoin empty
   uint64_t waiting_operations = 0;
   uint64_t queued_requests = 0;   // waiting for admission
   uint64_t shed_requests = 0;     // rejected because of overload
@@ -42,7 +42,7 @@ struct ShardFigures {
   uint64_t catching_up_vnodes = 0;
   uint64_t moving_vnodes = 0;     // current or pending owners of a moving placement
   uint64_t receiving_vnodes = 0;  // subset of moving: pending owners that are not owners yet
-  uint64_t counting_vnodes = 0;   // subset of receiving: caught up (C19)
+  uint64_t caught_up_vnodes = 0;  // subset of receiving: caught up (C19)
   uint64_t draining_vnodes = 0;   // former owners that are still handing off their data
   uint64_t delta_messages = 0;    // sent
   uint64_t delta_keys = 0;
@@ -59,7 +59,7 @@ struct ShardFigures {
   uint64_t scrub_ranges = 0;       // ranges found equal
   uint64_t scrub_entries = 0;      // entries in those ranges
   uint64_t scrub_differences = 0;  // ranges that differ although the clocks are equal
-  uint64_t scrub_given_up = 0;     // comparisons that could not be completed
+  uint64_t scrubs_abandoned = 0;   // comparisons that could not be completed
   // Replication backlog: the sum over all vnodes of the unacknowledged dots of the peer that is
   // furthest behind.
   uint64_t unacknowledged_dots = 0;
@@ -67,12 +67,13 @@ struct ShardFigures {
   // not in sync or that wait for the stable time to advance.
   uint64_t stable_lag_ms = 0;
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
-  std::map<NodeNumber, PeerFigures> peers;
+  std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected;  // members that are not expected to respond
-  bool alone = false;                 // there are other members, and all are suspected
-  std::vector<NodeNumber> awaited;    // members whose confirmation is needed before serving (C24)
-  std::string why_joining;            // why the node is not a member yet
-  std::map<ReceiverState, uint64_t> turned_away;  // rejected peer messages, by reason
+  bool isolated = false;              // there are other members, and all are suspected
+  std::vector<NodeNumber>
+      awaited_members;         // members whose confirmation is needed before serving (C24)
+  std::string joining_reason;  // why the node is not a member yet
+  std::map<ReceiverState, uint64_t> rejected_messages;  // rejected peer messages, by reason
 };
 
 }  // namespace vordb

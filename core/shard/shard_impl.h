@@ -18,22 +18,22 @@
 namespace vordb {
 
 struct Shard::Impl {
-  Impl(uint16_t index_of, NodeOptions node_options)
-      : index(index_of),
+  Impl(uint16_t shard_index, NodeOptions node_options)
+      : index(shard_index),
         options(std::move(node_options)),
-        coordinator(coordinator::Coordinator(index_of, 0)),
-        vnodes(index_of, options->ring_size),
+        coordinator(coordinator::Coordinator(shard_index, 0)),
+        vnodes(shard_index, options->ring_size),
         cache(options->cache_bytes) {}
 
   uint16_t shard_of(PlacementId id) const { return uint16_t(id.partition % options->shards); }
   // Whether this is a valid placement that belongs to this shard.
-  bool holds(PlacementId id) const {
+  bool is_local(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
   // Returns why the sender or addressing of a message is invalid for vnodes and the coordinator, or
   // nullopt if it is valid. Membership messages are not subject to this check.
-  std::optional<ReceiverState> stopped_at_door(const Delivery& by,
-                                               const pb::PeerMessage& message) const;
+  std::optional<ReceiverState> rejection_reason(const Addressing& addressing,
+                                                const pb::PeerMessage& message) const;
 
   uint16_t index;
   Cow<NodeOptions> options;
@@ -44,32 +44,32 @@ struct Shard::Impl {
   VnodeSet vnodes;
   PeersSuspected peers;
   DiskBacklog backlog;  // as of the last tick
-  std::map<NodeNumber, FoundMember> found;
+  std::map<NodeNumber, MemberEndpoint> endpoints;
   Service service = Service::kFull;
-  ClockJudged clock;
+  ClockChecked clock;
   KeyCache cache;
   uint64_t ticks = 0;
   uint64_t configured_at = 0;  // the tick of the last configuration change
-  ShardReport reported;        // the last report sent to the membership actor
+  ShardReport last_report;     // the last report sent to the membership actor
   uint64_t reported_at = 0;
 
   std::vector<Envelope> outbox;
   std::vector<ClientRequest> requests;
-  std::vector<ClientRequest> held;  // requests queued until the node starts serving
+  std::vector<ClientRequest> held_requests;  // requests queued until the node starts serving
   size_t next_out = 0;
   size_t next_request = 0;
-  bool draining = false;
+  bool dispatching = false;
   bool committed_in_turn = false;  // by an actor other than a vnode
   uint64_t commits = 0;
-  std::map<ReceiverState, uint64_t> turned_away;  // by the result of rejection_reason()
+  std::map<ReceiverState, uint64_t> rejected_messages;  // by the result of rejection_reason()
 
   // Adds the state that Shard::fingerprint() covers.
   void add_to(Fingerprint& fingerprint) const;
 
   VORDB_FIELDS(Impl, index, options, started, configuration, membership, coordinator, vnodes, peers,
-               backlog, found, service, clock, cache, ticks, configured_at, reported, reported_at,
-               outbox, requests, held, next_out, next_request, draining, committed_in_turn, commits,
-               turned_away)
+               backlog, endpoints, service, clock, cache, ticks, configured_at, last_report,
+               reported_at, outbox, requests, held_requests, next_out, next_request, dispatching,
+               committed_in_turn, commits, rejected_messages)
 };
 
 }  // namespace vordb

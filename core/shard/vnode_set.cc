@@ -13,23 +13,23 @@
 
 namespace vordb {
 
-void VnodeSet::become(const StartState& started) {
+void VnodeSet::reset(const StartState& started) {
   unflushed.clear();
   vnodes_.clear();
-  last_lives_.clear();
+  last_generations_.clear();
   digests_ = {};
   fetches = 0;
   background = {};
   hlc_upper_bound = vnode::HlcUpperBound();
-  identity_.above = {};
+  identity_.hlc_floor = {};
   identity_.node = started.node;
   identity_.incarnation = started.incarnation;
-  boot_ = started.life.now.boot;
+  boot_ = started.history.current.boot;
 }
 
-absl::Status VnodeSet::recover(Hlc highest, vnode::Turn& turn) {
-  hlc_upper_bound = vnode::HlcUpperBound(highest);
-  identity_.above = highest;
+absl::Status VnodeSet::recover(Hlc hlc_bound, vnode::Turn& turn) {
+  hlc_upper_bound = vnode::HlcUpperBound(hlc_bound);
+  identity_.hlc_floor = hlc_bound;
   ReadRequest request;
   request.begin = vnode::vnode_states_begin();
   request.end = vnode::vnode_states_end();
@@ -38,28 +38,29 @@ absl::Status VnodeSet::recover(Hlc highest, vnode::Turn& turn) {
   if (!found.status.ok()) return found.status;
   for (size_t i = 0; i < found.records.size();) {
     PlacementId id;
-    if (!vnode::parse_stored_key(found.records[i].key, &id) ||
+    if (!vnode::parse_vnode_key(found.records[i].key, &id) ||
         id.partition >= turn.options.ring_size) {
       return absl::DataLossError("corrupt vnode state record: invalid key");
     }
     vnode::StoredVnode stored;
-    PlacementId of = id;
+    PlacementId next_id = id;
     do {
-      const absl::Status taken = stored.take(id, found.records[i]);
-      if (!taken.ok()) return taken;
-    } while (++i < found.records.size() && vnode::parse_stored_key(found.records[i].key, &of) &&
-             of == id);
-    const absl::Status revived = revive(id, stored, turn);
-    if (!revived.ok()) return revived;
+      const absl::Status status = stored.add_record(id, found.records[i]);
+      if (!status.ok()) return status;
+    } while (++i < found.records.size() && vnode::parse_vnode_key(found.records[i].key, &next_id) &&
+             next_id == id);
+    const absl::Status recovered = recover_vnode(id, stored, turn);
+    if (!recovered.ok()) return recovered;
   }
   add_owned(turn);
   return absl::OkStatus();
 }
 
-absl::Status VnodeSet::revive(PlacementId id, const vnode::StoredVnode& stored, vnode::Turn& turn) {
+absl::Status VnodeSet::recover_vnode(PlacementId id, const vnode::StoredVnode& stored,
+                                     vnode::Turn& turn) {
   if (id.partition % turn.options.shards != shard_) return absl::OkStatus();
   if (stored.record.dropped()) {
-    last_lives_[id] = stored.record.self().life();
+    last_generations_[id] = stored.record.self().generation();
     return absl::OkStatus();
   }
   vnode::Vnode& vnode = add(id, turn);
@@ -73,7 +74,7 @@ vnode::Vnode* VnodeSet::find(PlacementId id) {
   return found ? &found->edit() : nullptr;
 }
 
-const vnode::Vnode* VnodeSet::look_up(PlacementId id) const {
+const vnode::Vnode* VnodeSet::peek(PlacementId id) const {
   const VnodeTable::Slot* found = vnodes_.find(id);
   return found ? &**found : nullptr;
 }
@@ -84,7 +85,7 @@ bool VnodeSet::serves(PlacementId id, const Configuration& configuration) const 
   return used && vnode::roles_of(configuration, id, identity_.node).serves();
 }
 
-vnode::Vnode* VnodeSet::serving(PlacementId id, vnode::Turn& turn) {
+vnode::Vnode* VnodeSet::find_or_create(PlacementId id, vnode::Turn& turn) {
   if (vnode::Vnode* found = find(id)) return found;
   return serves(id, turn.configuration) ? &add(id, turn) : nullptr;
 }
@@ -92,23 +93,23 @@ vnode::Vnode* VnodeSet::serving(PlacementId id, vnode::Turn& turn) {
 // The new generation is higher than all earlier generations of the placement on this disk,
 // including those of dropped vnodes (D7).
 vnode::Vnode& VnodeSet::add(PlacementId id, vnode::Turn& turn) {
-  vnode::Birth birth = identity_;
-  const auto last = last_lives_.find(id);
-  const bool born_before = last != last_lives_.end() && crdt::boot_of(last->second) == boot_;
-  const uint64_t creation = born_before ? crdt::creation_of(last->second) + 1 : 0;
-  birth.life = crdt::make_life(boot_, creation, turn.env.random.next());
-  VORDB_ASSERT(last == last_lives_.end() || last->second < birth.life,
+  vnode::VnodeInit init = identity_;
+  const auto last = last_generations_.find(id);
+  const bool same_boot = last != last_generations_.end() && crdt::boot_of(last->second) == boot_;
+  const uint64_t creation = same_boot ? crdt::creation_of(last->second) + 1 : 0;
+  init.generation = crdt::make_generation(boot_, creation, turn.env.random.next());
+  VORDB_ASSERT(last == last_generations_.end() || last->second < init.generation,
                "vnode generation did not increase");
   VORDB_ASSERT(id.partition % turn.options.shards == shard_, "partition belongs to another shard");
-  birth.first_op = ++births_ << 40;
-  return vnodes_.add(id, vnode::Vnode(id, birth, turn.configuration));
+  init.first_op = ++vnodes_created_ << 40;
+  return vnodes_.add(id, vnode::Vnode(id, init, turn.configuration));
 }
 
 // Replaces a dropped vnode with an empty one when this node serves the placement again.
 void VnodeSet::replace_dropped(PlacementId id, vnode::Turn& turn) {
   const vnode::Vnode& dropped = **vnodes_.find(id);
   VORDB_ASSERT(!dropped.fetching(), "a dropped vnode is still receiving a snapshot");
-  last_lives_[id] = dropped.self().life;
+  last_generations_[id] = dropped.self().generation;
   vnodes_.erase(id);
   add(id, turn);
 }
@@ -138,9 +139,9 @@ void VnodeSet::configuration_changed(vnode::Turn& turn) {
   // placement again later, such a vnode would still be considered complete, although other owners
   // may have accepted writes in the meantime.
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {
-    if (!vnode->stranger()) return;
+    if (!vnode->is_unused()) return;
     const PlacementId id = vnode->id();
-    last_lives_[id] = vnode->self().life;
+    last_generations_[id] = vnode->self().generation;
     fetches -= vnode->fetching();
     vnodes_.erase(id);
   });
@@ -191,74 +192,74 @@ void VnodeSet::scrub_all(vnode::Turn& turn) {
   vnodes_.for_each([&](VnodeTable::Slot& vnode) { vnode.edit().scrub(turn); });
 }
 
-void VnodeSet::hear_digest(const pb::PeerMessage& message, vnode::Turn& turn) {
-  vordb::hear_digest(message, vnodes_, turn.options.ring_size, turn);
+void VnodeSet::on_digest(const pb::PeerMessage& message, vnode::Turn& turn) {
+  vordb::dispatch_digest(message, vnodes_, turn.options.ring_size, turn);
 }
 
-bool VnodeSet::idle() const {
-  bool idle = true;
-  vnodes_.for_each([&](const vnode::Vnode& vnode) { idle = idle && vnode.idle(); });
-  return idle;
+bool VnodeSet::is_idle() const {
+  bool all_idle = true;
+  vnodes_.for_each([&](const vnode::Vnode& vnode) { all_idle = all_idle && vnode.idle(); });
+  return all_idle;
 }
 
 void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) const {
-  std::vector<uint16_t> holding;  // partitions with a vnode that is still draining
+  std::vector<uint16_t> undrained;  // partitions with a vnode that is still draining
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
-    if (vnode.counts()) report.counted.push_back({vnode.id(), vnode.roles().move});
+    if (vnode.is_caught_up()) report.caught_up.push_back({vnode.id(), vnode.roles().move});
     report.has_data = report.has_data || vnode.has_data();
-    report.damaged = report.damaged || (vnode.corrupt() && !vnode.dropped());
-    if (vnode.roles().draining && !vnode.dropped()) holding.push_back(vnode.id().partition);
+    report.corrupt = report.corrupt || (vnode.corrupt() && !vnode.dropped());
+    if (vnode.roles().draining && !vnode.dropped()) undrained.push_back(vnode.id().partition);
   });
-  std::sort(holding.begin(), holding.end());
+  std::sort(undrained.begin(), undrained.end());
   for (size_t p = shard_; p < configuration.partitions.size(); p += report.shards) {
-    const bool mine = contains(configuration.partitions[p].draining, identity_.node);
-    if (mine && !std::binary_search(holding.begin(), holding.end(), uint16_t(p))) {
+    const bool is_draining = contains(configuration.partitions[p].draining, identity_.node);
+    if (is_draining && !std::binary_search(undrained.begin(), undrained.end(), uint16_t(p))) {
       report.drained.push_back(uint16_t(p));
     }
   }
 }
 
-void VnodeSet::add_to(ShardFigures& figures, const Configuration& configuration, uint64_t now_ms,
+void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
                       uint64_t initial_lag_ms) const {
-  figures.vnodes = uint32_t(vnodes_.size());
-  figures.keys_purged = metrics.keys_purged;
-  figures.scrub_ranges = metrics.scrubbed.ranges;
-  figures.scrub_entries = metrics.scrubbed.entries;
-  figures.scrub_differences = metrics.scrubbed.differences;
-  figures.scrub_given_up = metrics.scrubbed.given_up;
-  figures.delta_messages = metrics.exchanged.delta_messages;
-  figures.delta_keys = metrics.exchanged.delta_keys;
-  figures.delta_bytes = metrics.exchanged.delta_bytes;
-  figures.gossip_keys = metrics.exchanged.gossip_keys;
-  figures.gossip_bytes = metrics.exchanged.gossip_bytes;
-  figures.handoff_received_bytes = metrics.exchanged.received_bytes;
-  figures.handoff_sent_bytes = metrics.exchanged.sent_bytes;
-  figures.handoff_received_entries = metrics.exchanged.received_entries;
-  figures.convergence = metrics.convergence;
+  stats.vnodes = uint32_t(vnodes_.size());
+  stats.keys_purged = metrics.keys_purged;
+  stats.scrub_ranges = metrics.scrub.ranges;
+  stats.scrub_entries = metrics.scrub.entries;
+  stats.scrub_differences = metrics.scrub.differences;
+  stats.scrubs_abandoned = metrics.scrub.abandoned;
+  stats.delta_messages = metrics.replication.delta_messages;
+  stats.delta_keys = metrics.replication.delta_keys;
+  stats.delta_bytes = metrics.replication.delta_bytes;
+  stats.gossip_keys = metrics.replication.gossip_keys;
+  stats.gossip_bytes = metrics.replication.gossip_bytes;
+  stats.handoff_received_bytes = metrics.replication.received_bytes;
+  stats.handoff_sent_bytes = metrics.replication.sent_bytes;
+  stats.handoff_received_entries = metrics.replication.received_entries;
+  stats.convergence = metrics.convergence;
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     const vnode::Roles& roles = vnode.roles();
-    const bool receiving = roles.next_owner && !roles.owner;
-    figures.corrupt_vnodes += vnode.corrupt() && !vnode.dropped();
-    figures.moving_vnodes += roles.move != 0 && roles.serves();
-    figures.receiving_vnodes += receiving;
-    figures.counting_vnodes += receiving && vnode.counts();
-    figures.draining_vnodes += roles.draining && !vnode.dropped();
-    figures.fetching_vnodes += vnode.fetching();
-    figures.catching_up_vnodes += vnode.catching_up();
-    figures.dot_log_records += vnode.dot_log_records();
-    figures.due_entries += vnode.due_entries();
-    figures.scrubbing_vnodes += vnode.scrubbing();
+    const bool receiving = roles.pending_owner && !roles.owner;
+    stats.corrupt_vnodes += vnode.corrupt() && !vnode.dropped();
+    stats.moving_vnodes += roles.move != 0 && roles.serves();
+    stats.receiving_vnodes += receiving;
+    stats.caught_up_vnodes += receiving && vnode.is_caught_up();
+    stats.draining_vnodes += roles.draining && !vnode.dropped();
+    stats.fetching_vnodes += vnode.fetching();
+    stats.catching_up_vnodes += vnode.catching_up();
+    stats.dot_log_records += vnode.dot_log_records();
+    stats.due_entries += vnode.due_entries();
+    stats.scrubbing_vnodes += vnode.scrubbing();
     if (roles.others.empty()) return;
-    uint64_t most = 0;
+    uint64_t max_dots = 0;
     for (const auto& [node, dots] : vnode.unacknowledged_dots()) {
-      figures.peers[node].unacknowledged_dots += dots;
-      most = std::max(most, dots);
+      stats.peers[node].unacknowledged_dots += dots;
+      max_dots = std::max(max_dots, dots);
     }
-    figures.unacknowledged_dots += most;
-    if (vnode.settled(configuration)) return;
+    stats.unacknowledged_dots += max_dots;
+    if (vnode.is_converged(configuration)) return;
     const uint64_t stable_ms = vnode.stable_time().ms();
     const uint64_t lag_ms = stable_ms == 0 ? initial_lag_ms : now_ms - std::min(now_ms, stable_ms);
-    figures.stable_lag_ms = std::max(figures.stable_lag_ms, lag_ms);
+    stats.stable_lag_ms = std::max(stats.stable_lag_ms, lag_ms);
   });
 }
 

@@ -24,21 +24,21 @@ class VnodeSet {
   VnodeSet(uint16_t shard, uint32_t ring_size) : shard_(shard), vnodes_(ring_size) {}
 
   // Sets this node's identity and discards the vnodes of any earlier one.
-  void become(const StartState& started);
+  void reset(const StartState& started);
   // Recovers this shard's vnodes from disk, during startup only. `hlc_bound` is the stored HLC
   // upper bound. Returns DataLoss for a corrupt record, or the error of a failed read.
-  absl::Status recover(Hlc highest, vnode::Turn& turn);
+  absl::Status recover(Hlc hlc_bound, vnode::Turn& turn);
 
   // Returns the vnode for modification, unsharing it from copies of this set. Null means that this
   // node has no vnode, and hence no data, for the placement.
   vnode::Vnode* find(PlacementId id);
   // Like find(), but read-only.
-  const vnode::Vnode* look_up(PlacementId id) const;
+  const vnode::Vnode* peek(PlacementId id) const;
   // Whether this node is an owner or a pending owner of the placement.
   bool serves(PlacementId id, const Configuration& configuration) const;
   // Like find(), but creates a missing vnode if this node serves the placement. The placement must
   // belong to this shard.
-  vnode::Vnode* serving(PlacementId id, vnode::Turn& turn);
+  vnode::Vnode* find_or_create(PlacementId id, vnode::Turn& turn);
   void configuration_changed(vnode::Turn& turn);
 
   // Call every kTickMs. Each vnode is ticked once per sync interval and swept once per sweep
@@ -48,7 +48,7 @@ class VnodeSet {
   void flush(vnode::Turn& turn);
   void announce_all(vnode::Turn& turn);
   void scrub_all(vnode::Turn& turn);
-  void hear_digest(const pb::PeerMessage& message, vnode::Turn& turn);
+  void on_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 
   // See VnodeTable::for_each_pair.
   template <typename Visitor>
@@ -61,10 +61,10 @@ class VnodeSet {
     vnodes_.for_each(std::forward<Visitor>(visit));
   }
 
-  bool idle() const;
+  bool is_idle() const;
   void add_to(ShardReport& report, const Configuration& configuration) const;
   // The lag of a vnode that has no stable time yet is reported as `initial_lag_ms`.
-  void add_to(ShardFigures& figures, const Configuration& configuration, uint64_t now_ms,
+  void add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
               uint64_t initial_lag_ms) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.
@@ -78,14 +78,14 @@ class VnodeSet {
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
   void replace_dropped(PlacementId id, vnode::Turn& turn);
   void add_owned(vnode::Turn& turn);
-  absl::Status revive(PlacementId id, const vnode::StoredVnode& stored, vnode::Turn& turn);
+  absl::Status recover_vnode(PlacementId id, const vnode::StoredVnode& stored, vnode::Turn& turn);
 
   uint16_t shard_;
-  vnode::Birth identity_;
+  vnode::VnodeInit identity_;
   uint64_t boot_ = 0;
   VnodeTable vnodes_;
-  std::map<PlacementId, uint64_t> last_lives_;  // of vnodes that were dropped or removed
-  uint64_t births_ = 0;
+  std::map<PlacementId, uint64_t> last_generations_;  // of vnodes that were dropped or removed
+  uint64_t vnodes_created_ = 0;
   uint64_t tick_credit_ = 0;
   uint64_t sweep_credit_ = 0;
   uint64_t digest_wait_ms_ = 0;
@@ -93,8 +93,8 @@ class VnodeSet {
   PlacementId tick_cursor_;
   PlacementId sweep_cursor_;
   VORDB_FIELDS(VnodeSet, unflushed, hlc_upper_bound, fetches, metrics, background, shard_,
-               identity_, boot_, vnodes_, last_lives_, births_, tick_credit_, sweep_credit_,
-               digest_wait_ms_, digests_, tick_cursor_, sweep_cursor_)
+               identity_, boot_, vnodes_, last_generations_, vnodes_created_, tick_credit_,
+               sweep_credit_, digest_wait_ms_, digests_, tick_cursor_, sweep_cursor_)
 };
 
 }  // namespace vordb

@@ -28,8 +28,9 @@ class VnodeTable {
 
   // Returns null if the placement has no vnode. The pointer is valid until a vnode is added.
   const Slot* find(PlacementId id) const {
-    const size_t at = index_of(id);
-    return id.partition < ring_size_ && at < slots_.size() && slots_[at] ? &*slots_[at] : nullptr;
+    const size_t index = index_of(id);
+    return id.partition < ring_size_ && index < slots_.size() && slots_[index] ? &*slots_[index]
+                                                                               : nullptr;
   }
   Slot* find(PlacementId id) { return const_cast<Slot*>(std::as_const(*this).find(id)); }
 
@@ -37,10 +38,10 @@ class VnodeTable {
   vnode::Vnode& add(PlacementId id, vnode::Vnode vnode) {
     VORDB_ASSERT(id.partition < ring_size_ && !find(id),
                  "placement is invalid or already has a vnode");
-    const size_t at = index_of(id);
-    if (at >= slots_.size()) slots_.resize(at + 1);
+    const size_t index = index_of(id);
+    if (index >= slots_.size()) slots_.resize(index + 1);
     ++size_;
-    return slots_[at].emplace(std::move(vnode)).edit();
+    return slots_[index].emplace(std::move(vnode)).edit();
   }
 
   // The placement must have a vnode.
@@ -59,11 +60,11 @@ class VnodeTable {
   // table must not be empty.
   Slot& next(PlacementId& cursor) {
     VORDB_ASSERT(size_ > 0, "vnode table is empty");
-    for (size_t at = index_of(cursor) + 1;; ++at) {
-      if (at >= slots_.size()) at = 0;
-      if (!slots_[at]) continue;
-      cursor = (*slots_[at])->id();
-      return *slots_[at];
+    for (size_t index = index_of(cursor) + 1;; ++index) {
+      if (index >= slots_.size()) index = 0;
+      if (!slots_[index]) continue;
+      cursor = (*slots_[index])->id();
+      return *slots_[index];
     }
   }
 
@@ -78,8 +79,8 @@ class VnodeTable {
   // tables.
   template <typename Visitor>
   void for_each_pair(const VnodeTable& other, Visitor&& visit) const {
-    for (size_t at = 0; at < std::min(slots_.size(), other.slots_.size()); ++at) {
-      if (slots_[at] && other.slots_[at]) visit(*other.slots_[at], *slots_[at]);
+    for (size_t index = 0; index < std::min(slots_.size(), other.slots_.size()); ++index) {
+      if (slots_[index] && other.slots_[index]) visit(*other.slots_[index], *slots_[index]);
     }
   }
   // Calls visit(const vnode::Vnode&) for each vnode, in placement order.

@@ -27,20 +27,20 @@ std::string fingerprint_of(const KeyMutation& m) {
   return std::string(reinterpret_cast<const char*>(canonical.digest), sizeof canonical.digest);
 }
 
-void to_pb(const Answer& from, pb::AnsweredRequest* to) {
+void to_pb(const StoredResult& from, pb::StoredResult* to) {
   to_pb(from.dot, to->mutable_dot());
   to->set_hlc(from.hlc.word);
   to->set_fingerprint(from.fingerprint);
   to->set_unchanged(from.unchanged);
 }
 
-void to_pb(const TokenAnswer& from, pb::TokenAnswer* to) {
+void to_pb(const KeyedResult& from, pb::KeyedResult* to) {
   to->set_token(from.first);
-  to_pb(from.second, to->mutable_answer());
+  to_pb(from.second, to->mutable_result());
 }
 
-Answer from_pb(const pb::AnsweredRequest& from) {
-  return Answer{from_pb(from.dot()), Hlc{from.hlc()}, from.fingerprint(), from.unchanged()};
+StoredResult from_pb(const pb::StoredResult& from) {
+  return StoredResult{from_pb(from.dot()), Hlc{from.hlc()}, from.fingerprint(), from.unchanged()};
 }
 
 }  // namespace vordb

@@ -12,33 +12,33 @@
 #include "core/crdt/hlc.h"
 
 namespace vordb::pb {
-class AnsweredRequest;
-class TokenAnswer;
+class StoredResult;
+class KeyedResult;
 }  // namespace vordb::pb
 
 namespace vordb {
 
 struct KeyMutation;
 
-struct Answer {
+struct StoredResult {
   crdt::Dot dot;
   Hlc hlc;
   std::string fingerprint;
   bool unchanged = false;  // the mutation was a no-op: the dot only replicates this result
   // Returns the mutation's dot, or a dot with counter 0 if it was a no-op.
-  crdt::Dot done() const { return unchanged ? crdt::Dot{} : dot; }
-  bool operator==(const Answer&) const = default;
-  VORDB_FIELDS(Answer, dot, hlc, fingerprint, unchanged)
+  crdt::Dot effective_dot() const { return unchanged ? crdt::Dot{} : dot; }
+  bool operator==(const StoredResult&) const = default;
+  VORDB_FIELDS(StoredResult, dot, hlc, fingerprint, unchanged)
 };
 
 // Returns a 128-bit hash of the request, to detect reuse of an idempotency key for another request.
 std::string fingerprint_of(const KeyMutation& mutation);
 
 // An idempotency key and its stored result.
-using TokenAnswer = std::pair<std::string, Answer>;
+using KeyedResult = std::pair<std::string, StoredResult>;
 
-void to_pb(const Answer& from, pb::AnsweredRequest* to);
-void to_pb(const TokenAnswer& from, pb::TokenAnswer* to);
-Answer from_pb(const pb::AnsweredRequest& from);
+void to_pb(const StoredResult& from, pb::StoredResult* to);
+void to_pb(const KeyedResult& from, pb::KeyedResult* to);
+StoredResult from_pb(const pb::StoredResult& from);
 
 }  // namespace vordb

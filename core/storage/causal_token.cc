@@ -73,21 +73,21 @@ std::string encode_token(const CausalToken& from) {
   return std::string(out.written());
 }
 
-void take_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
-                     HlcClock& clock) {
+void observe_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
+                        HlcClock& clock) {
   if (seen.hlc <= Hlc::from_ms(now.wall_ms + drift_ms)) clock.observe(seen.hlc, now);
 }
 
 absl::StatusOr<CausalToken> decode_token(std::string_view bytes) {
   pb::CausalToken token;
-  if (!token.ParseFromArray(bytes.data(), int(bytes.size())) || !keeps_rules(token)) {
+  if (!token.ParseFromArray(bytes.data(), int(bytes.size())) || !satisfies_rules(token)) {
     return absl::InvalidArgumentError("the context is not a valid causal token");
   }
   CausalToken seen;
   seen.placement = {uint8_t(token.replication_n()), uint16_t(token.partition())};
   seen.hlc = Hlc{token.hlc()};
   seen.past = crdt::CausalPast(clock_from_pb(token.clock()));
-  for (const pb::ReplicaId& life : token.full_below()) seen.past.fill_below(from_pb(life));
+  for (const pb::ReplicaId& below : token.full_below()) seen.past.fill_below(from_pb(below));
   return seen;
 }
 

@@ -43,8 +43,8 @@ std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot);
 
 // Advances `clock` past the token's timestamp. A timestamp more than `drift_ms` ahead of the wall
 // clock comes from a faulty clock and is ignored.
-void take_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
-                     HlcClock& clock);
+void observe_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
+                        HlcClock& clock);
 
 // Returns InvalidArgument if `bytes` is not a valid causal token.
 absl::StatusOr<CausalToken> decode_token(std::string_view bytes);

@@ -24,11 +24,11 @@ TEST_CASE("causal context: round-trips") {
   past.fill_below({1, 16, 1});
   past.fill_below({4, 20, 7});
   past.fill_below({5, UINT64_MAX, UINT64_MAX});  // a removed node
-  const auto back = decode_token(encode_token({{3, 0xffff}, Hlc{99}, past}));
-  REQUIRE(back.ok());
-  CHECK(back->placement == PlacementId{3, 0xffff});
-  CHECK(back->hlc == Hlc{99});
-  CHECK(back->past == past);
+  const auto decoded = decode_token(encode_token({{3, 0xffff}, Hlc{99}, past}));
+  REQUIRE(decoded.ok());
+  CHECK(decoded->placement == PlacementId{3, 0xffff});
+  CHECK(decoded->hlc == Hlc{99});
+  CHECK(decoded->past == past);
 }
 
 TEST_CASE("causal context: both encoders give the same bytes for a single mutation") {
@@ -43,14 +43,14 @@ TEST_CASE("causal context: excess dots above the base are omitted, and none are 
   VnodeClock clock;
   for (uint64_t c = 2; c <= 200; c += 2) clock.add({kA, c});
   for (uint64_t c = 2; c <= 200; c += 2) clock.add({kB, c});
-  const auto back = decode_token(encode_token({{3, 1}, Hlc{1}, CausalPast(clock)}));
-  REQUIRE(back.ok());
-  CHECK(clock.covers(back->past.clock()));
+  const auto decoded = decode_token(encode_token({{3, 1}, Hlc{1}, CausalPast(clock)}));
+  REQUIRE(decoded.ok());
+  CHECK(clock.covers(decoded->past.clock()));
   size_t above = 0;
-  for (const VnodeClock::Replica& r : back->past.clock().replicas()) above += r.above.size();
+  for (const VnodeClock::Replica& r : decoded->past.clock().replicas()) above += r.above.size();
   CHECK(above == kTokenDotsMax);
-  CHECK(back->past.contains({kA, 200}));
-  CHECK_FALSE(back->past.contains({kA, 2}));
+  CHECK(decoded->past.contains({kA, 200}));
+  CHECK_FALSE(decoded->past.contains({kA, 2}));
 }
 
 TEST_CASE("causal context: malformed bytes are rejected") {

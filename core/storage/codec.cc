@@ -30,7 +30,7 @@ uint64_t checksum(std::string_view key, std::string_view bytes) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), XXH3_64bits(key.data(), key.size()));
 }
 
-std::string seal(std::string_view key, const MessageWriter& message) {
+std::string with_checksum(std::string_view key, const MessageWriter& message) {
   std::string bytes;
   bytes.reserve(message.written().size() + kChecksumBytes);
   bytes = message.written();
@@ -55,7 +55,7 @@ void set_totals(const From& from, To* to) {
 }
 
 template <typename From, typename To>
-void take_totals(const From& from, To* to) {
+void get_totals(const From& from, To* to) {
   to->p = crdt::CounterTotal{from.p_high()} << 64 | from.p();
   to->n = crdt::CounterTotal{from.n_high()} << 64 | from.n();
 }
@@ -65,11 +65,11 @@ void take_totals(const From& from, To* to) {
 void to_pb(const ReplicaId& from, pb::ReplicaId* to) {
   to->set_node(from.node);
   to->set_incarnation(from.incarnation);
-  to->set_life(from.life);
+  to->set_generation(from.generation);
 }
 
 ReplicaId from_pb(const pb::ReplicaId& from) {
-  return ReplicaId{from.node(), from.incarnation(), from.life()};
+  return ReplicaId{from.node(), from.incarnation(), from.generation()};
 }
 
 void to_pb(const Dot& from, pb::Dot* to) {
@@ -136,13 +136,13 @@ void to_pb(const Entry& from, pb::Entry* to) {
     out->set_value(l.payload.value);
     out->set_tombstone(l.payload.tombstone);
     out->set_expires_at_ms(l.payload.expires_at_ms);
-    out->set_birth(l.payload.birth);
+    out->set_counter_epoch(l.payload.counter_epoch);
     set_totals(l.payload, out);
   }
   to_pb(from.context, to->mutable_context());
   if (from.baseline != crdt::Baseline{}) {
     pb::Baseline* out = to->mutable_baseline();
-    out->set_birth(from.baseline.birth);
+    out->set_counter_epoch(from.baseline.counter_epoch);
     set_totals(from.baseline, out);
     out->set_reset_hlc(from.baseline.reset_hlc.word);
   }
@@ -161,18 +161,18 @@ absl::Status from_pb(const pb::Entry& from, Entry* to) {
     live.payload.value = l.value();
     live.payload.tombstone = l.tombstone();
     live.payload.expires_at_ms = l.expires_at_ms();
-    live.payload.birth = l.birth();
-    take_totals(l, &live.payload);
+    live.payload.counter_epoch = l.counter_epoch();
+    get_totals(l, &live.payload);
     to->live.push_back(std::move(live));
   }
   to->context = vector_from_pb(from.context());
-  to->baseline.birth = from.baseline().birth();
-  take_totals(from.baseline(), &to->baseline);
+  to->baseline.counter_epoch = from.baseline().counter_epoch();
+  get_totals(from.baseline(), &to->baseline);
   to->baseline.reset_hlc = Hlc{from.baseline().reset_hlc()};
   return absl::OkStatus();
 }
 
-std::string seal_record(std::string_view key, const google::protobuf::MessageLite& message) {
+std::string encode_record(std::string_view key, const google::protobuf::MessageLite& message) {
   std::string bytes;
   const size_t size = message.ByteSizeLong();
   bytes.reserve(size + kChecksumBytes);
@@ -184,7 +184,7 @@ std::string seal_record(std::string_view key, const google::protobuf::MessageLit
 
 void write_id(uint32_t field, const ReplicaId& id, MessageWriter& out) {
   out.message(field, [&] {
-    out.fixed64(3, id.life);
+    out.fixed64(3, id.generation);
     out.number(2, id.incarnation);
     out.number(1, id.node);
   });
@@ -209,11 +209,11 @@ void write_clock(const ReplicaId& id, uint64_t base, absl::Span<const VnodeClock
 std::string encode_clock_row(std::string_view record_key, const VnodeClock::Replica& replica) {
   MessageWriter out(kSmallMessageBytes + 2 * replica.above.size() * kNumberBytesMax);
   write_clock(replica.id, replica.base, replica.above, out);
-  return seal(record_key, out);
+  return with_checksum(record_key, out);
 }
 
-absl::Status open_record(std::string_view key, std::string_view value,
-                         google::protobuf::MessageLite* message) {
+absl::Status decode_record(std::string_view key, std::string_view value,
+                           google::protobuf::MessageLite* message) {
   if (value.size() < kChecksumBytes)
     return absl::DataLossError("record is shorter than its checksum");
   const std::string_view bytes = value.substr(0, value.size() - kChecksumBytes);
@@ -235,7 +235,7 @@ void write_live(const LiveDot& live, MessageWriter& out) {
   out.number(9, uint64_t(payload.p >> 64));
   out.number(8, uint64_t(payload.n));
   out.number(7, uint64_t(payload.p));
-  out.number(6, payload.birth);
+  out.number(6, payload.counter_epoch);
   out.number(5, payload.expires_at_ms);
   out.number(4, payload.tombstone);
   out.bytes(3, payload.value);
@@ -253,15 +253,16 @@ void write_baseline(const crdt::Baseline& baseline, MessageWriter& out) {
   out.fixed64(4, baseline.reset_hlc.word);
   out.number(3, uint64_t(baseline.n));
   out.number(2, uint64_t(baseline.p));
-  out.number(1, baseline.birth);
+  out.number(1, baseline.counter_epoch);
 }
 
 }  // namespace
 
 std::string encode_entry(std::string_view record_key, const Entry& entry) {
-  size_t most = kSmallMessageBytes + entry.context.components().size() * kSmallMessageBytes;
-  for (const LiveDot& live : entry.live) most += kSmallMessageBytes + live.payload.value.size();
-  MessageWriter out(most);
+  size_t size_bound = kSmallMessageBytes + entry.context.components().size() * kSmallMessageBytes;
+  for (const LiveDot& live : entry.live)
+    size_bound += kSmallMessageBytes + live.payload.value.size();
+  MessageWriter out(size_bound);
   if (entry.baseline != crdt::Baseline{})
     out.message(3, [&] { write_baseline(entry.baseline, out); });
   const auto& context = entry.context.components();
@@ -269,13 +270,13 @@ std::string encode_entry(std::string_view record_key, const Entry& entry) {
     out.message(2, [&] { write_clock(c->replica, c->counter, {}, out); });
   for (auto live = entry.live.rbegin(); live != entry.live.rend(); ++live)
     out.message(1, [&] { write_live(*live, out); });
-  return seal(record_key, out);
+  return with_checksum(record_key, out);
 }
 
 absl::Status decode_entry(std::string_view record_key, std::string_view value, Entry* entry) {
   StackArena<kRecordArenaBytes> arena;
   pb::Entry* message = arena.make<pb::Entry>();
-  if (absl::Status status = open_record(record_key, value, message); !status.ok()) return status;
+  if (absl::Status status = decode_record(record_key, value, message); !status.ok()) return status;
   absl::Status status = from_pb(*message, entry);
   return status.ok() ? status : absl::DataLossError(status.message());
 }

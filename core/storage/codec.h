@@ -43,10 +43,10 @@ void write_clock(const crdt::ReplicaId& id, uint64_t base,
 // The checksum is end to end. It detects errors that the storage engine's block checksums cannot,
 // such as a value returned for the wrong key.
 
-std::string seal_record(std::string_view key, const google::protobuf::MessageLite& message);
+std::string encode_record(std::string_view key, const google::protobuf::MessageLite& message);
 // Returns DataLoss if the checksum does not match or the message cannot be parsed.
-absl::Status open_record(std::string_view key, std::string_view value,
-                         google::protobuf::MessageLite* message);
+absl::Status decode_record(std::string_view key, std::string_view value,
+                           google::protobuf::MessageLite* message);
 
 // Fast paths for the records that nearly every mutation writes. The encoders do not build a
 // protobuf object. decode_entry() returns DataLoss for a corrupt record.

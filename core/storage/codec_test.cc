@@ -17,7 +17,7 @@ constexpr ReplicaId kB{2, UINT64_MAX, UINT64_MAX};
 Entry rich_entry() {
   Entry entry;
   entry.live.push_back({{kA, 1}, {.hlc = Hlc{UINT64_MAX}, .expires_at_ms = 5, .value = "value"}});
-  entry.live.push_back({{kA, 9}, {.birth = 3, .p = UINT64_MAX, .n = 1}});
+  entry.live.push_back({{kA, 9}, {.counter_epoch = 3, .p = UINT64_MAX, .n = 1}});
   entry.live.push_back({{kB, 1}, {.tombstone = true, .value = std::string("\0\xff", 2)}});
   entry.context.raise(kA, 7);
   entry.context.raise(kB, UINT64_MAX);
@@ -34,9 +34,9 @@ absl::Status decode(std::string_view key, std::string_view bytes) {
 
 TEST_CASE("codec: entries round-trip") {
   for (const Entry& entry : {Entry{}, rich_entry()}) {
-    Entry back;
-    REQUIRE(decode_entry("key", encode_entry("key", entry), &back).ok());
-    CHECK(back == entry);
+    Entry decoded;
+    REQUIRE(decode_entry("key", encode_entry("key", entry), &decoded).ok());
+    CHECK(decoded == entry);
   }
 }
 
@@ -86,14 +86,14 @@ TEST_CASE("codec: an entry with unsorted, duplicate or zero dots is rejected") {
   pb::Entry swapped = good;
   swapped.mutable_live()->SwapElements(0, 1);
   CHECK(absl::IsInvalidArgument(from_pb(swapped, &entry)));
-  pb::Entry doubled = good;
-  *doubled.mutable_live(1)->mutable_dot() = good.live(0).dot();
-  CHECK(absl::IsInvalidArgument(from_pb(doubled, &entry)));
+  pb::Entry duplicated = good;
+  *duplicated.mutable_live(1)->mutable_dot() = good.live(0).dot();
+  CHECK(absl::IsInvalidArgument(from_pb(duplicated, &entry)));
   pb::Entry zero = good;
   zero.mutable_live(0)->mutable_dot()->set_counter(0);
   CHECK(absl::IsInvalidArgument(from_pb(zero, &entry)));
   // A valid checksum does not bypass the check.
-  CHECK(absl::IsDataLoss(decode("k", seal_record("k", zero))));
+  CHECK(absl::IsDataLoss(decode("k", encode_record("k", zero))));
 }
 
 TEST_CASE("codec: clocks and version vectors round-trip, and unsorted input is normalized") {

@@ -10,10 +10,10 @@
 namespace vordb::vnode {
 
 void put_hlc_upper_bound(uint16_t shard, Hlc hlc_upper_bound, Batch* batch) {
-  pb::CeilingRecord record;
+  pb::HlcUpperBoundRecord record;
   record.set_hlc(hlc_upper_bound.word);
   const std::string key = hlc_upper_bound_key(shard);
-  batch->put(kMetaFamily, key, seal_record(key, record));
+  batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
 ReadRequest read_hlc_upper_bounds() {
@@ -27,9 +27,9 @@ ReadRequest read_hlc_upper_bounds() {
 
 absl::Status decode_hlc_upper_bounds(const std::vector<Record>& records, Hlc* highest) {
   for (const Record& row : records) {
-    pb::CeilingRecord record;
-    const absl::Status opened = open_record(row.key, row.value, &record);
-    if (!opened.ok()) return opened;
+    pb::HlcUpperBoundRecord record;
+    const absl::Status status = decode_record(row.key, row.value, &record);
+    if (!status.ok()) return status;
     *highest = std::max(*highest, Hlc{record.hlc()});
   }
   return absl::OkStatus();

@@ -23,8 +23,8 @@ void append_placement(std::string& out, PlacementId id) {
 std::string node_record_key() { return "n"; }
 std::string configuration_record_key() { return "c"; }
 std::string acceptor_record_key() { return "a"; }
-std::string damage_record_key() { return "d"; }
-std::string lives_record_key() { return "l"; }
+std::string corruption_record_key() { return "d"; }
+std::string starts_record_key() { return "l"; }
 
 std::string vnode_state_key(PlacementId id) {
   std::string key = state_prefix();
@@ -38,10 +38,10 @@ std::string clock_row_key(PlacementId id, const crdt::ReplicaId& replica) {
   return key;
 }
 
-bool parse_stored_key(std::string_view key, PlacementId* id) {
-  const bool whole =
+bool parse_vnode_key(std::string_view key, PlacementId* id) {
+  const bool valid_size =
       key.size() == kStateBytes || key.size() == kStateBytes + crdt::kReplicaKeyBytes;
-  if (!whole || key[0] != kStatePrefix) return false;
+  if (!valid_size || key[0] != kStatePrefix) return false;
   id->n = uint8_t(key[1]);
   id->partition = read_big_endian<uint16_t>(key.substr(2));
   return true;

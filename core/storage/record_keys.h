@@ -23,21 +23,21 @@ enum class Table : char {
   kPurges = 'p',      // bucket, key, dot -> empty: a key's logged purges (D12)
   kUnstripped = 'x',  // bucket, key, subkey -> empty: unstripped entries (D6)
   kDue = 'g',      // time, bucket, key, subkey -> empty: entries to sweep once the time is stable
-  kAnswers = 'a',  // idempotency key -> StoredResult
+  kResults = 'a',  // idempotency key -> StoredResult
 };
 
 // Records in the meta family.
 std::string node_record_key();
 std::string configuration_record_key();
 std::string acceptor_record_key();
-std::string damage_record_key();
-std::string lives_record_key();
+std::string corruption_record_key();
+std::string starts_record_key();
 std::string vnode_state_key(PlacementId id);
 // The key of one replica's row of a vnode clock. These rows directly follow the vnode's state
 // record.
 std::string clock_row_key(PlacementId id, const crdt::ReplicaId& replica);
 // Extracts the placement from a vnode state key or a clock row key. Returns false for other keys.
-bool parse_stored_key(std::string_view key, PlacementId* id);
+bool parse_vnode_key(std::string_view key, PlacementId* id);
 std::string vnode_states_begin();
 std::string vnode_states_end();
 std::string hlc_upper_bound_key(uint16_t shard);

@@ -15,16 +15,16 @@ namespace {
 
 // Edge-case keys and subkeys: prefixes of one another, zeros, 0xff, and bytes that resemble a
 // length prefix.
-const std::vector<std::string> kOdd = {"",
-                                       std::string(1, '\0'),
-                                       std::string("\0\0\0\x01", 4),
-                                       "a",
-                                       std::string("a\0", 2),
-                                       "aa",
-                                       "b",
-                                       "\xff",
-                                       "\xff\xff",
-                                       std::string(300, 'k')};
+const std::vector<std::string> kEdgeCases = {"",
+                                             std::string(1, '\0'),
+                                             std::string("\0\0\0\x01", 4),
+                                             "a",
+                                             std::string("a\0", 2),
+                                             "aa",
+                                             "b",
+                                             "\xff",
+                                             "\xff\xff",
+                                             std::string(300, 'k')};
 
 bool within(const std::string& name, const std::string& begin, const std::string& end) {
   return begin <= name && name < end;
@@ -46,8 +46,8 @@ TEST_CASE("prefix_end returns the smallest string above all strings with the pre
 
 TEST_CASE("entry names round-trip") {
   for (const BucketId bucket : {BucketId{0}, BucketId{1}, BucketId{256}, UINT64_MAX}) {
-    for (const std::string& key : kOdd) {
-      for (const std::string& subkey : kOdd) {
+    for (const std::string& key : kEdgeCases) {
+      for (const std::string& subkey : kEdgeCases) {
         const std::string name = entry_name(bucket, key, subkey);
         EntryName parsed;
         REQUIRE(parse_entry_name(name, &parsed));
@@ -69,11 +69,11 @@ TEST_CASE("malformed entry names are rejected") {
 }
 
 TEST_CASE("a key's range holds its entries and no other key's") {
-  for (const std::string& key : kOdd) {
+  for (const std::string& key : kEdgeCases) {
     const std::string begin = key_begin(7, key);
     const std::string end = key_end(7, key);
-    for (const std::string& other : kOdd) {
-      for (const std::string& subkey : kOdd) {
+    for (const std::string& other : kEdgeCases) {
+      for (const std::string& subkey : kEdgeCases) {
         CHECK(within(entry_name(7, other, subkey), begin, end) == (other == key));
         CHECK_FALSE(within(entry_name(8, other, subkey), begin, end));
       }
@@ -83,7 +83,7 @@ TEST_CASE("a key's range holds its entries and no other key's") {
 
 TEST_CASE("a bucket's range holds its keys and no other bucket's") {
   for (const BucketId bucket : {BucketId{1}, BucketId{255}, BucketId{256}, BucketId{0xffff}}) {
-    for (const std::string& key : kOdd) {
+    for (const std::string& key : kEdgeCases) {
       for (const BucketId other : {bucket - 1, bucket, bucket + 1}) {
         CHECK(within(entry_name(other, key, "s"), bucket_begin(bucket), bucket_end(bucket)) ==
               (other == bucket));
@@ -93,9 +93,10 @@ TEST_CASE("a bucket's range holds its keys and no other bucket's") {
 }
 
 TEST_CASE("the entries of a key are sorted by subkey") {
-  for (size_t i = 1; i < kOdd.size(); ++i) {
+  for (size_t i = 1; i < kEdgeCases.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {
-      CHECK((entry_name(1, "k", kOdd[i]) < entry_name(1, "k", kOdd[j])) == (kOdd[i] < kOdd[j]));
+      CHECK((entry_name(1, "k", kEdgeCases[i]) < entry_name(1, "k", kEdgeCases[j])) ==
+            (kEdgeCases[i] < kEdgeCases[j]));
     }
   }
 }
@@ -103,7 +104,7 @@ TEST_CASE("the entries of a key are sorted by subkey") {
 TEST_CASE("the key ranges of all tables and vnodes are disjoint") {
   const std::vector<PlacementId> placements = {{1, 0}, {1, 255}, {1, 256}, {3, 0xffff}, {255, 0}};
   const Table tables[] = {Table::kEntries,    Table::kDots, Table::kTouched,
-                          Table::kUnstripped, Table::kDue,  Table::kAnswers};
+                          Table::kUnstripped, Table::kDue,  Table::kResults};
   for (const PlacementId id : placements) {
     for (const Table table : tables) {
       CHECK(table_begin(id, table).size() == kTablePrefixBytes);
@@ -121,16 +122,16 @@ TEST_CASE("the key ranges of all tables and vnodes are disjoint") {
 TEST_CASE("records of the meta family have distinct keys") {
   const PlacementId id{3, 0x1234};
   PlacementId parsed;
-  REQUIRE(parse_stored_key(vnode_state_key(id), &parsed));
+  REQUIRE(parse_vnode_key(vnode_state_key(id), &parsed));
   CHECK(parsed == id);
   CHECK(within(vnode_state_key({0, 0}), vnode_states_begin(), vnode_states_end()));
   CHECK(within(vnode_state_key({255, 0xffff}), vnode_states_begin(), vnode_states_end()));
   for (const std::string& other : {node_record_key(), configuration_record_key(),
                                    acceptor_record_key(), hlc_upper_bound_key(3)}) {
     CHECK_FALSE(within(other, vnode_states_begin(), vnode_states_end()));
-    CHECK_FALSE(parse_stored_key(other, &parsed));
+    CHECK_FALSE(parse_vnode_key(other, &parsed));
   }
-  CHECK_FALSE(parse_stored_key(vnode_state_key(id) + "x", &parsed));
+  CHECK_FALSE(parse_vnode_key(vnode_state_key(id) + "x", &parsed));
   CHECK(within(hlc_upper_bound_key(0), hlc_upper_bounds_begin(), hlc_upper_bounds_end()));
   CHECK(within(hlc_upper_bound_key(0xffff), hlc_upper_bounds_begin(), hlc_upper_bounds_end()));
   CHECK_FALSE(within(vnode_state_key(id), hlc_upper_bounds_begin(), hlc_upper_bounds_end()));
@@ -146,9 +147,9 @@ TEST_CASE("clock rows directly follow their vnode's state record") {
       CHECK(begin < row);
       CHECK(row < prefix_end(begin));
       PlacementId parsed;
-      REQUIRE(parse_stored_key(row, &parsed));
+      REQUIRE(parse_vnode_key(row, &parsed));
       CHECK(parsed == id);
-      CHECK_FALSE(parse_stored_key(row + "x", &parsed));
+      CHECK_FALSE(parse_vnode_key(row + "x", &parsed));
     }
     CHECK_FALSE(within(clock_row_key({2, 1}, low), begin, prefix_end(begin)));
   }
@@ -173,9 +174,9 @@ TEST_CASE("dot names round-trip and sort like dots") {
 
 TEST_CASE("an entry's touched prefix covers its own dots and no others") {
   const std::string dot = dot_name({{1, 16, 1}, 1});
-  for (const std::string& subkey : kOdd) {
+  for (const std::string& subkey : kEdgeCases) {
     const std::string prefix = touched_prefix(1, "k", subkey);
-    for (const std::string& other : kOdd) {
+    for (const std::string& other : kEdgeCases) {
       const std::string row = touched_prefix(1, "k", other) + dot;
       CHECK(within(row, prefix, prefix_end(prefix)) == (other == subkey));
     }

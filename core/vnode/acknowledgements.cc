@@ -17,16 +17,16 @@ namespace vordb::vnode {
 using crdt::Dot;
 
 void Acknowledgements::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
-  const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   add_waiter(task, dot, hlc);
   if (m.request_token.empty()) return;
-  remember_answer({m.request_token, Answer{dot, hlc, fingerprint_of(m)}});
+  store_result({m.request_token, StoredResult{dot, hlc, fingerprint_of(m)}});
 }
 
 void Acknowledgements::add_waiter(const KeyTask& task, const Dot& dot, Hlc hlc) {
-  const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
-  open().waiters.push_back(
-      Waiter{m.op, m.from, m.shard, m.pv, hlc.ms(), dot, m.wants_acks, token_after(task, hlc)});
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.pv, hlc.ms(), dot, m.wants_acks,
+                                        causal_token_after(task, hlc)});
 }
 
 // The state that made the mutation a no-op may not be durable yet, nor may the reply's timestamp,
@@ -34,23 +34,23 @@ void Acknowledgements::add_waiter(const KeyTask& task, const Dot& dot, Hlc hlc) 
 // because a retry must not affect data written later. Results are replicated only with dots, so it
 // gets a dot that touches no entry.
 void Acknowledgements::acknowledge_unchanged(KeyTask& task, Hlc hlc) {
-  const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
-  if (task.load.answer) {
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  if (task.load.stored_result) {
     // The other owners may still lack the original mutation, so the reply includes its dot.
-    return add_waiter(task, task.load.answer->done(), hlc);
+    return add_waiter(task, task.load.stored_result->effective_dot(), hlc);
   }
   if (m.request_token.empty()) return add_waiter(task, Dot{}, hlc);
   const Dot carrier = Writes(*this).mint(task, hlc);
   add_waiter(task, Dot{}, hlc);
-  remember_answer({m.request_token, Answer{carrier, hlc, fingerprint_of(m), true}});
+  store_result({m.request_token, StoredResult{carrier, hlc, fingerprint_of(m), true}});
   Writes(*this).log_dot(task, carrier, {}, false);
 }
 
 // The client's new causal token covers the token it sent and its own mutation. The reply reveals
 // nothing else of the vnode's state.
-std::string Acknowledgements::token_after(const KeyTask& task, Hlc hlc) const {
-  const MutateTask& mutate = std::get<MutateTask>(task.what);
-  if (mutate.dots.size() == 1 && !mutate.mutation.seen && !task.load.answer)
+std::string Acknowledgements::causal_token_after(const KeyTask& task, Hlc hlc) const {
+  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  if (mutate.dots.size() == 1 && !mutate.mutation.seen && !task.load.stored_result)
     return encode_token(vnode.id, hlc, mutate.dots[0]);
   CausalToken seen;
   const CausalToken* given = mutate.mutation.seen.get();
@@ -58,26 +58,27 @@ std::string Acknowledgements::token_after(const KeyTask& task, Hlc hlc) const {
   seen.placement = vnode.id;
   seen.hlc = std::max(seen.hlc, hlc);
   for (const Dot& dot : mutate.dots) seen.past.add(dot);
-  if (task.load.answer && task.load.answer->dot.counter != 0) seen.past.add(task.load.answer->dot);
+  if (task.load.stored_result && task.load.stored_result->dot.counter != 0)
+    seen.past.add(task.load.stored_result->dot);
   return encode_token(seen);
 }
 
-void Acknowledgements::remember_answer(const TokenAnswer& answer) {
-  pb::AnsweredRequest record;
-  to_pb(answer.second, &record);
-  const std::string key = record_key(vnode.id, Table::kAnswers, answer.first);
-  open().batch.put(family(), key, seal_record(key, record));
-  vnode.uncommitted.remember(answer);
+void Acknowledgements::store_result(const KeyedResult& result) {
+  pb::StoredResult record;
+  to_pb(result.second, &record);
+  const std::string key = record_key(vnode.id, Table::kResults, result.first);
+  open_group().batch.put(family(), key, encode_record(key, record));
+  vnode.uncommitted.add_result(result);
 }
 
-void Acknowledgements::refuse(const KeyMutation& mutation, ClientError error) {
+void Acknowledgements::reject(const KeyMutation& mutation, ClientError error) {
   KeyMutationReply reply;
   reply.op = mutation.op;
   reply.error = std::move(error);
   turn.outbox.push_back(to_coordinator(vnode.self.node, mutation, std::move(reply)));
 }
 
-void Acknowledgements::answer_mutation(Waiter&& waiter) {
+void Acknowledgements::send_reply(Waiter&& waiter) {
   VORDB_ASSERT(waiter.dot.replica != vnode.self || vnode.durable.clock.contains(waiter.dot),
                "a mutation must be durable before its reply is sent");
   KeyMutationReply reply;
@@ -86,15 +87,15 @@ void Acknowledgements::answer_mutation(Waiter&& waiter) {
   reply.context = std::move(waiter.token);
   reply.dot = waiter.dot;
   reply.moved = waiter.pv != vnode.roles.pv || !vnode.roles.serves();
-  if (turn.env.buggify(VnodeSite::kAnswersTwice)) {
+  if (turn.env.buggify(VnodeSite::kRepliesTwice)) {
     KeyMutationReply copy = reply;
     turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, std::move(copy)));
   }
   turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, std::move(reply)));
 }
 
-void Acknowledgements::acknowledge_merge(const AckWaiter& waiter, bool refused) {
-  if (refused) {
+void Acknowledgements::acknowledge_merge(const AckWaiter& waiter, bool rejected) {
+  if (rejected) {
     send_ack(waiter, true);
   } else if (CommitGroup* newest = vnode.uncommitted.newest()) {
     newest->acks.push_back(waiter);
@@ -108,15 +109,15 @@ void Acknowledgements::acknowledge_durable(const AckWaiter& waiter) {
                        vnode.requests.delay(waiter, turn.env.knobs.vnode.early_acks_max);
   if (!delayed) {
     send_ack(waiter, waiter.pv != vnode.roles.pv || !vnode.roles.serves() ||
-                         turn.env.buggify(VnodeSite::kRefusesAck));
+                         turn.env.buggify(VnodeSite::kRejectsAck));
   }
 }
 
-void Acknowledgements::send_ack(const AckWaiter& waiter, bool refused) {
+void Acknowledgements::send_ack(const AckWaiter& waiter, bool rejected) {
   KeyAck ack;
   ack.op = waiter.op;
   ack.source = waiter.source;
-  ack.refused = refused;
+  ack.rejected = rejected;
   if (turn.env.buggify(VnodeSite::kAcksTwice))
     turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, KeyAck(ack)));
   turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, std::move(ack)));

@@ -12,30 +12,30 @@
 
 namespace vordb::vnode {
 
-class Acknowledgements : Part {
+class Acknowledgements : Component {
  public:
-  explicit Acknowledgements(const Part& part) : Part(part) {}
+  explicit Acknowledgements(const Component& component) : Component(component) {}
 
   // Schedules the reply to the task's mutation for when `dot` is durable.
   void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
   // Schedules the reply to a mutation that had no effect.
   void acknowledge_unchanged(KeyTask& task, Hlc hlc);
   // Stores the result of a request under its idempotency key, for retries (D17).
-  void remember_answer(const TokenAnswer& answer);
-  void refuse(const KeyMutation& mutation, ClientError error);
+  void store_result(const KeyedResult& result);
+  void reject(const KeyMutation& mutation, ClientError error);
   // Sends the reply to a mutation that has become durable.
-  void answer_mutation(Waiter&& waiter);
+  void send_reply(Waiter&& waiter);
   // Acknowledges merged data once the newest pending commit group is durable. The data may be in
   // that group or in an earlier one.
-  void acknowledge_merge(const AckWaiter& waiter, bool refused);
+  void acknowledge_merge(const AckWaiter& waiter, bool rejected);
   // Acknowledges durable data, or rejects it if the placement version has changed (C12). An
   // acknowledgement for a later version is delayed until this node has that configuration.
   void acknowledge_durable(const AckWaiter& waiter);
-  void send_ack(const AckWaiter& waiter, bool refused);
+  void send_ack(const AckWaiter& waiter, bool rejected);
 
  private:
   void add_waiter(const KeyTask& task, const crdt::Dot& dot, Hlc hlc);
-  std::string token_after(const KeyTask& task, Hlc hlc) const;
+  std::string causal_token_after(const KeyTask& task, Hlc hlc) const;
 };
 
 }  // namespace vordb::vnode

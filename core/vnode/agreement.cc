@@ -15,19 +15,19 @@ using crdt::VnodeClock;
 
 bool Agreement::admit(const ReplicaId& from) {
   if (!contains(vnode.roles.others, from.node) ||
-      retired(from, vnode.status.fence, turn.configuration))
+      is_retired(from, vnode.status.fence, turn.configuration))
     return false;
   const ReplicaId* known = vnode.status.fence.latest(from.node);
-  if (!known || *known < from) change_status().fence.raise(from);
+  if (!known || *known < from) mutable_status().fence.raise(from);
   return true;
 }
 
-void Agreement::learn_fence(const Fence& fence) {
+void Agreement::merge_fence(const Fence& fence) {
   Fence joined = vnode.status.fence;
-  if (joined.join(fence)) change_status().fence = std::move(joined);
+  if (joined.join(fence)) mutable_status().fence = std::move(joined);
   if (!vnode.superseded() || !vnode.status.fenced) return;
   // This node runs from a cloned disk or a restored backup, and must not serve.
-  change_status().fenced = false;
+  mutable_status().fenced = false;
   turn.env.telemetry.log(LogLevel::kError,
                          "peers report a newer generation of this node (cloned or restored disk); "
                          "deactivating this vnode");
@@ -36,12 +36,12 @@ void Agreement::learn_fence(const Fence& fence) {
 void Agreement::seal() {
   const Configuration& configuration = turn.configuration;
   const Fence& fence = vnode.durable.status.fence;
-  if (!vnode.durable.any) return;
-  const auto views = vnode.peers.agreeing(vnode.peer_context(configuration));
+  if (!vnode.durable.has_batch) return;
+  const auto views = vnode.peers.agreeing_views(vnode.peer_context(configuration));
   if (!views) return;
   VersionVector highest;
   const auto raise = [&](const ReplicaId& id, uint64_t counter) {
-    if (retired(id, fence, configuration)) highest.raise(id, counter);
+    if (is_retired(id, fence, configuration)) highest.raise(id, counter);
   };
   const auto raise_clock = [&](const VnodeClock& clock) {
     for (const VnodeClock::Replica& r : clock.replicas()) raise(r.id, clock.highest_of(r.id));
@@ -58,33 +58,33 @@ void Agreement::seal() {
     raise_all(view->sealed);
     raise_all(view->contexts);
   }
-  fill(highest);
-  if (!vnode.status.seals.closed(fence, configuration)) {
-    change_status().seals.close(fence, configuration);
+  apply_seals(highest);
+  if (!vnode.status.seals.all_sealed(fence, configuration)) {
+    mutable_status().seals.mark_all_sealed(fence, configuration);
   }
   GarbageCollector(*this).begin_strips();
 }
 
-void Agreement::fill(const VersionVector& sealed) {
+void Agreement::apply_seals(const VersionVector& sealed) {
   for (const auto& c : sealed.components()) {
     if (vnode.clock.base_of(c.replica) >= c.counter) continue;
-    ReplicaStatus& status = change_status();
+    ReplicaStatus& status = mutable_status();
     if (!status.seals.contains(c.replica)) {
       const VnodeClock::Replica* known = vnode.clock.find(c.replica);
       status.seals.add(known ? *known : VnodeClock::Replica{c.replica, 0, {}});
     }
-    open().bases.push_back(Dot{c.replica, c.counter});
+    open_group().bases.push_back(Dot{c.replica, c.counter});
     vnode.clock.raise_base(c.replica, c.counter);
   }
 }
 
 void Agreement::update_stable() {
-  vnode.stable.held_back = true;
+  vnode.stable.limited_locally = true;
   const Hlc own = announced_time();
   if (vnode.sole_owner()) return vnode.stable.advance(own, vnode.durable.clock, {});
-  if (!vnode.status.fenced || !vnode.durable.any || turn.env.buggify(VnodeSite::kStableLater))
+  if (!vnode.status.fenced || !vnode.durable.has_batch || turn.env.buggify(VnodeSite::kStableLater))
     return;
-  const auto views = vnode.peers.agreeing(vnode.peer_context(turn.configuration));
+  const auto views = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
   if (views) vnode.stable.advance(own, vnode.durable.clock, *views);
 }
 

@@ -7,19 +7,19 @@
 
 namespace vordb::vnode {
 
-class Agreement : Part {
+class Agreement : Component {
  public:
-  explicit Agreement(const Part& part) : Part(part) {}
+  explicit Agreement(const Component& component) : Component(component) {}
 
   // Returns false if the sender's messages must be rejected, because it is retired or has no role
   // in the placement. Otherwise adds the sender to the fence.
   bool admit(const crdt::ReplicaId& from);
-  void learn_fence(const Fence& fence);
+  void merge_fence(const Fence& fence);
   // Once all owners agree, seals each retired replica up to the highest counter in any owner's
   // clock, seals or unstripped contexts, so that all owners seal up to the same counter.
   void seal();
   // Raises the clock's bases to the counters in `sealed`. Dots that were missing become void.
-  void fill(const crdt::VersionVector& sealed);
+  void apply_seals(const crdt::VersionVector& sealed);
   // Advances the local and global stable times. For a sole owner, all durable data is stable.
   void update_stable();
 };

@@ -16,27 +16,27 @@ class PeerMessage;
 
 namespace vordb::vnode {
 
-class Announcements : Part {
+class Announcements : Component {
  public:
-  explicit Announcements(const Part& part) : Part(part) {}
+  explicit Announcements(const Component& component) : Component(component) {}
 
   // `request_reply` requests the peers' announcements, and `catch_up` the next batch of a backlog.
-  void tell(std::span<const NodeNumber> to, bool ask, bool catch_up = false);
+  void announce(std::span<const NodeNumber> to, bool request_reply, bool catch_up = false);
   // Requests the next batch of a catch-up, if one is due.
   void continue_catch_up();
   // Called every sync interval. Announces if anything but the timestamps has changed.
   void tick();
   // Announces immediately after a start or a change of owners.
-  void tell_if_due();
+  void announce_if_urgent();
   // Announces to all peers and requests their announcements.
-  void tell_all();
-  void take_in(const pb::PeerMessage& message, const crdt::ReplicaId& from);
+  void announce_to_all();
+  void receive(const pb::PeerMessage& message, const crdt::ReplicaId& from);
   // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
   // the digest's hash does not match it.
-  void on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch);
+  void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch);
 
  private:
-  void heard_from(NodeNumber from, bool first, const std::vector<crdt::ReplicaId>& streaming);
+  void on_peer_update(NodeNumber from, bool first, const std::vector<crdt::ReplicaId>& streaming);
 };
 
 }  // namespace vordb::vnode

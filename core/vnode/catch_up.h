@@ -7,13 +7,13 @@
 
 namespace vordb::vnode {
 
-class CatchUp : Part {
+class CatchUp : Component {
  public:
-  explicit CatchUp(const Part& part) : Part(part) {}
+  explicit CatchUp(const Component& component) : Component(component) {}
 
   // Queues a catch-up if the peer's latest announcement shows a backlog. `first` is true for the
   // first announcement received since this vnode started.
-  void consider(NodeNumber peer, bool first);
+  void maybe_queue(NodeNumber peer, bool first);
   // Records gossip from a peer, before it is merged.
   void record_batch(NodeNumber peer, const pb::Updates& updates);
   // Ends a catch-up that is complete or has timed out. Returns the peer from which the caller must

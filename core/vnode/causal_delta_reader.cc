@@ -17,24 +17,24 @@ CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) con
           crdt::VnodeClock(known)};
 }
 
-std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* arrived) {
+std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* completed) {
   absl::Status status;
-  const auto* round = std::get_if<GossipRound>(&task.why);
+  const auto* round = std::get_if<GossipRound>(&task.purpose);
   while (status.ok()) {
     // The peer needs a snapshot, which will include the remaining dots.
-    if (round && round->to_new && !arrived && task.causal_delta.unlogged()) break;
+    if (round && round->peer_incomplete && !completed && task.causal_delta.unlogged()) break;
     std::optional<ReadRequest> request;
-    if (!arrived && !(request = task.causal_delta.next_read(family()))) break;
+    if (!completed && !(request = task.causal_delta.next_read(family()))) break;
     const std::optional<ReadResult> result =
-        next_result(task, arrived, [&] { return *std::move(request); });
+        next_result(task, completed, [&] { return *std::move(request); });
     if (!result) return std::nullopt;
-    status = task.causal_delta.take(*result, turn.configuration);
+    status = task.causal_delta.consume(*result, turn.configuration);
   }
-  if (absl::IsNotFound(status) && vnode.durable.any) {
+  if (absl::IsNotFound(status) && vnode.durable.has_batch) {
     status = absl::DataLossError("vnode state record is missing");
   }
-  note_damage(status);
-  turn.env.disk.close_snapshot(task.causal_delta.view());
+  check_corruption(status);
+  turn.env.disk.close_snapshot(task.causal_delta.disk_snapshot());
   return status;
 }
 

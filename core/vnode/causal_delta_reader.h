@@ -11,16 +11,16 @@
 
 namespace vordb::vnode {
 
-class CausalDeltaReader : Part {
+class CausalDeltaReader : Component {
  public:
-  explicit CausalDeltaReader(const Part& part) : Part(part) {}
+  explicit CausalDeltaReader(const Component& component) : Component(component) {}
 
   // Opens a disk snapshot and returns the bounds of a causal delta for the recipients `to`.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
   // Continues the collection, starting with `completed` if it is non-null. Returns nullopt if the
   // task was parked to wait for the disk. Otherwise closes the disk snapshot and returns the final
   // status: OK, or an error of CausalDelta::consume().
-  std::optional<absl::Status> read(CollectTask& task, ReadResult* arrived);
+  std::optional<absl::Status> read(CollectTask& task, ReadResult* completed);
 };
 
 }  // namespace vordb::vnode

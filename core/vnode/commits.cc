@@ -23,7 +23,7 @@ namespace vordb::vnode {
 
 void Commits::flush() {
   CommitGroup& group = vnode.uncommitted.open();
-  if (!group.wanted) return;
+  if (!group.in_use) return;
   const Instant now = turn.env.clock.now();
   group.hlc_upper_bound =
       turn.hlc_upper_bound.raise(vnode.time.last(), vnode.time.at(now), now, turn.env.knobs.vnode);
@@ -32,13 +32,13 @@ void Commits::flush() {
   }
   if (group.drops) {
     erase_stored(vnode.id, &group.batch);
-  } else if (!vnode.gone()) {
+  } else if (!vnode.is_erased()) {
     put_clock(group);
   }
-  const bool again = turn.env.buggify(VnodeSite::kRecordAgain);
-  if (group.drops || group.record_changed || !vnode.durable.any || again) {
+  const bool rewrite = turn.env.buggify(VnodeSite::kRewritesRecord);
+  if (group.drops || group.record_changed || !vnode.durable.has_batch || rewrite) {
     // A batch that follows the drop must not mark the erased replica as live again.
-    put_record(vnode.id, vnode.record(vnode.gone()), &group.batch);
+    put_record(vnode.id, vnode.to_record(vnode.is_erased()), &group.batch);
     group.status = vnode.status;
   }
   group.unstripped_contexts = vnode.unstripped.highest();
@@ -52,9 +52,10 @@ void Commits::flush() {
       if (newest) change.entry = *newest;
     }
   }
-  CommitGroup& flight = vnode.uncommitted.close(vnode.tasks.new_op());
-  turn.env.disk.commit(ActorId{ActorKind::kVnode, 0, vnode.id}, flight.op, std::move(flight.batch));
-  flight.batch.clear();
+  CommitGroup& committing = vnode.uncommitted.close(vnode.tasks.new_op());
+  turn.env.disk.commit(ActorId{ActorKind::kVnode, 0, vnode.id}, committing.op,
+                       std::move(committing.batch));
+  committing.batch.clear();
 }
 
 void Commits::put_clock(CommitGroup& group) {
@@ -66,17 +67,17 @@ void Commits::put_clock(CommitGroup& group) {
 }
 
 void Commits::end_sole_ownership() {
-  const bool exact = vnode.uncommitted.own_clock_row().exact(vnode.clock.highest_of(vnode.self));
-  if (!vnode.sole_owner() && !exact) open();
+  const bool exact = vnode.uncommitted.own_clock_row().is_exact(vnode.clock.highest_of(vnode.self));
+  if (!vnode.sole_owner() && !exact) open_group();
 }
 
-void Commits::keep_lead() {
+void Commits::renew_upper_bound() {
   const Instant now = turn.env.clock.now();
-  turn.hlc_upper_bound.want(vnode.stable.awaiting());
-  if (!vnode.durable.any ||
+  turn.hlc_upper_bound.request(vnode.stable.pending_request());
+  if (!vnode.durable.has_batch ||
       turn.hlc_upper_bound.begin_renewal(vnode.time.at(now), now, turn.env.knobs.vnode) ||
-      turn.env.buggify(VnodeSite::kWritesForNothing)) {
-    open();
+      turn.env.buggify(VnodeSite::kCommitsEmptyBatch)) {
+    open_group();
   }
 }
 
@@ -84,7 +85,7 @@ void Commits::erase_dropped_buckets() {
   const auto dropped = [&](BucketId id) { return turn.configuration.bucket(id) == nullptr; };
   const std::vector<BucketId>& held = vnode.status.buckets;
   if (std::none_of(held.begin(), held.end(), dropped)) return;
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   for (const BucketId bucket : held) {
     if (!dropped(bucket)) continue;
     const std::string begin = bucket_begin(bucket);
@@ -96,28 +97,28 @@ void Commits::erase_dropped_buckets() {
     vnode.unstripped.erase(begin, end);
     vnode.uncommitted.erase(begin, end);
   }
-  std::erase_if(change_status().buckets, dropped);
+  std::erase_if(mutable_status().buckets, dropped);
 }
 
-std::vector<KeyTask> Commits::take_durable(CommitGroup&& group) {
+std::vector<KeyTask> Commits::on_durable(CommitGroup&& group) {
   VORDB_ASSERT(vnode.time.announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kWordMax,
                "a timestamp must not be announced before all mutations up to it are durable");
   vnode.durable.advance(group);
-  if (group.hlc_upper_bound) turn.hlc_upper_bound.note_durable(*group.hlc_upper_bound);
+  if (group.hlc_upper_bound) turn.hlc_upper_bound.mark_durable(*group.hlc_upper_bound);
   for (const Change& change : group.changes) {
     const bool cached =
         turn.cache.update(change.hash, change.bucket, change.key, change.subkey, change.entry);
     if (!cached && change.subkey == crdt::kRegisterSubkey &&
         vnode.uncommitted.of_key(change.bucket, change.key).empty() &&
-        !turn.env.buggify(VnodeSite::kKeepsNoWrite)) {
+        !turn.env.buggify(VnodeSite::kWriteNotCached)) {
       // A register's single entry is its complete state. It is not cached if a later batch changes
       // it, because a disk read may already have returned the newer value.
       turn.cache.put_register(change.hash, change.bucket, change.key, change.entry);
     }
   }
-  for (Waiter& waiter : group.waiters) Acknowledgements(*this).answer_mutation(std::move(waiter));
+  for (Waiter& waiter : group.waiters) Acknowledgements(*this).send_reply(std::move(waiter));
   for (const AckWaiter& waiter : group.acks) Acknowledgements(*this).acknowledge_durable(waiter);
-  for (HeldReply& held : group.held) Reads(*this).release(std::move(held));
+  for (HeldReply& held : group.held_replies) Reads(*this).release(std::move(held));
   if (group.drops) {
     vnode.lifecycle.end_drop();
     vnode.clock = vnode.durable.clock = {};
@@ -126,23 +127,23 @@ std::vector<KeyTask> Commits::take_durable(CommitGroup&& group) {
     turn.cache.clear();
     return {};
   }
-  if (!vnode.sole_owner()) tell_others(group);
+  if (!vnode.sole_owner()) replicate(group);
   if (group.resumes_scans) GarbageCollector(*this).continue_fast_scans();
-  return std::move(group.resting);
+  return std::move(group.suspended);
 }
 
-void Commits::tell_others(const CommitGroup& group) {
+void Commits::replicate(const CommitGroup& group) {
   if (!group.deltas.empty())
     vnode.progress.probe().begin(group.deltas.back().logged.dot, turn.env.clock.monotonic_us());
-  Announcements(*this).tell_if_due();
-  Deltas(*this).tell(group);
-  if (vnode.stable.held_back) Agreement(*this).update_stable();
+  Announcements(*this).announce_if_urgent();
+  Deltas(*this).send_group(group);
+  if (vnode.stable.limited_locally) Agreement(*this).update_stable();
   Announcements(*this).continue_catch_up();
-  if (const NodeNumber to = vnode.announced.take_owed(); to != 0) {
-    Announcements(*this).tell({&to, 1}, false);
+  if (const NodeNumber to = vnode.announced.take_ack_peer(); to != 0) {
+    Announcements(*this).announce({&to, 1}, false);
   }
   SnapshotReceiver(*this).advance();
-  Handover(*this).note_progress();
+  Handoff(*this).advance();
 }
 
 }  // namespace vordb::vnode

@@ -9,14 +9,14 @@
 
 namespace vordb::vnode {
 
-class Commits : Part {
+class Commits : Component {
  public:
-  explicit Commits(const Part& part) : Part(part) {}
+  explicit Commits(const Component& component) : Component(component) {}
 
   // Commits the open group, if it is in use, together with the vnode's changed metadata.
   void flush();
   // Keeps the durable HLC upper bound ahead of the clock while an owner waits for a later time.
-  void keep_lead();
+  void renew_upper_bound();
   // After a configuration change, makes the stored own-dot counter exact if the vnode now has peers
   // (state/own_clock_row.h).
   void end_sole_ownership();
@@ -24,11 +24,11 @@ class Commits : Part {
   void erase_dropped_buckets();
   // Completes the oldest group in flight, whose batch is now durable: updates the cache and sends
   // its replies and deltas. Returns the multi-step tasks that can resume.
-  std::vector<KeyTask> take_durable(CommitGroup&& group);
+  std::vector<KeyTask> on_durable(CommitGroup&& group);
 
  private:
   void put_clock(CommitGroup& group);
-  void tell_others(const CommitGroup& group);
+  void replicate(const CommitGroup& group);
 };
 
 }  // namespace vordb::vnode

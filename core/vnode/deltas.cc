@@ -39,10 +39,10 @@ struct Body {
 };
 
 using KeyName = std::pair<BucketId, std::string_view>;
-using EntryPlace = std::tuple<BucketId, std::string_view, std::string_view>;
+using EntryId = std::tuple<BucketId, std::string_view, std::string_view>;
 
 KeyName key_of(const Delta* delta) { return {delta->bucket, delta->key}; }
-EntryPlace place_of(const Change* change) { return {change->bucket, change->key, change->subkey}; }
+EntryId entry_id_of(const Change* change) { return {change->bucket, change->key, change->subkey}; }
 
 template <typename T, typename Order>
 void sort_by(std::vector<const T*>& all, Order order) {
@@ -64,7 +64,7 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 
 // Entries are sent with the clock base as of the batch. All mutations of one key go in the same
 // message, because its entries reflect all of them (D3).
-void Deltas::tell(const CommitGroup& group) {
+void Deltas::send_group(const CommitGroup& group) {
   if (group.deltas.empty() || !vnode.durable.status.fenced || vnode.roles.receivers.empty()) return;
   std::vector<const Delta*> deltas;
   std::vector<Dot> voids;
@@ -79,12 +79,12 @@ void Deltas::tell(const CommitGroup& group) {
   // All changes of one entry hold its value as of the end of the batch.
   std::vector<const Change*> changes;
   for (const Change& change : group.changes) changes.push_back(&change);
-  sort_by(changes, place_of);
-  const auto entry_at = [&](const EntryPlace& place) -> const Entry& {
+  sort_by(changes, entry_id_of);
+  const auto entry_at = [&](const EntryId& id) -> const Entry& {
     const auto at = std::lower_bound(
-        changes.begin(), changes.end(), place,
-        [](const Change* change, const EntryPlace& wanted) { return place_of(change) < wanted; });
-    VORDB_ASSERT(at != changes.end() && place_of(*at) == place,
+        changes.begin(), changes.end(), id,
+        [](const Change* change, const EntryId& wanted) { return entry_id_of(change) < wanted; });
+    VORDB_ASSERT(at != changes.end() && entry_id_of(*at) == id,
                  "every touched entry must be in the batch");
     return *(*at)->entry;
   };
@@ -99,8 +99,8 @@ void Deltas::tell(const CommitGroup& group) {
   const auto send_body = [&] {
     to_pb(vnode.durable.clock.base(), open_body()->mutable_base());
     open_body()->set_hlc(group.highest_hlc.word);
-    turn.metrics.exchanged.delta_messages += receivers;
-    turn.metrics.exchanged.delta_bytes += body->size.bytes * receivers;
+    turn.metrics.replication.delta_messages += receivers;
+    turn.metrics.replication.delta_bytes += body->size.bytes * receivers;
     for (const NodeNumber receiver : vnode.roles.receivers) {
       if (turn.env.buggify(VnodeSite::kDeltaTwice)) send(receiver, *body->message);
     }
@@ -112,8 +112,9 @@ void Deltas::tell(const CommitGroup& group) {
     const size_t first = next;
     while (next < deltas.size() && key_of(deltas[next]) == name) ++next;
     const std::span<const Delta* const> of_key(&deltas[first], next - first);
-    if (std::any_of(of_key.begin(), of_key.end(), [](const Delta* d) { return d->closed; })) {
-      begin_closed(of_key);
+    if (std::any_of(of_key.begin(), of_key.end(),
+                    [](const Delta* d) { return d->needs_closure; })) {
+      begin_closed_delta(of_key);
       continue;
     }
     pb::KeyUpdate* key = open_body()->add_keys();
@@ -121,25 +122,25 @@ void Deltas::tell(const CommitGroup& group) {
     key->set_key(std::string(name.second));
     for (const Delta* delta : of_key) {
       add_dot(delta->logged, key);
-      if (const auto origin = waits_for(*delta)) add_origin(*origin, key);
+      if (const auto origin = origin_of(*delta)) add_origin(*origin, key);
     }
     for (const std::string_view subkey : touched_by(of_key)) {
       add_entry(subkey, entry_at({name.first, name.second, subkey}), key);
     }
-    turn.metrics.exchanged.delta_keys += receivers;
-    const bool full = body->size.fills(key->ByteSizeLong(), of_key.size(), limits);
+    turn.metrics.replication.delta_keys += receivers;
+    const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);
     if (full || turn.env.buggify(VnodeSite::kDeltaEndsEarly)) send_body();
   }
   for (const Dot& dot : voids) {
     to_pb(dot, open_body()->add_voids());
-    if (body->size.fills(kDotNameBytes, 1, limits)) send_body();
+    if (body->size.add_and_check_full(kDotNameBytes, 1, limits)) send_body();
   }
   if (body) send_body();
 }
 
 // Returns the coordinator that receivers must acknowledge the delta to, unless the placement
 // version has changed since the mutation arrived.
-std::optional<Origin> Deltas::waits_for(const Delta& delta) const {
+std::optional<Origin> Deltas::origin_of(const Delta& delta) const {
   const std::optional<Waiter>& waiter = delta.waiter;
   if (!waiter || !waiter->wants_acks || waiter->pv != vnode.roles.pv) return std::nullopt;
   return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
@@ -147,7 +148,7 @@ std::optional<Origin> Deltas::waits_for(const Delta& delta) const {
 
 // A mutation of a purged key must not arrive before the purge, or its renewed deadline would revive
 // the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
-void Deltas::begin_closed(std::span<const Delta* const> deltas) {
+void Deltas::begin_closed_delta(std::span<const Delta* const> deltas) {
   ClosedDelta delta;
   delta.to = vnode.roles.receivers;
   // Skip peers that are down, or the purge would be resent with every write until they return.
@@ -156,23 +157,23 @@ void Deltas::begin_closed(std::span<const Delta* const> deltas) {
   std::vector<Dot> dots;
   for (const Delta* each : deltas) {
     dots.push_back(each->logged.dot);
-    if (const auto origin = waits_for(*each)) delta.origins.push_back(*origin);
+    if (const auto origin = origin_of(*each)) delta.origins.push_back(*origin);
   }
   CausalDelta causal_delta =
       CausalDelta::of_dots(CausalDeltaReader(*this).begin(delta.to), std::move(dots));
   vnode.tasks.start(CollectTask{std::move(delta), std::move(causal_delta)});
 }
 
-void Deltas::end_closed(const ClosedDelta& delta, const CausalDelta& causal_delta) {
+void Deltas::finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta) {
   // The bucket was dropped or the causal delta is too large. Gossip handles both cases.
   if (causal_delta.keys().empty()) return;
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_delta());
   pb::KeyUpdate* key = message.mutable_delta()->mutable_keys(0);
   for (const Origin& origin : delta.origins) add_origin(origin, key);
-  turn.metrics.exchanged.delta_messages += delta.to.size();
-  turn.metrics.exchanged.delta_keys += delta.to.size();
-  turn.metrics.exchanged.delta_bytes += message.delta().ByteSizeLong() * delta.to.size();
+  turn.metrics.replication.delta_messages += delta.to.size();
+  turn.metrics.replication.delta_keys += delta.to.size();
+  turn.metrics.replication.delta_bytes += message.delta().ByteSizeLong() * delta.to.size();
   for (const NodeNumber receiver : delta.to) send(receiver, message);
 }
 
@@ -181,16 +182,16 @@ void Deltas::end_closed(const ClosedDelta& delta, const CausalDelta& causal_delt
 void Deltas::begin_push(KeyPush push) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
   const bool by_dot = push.dot.counter != 0;
-  const bool nothing = push.subkeys.empty() && !by_dot;
-  if (vnode.corrupt() || vnode.gone() || !vnode.status.fenced || push.pv != vnode.roles.pv ||
-      nothing || turn.disk_stalled || turn.env.buggify(VnodeSite::kRefusesPush) ||
-      (by_dot && !vnode.durable.known().contains(push.dot))) {
+  const bool is_empty = push.subkeys.empty() && !by_dot;
+  if (vnode.corrupt() || vnode.is_erased() || !vnode.status.fenced || push.pv != vnode.roles.pv ||
+      is_empty || turn.disk_stalled || turn.env.buggify(VnodeSite::kRejectsPush) ||
+      (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {
     return Acknowledgements(*this).send_ack(waiter, true);
   }
   // If this owner is the only target, its clock proves that it has the dot, even if the log record
   // was trimmed.
-  const bool only_here = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
-  if (by_dot && only_here) {
+  const bool only_self = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
+  if (by_dot && only_self) {
     return Acknowledgements(*this).send_ack(waiter, !vnode.roles.serves());
   }
   std::vector<NodeNumber> others = push.targets;
@@ -202,11 +203,11 @@ void Deltas::begin_push(KeyPush push) {
   vnode.tasks.start(CollectTask{std::move(push), std::move(causal_delta)});
 }
 
-void Deltas::end_push(const KeyPush& push, const CausalDelta& causal_delta, bool complete) {
+void Deltas::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
   size_t entries = 0;
   for (const CausalDelta::Key& key : causal_delta.keys()) entries += key.entries.size();
-  if (!complete || vnode.corrupt() || causal_delta.keys().empty() ||
+  if (!ok || vnode.corrupt() || causal_delta.keys().empty() ||
       entries > turn.env.knobs.vnode.push_entries_max || push.pv != vnode.roles.pv) {
     return Acknowledgements(*this).send_ack(waiter, true);
   }

@@ -11,25 +11,25 @@
 
 namespace vordb::vnode {
 
-class Deltas : Part {
+class Deltas : Component {
  public:
-  explicit Deltas(const Part& part) : Part(part) {}
+  explicit Deltas(const Component& component) : Component(component) {}
 
   // Sends the deltas of a commit group that has become durable.
-  void tell(const CommitGroup& group);
+  void send_group(const CommitGroup& group);
   // Sends a delta whose causal closure has been collected.
-  void end_closed(const ClosedDelta& delta, const CausalDelta& causal_delta);
+  void finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta);
 
   // Begins a read repair or write-back, which copies entries to other owners so that a quorum has
   // them. A coordinator requests a push when read responses differ, or to resend a dot after the
   // owners have changed.
   void begin_push(KeyPush push);
   // Sends the push once its causal delta has been collected. `ok` is false after a read error.
-  void end_push(const KeyPush& push, const CausalDelta& causal_delta, bool complete);
+  void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);
 
  private:
-  std::optional<Origin> waits_for(const Delta& delta) const;
-  void begin_closed(std::span<const Delta* const> deltas);
+  std::optional<Origin> origin_of(const Delta& delta) const;
+  void begin_closed_delta(std::span<const Delta* const> deltas);
 };
 
 }  // namespace vordb::vnode

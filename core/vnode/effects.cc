@@ -22,16 +22,16 @@ namespace vordb::vnode {
 using crdt::Dot;
 using crdt::Entry;
 
-bool Effects::apply(KeyTask& task, const Bucket& bucket, Hlc hlc) {
-  const Operation operation = std::get<MutateTask>(task.what).mutation.operation;
+bool MutationApplier::apply(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  const Operation operation = std::get<MutateTask>(task.action).mutation.operation;
   if (bucket.config.type == BucketType::kLww) return apply_register(task, bucket, hlc);
   if (operation == Operation::kDelete) return apply_delete(task, hlc);
   if (bucket.config.type == BucketType::kOrswot) return apply_set(task, bucket, hlc);
   return apply_counter(task, bucket, hlc);
 }
 
-bool Effects::apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc) {
-  KeyMutation& m = std::get<MutateTask>(task.what).mutation;
+bool MutationApplier::apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   const Entry* found = task.load.state.find(crdt::kRegisterSubkey);
   const Entry current = found ? *found : Entry{};
   const bool deletes = m.operation == Operation::kDelete;
@@ -51,13 +51,13 @@ bool Effects::apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   const Entry delta = deletes ? crdt::register_delete(current, dot, hlc)
                               : crdt::register_put(current, dot, hlc, std::move(m.value), expires);
   std::vector<std::string> touched;
-  change(task, std::string(crdt::kRegisterSubkey), delta, touched);
+  merge_delta(task, std::string(crdt::kRegisterSubkey), delta, touched);
   Writes(*this).log_dot(task, dot, std::move(touched), false);
   return true;
 }
 
-bool Effects::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
-  const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
+bool MutationApplier::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   const bool adds = m.operation == Operation::kSetAdd;
   std::vector<std::string> subkeys, absent;
   for (const std::string& element : m.elements) {
@@ -80,16 +80,16 @@ bool Effects::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
     const Entry delta = adds     ? crdt::element_add(current, dot)
                         : m.seen ? crdt::element_remove_seen(current, m.seen->past)
                                  : crdt::element_remove(current);
-    change(task, std::move(subkey), delta, touched);
+    merge_delta(task, std::move(subkey), delta, touched);
   }
   // The reply implies that these elements are absent, but only this owner may have removed them.
-  for (std::string& subkey : absent) bring_along(task, std::move(subkey), touched);
+  for (std::string& subkey : absent) touch_unchanged(task, std::move(subkey), touched);
   // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
   // It counts as a partial purge, and does not renew the deadline (D12).
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
   const bool purge = !adds && meta && crdt::meta_expired(*meta, hlc.ms());
   if (purge) {
-    bring_along(task, crdt::meta_subkey(), touched);
+    touch_unchanged(task, crdt::meta_subkey(), touched);
   } else {
     renew_deadline(task, bucket, hlc, dot, touched);
   }
@@ -98,11 +98,11 @@ bool Effects::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   return true;
 }
 
-bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
-  const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
-  const bool up = m.operation == Operation::kCounterIncrement;
-  const uint64_t p = up ? m.amount : 0;
-  const uint64_t n = up ? 0 : m.amount;
+bool MutationApplier::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  const bool increments = m.operation == Operation::kCounterIncrement;
+  const uint64_t p = increments ? m.amount : 0;
+  const uint64_t n = increments ? 0 : m.amount;
   const std::string subkey = crdt::counter_subkey(vnode.self);
   const Entry* found = task.load.state.find(subkey);
   const Entry current = found ? *found : Entry{};
@@ -113,13 +113,13 @@ bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   sum.add(p, n);
   const crdt::Payload totals = current.live.empty() ? crdt::Payload{} : current.live.back().payload;
   if (!sum.fits()) {
-    Acknowledgements(*this).refuse(
+    Acknowledgements(*this).reject(
         m,
         rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer", ""));
     return true;
   }
   if (p > crdt::kCounterTotalMax - totals.p || n > crdt::kCounterTotalMax - totals.n) {
-    Acknowledgements(*this).refuse(
+    Acknowledgements(*this).reject(
         m, rejected(ErrorCode::kOverflow,
                     "the counter's total increments or decrements would exceed 2^96",
                     "delete the counter or use another key"));
@@ -127,7 +127,7 @@ bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   }
   const Dot dot = Writes(*this).mint(task, hlc);
   std::vector<std::string> touched;
-  change(task, subkey, crdt::counter_raise(current, dot, p, n), touched);
+  merge_delta(task, subkey, crdt::counter_raise(current, dot, p, n), touched);
   renew_deadline(task, bucket, hlc, dot, touched);
   Acknowledgements(*this).acknowledge(task, dot, hlc);
   Writes(*this).log_dot(task, dot, std::move(touched), false);
@@ -138,13 +138,13 @@ bool Effects::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
 // coordinator counts only the owners that have the last step's dot. Each step therefore also
 // touches an entry of the previous step, so that the last dot's causal delta includes all steps
 // (D3).
-bool Effects::apply_delete(KeyTask& task, Hlc hlc) {
-  MutateTask& mutate = std::get<MutateTask>(task.what);
+bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
   const CausalToken* seen = mutate.mutation.seen.get();
-  std::vector<std::string> ends;
-  if (!mutate.dots.empty()) ends.push_back(*mutate.purge_after);
-  if (task.load.more) ends.push_back(task.load.last);
-  const std::optional<Dot> dot = clear_entries(task, hlc, seen, !task.load.more, std::move(ends));
+  std::vector<std::string> links;
+  if (!mutate.dots.empty()) links.push_back(*mutate.purge_after);
+  if (task.load.more) links.push_back(task.load.last);
+  const std::optional<Dot> dot = clear_entries(task, hlc, seen, !task.load.more, std::move(links));
   if (task.load.more) {
     mutate.purge_after = task.load.last;
     return false;
@@ -158,8 +158,9 @@ bool Effects::apply_delete(KeyTask& task, Hlc hlc) {
 // no dot is assigned, unless earlier steps have dots and `linked` has entries that chain this step
 // to them. The deadline is kept but touched by the dot, so that no owner receives part of the key
 // without its deadline, or the removal of expired data after the deadline's renewal (D12).
-std::optional<Dot> Effects::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
-                                          bool acknowledges, std::vector<std::string> along) {
+std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
+                                                  bool is_final_step,
+                                                  std::vector<std::string> linked) {
   std::vector<std::pair<std::string, Entry>> deltas;
   for (const KeyEntry& e : task.load.state.entries) {
     crdt::EntryKind kind;
@@ -175,67 +176,68 @@ std::optional<Dot> Effects::clear_entries(KeyTask& task, Hlc hlc, const CausalTo
       if (!unseen) deltas.emplace_back(e.subkey, crdt::counter_reset(*e.entry, hlc));
     }
   }
-  const bool ends_steps = !along.empty() && !std::get<MutateTask>(task.what).dots.empty();
-  if (deltas.empty() && !ends_steps) return std::nullopt;
+  const bool links_steps = !linked.empty() && !std::get<MutateTask>(task.action).dots.empty();
+  if (deltas.empty() && !links_steps) return std::nullopt;
   const Dot dot = Writes(*this).mint(task, hlc);
-  if (acknowledges) Acknowledgements(*this).acknowledge(task, dot, hlc);
+  if (is_final_step) Acknowledgements(*this).acknowledge(task, dot, hlc);
   std::vector<std::string> touched;
-  for (auto& [subkey, delta] : deltas) change(task, std::move(subkey), delta, touched);
+  for (auto& [subkey, delta] : deltas) merge_delta(task, std::move(subkey), delta, touched);
   bool purge = false;
   const std::string deadline = crdt::meta_subkey();
   if (const Entry* meta = task.load.state.find(deadline); meta && !vnode.sole_owner()) {
     purge = crdt::meta_expired(*meta, hlc.ms());
-    along.push_back(deadline);
+    linked.push_back(deadline);
   }
-  for (std::string& subkey : along) {
+  for (std::string& subkey : linked) {
     const bool changed = std::find(touched.begin(), touched.end(), subkey) != touched.end();
-    if (!changed) bring_along(task, std::move(subkey), touched);
+    if (!changed) touch_unchanged(task, std::move(subkey), touched);
   }
   // A non-final step is indexed like a purge, so that a causal delta never omits it.
-  const bool continued = task.load.more && std::holds_alternative<MutateTask>(task.what);
+  const bool continued = task.load.more && std::holds_alternative<MutateTask>(task.action);
   Writes(*this).log_dot(task, dot, std::move(touched), purge || continued);
   return dot;
 }
 
 // Removes the deadline of an otherwise empty key, under a new dot.
-void Effects::drop_deadline(KeyTask& task, Hlc hlc) {
+void MutationApplier::drop_deadline(KeyTask& task, Hlc hlc) {
   const std::string deadline = crdt::meta_subkey();
   const Entry meta = *task.load.state.find(deadline);
   const Dot dot = Writes(*this).mint(task, hlc);
   std::vector<std::string> touched;
-  change(task, deadline, crdt::element_remove(meta), touched);
+  merge_delta(task, deadline, crdt::element_remove(meta), touched);
   Writes(*this).log_dot(task, dot, std::move(touched), false);
 }
 
-void Effects::renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const Dot& dot,
-                             std::vector<std::string>& touched) {
+void MutationApplier::renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const Dot& dot,
+                                     std::vector<std::string>& touched) {
   if (bucket.config.ttl_seconds == 0) return;
   const std::string subkey = crdt::meta_subkey();
   const Entry* found = task.load.state.find(subkey);
   const Entry current = found ? *found : Entry{};
-  change(task, subkey, crdt::meta_renew(current, dot, hlc.ms() + bucket.ttl_ms()), touched);
+  merge_delta(task, subkey, crdt::meta_renew(current, dot, hlc.ms() + bucket.ttl_ms()), touched);
 }
 
 // Makes the dot touch an entry without changing it, so that every owner that receives the dot also
 // receives the entry's local state. The entry must be loaded.
-void Effects::bring_along(const KeyTask& task, std::string subkey,
-                          std::vector<std::string>& touched) {
+void MutationApplier::touch_unchanged(const KeyTask& task, std::string subkey,
+                                      std::vector<std::string>& touched) {
   if (vnode.sole_owner()) return;
   const Entry* found = task.load.state.find(subkey);
   auto entry = std::make_shared<const Entry>(found ? *found : Entry{});
-  open().changes.push_back(Change{task.bucket, task.hash, task.key, subkey, std::move(entry)});
+  open_group().changes.push_back(
+      Change{task.bucket, task.hash, task.key, subkey, std::move(entry)});
   touched.push_back(std::move(subkey));
 }
 
 // Merges `delta` into the entry. Both sides use an empty clock base: the vnode's clock already has
 // the delta's dot, so with the real base the merge would treat that dot as removed.
-void Effects::change(KeyTask& task, std::string subkey, const Entry& delta,
-                     std::vector<std::string>& touched) {
-  static const crdt::VersionVector kNothing;
+void MutationApplier::merge_delta(KeyTask& task, std::string subkey, const Entry& delta,
+                                  std::vector<std::string>& touched) {
+  static const crdt::VersionVector kEmptyBase;
   crdt::EntryKind kind;
   VORDB_ASSERT(crdt::parse_kind(subkey, &kind), "locally built subkeys must be valid");
   const Entry* before = task.load.state.find(subkey);
-  Entry after = before ? crdt::merge(kind, {*before, kNothing}, {delta, kNothing}) : delta;
+  Entry after = before ? crdt::merge(kind, {*before, kEmptyBase}, {delta, kEmptyBase}) : delta;
   if (!after.context.empty()) after.context.strip(vnode.clock.base());
   SharedEntry written = Writes(*this).write_entry(task, subkey, before, std::move(after));
   task.load.state.set(subkey, std::move(written));

@@ -12,14 +12,14 @@
 
 namespace vordb::vnode {
 
-class Effects : Part {
+class MutationApplier : Component {
  public:
-  explicit Effects(const Part& part) : Part(part) {}
+  explicit MutationApplier(const Component& component) : Component(component) {}
 
   // Applies one step of the mutation. Returns false if another page must be loaded first.
   bool apply(KeyTask& task, const Bucket& bucket, Hlc hlc);
   std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
-                                         bool acknowledges, std::vector<std::string> along = {});
+                                         bool is_final_step, std::vector<std::string> linked = {});
   void drop_deadline(KeyTask& task, Hlc hlc);
 
  private:
@@ -29,9 +29,9 @@ class Effects : Part {
   bool apply_delete(KeyTask& task, Hlc hlc);
   void renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const crdt::Dot& dot,
                       std::vector<std::string>& touched);
-  void bring_along(const KeyTask& task, std::string subkey, std::vector<std::string>& touched);
-  void change(KeyTask& task, std::string subkey, const crdt::Entry& delta,
-              std::vector<std::string>& touched);
+  void touch_unchanged(const KeyTask& task, std::string subkey, std::vector<std::string>& touched);
+  void merge_delta(KeyTask& task, std::string subkey, const crdt::Entry& delta,
+                   std::vector<std::string>& touched);
 };
 
 }  // namespace vordb::vnode

@@ -30,30 +30,30 @@ using crdt::Entry;
 namespace {
 
 // A retry that arrives later than this is treated as a new mutation.
-constexpr uint64_t kAnswerLifeMs = 10 * 60 * 1000;
+constexpr uint64_t kResultTtlMs = 10 * 60 * 1000;
 // Stored results have no time index. This limits how often they are scanned, regardless of the
 // sweep interval.
-constexpr uint64_t kAnswerScanIntervalMs = kAnswerLifeMs / 4;
+constexpr uint64_t kResultScanIntervalMs = kResultTtlMs / 4;
 constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 
 }  // namespace
 
-void GarbageCollector::begin(ScanTask::Kind kind) {
-  if (vnode.corrupt() || vnode.scans.under_way(kind)) return;
-  if (kind == ScanTask::Kind::kAnswers &&
-      !vnode.scans.take_answers_turn(vnode.time.at(turn.env.clock.now()).ms() /
-                                     kAnswerScanIntervalMs))
+void GarbageCollector::begin_scan(ScanTask::Kind kind) {
+  if (vnode.corrupt() || vnode.scans.in_progress(kind)) return;
+  if (kind == ScanTask::Kind::kResults &&
+      !vnode.scans.try_begin_results_scan(vnode.time.at(turn.env.clock.now()).ms() /
+                                          kResultScanIntervalMs))
     return;
   vnode.scans.begin(kind,
                     kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
   scan(kind, turn.env.knobs.vnode.sweep_page_records);
 }
 
-void GarbageCollector::begin_log() {
-  if (!turn.env.buggify(VnodeSite::kForgetsLater)) begin(ScanTask::Kind::kForget);
+void GarbageCollector::begin_log_trim() {
+  if (!turn.env.buggify(VnodeSite::kTrimsLogLater)) begin_scan(ScanTask::Kind::kDotLog);
 }
 
-void GarbageCollector::go_on() {
+void GarbageCollector::continue_scans() {
   for (const ScanTask::Kind kind : Scans::kKinds) {
     if (vnode.scans.ready(kind)) scan(kind, turn.env.knobs.vnode.sweep_page_records);
   }
@@ -63,7 +63,7 @@ void GarbageCollector::continue_fast_scans() {
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const ScanTask::Kind kind : Scans::kKinds) {
-    if (!vnode.scans.behind(kind) || !vnode.scans.ready(kind) || vnode.gone()) continue;
+    if (!vnode.scans.is_behind(kind) || !vnode.scans.ready(kind) || vnode.is_erased()) continue;
     // The tasks of the last page may still be waiting for the disk.
     if (kind == ScanTask::Kind::kDue && vnode.tasks.size() > knobs.fast_page_records) continue;
     if (turn.background.fast_scans.acquire(vnode.id, knobs.fast_scans_max, now_us,
@@ -85,20 +85,20 @@ std::optional<Dot> GarbageCollector::next_trim_target() const {
 
 // Reads the next page of a scan.
 void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
-  static constexpr Table kTables[] = {Table::kDue, Table::kAnswers, Table::kDots};
+  static constexpr Table kTables[] = {Table::kDue, Table::kResults, Table::kDots};
   const Table table = kTables[int(kind)];
-  const std::string& seen = vnode.scans.seen(kind);
+  const std::string& last_key = vnode.scans.last_key(kind);
   ScanTask task{kind};
-  ReadRequest request = whole(table);
-  if (!seen.empty()) request.begin = seen + '\0';
+  ReadRequest request = table_read(table);
+  if (!last_key.empty()) request.begin = last_key + '\0';
   if (kind == ScanTask::Kind::kDue) {
     request.end = record_key(vnode.id, table, due_name(vnode.scans.until(kind), {}));
     if (request.begin >= request.end) return end_scan(kind);
-  } else if (kind == ScanTask::Kind::kForget) {
+  } else if (kind == ScanTask::Kind::kDotLog) {
     const std::optional<Dot> last = next_trim_target();
     if (!last) return end_scan(kind);
     task.last = *last;
-    KeyRange untrimmed = vnode.log.untrimmed(*last);
+    KeyRange untrimmed = vnode.log.untrimmed_range(*last);
     request.begin = std::move(untrimmed.begin);
     request.end = std::move(untrimmed.end);
   }
@@ -107,11 +107,11 @@ void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
   request.background = true;
   std::optional<ReadResult> result = read(request);
   if (!result) {
-    vnode.scans.wait(kind);
+    vnode.scans.mark_waiting(kind);
     vnode.tasks.park(task);
     return;
   }
-  take_page(task, *std::move(result));
+  process_page(task, *std::move(result));
 }
 
 void GarbageCollector::end_scan(ScanTask::Kind kind) {
@@ -119,38 +119,38 @@ void GarbageCollector::end_scan(ScanTask::Kind kind) {
   if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
 }
 
-void GarbageCollector::take_page(const ScanTask& task, ReadResult result) {
-  note_damage(result.status);
-  if (!result.status.ok() || vnode.gone()) return end_scan(task.kind);
-  vnode.scans.take(task.kind, result);
+void GarbageCollector::process_page(const ScanTask& task, ReadResult result) {
+  check_corruption(result.status);
+  if (!result.status.ok() || vnode.is_erased()) return end_scan(task.kind);
+  vnode.scans.advance(task.kind, result);
   switch (task.kind) {
     case ScanTask::Kind::kDue:
-      take_due(result);
+      start_sweeps(result);
       break;
-    case ScanTask::Kind::kAnswers:
-      take_answers(result);
+    case ScanTask::Kind::kResults:
+      expire_results(result);
       vnode.scans.set_behind(task.kind);
       break;
-    case ScanTask::Kind::kForget:
-      take_log(task.last, result);
+    case ScanTask::Kind::kDotLog:
+      trim_log(task.last, result);
       break;
   }
-  if (vnode.scans.behind(task.kind)) open().resumes_scans = true;
+  if (vnode.scans.is_behind(task.kind)) open_group().resumes_scans = true;
   if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
 }
 
-void GarbageCollector::take_due(const ReadResult& result) {
+void GarbageCollector::start_sweeps(const ReadResult& result) {
   for (const Record& row : result.records) {
     const std::string_view name = std::string_view(row.key).substr(kTablePrefixBytes);
     EntryName entry;
     if (name.size() < kDueTimeBytes || !parse_entry_name(name.substr(kDueTimeBytes), &entry))
       continue;
     if (!turn.configuration.bucket(entry.bucket)) {
-      open().batch.erase(family(), row.key);
+      open_group().batch.erase(family(), row.key);
       continue;
     }
     KeyTask task = KeyTask::of(entry.bucket, entry.key);
-    task.what =
+    task.action =
         SweepTask{std::string(entry.subkey), Hlc{read_big_endian<uint64_t>(name)}, std::nullopt};
     vnode.tasks.start(std::move(task));
   }
@@ -162,36 +162,38 @@ void GarbageCollector::take_due(const ReadResult& result) {
 }
 
 void GarbageCollector::plan(KeyTask& task) {
-  const SweepTask& sweep = std::get<SweepTask>(task.what);
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
   if (sweep.subkey == crdt::meta_subkey()) {
     task.load.whole_range = true;
     task.load.range_after = sweep.purge_after;
     task.load.limit = uint32_t(turn.env.knobs.vnode.step_entries_max);
-    if (!vnode.sole_owner()) task.load.probes = vnode.log.data(task.bucket, task.key);
+    if (!vnode.sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
   }
   task.load.points.push_back(sweep.subkey);
 }
 
 bool GarbageCollector::sweep(KeyTask& task) {
-  if (!loaded(task)) return true;
-  const SweepTask& sweep = std::get<SweepTask>(task.what);
+  if (!is_loaded(task)) return true;
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
   if (!turn.configuration.bucket(task.bucket)) return true;
   const Entry* found = task.load.state.find(sweep.subkey);
   const Entry entry = found ? *found : Entry{};
-  if (due_at(sweep.subkey, entry) != sweep.when) {
+  if (due_at(sweep.subkey, entry) != sweep.due) {
     // The index row is stale. If the entry still has a due time, it has another row.
     const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
-    open().batch.erase(family(), record_key(vnode.id, Table::kDue, due_name(sweep.when, name)));
+    open_group().batch.erase(family(),
+                             record_key(vnode.id, Table::kDue, due_name(sweep.due, name)));
     return true;
   }
   crdt::EntryKind kind;
   crdt::parse_kind(sweep.subkey, &kind);
   if (kind == crdt::EntryKind::kMeta) return purge(task);
-  const bool spent = kind == crdt::EntryKind::kRegister
-                         ? crdt::register_spent(entry, vnode.stable.stable) && !has_unsealed_gaps()
-                         : crdt::counter_spent(entry, vnode.stable.global);
-  if (!spent || turn.env.buggify(VnodeSite::kKeepsSpent)) {
-    vnode.stable.await(sweep.when);
+  const bool collectable =
+      kind == crdt::EntryKind::kRegister
+          ? crdt::can_drop_register(entry, vnode.stable.stable) && !has_unsealed_gaps()
+          : crdt::can_drop_counter(entry, vnode.stable.global);
+  if (!collectable || turn.env.buggify(VnodeSite::kKeepsDroppableEntry)) {
+    vnode.stable.request(sweep.due);
     return true;
   }
   Entry after;
@@ -206,7 +208,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
 bool GarbageCollector::has_unsealed_gaps() const {
   const auto& replicas = vnode.clock.replicas();
   return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
-    return !replica.above.empty() && retired(replica.id, vnode.status.fence, turn.configuration);
+    return !replica.above.empty() && is_retired(replica.id, vnode.status.fence, turn.configuration);
   });
 }
 
@@ -215,31 +217,32 @@ bool GarbageCollector::has_unsealed_gaps() const {
 // The deadline is removed only once it is stable and every owner has the removals, because an older
 // element that is still in flight must expire with it.
 bool GarbageCollector::purge(KeyTask& task) {
-  SweepTask& sweep = std::get<SweepTask>(task.what);
+  SweepTask& sweep = std::get<SweepTask>(task.action);
   const auto& owners = vnode.roles.owners;
-  const auto place = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
+  const auto position = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
   const Hlc now = vnode.time.tick(turn.env.clock.now());
-  uint64_t late_ms = std::min(now.ms(), uint64_t(place) * turn.env.knobs.vnode.purge_turn_ms);
-  if (turn.env.buggify(VnodeSite::kPurgesOutOfTurn)) late_ms = 0;
+  uint64_t delay_ms =
+      std::min(now.ms(), uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms);
+  if (turn.env.buggify(VnodeSite::kPurgesOutOfTurn)) delay_ms = 0;
   const Entry& deadline = *task.load.state.find(crdt::meta_subkey());
-  const bool mine = vnode.roles.owner && crdt::meta_expired(deadline, now.ms() - late_ms);
-  if (!mine || turn.env.disk.free_space() == FreeSpace::kLittle ||
+  const bool should_purge = vnode.roles.owner && crdt::meta_expired(deadline, now.ms() - delay_ms);
+  if (!should_purge || turn.env.disk.free_space() == FreeSpace::kCritical ||
       turn.env.buggify(VnodeSite::kPurgesLater))
     return true;
-  if (!knows_renewals(*turn.configuration.bucket(task.bucket), sweep.when)) {
-    vnode.stable.await(Hlc{sweep.when.word + 1});
+  if (!has_all_renewals(*turn.configuration.bucket(task.bucket), sweep.due)) {
+    vnode.stable.request(Hlc{sweep.due.word + 1});
     return true;
   }
-  Effects(*this).clear_entries(task, now, nullptr, false);
+  MutationApplier(*this).clear_entries(task, now, nullptr, false);
   sweep.purge_after = task.load.last;
   if (task.load.more) return false;
-  const bool removals_wait =
+  const bool removals_pending =
       !vnode.sole_owner() &&
-      (task.load.found || Writes(*this).logs_undurably(task, &LoggedKey::data));
-  const bool stable = sweep.when < vnode.stable.stable;
-  if (!stable) vnode.stable.await(Hlc{sweep.when.word + 1});
-  if (removals_wait || !stable) return true;
-  Effects(*this).drop_deadline(task, now);
+      (task.load.found || Writes(*this).has_uncommitted_log(task, &LoggedKey::touches_data));
+  const bool stable = sweep.due < vnode.stable.stable;
+  if (!stable) vnode.stable.request(Hlc{sweep.due.word + 1});
+  if (removals_pending || !stable) return true;
+  MutationApplier(*this).drop_deadline(task, now);
   ++turn.metrics.keys_purged;
   return true;
 }
@@ -248,73 +251,74 @@ bool GarbageCollector::purge(KeyTask& task) {
 // remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
 // have announced a time after the deadline, one of their announcements includes it. A renewal that
 // is acknowledged later arrived after the key had expired.
-bool GarbageCollector::knows_renewals(const Bucket& bucket, Hlc deadline) const {
+bool GarbageCollector::has_all_renewals(const Bucket& bucket, Hlc deadline) const {
   const size_t owners = vnode.roles.owners.size();
   const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);
   const size_t r = std::min<size_t>(bucket.config.read_quorum, owners);
-  if (!quorums_meet(w, r, owners)) return true;
-  const auto heard = [&](NodeNumber owner) {
+  if (!quorums_overlap(w, r, owners)) return true;
+  const auto is_covered = [&](NodeNumber owner) {
     if (owner == vnode.self.node) return true;
-    const PeerView* view = vnode.peers.counting(owner, vnode.peer_context(turn.configuration));
+    const PeerView* view = vnode.peers.find_current(owner, vnode.peer_context(turn.configuration));
     return view && view->hlc > deadline && vnode.clock.covers(view->clock);
   };
-  return size_t(std::count_if(vnode.roles.owners.begin(), vnode.roles.owners.end(), heard)) + w >
+  return size_t(std::count_if(vnode.roles.owners.begin(), vnode.roles.owners.end(), is_covered)) +
+             w >
          owners;
 }
 
-void GarbageCollector::take_answers(const ReadResult& result) {
+void GarbageCollector::expire_results(const ReadResult& result) {
   const uint64_t now_ms = vnode.time.at(turn.env.clock.now()).ms();
   for (const Record& record : result.records) {
-    pb::AnsweredRequest answered;
-    const absl::Status opened = open_record(record.key, record.value, &answered);
-    note_damage(opened);
-    if (opened.ok() && Hlc{answered.hlc()}.ms() + kAnswerLifeMs < now_ms &&
-        !turn.env.buggify(VnodeSite::kKeepsAnswer)) {
-      open().batch.erase(family(), record.key);
+    pb::StoredResult stored;
+    const absl::Status opened = decode_record(record.key, record.value, &stored);
+    check_corruption(opened);
+    if (opened.ok() && Hlc{stored.hlc()}.ms() + kResultTtlMs < now_ms &&
+        !turn.env.buggify(VnodeSite::kKeepsStoredResult)) {
+      open_group().batch.erase(family(), record.key);
     }
   }
 }
 
 // The page holds records of one replica, up to `last`.
-void GarbageCollector::take_log(const Dot& last, const ReadResult& result) {
-  constexpr ScanTask::Kind kKind = ScanTask::Kind::kForget;
+void GarbageCollector::trim_log(const Dot& last, const ReadResult& result) {
+  constexpr ScanTask::Kind kKind = ScanTask::Kind::kDotLog;
   for (const Record& row : result.records) {
     Dot dot;
     pb::DotRecord record;
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) continue;
-    const absl::Status opened = open_record(row.key, row.value, &record);
-    note_damage(opened);
-    if (!opened.ok() || turn.env.buggify(VnodeSite::kKeepsDot)) return end_scan(kKind);
-    vnode.log.forget(dot, record, family(), open().batch);
+    const absl::Status opened = decode_record(row.key, row.value, &record);
+    check_corruption(opened);
+    if (!opened.ok() || turn.env.buggify(VnodeSite::kKeepsLogRecord)) return end_scan(kKind);
+    vnode.log.erase(dot, record, family(), open_group().batch);
     vnode.log.set_trimmed(dot);
   }
   if (result.more) return vnode.scans.set_behind(kKind);
   vnode.log.set_trimmed(last);
-  begin(kKind);  // continue with the next replica
+  begin_scan(kKind);  // continue with the next replica
 }
 
 void GarbageCollector::begin_strips() {
   if (vnode.unstripped.empty() || vnode.unstripped.is_stripping() || vnode.corrupt() ||
-      vnode.gone())
+      vnode.is_erased())
     return;
   if (turn.env.buggify(VnodeSite::kStripsLater)) return;
-  const uint64_t most =
+  const uint64_t limit =
       turn.env.buggify(VnodeSite::kStripsOne) ? 1 : turn.env.knobs.vnode.strips_max;
-  const std::vector<std::string> names = vnode.unstripped.covered(vnode.clock.base(), most);
+  const std::vector<std::string> names = vnode.unstripped.covered(vnode.clock.base(), limit);
   vnode.unstripped.begin_strips(names.size());
   for (const std::string& raw : names) {
     EntryName name;
     VORDB_ASSERT(parse_entry_name(raw, &name), "locally built entry names must be valid");
     KeyTask task = KeyTask::of(name.bucket, name.key);
-    task.what = StripTask{std::string(name.subkey)};
+    task.action = StripTask{std::string(name.subkey)};
     vnode.tasks.start(std::move(task));
   }
 }
 
 void GarbageCollector::strip(KeyTask& task) {
-  const std::string& subkey = std::get<StripTask>(task.what).subkey;
+  const std::string& subkey = std::get<StripTask>(task.action).subkey;
   vnode.unstripped.end_strip();
-  if (!loaded(task)) return;
+  if (!is_loaded(task)) return;
   const Entry* before = task.load.state.find(subkey);
   if (!before || turn.configuration.bucket(task.bucket) == nullptr) return;
   Entry after = *before;

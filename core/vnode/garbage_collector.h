@@ -12,20 +12,20 @@
 
 namespace vordb::vnode {
 
-class GarbageCollector : Part {
+class GarbageCollector : Component {
  public:
-  explicit GarbageCollector(const Part& part) : Part(part) {}
+  explicit GarbageCollector(const Component& component) : Component(component) {}
 
   // Begins a scan, unless one of this kind is in progress.
-  void begin(ScanTask::Kind kind);
+  void begin_scan(ScanTask::Kind kind);
   // Begins trimming the dot log records that all receivers have acknowledged.
-  void begin_log();
+  void begin_log_trim();
   // Reads the next page of each scan in progress.
-  void go_on();
+  void continue_scans();
   // Reads the next page of each scan that is behind, if the shard's limit allows it.
   void continue_fast_scans();
   // Processes one page of a scan.
-  void take_page(const ScanTask& task, ReadResult result);
+  void process_page(const ScanTask& task, ReadResult result);
   // plan() lists the reads that a SweepTask needs. Once they are loaded, sweep() deletes or purges
   // the entry, and returns false if another page must be loaded.
   void plan(KeyTask& task);
@@ -43,12 +43,12 @@ class GarbageCollector : Part {
   void scan(ScanTask::Kind kind, uint64_t records);
   std::optional<crdt::Dot> next_trim_target() const;
   void end_scan(ScanTask::Kind kind);
-  void take_due(const ReadResult& result);
-  void take_answers(const ReadResult& result);
-  void take_log(const crdt::Dot& last, const ReadResult& result);
+  void start_sweeps(const ReadResult& result);
+  void expire_results(const ReadResult& result);
+  void trim_log(const crdt::Dot& last, const ReadResult& result);
   bool has_unsealed_gaps() const;
   bool purge(KeyTask& task);
-  bool knows_renewals(const Bucket& bucket, Hlc deadline) const;
+  bool has_all_renewals(const Bucket& bucket, Hlc deadline) const;
 };
 
 }  // namespace vordb::vnode

@@ -28,50 +28,51 @@ void Gossip::begin(NodeNumber to, bool requested, const std::vector<crdt::Replic
   if (!receives || !peer || !peer->fenced || vnode.progress.in_round(to, requested)) return;
   if (!vnode.durable.status.complete) return;
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
-  const crdt::VnodeClock known = vnode.durable.known();
+  const crdt::VnodeClock known = vnode.durable.clock_without_voids();
   crdt::VnodeClock omitted = peer->seen();
   for (const crdt::ReplicaId& replica : streaming) {
     const crdt::VnodeClock::Range tail{omitted.highest_of(replica) + 1, known.highest_of(replica)};
     if (tail.first <= tail.last && !turn.env.buggify(VnodeSite::kGossipsInFlight))
       omitted.add(replica, tail);
   }
-  if (!requested && known.count_missing(omitted) > knobs.gossip_large) return;
+  if (!requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
   if (const std::optional<Dot> after = vnode.progress.take_skipped(to)) {
     for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
       if (replica.id < after->replica) omitted.join(replica);
     }
     omitted.raise_base(after->replica, after->counter);
   }
-  const uint64_t most = turn.env.buggify(VnodeSite::kGossipOfOneDot) ? 1 : knobs.gossip_wanted_max;
+  const uint64_t limit = turn.env.buggify(VnodeSite::kGossipOfOneDot) ? 1 : knobs.gossip_dots_max;
   std::vector<Dot> wanted;
   known.for_each_missing(omitted, [&](const Dot& dot) {
     wanted.push_back(dot);
-    return wanted.size() < most;
+    return wanted.size() < limit;
   });
   if (wanted.empty()) return;
   GossipRound round;
   round.to = to;
-  round.to_new = !peer->complete;
+  round.peer_incomplete = !peer->complete;
   round.requested = requested;
-  if (wanted.size() == most) round.last = wanted.back();
+  if (wanted.size() == limit) round.last = wanted.back();
   vnode.progress.begin_round(to, requested);
   CausalDelta causal_delta =
       CausalDelta::of_dots(CausalDeltaReader(*this).begin({&to, 1}), std::move(wanted));
   vnode.tasks.start(CollectTask{round, std::move(causal_delta)});
 }
 
-void Gossip::end(const GossipRound& round, const CausalDelta& causal_delta, bool complete) {
+void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok) {
   vnode.progress.end_round(round.to, round.requested);
-  if (!complete) return;
+  if (!ok) return;
   // None of the dots looked up is in the log, so the next round starts after them.
-  if (causal_delta.settled().empty() && round.last) vnode.progress.skip(round.to, *round.last);
-  if (causal_delta.says_nothing()) return;
+  if (causal_delta.included_dots().empty() && round.last)
+    vnode.progress.skip(round.to, *round.last);
+  if (causal_delta.empty()) return;
   VORDB_ASSERT(vnode.durable.status.complete, "only a complete owner may send gossip");
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_gossip());
   message.mutable_gossip()->set_unlogged(causal_delta.unlogged().has_value());
-  turn.metrics.exchanged.gossip_keys += causal_delta.keys().size();
-  turn.metrics.exchanged.gossip_bytes += message.gossip().ByteSizeLong();
+  turn.metrics.replication.gossip_keys += causal_delta.keys().size();
+  turn.metrics.replication.gossip_bytes += message.gossip().ByteSizeLong();
   send(round.to, message);
 }
 

@@ -9,9 +9,9 @@
 
 namespace vordb::vnode {
 
-class Gossip : Part {
+class Gossip : Component {
  public:
-  explicit Gossip(const Part& part) : Part(part) {}
+  explicit Gossip(const Component& component) : Component(component) {}
 
   // Begins a round if the peer lacks only a few dots. The peer requests a larger backlog itself
   // (catch_up.h). It is known to be receiving the deltas of the replicas in `streaming`, so their
@@ -20,7 +20,7 @@ class Gossip : Part {
   // Begins a round that the peer requested.
   void serve(NodeNumber to);
   // Sends the collected causal delta. `ok` is false after a read error.
-  void end(const GossipRound& round, const CausalDelta& causal_delta, bool complete);
+  void finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok);
 
  private:
   void begin(NodeNumber to, bool requested, const std::vector<crdt::ReplicaId>& streaming);

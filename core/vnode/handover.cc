@@ -11,11 +11,11 @@ namespace vordb::vnode {
 // A vnode on an empty disk is activated once an active owner has sent it the fence and a timestamp
 // (D8), or once all other owners are known to be empty too. An announcement whose fence lacks this
 // generation is ignored: it may predate this vnode and come from a replica that is now retired.
-void Handover::learn_to_take_part(const PeerView& view) {
+void Handoff::try_activate(const PeerView& view) {
   if (vnode.superseded()) return;
-  const crdt::ReplicaId* me = view.fence.latest(vnode.self.node);
-  if (!me || *me != vnode.self) return;
-  if (view.fenced) return become_fenced(view.hlc);
+  const crdt::ReplicaId* self_row = view.fence.latest(vnode.self.node);
+  if (!self_row || *self_row != vnode.self) return;
+  if (view.fenced) return activate(view.hlc);
   Hlc latest;
   for (const NodeNumber other : vnode.roles.others) {
     const PeerView* peer = vnode.peers.find(other);
@@ -23,36 +23,36 @@ void Handover::learn_to_take_part(const PeerView& view) {
     latest = std::max(latest, peer->hlc);
   }
   if (!vnode.clock.empty()) return;
-  become_fenced(latest);
-  ReplicaStatus& status = change_status();
+  activate(latest);
+  ReplicaStatus& status = mutable_status();
   status.complete = status.synced = true;
 }
 
-void Handover::become_fenced(Hlc at_least) {
+void Handoff::activate(Hlc at_least) {
   vnode.time.observe(at_least, turn.env.clock.now());
-  change_status().fenced = true;
+  mutable_status().fenced = true;
 }
 
 // Counts the owners whose announcement under the current placement version is covered by the
 // durable clock. This vnode counts too if it is an owner.
-size_t Handover::owners_held() const {
-  size_t held = 0;
+size_t Handoff::count_covered_owners() const {
+  size_t num_covered = 0;
   for (const NodeNumber owner : vnode.roles.owners) {
     const PeerView* peer = vnode.peers.find(owner);
     const bool covered = peer && peer->pv == vnode.roles.pv && peer->fenced &&
                          vnode.durable.clock.covers(peer->clock);
-    if (owner == vnode.self.node || covered) ++held;
+    if (owner == vnode.self.node || covered) ++num_covered;
   }
-  return held;
+  return num_covered;
 }
 
 // Whether the durable clock covers an announcement that a complete owner made after learning of
 // this generation. If so, this vnode has everything that was sent before it started (D16).
-bool Handover::holds_a_complete_owner() const {
+bool Handoff::covers_complete_owner() const {
   return std::any_of(vnode.roles.others.begin(), vnode.roles.others.end(), [&](NodeNumber node) {
-    const PeerView* view = vnode.peers.counting(node, vnode.peer_context(turn.configuration));
-    const crdt::ReplicaId* me = view ? view->fence.latest(vnode.self.node) : nullptr;
-    return view && view->complete && me && *me == vnode.self &&
+    const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
+    const crdt::ReplicaId* self_row = view ? view->fence.latest(vnode.self.node) : nullptr;
+    return view && view->complete && self_row && *self_row == vnode.self &&
            vnode.durable.clock.covers(view->clock);
   });
 }
@@ -60,80 +60,82 @@ bool Handover::holds_a_complete_owner() const {
 // Other owners may have handled idempotency keys before this one took over. Stored results are
 // replicated with their dots, so this vnode has all of them once it durably covers an announcement
 // of every peer that was made after the role changed (D17).
-void Handover::learn_answers() {
+void Handoff::update_results_since() {
   const Roles& roles = vnode.roles;
-  if (!roles.answers_tokens || vnode.knows_answers()) return;
-  const bool all = std::all_of(roles.others.begin(), roles.others.end(), [&](NodeNumber node) {
-    const PeerView* view = vnode.peers.find(node);
-    return view && view->epoch >= roles.answering_since && vnode.durable.clock.covers(view->clock);
-  });
-  if (all) change_status().answers_since = roles.answering_since;
+  if (!roles.is_idempotency_owner || vnode.has_all_results()) return;
+  const bool all_covered =
+      std::all_of(roles.others.begin(), roles.others.end(), [&](NodeNumber node) {
+        const PeerView* view = vnode.peers.find(node);
+        return view && view->epoch >= roles.idempotency_owner_since &&
+               vnode.durable.clock.covers(view->clock);
+      });
+  if (all_covered) mutable_status().results_since = roles.idempotency_owner_since;
 }
 
-void Handover::note_progress() {
-  if (vnode.corrupt()) return consider_drop();
-  if (!vnode.status.fenced || vnode.reception.under_way() ||
-      turn.env.buggify(VnodeSite::kHandsOverLater))
+void Handoff::advance() {
+  if (vnode.corrupt()) return maybe_drop();
+  if (!vnode.status.fenced || vnode.incoming_snapshot.in_progress() ||
+      turn.env.buggify(VnodeSite::kHandsOffLater))
     return;
-  learn_answers();
-  if (!vnode.status.complete && holds_a_complete_owner()) {
-    change_status().complete = true;
+  update_results_since();
+  if (!vnode.status.complete && covers_complete_owner()) {
+    mutable_status().complete = true;
   }
-  if (vnode.lacks_the_rest()) return fetch_the_rest();
-  const bool counted = vnode.roles.move == 0 || !vnode.roles.next_owner ||
-                       vnode.lifecycle.counts_for(vnode.roles.move);
-  if (vnode.status.synced && counted) return consider_drop();
-  const size_t needed = cluster::owners_to_hold(turn.configuration, vnode.id);
-  const size_t held = owners_held();
-  if (vnode.roles.next_owner && vnode.roles.move != 0 && held >= needed)
-    vnode.lifecycle.count_for(vnode.roles.move);
+  if (vnode.needs_snapshot_to_drain()) return fetch_snapshot();
+  const bool caught_up = vnode.roles.move == 0 || !vnode.roles.pending_owner ||
+                         vnode.lifecycle.is_caught_up(vnode.roles.move);
+  if (vnode.status.synced && caught_up) return maybe_drop();
+  const size_t needed = cluster::handoff_quorum(turn.configuration, vnode.id);
+  const size_t num_covered = count_covered_owners();
+  if (vnode.roles.pending_owner && vnode.roles.move != 0 && num_covered >= needed)
+    vnode.lifecycle.mark_caught_up(vnode.roles.move);
   // To serve reads alone, this vnode must cover enough of the other owners.
-  const size_t others_held = held - (vnode.roles.owner ? 1 : 0);
+  const size_t others_covered = num_covered - (vnode.roles.owner ? 1 : 0);
   const size_t others = vnode.roles.owners.size() - (vnode.roles.owner ? 1 : 0);
-  if (!vnode.status.synced && others_held >= std::min(needed, others)) {
-    change_status().synced = true;
+  if (!vnode.status.synced && others_covered >= std::min(needed, others)) {
+    mutable_status().synced = true;
   }
-  consider_drop();
+  maybe_drop();
 }
 
 // An incomplete former owner must fetch a snapshot before it can hand off its data.
-void Handover::fetch_the_rest() {
+void Handoff::fetch_snapshot() {
   for (const NodeNumber node : vnode.roles.receivers) {
-    const PeerView* view = vnode.peers.counting(node, vnode.peer_context(turn.configuration));
-    if (view && view->complete) return SnapshotReceiver(*this).consider(node);
+    const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
+    if (view && view->complete) return SnapshotReceiver(*this).maybe_fetch(node);
   }
 }
 
 // Whether every receiver has announced, under the current placement version, that it durably has
 // all local data.
-bool Handover::all_is_received() const {
-  const crdt::VnodeClock mine = vnode.durable.known();
+bool Handoff::is_handed_off() const {
+  const crdt::VnodeClock local = vnode.durable.clock_without_voids();
   const std::vector<NodeNumber>& receivers = vnode.roles.receivers;
   return !receivers.empty() &&
          std::all_of(receivers.begin(), receivers.end(), [&](NodeNumber receiver) {
            const PeerView* peer =
-               vnode.peers.counting(receiver, vnode.peer_context(turn.configuration));
-           return peer && peer->seen().covers(mine);
+               vnode.peers.find_current(receiver, vnode.peer_context(turn.configuration));
+           return peer && peer->seen().covers(local);
          });
 }
 
 // C22: erases all data in one batch if nothing is pending and the handoff is complete. Corrupt data
 // cannot be handed off. It is treated as a lost disk (C23), and the move has completed without it.
-void Handover::consider_drop() {
-  if (!vnode.roles.draining || vnode.gone()) return;
+void Handoff::maybe_drop() {
+  if (!vnode.roles.draining || vnode.is_erased()) return;
   if (!vnode.idle() || vnode.progress.in_any_round() || !vnode.snapshot_sessions.empty()) return;
-  if (vnode.reception.under_way()) return;
-  if (!vnode.corrupt() && !all_is_received()) return;
+  if (vnode.incoming_snapshot.in_progress()) return;
+  if (!vnode.corrupt() && !is_handed_off()) return;
   if (turn.env.buggify(VnodeSite::kDropsLater)) return;
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   group.drops = true;
   vnode.lifecycle.begin_drop();
   erase_all(group.batch);
 }
 
-void Handover::erase_all(Batch& batch) const {
+void Handoff::erase_all(Batch& batch) const {
   for (const Table table : {Table::kEntries, Table::kDots, Table::kTouched, Table::kPurges,
-                            Table::kUnstripped, Table::kDue, Table::kAnswers}) {
+                            Table::kUnstripped, Table::kDue, Table::kResults}) {
     batch.erase_range(family(), table_begin(vnode.id, table), table_end(vnode.id, table));
   }
 }

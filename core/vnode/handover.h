@@ -7,23 +7,23 @@
 
 namespace vordb::vnode {
 
-class Handover : Part {
+class Handoff : Component {
  public:
-  explicit Handover(const Part& part) : Part(part) {}
+  explicit Handoff(const Component& component) : Component(component) {}
 
   // Activates an unfenced vnode if the peer's announcement allows it.
-  void learn_to_take_part(const PeerView& view);
+  void try_activate(const PeerView& view);
   // Re-evaluates the vnode's progress after an announcement, a commit or a tick.
-  void note_progress();
+  void advance();
 
  private:
-  void become_fenced(Hlc at_least);
-  size_t owners_held() const;
-  bool holds_a_complete_owner() const;
-  void learn_answers();
-  void fetch_the_rest();
-  bool all_is_received() const;
-  void consider_drop();
+  void activate(Hlc at_least);
+  size_t count_covered_owners() const;
+  bool covers_complete_owner() const;
+  void update_results_since();
+  void fetch_snapshot();
+  bool is_handed_off() const;
+  void maybe_drop();
   void erase_all(Batch& batch) const;
 };
 

@@ -10,29 +10,30 @@
 
 namespace vordb::vnode {
 
-Progress Loads::load(KeyTask& task, ReadResult* arrived) {
+LoadProgress Loads::load(KeyTask& task, ReadResult* completed) {
   Load& load = task.load;
-  if (load.token) {
-    if (load_token(task, arrived) == Progress::kWaiting) return Progress::kWaiting;
-    arrived = nullptr;
+  if (load.request_token) {
+    if (load_stored_result(task, completed) == LoadProgress::kWaiting)
+      return LoadProgress::kWaiting;
+    completed = nullptr;
   }
   if (load.whole_range) {
-    if (load_range(task, arrived) == Progress::kWaiting) return Progress::kWaiting;
-    arrived = nullptr;
+    if (load_range(task, completed) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
+    completed = nullptr;
   }
   if (!load.points.empty()) {
-    if (load_points(task, arrived) == Progress::kWaiting) return Progress::kWaiting;
-    arrived = nullptr;
+    if (load_points(task, completed) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
+    completed = nullptr;
   }
-  return load_probes(task, arrived);
+  return load_probes(task, completed);
 }
 
 // A range read takes a round trip to the disk's threads while the key is latched. Without this, a
 // hot key that is not cached would complete one task per round trip.
 void Loads::inherit(KeyTask& task, Load&& previous) {
   Load& load = task.load;
-  const bool mutates = std::holds_alternative<MutateTask>(task.what);
-  if (!previous.status.ok() || !(mutates || std::holds_alternative<MergeTask>(task.what))) return;
+  const bool mutates = std::holds_alternative<MutateTask>(task.action);
+  if (!previous.status.ok() || !(mutates || std::holds_alternative<MergeTask>(task.action))) return;
   if (previous.complete && load.limit == 0) {
     load.state = std::move(previous.state);
     load.complete = true;
@@ -40,40 +41,40 @@ void Loads::inherit(KeyTask& task, Load&& previous) {
     load.points.clear();
   }
   if (previous.purges_probed) {
-    load.found = previous.found || Writes(*this).logs_undurably(task, &LoggedKey::purge);
+    load.found = previous.found || Writes(*this).has_uncommitted_log(task, &LoggedKey::purge);
     load.purges_probed = true;
     load.probes.clear();
   }
 }
 
-Progress Loads::load_token(KeyTask& task, ReadResult* arrived) {
+LoadProgress Loads::load_stored_result(KeyTask& task, ReadResult* completed) {
   Load& load = task.load;
-  const std::string token = *load.token;
-  if (const Answer* answer = arrived ? nullptr : vnode.uncommitted.answer(token)) {
-    load.answer = *answer;
-    load.token.reset();
-    return Progress::kReady;
+  const std::string token = *load.request_token;
+  if (const StoredResult* pending = completed ? nullptr : vnode.uncommitted.find_result(token)) {
+    load.stored_result = *pending;
+    load.request_token.reset();
+    return LoadProgress::kReady;
   }
-  const auto request = [&] { return point(Table::kAnswers, token); };
-  const std::optional<ReadResult> result = next_result(task, arrived, request);
-  if (!result) return Progress::kWaiting;
-  load.token.reset();
+  const auto request = [&] { return point_read(Table::kResults, token); };
+  const std::optional<ReadResult> result = next_result(task, completed, request);
+  if (!result) return LoadProgress::kWaiting;
+  load.request_token.reset();
   if (!result->status.ok()) {
     load.status = result->status;
-    note_damage(load.status);
+    check_corruption(load.status);
   } else if (!result->records.empty()) {
-    pb::AnsweredRequest answered;
-    load.status = open_record(result->records[0].key, result->records[0].value, &answered);
-    note_damage(load.status);
-    load.answer = from_pb(answered);
+    pb::StoredResult stored;
+    load.status = decode_record(result->records[0].key, result->records[0].value, &stored);
+    check_corruption(load.status);
+    load.stored_result = from_pb(stored);
   }
-  return Progress::kReady;
+  return LoadProgress::kReady;
 }
 
 // Loads the key's complete state from the cache and applies uncommitted writes to it.
 bool Loads::load_cached(KeyTask& task) {
   const std::shared_ptr<const KeyState> cached = turn.cache.find(task.hash, task.bucket, task.key);
-  if (!cached || turn.env.buggify(VnodeSite::kLoadsPastCache)) return false;
+  if (!cached || turn.env.buggify(VnodeSite::kLoadBypassesCache)) return false;
   task.load.state = *cached;
   for (KeyEntry& entry : vnode.uncommitted.of_key(task.bucket, task.key)) {
     task.load.state.set(entry.subkey, std::move(entry.entry));
@@ -81,39 +82,39 @@ bool Loads::load_cached(KeyTask& task) {
   return true;
 }
 
-Progress Loads::load_range(KeyTask& task, ReadResult* arrived) {
+LoadProgress Loads::load_range(KeyTask& task, ReadResult* completed) {
   Load& load = task.load;
-  if (!arrived && !load.range_after && load_cached(task)) {
+  if (!completed && !load.range_after && load_cached(task)) {
     load.whole_range = false;
-    return Progress::kReady;
+    return LoadProgress::kReady;
   }
   const auto request = [&] {
     // The key is latched during the read, so only writes that are uncommitted now can differ from
     // the disk.
     load.uncommitted = vnode.uncommitted.of_key(task.bucket, task.key);
     ReadRequest page =
-        range(Table::kEntries,
-              load.range_after ? entry_name(task.bucket, task.key, *load.range_after) + '\0'
-                               : key_begin(task.bucket, task.key),
-              key_end(task.bucket, task.key));
+        range_read(Table::kEntries,
+                   load.range_after ? entry_name(task.bucket, task.key, *load.range_after) + '\0'
+                                    : key_begin(task.bucket, task.key),
+                   key_end(task.bucket, task.key));
     page.limit_records = load.limit == 0 ? UINT32_MAX : load.limit;
     if (load.limit == 0) return page;
     page.limit_bytes = kDotBytesMax;
-    if (turn.env.buggify(VnodeSite::kStepOfOne)) page.limit_records = 1;
+    if (turn.env.buggify(VnodeSite::kDeleteStepOfOne)) page.limit_records = 1;
     return page;
   };
-  const std::optional<ReadResult> result = next_result(task, arrived, request);
-  if (!result) return Progress::kWaiting;
-  take_range(task, *result);
-  return Progress::kReady;
+  const std::optional<ReadResult> result = next_result(task, completed, request);
+  if (!result) return LoadProgress::kWaiting;
+  consume_range(task, *result);
+  return LoadProgress::kReady;
 }
 
-void Loads::take_range(KeyTask& task, const ReadResult& result) {
+void Loads::consume_range(KeyTask& task, const ReadResult& result) {
   Load& load = task.load;
   load.whole_range = false;
   load.more = result.more;
   load.status.Update(result.status);
-  note_damage(result.status);
+  check_corruption(result.status);
   for (const Record& record : result.records) {
     EntryName name;
     SharedEntry entry = decode(record, &load.status);
@@ -124,7 +125,7 @@ void Loads::take_range(KeyTask& task, const ReadResult& result) {
   }
   const bool whole = load.status.ok() && !load.more && !load.range_after;
   load.complete = whole;
-  if (whole && load.uncommitted.empty() && !turn.env.buggify(VnodeSite::kKeepsNoLoad)) {
+  if (whole && load.uncommitted.empty() && !turn.env.buggify(VnodeSite::kLoadNotCached)) {
     turn.cache.put(task.hash, task.bucket, task.key, std::make_shared<KeyState>(load.state));
   }
   for (KeyEntry& entry : load.uncommitted) {
@@ -135,32 +136,32 @@ void Loads::take_range(KeyTask& task, const ReadResult& result) {
   load.uncommitted.clear();
 }
 
-Progress Loads::load_points(KeyTask& task, ReadResult* arrived) {
+LoadProgress Loads::load_points(KeyTask& task, ReadResult* completed) {
   Load& load = task.load;
-  const bool nothing_yet = !arrived && load.state.entries.empty() && !load.points.empty();
-  if (nothing_yet && load_cached(task)) load.points.clear();
+  const bool first_read = !completed && load.state.entries.empty() && !load.points.empty();
+  if (first_read && load_cached(task)) load.points.clear();
   while (!load.points.empty()) {
     const std::string subkey = load.points.back();
     const std::string name = entry_name(task.bucket, task.key, subkey);
-    if (const SharedEntry* newest = arrived ? nullptr : vnode.uncommitted.find(name)) {
+    if (const SharedEntry* newest = completed ? nullptr : vnode.uncommitted.find(name)) {
       load.state.set(subkey, *newest);
       load.points.pop_back();
       continue;
     }
-    const auto request = [&] { return point(Table::kEntries, name); };
-    const std::optional<ReadResult> result = next_result(task, arrived, request);
-    if (!result) return Progress::kWaiting;
+    const auto request = [&] { return point_read(Table::kEntries, name); };
+    const std::optional<ReadResult> result = next_result(task, completed, request);
+    if (!result) return LoadProgress::kWaiting;
     load.points.pop_back();
     load.status.Update(result->status);
-    note_damage(result->status);
+    check_corruption(result->status);
     if (!result->records.empty()) {
       load.state.set(subkey, decode(result->records[0], &load.status));
     }
   }
-  return Progress::kReady;
+  return LoadProgress::kReady;
 }
 
-Progress Loads::load_probes(KeyTask& task, ReadResult* arrived) {
+LoadProgress Loads::load_probes(KeyTask& task, ReadResult* completed) {
   Load& load = task.load;
   while (!load.probes.empty()) {
     const auto request = [&] {
@@ -170,14 +171,14 @@ Progress Loads::load_probes(KeyTask& task, ReadResult* arrived) {
       probe.end = load.probes.back().end;
       return probe;
     };
-    const std::optional<ReadResult> result = next_result(task, arrived, request);
-    if (!result) return Progress::kWaiting;
+    const std::optional<ReadResult> result = next_result(task, completed, request);
+    if (!result) return LoadProgress::kWaiting;
     load.probes.pop_back();
     load.status.Update(result->status);
-    note_damage(result->status);
+    check_corruption(result->status);
     load.found = load.found || !result->records.empty();
   }
-  return Progress::kReady;
+  return LoadProgress::kReady;
 }
 
 }  // namespace vordb::vnode

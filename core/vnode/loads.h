@@ -8,26 +8,26 @@
 
 namespace vordb::vnode {
 
-enum class Progress : uint8_t { kReady, kWaiting };
+enum class LoadProgress : uint8_t { kReady, kWaiting };
 
-class Loads : Part {
+class Loads : Component {
  public:
-  explicit Loads(const Part& part) : Part(part) {}
+  explicit Loads(const Component& component) : Component(component) {}
 
   // Performs the reads planned in `task.load`, starting with the result `completed` if the task was
   // parked for one. Returns kWaiting if the task was parked to wait for the disk.
-  Progress load(KeyTask& task, ReadResult* arrived);
+  LoadProgress load(KeyTask& task, ReadResult* completed);
   // Reuses the state that the previous task on the key loaded and kept up to date, instead of
   // reading it again.
   void inherit(KeyTask& task, Load&& previous);
 
  private:
-  Progress load_token(KeyTask& task, ReadResult* arrived);
-  Progress load_range(KeyTask& task, ReadResult* arrived);
+  LoadProgress load_stored_result(KeyTask& task, ReadResult* completed);
+  LoadProgress load_range(KeyTask& task, ReadResult* completed);
   bool load_cached(KeyTask& task);
-  void take_range(KeyTask& task, const ReadResult& result);
-  Progress load_points(KeyTask& task, ReadResult* arrived);
-  Progress load_probes(KeyTask& task, ReadResult* arrived);
+  void consume_range(KeyTask& task, const ReadResult& result);
+  LoadProgress load_points(KeyTask& task, ReadResult* completed);
+  LoadProgress load_probes(KeyTask& task, ReadResult* completed);
 };
 
 }  // namespace vordb::vnode

@@ -19,7 +19,7 @@ namespace vordb::vnode {
 using crdt::Entry;
 using crdt::ReplicaId;
 
-void Merges::take_in(const pb::Updates& updates, const ReplicaId& from, uint64_t pv,
+void Merges::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t pv,
                      bool background) {
   MergeTask common;
   common.background = background;
@@ -28,10 +28,10 @@ void Merges::take_in(const pb::Updates& updates, const ReplicaId& from, uint64_t
   common.base = vector_from_pb(updates.base());
   common.hlc = Hlc{updates.hlc()};
   for (const pb::Dot& dot : updates.voids()) Writes(*this).settle_void(from_pb(dot));
-  for (const pb::KeyUpdate& update : updates.keys()) take_in_key(update, common);
+  for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, common);
 }
 
-bool Merges::take_in_key(const pb::KeyUpdate& update, const MergeTask& common) {
+bool Merges::receive_key(const pb::KeyUpdate& update, const MergeTask& common) {
   VORDB_ASSERT(vnode.status.fenced, "a vnode must have the fence before it accepts data");
   // The bucket is from a configuration that this node does not have yet. Gossip resends the data.
   if (update.bucket_id() > turn.configuration.epoch) return false;
@@ -47,57 +47,59 @@ bool Merges::take_in_key(const pb::KeyUpdate& update, const MergeTask& common) {
     }
     merge.entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
-  if (!take_dots(update, &merge.dots)) return false;
+  if (!decode_dots(update, &merge.dots)) return false;
   for (const pb::Origin& origin : update.origins()) {
     merge.origins.push_back({origin.op(), origin.node(), uint16_t(origin.shard())});
   }
-  task.what = std::move(merge);
+  task.action = std::move(merge);
   vnode.tasks.start(std::move(task));
   return true;
 }
 
 void Merges::apply(KeyTask& task) {
-  MergeTask& merge = std::get<MergeTask>(task.what);
-  if (!loaded(task)) return vnode.reception.note_failed(merge);
+  MergeTask& merge = std::get<MergeTask>(task.action);
+  if (!is_loaded(task)) return vnode.incoming_snapshot.record_failed(merge);
   // The sender may have been retired while the task waited for the disk.
-  if (retired(merge.from, vnode.status.fence, turn.configuration)) return;
+  if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
   const bool dropped = turn.configuration.bucket(task.bucket) == nullptr;
   const crdt::VersionVector base_before = vnode.clock.base();
-  absl::btree_set<std::string_view> came;
-  for (const KeyEntry& theirs : merge.entries) came.insert(theirs.subkey);
+  absl::btree_set<std::string_view> received;
+  for (const KeyEntry& remote : merge.entries) received.insert(remote.subkey);
   for (const LoggedDot& logged : merge.dots) {
-    const bool whole = std::all_of(logged.subkeys.begin(), logged.subkeys.end(),
-                                   [&](const auto& subkey) { return came.contains(subkey); });
-    if (!whole || vnode.clock.contains(logged.dot)) continue;
+    const bool has_all_entries =
+        std::all_of(logged.subkeys.begin(), logged.subkeys.end(),
+                    [&](const auto& subkey) { return received.contains(subkey); });
+    if (!has_all_entries || vnode.clock.contains(logged.dot)) continue;
     if (dropped) {
       Writes(*this).settle_void(logged.dot);
       continue;
     }
     Writes(*this).settle(logged.dot);
-    if (logged.answer) Acknowledgements(*this).remember_answer(*logged.answer);
+    if (logged.stored_result) Acknowledgements(*this).store_result(*logged.stored_result);
     // In a catch-up, this owner is usually the last to get the dot, so no peer will request it and
     // it needs no log record (D15).
     if (merge.background &&
         vnode.peers.all_have(logged.dot, vnode.peer_context(turn.configuration))) {
-      --open().unlogged;
+      --open_group().unlogged;
     } else {
       Writes(*this).write_log(task, logged);
     }
   }
   if (!dropped) {
     const crdt::VersionVector base_after = vnode.clock.base();
-    const SnapshotReception::Seen seen(vnode.reception, base_before);
-    for (const KeyEntry& theirs : merge.entries) {
+    const IncomingSnapshot::ImplicitContext seen(vnode.incoming_snapshot, base_before);
+    for (const KeyEntry& remote : merge.entries) {
       crdt::EntryKind kind;
-      crdt::parse_kind(theirs.subkey, &kind);
-      const Entry* found = task.load.state.find(theirs.subkey);
+      crdt::parse_kind(remote.subkey, &kind);
+      const Entry* found = task.load.state.find(remote.subkey);
       const Entry before = found ? *found : Entry{};
-      vnode.time.observe(theirs.entry->highest_hlc(), turn.env.clock.now());
-      Entry after =
-          crdt::merge(kind, {before, seen.by(task, theirs.subkey)}, {*theirs.entry, merge.base});
-      vnode.reception.shorten(merge, before.context, &after.context);
-      if (kind == crdt::EntryKind::kRegister && !theirs.entry->live.empty() && merge.fetch == 0) {
+      vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
+      Entry after = crdt::merge(kind, {before, seen.for_entry(task, remote.subkey)},
+                                {*remote.entry, merge.base});
+      vnode.incoming_snapshot.shorten_context(merge, before.context, &after.context);
+      if (kind == crdt::EntryKind::kRegister && !remote.entry->live.empty() &&
+          merge.fetch_session == 0) {
         // A live value supersedes everything that its sender had seen, so it needs no context to
         // suppress those values (D6). This avoids stripping, and thus rewriting, every register of
         // a catch-up.
@@ -108,12 +110,12 @@ void Merges::apply(KeyTask& task) {
       }
       after.context.strip(base_after);
       if (after != before) {
-        task.load.state.set(theirs.subkey, Writes(*this).write_entry(task, theirs.subkey, &before,
+        task.load.state.set(remote.subkey, Writes(*this).write_entry(task, remote.subkey, &before,
                                                                      std::move(after)));
       }
     }
   }
-  vnode.reception.note_merged(task);
+  vnode.incoming_snapshot.record_merged(task);
   GarbageCollector(*this).begin_strips();
   for (const Origin& origin : merge.origins) {
     Acknowledgements(*this).acknowledge_merge(

@@ -12,16 +12,16 @@ class Updates;
 
 namespace vordb::vnode {
 
-class Merges : Part {
+class Merges : Component {
  public:
-  explicit Merges(const Part& part) : Part(part) {}
+  explicit Merges(const Component& component) : Component(component) {}
 
   // Starts a merge task for each key. `pv` is the placement version at the sender.
-  void take_in(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
+  void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
                bool background = false);
   // Starts the merge task of one key. `common` has the fields shared by all keys of the message.
   // Returns false if the update is malformed or its bucket is not known yet.
-  bool take_in_key(const pb::KeyUpdate& update, const MergeTask& common);
+  bool receive_key(const pb::KeyUpdate& update, const MergeTask& common);
   // Merges the received entries once the local ones are loaded.
   void apply(KeyTask& task);
 };

@@ -10,7 +10,7 @@
 namespace vordb::vnode {
 
 // Replication traffic.
-struct ExchangeFigures {
+struct ReplicationStats {
   uint64_t received_bytes = 0;  // this and the next two: snapshots only
   uint64_t sent_bytes = 0;
   uint64_t received_entries = 0;
@@ -20,25 +20,25 @@ struct ExchangeFigures {
   uint64_t delta_bytes = 0;
   uint64_t gossip_keys = 0;  // sent by anti-entropy
   uint64_t gossip_bytes = 0;
-  VORDB_FIELDS(ExchangeFigures, received_bytes, sent_bytes, received_entries, received_snapshots,
+  VORDB_FIELDS(ReplicationStats, received_bytes, sent_bytes, received_entries, received_snapshots,
                delta_messages, delta_keys, delta_bytes, gossip_keys, gossip_bytes)
 };
 
-struct ScrubFigures {
+struct ScrubStats {
   uint64_t ranges = 0;       // ranges that matched
   uint64_t entries = 0;      // entries in those ranges
   uint64_t differences = 0;  // confirmed mismatches
-  uint64_t given_up = 0;     // peers skipped: no response, or never an equal clock
-  VORDB_FIELDS(ScrubFigures, ranges, entries, differences, given_up)
+  uint64_t abandoned = 0;    // peers skipped: no response, or never an equal clock
+  VORDB_FIELDS(ScrubStats, ranges, entries, differences, abandoned)
 };
 
 struct VnodeMetrics {
-  ExchangeFigures exchanged;
-  ScrubFigures scrubbed;
+  ReplicationStats replication;
+  ScrubStats scrub;
   uint64_t keys_purged = 0;
   LagHistogram convergence;  // time until all owners had a mutation
   void add_to(Fingerprint&) const {}
-  VORDB_FIELDS(VnodeMetrics, exchanged, scrubbed, keys_purged, convergence)
+  VORDB_FIELDS(VnodeMetrics, replication, scrub, keys_purged, convergence)
 };
 
 }  // namespace vordb::vnode

@@ -24,10 +24,10 @@ bool is_collection(const Bucket& bucket) { return bucket.config.type != BucketTy
 
 }  // namespace
 
-std::optional<ClientError> Mutations::refusal(const KeyMutation& mutation) const {
+std::optional<ClientError> Mutations::admission_error(const KeyMutation& mutation) const {
   if (vnode.roles.epoch == 0 || !vnode.roles.owner || vnode.lifecycle.dropped()) return not_owner();
-  if (vnode.corrupt()) return damaged();
-  if (!vnode.status.fenced) return unmet();
+  if (vnode.corrupt()) return corrupt_partition();
+  if (!vnode.status.fenced) return not_synced();
   if (turn.clock_ahead) return clock_ahead();
   if (turn.disk_stalled) return disk_stalled();
   const FreeSpace space = turn.env.disk.free_space();
@@ -35,34 +35,34 @@ std::optional<ClientError> Mutations::refusal(const KeyMutation& mutation) const
     return rejected(ErrorCode::kDiskFull, "free disk space is below min_free_mb",
                     "free up disk space; reads, removals and deletions still work");
   }
-  if (space == FreeSpace::kLittle) {
+  if (space == FreeSpace::kCritical) {
     return rejected(ErrorCode::kDiskFull, "free disk space is below half of min_free_mb",
                     "free up disk space; reads and bucket deletions still work");
   }
   const CausalToken* seen = mutation.seen.get();
   if (seen && seen->placement == vnode.id &&
       !vnode.durable.token(vnode.id)->seen.past.covers(seen->past)) {
-    return behind();
+    return replica_behind();
   }
   return std::nullopt;
 }
 
 void Mutations::begin(KeyMutation&& mutation) {
-  if (mutation.from != 0 && !vnode.requests.take(mutation.from, mutation.shard, mutation.op))
+  if (mutation.from != 0 && !vnode.requests.try_record(mutation.from, mutation.shard, mutation.op))
     return;  // a network duplicate
-  if (std::optional<ClientError> error = refusal(mutation)) {
-    return Acknowledgements(*this).refuse(mutation, *std::move(error));
+  if (std::optional<ClientError> error = admission_error(mutation)) {
+    return Acknowledgements(*this).reject(mutation, *std::move(error));
   }
   if (const CausalToken* seen = mutation.seen.get()) {
-    take_token_time(*seen, turn.env.clock.now(), turn.options.max_clock_drift_ms,
-                    vnode.time.clock());
+    observe_token_time(*seen, turn.env.clock.now(), turn.options.max_clock_drift_ms,
+                       vnode.time.clock());
   }
   vnode.time.observe(Hlc::from_ms(mutation.now_ms), turn.env.clock.now());
   KeyTask task;
   task.bucket = mutation.bucket;
   task.hash = mutation.key_hash;
   task.key = mutation.key;
-  MutateTask& mutate = task.what.emplace<MutateTask>();
+  MutateTask& mutate = task.action.emplace<MutateTask>();
   if (mutation.timeout_ms != 0)
     mutate.deadline_us = turn.env.clock.monotonic_us() + uint64_t{mutation.timeout_ms} * 1000;
   mutate.mutation = std::move(mutation);
@@ -75,16 +75,16 @@ bool Mutations::is_overdue(const MutateTask& mutate) const {
 }
 
 void Mutations::plan(KeyTask& task) {
-  const MutateTask& mutate = std::get<MutateTask>(task.what);
+  const MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   if (!bucket || is_overdue(mutate)) return;
   Load& load = task.load;
-  if (!m.request_token.empty()) load.token = m.request_token;
+  if (!m.request_token.empty()) load.request_token = m.request_token;
   const bool deadline = bucket->has_deadlines();
   if (deadline) load.points.push_back(crdt::meta_subkey());
-  if (deadline && vnode.log.holds_purges() && !vnode.sole_owner()) {
-    load.probes.push_back(vnode.log.purges(task.bucket, task.key));
+  if (deadline && vnode.log.has_purges() && !vnode.sole_owner()) {
+    load.probes.push_back(vnode.log.purge_range(task.bucket, task.key));
     load.purges_probed = true;
   }
   if (mutate.purging || (m.operation == Operation::kDelete && is_collection(*bucket))) {
@@ -99,7 +99,7 @@ void Mutations::plan(KeyTask& task) {
   }
   switch (m.operation) {
     case Operation::kSetAdd:
-      if (vnode.clean() && !deadline) return;
+      if (vnode.allows_blind_writes() && !deadline) return;
       [[fallthrough]];
     case Operation::kSetRemove:
       for (const std::string& element : m.elements)
@@ -112,62 +112,62 @@ void Mutations::plan(KeyTask& task) {
     default:
       // A blind put leaves the due-index row of an old deadline or tombstone behind. The garbage
       // collector deletes that row.
-      if (vnode.clean() && bucket->config.ttl_seconds == 0 && !m.seen) return;
+      if (vnode.allows_blind_writes() && bucket->config.ttl_seconds == 0 && !m.seen) return;
       load.points.push_back(std::string(crdt::kRegisterSubkey));
   }
 }
 
 bool Mutations::apply(KeyTask& task) {
-  MutateTask& mutate = std::get<MutateTask>(task.what);
+  MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  const auto refuse = [&](ClientError error) {
+  const auto reject = [&](ClientError error) {
     // Earlier steps of a deletion are not rolled back.
     if (m.operation == Operation::kDelete && !mutate.dots.empty())
       error.outcome = Outcome::kUnknown;
-    Acknowledgements(*this).refuse(m, std::move(error));
+    Acknowledgements(*this).reject(m, std::move(error));
     return true;
   };
   if (!bucket) {
     // The bucket was dropped, or its creation has not reached this node yet.
     const bool ahead = task.bucket > turn.configuration.epoch;
-    return refuse(ahead ? rejected(ErrorCode::kUnavailable,
+    return reject(ahead ? rejected(ErrorCode::kUnavailable,
                                    "the bucket is not known to this node yet", "retry")
-                        : bucket_gone());
+                        : bucket_deleted());
   }
-  if (vnode.corrupt()) return refuse(damaged());
-  if (!task.load.status.ok()) return refuse(unreadable());
-  if (task.load.answer) return answered_before(task);
+  if (vnode.corrupt()) return reject(corrupt_partition());
+  if (!task.load.status.ok()) return reject(read_failed());
+  if (task.load.stored_result) return handle_retry(task);
   if (is_overdue(mutate)) {
-    return refuse(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
+    return reject(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
                            "retry later"));
   }
   // A coordinator with a newer placement version may know that another owner has handled
   // idempotency keys in the meantime.
-  if (!m.request_token.empty() && (!vnode.knows_answers() || m.pv > vnode.roles.pv))
-    return refuse(unsure_of_token());
+  if (!m.request_token.empty() && (!vnode.has_all_results() || m.pv > vnode.roles.pv))
+    return reject(idempotency_not_ready());
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
   const bool expired = meta && !mutate.purged && crdt::meta_expired(*meta, hlc.ms());
   if (mutate.purging || (expired && adds(m.operation))) {
     return purge_step(task, hlc);
   }
-  return Effects(*this).apply(task, *bucket, hlc);
+  return MutationApplier(*this).apply(task, *bucket, hlc);
 }
 
 // The idempotency key has a stored result. A retry of the same request gets that result once it is
 // durable. A different request is rejected.
-bool Mutations::answered_before(KeyTask& task) {
-  const KeyMutation& m = std::get<MutateTask>(task.what).mutation;
-  const Answer& answer = *task.load.answer;
-  if (answer.fingerprint != fingerprint_of(m)) {
-    Acknowledgements(*this).refuse(
+bool Mutations::handle_retry(KeyTask& task) {
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  const StoredResult& stored = *task.load.stored_result;
+  if (stored.fingerprint != fingerprint_of(m)) {
+    Acknowledgements(*this).reject(
         m, rejected(ErrorCode::kTokenReused,
                     "the request token was already used for a different request",
                     "use a new token for each request"));
     return true;
   }
-  Acknowledgements(*this).acknowledge_unchanged(task, answer.hlc);
+  Acknowledgements(*this).acknowledge_unchanged(task, stored.hlc);
   return true;
 }
 
@@ -175,13 +175,13 @@ bool Mutations::answered_before(KeyTask& task) {
 // must be loaded. The deadline is kept until the write renews it; otherwise an element that arrives
 // late would never expire.
 bool Mutations::purge_step(KeyTask& task, Hlc hlc) {
-  MutateTask& mutate = std::get<MutateTask>(task.what);
+  MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   if (!mutate.purging) {
     mutate.purging = true;
     return false;
   }
-  Effects(*this).clear_entries(task, hlc, nullptr, false);
+  MutationApplier(*this).clear_entries(task, hlc, nullptr, false);
   if (!task.load.more) {
     mutate.purging = false;
     mutate.purged = true;
@@ -191,7 +191,7 @@ bool Mutations::purge_step(KeyTask& task, Hlc hlc) {
   }
   mutate.purge_after = task.load.last;
   if (++mutate.purge_steps < turn.env.knobs.vnode.purge_steps_max) return false;
-  Acknowledgements(*this).refuse(
+  Acknowledgements(*this).reject(
       m, rejected(ErrorCode::kPurging, "the expired key is still being cleared", "retry"));
   return true;
 }

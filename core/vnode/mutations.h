@@ -9,9 +9,9 @@
 
 namespace vordb::vnode {
 
-class Mutations : Part {
+class Mutations : Component {
  public:
-  explicit Mutations(const Part& part) : Part(part) {}
+  explicit Mutations(const Component& component) : Component(component) {}
 
   // Starts the mutation's task, or rejects the mutation.
   void begin(KeyMutation&& mutation);
@@ -21,9 +21,9 @@ class Mutations : Part {
   bool apply(KeyTask& task);
 
  private:
-  std::optional<ClientError> refusal(const KeyMutation& mutation) const;
+  std::optional<ClientError> admission_error(const KeyMutation& mutation) const;
   bool is_overdue(const MutateTask& mutate) const;
-  bool answered_before(KeyTask& task);
+  bool handle_retry(KeyTask& task);
   bool purge_step(KeyTask& task, Hlc hlc);
 };
 

@@ -10,11 +10,11 @@
 
 namespace vordb::vnode {
 
-Family Part::family() const {
+Family Component::family() const {
   return Family(1 + vnode.id.partition % turn.options.column_families);
 }
 
-ReadRequest Part::whole(Table table) const {
+ReadRequest Component::table_read(Table table) const {
   ReadRequest request;
   request.family = family();
   request.begin = table_begin(vnode.id, table);
@@ -22,14 +22,14 @@ ReadRequest Part::whole(Table table) const {
   return request;
 }
 
-ReadRequest Part::point(Table table, std::string_view name) const {
+ReadRequest Component::point_read(Table table, std::string_view name) const {
   ReadRequest request;
   request.family = family();
   request.begin = record_key(vnode.id, table, name);
   return request;
 }
 
-ReadRequest Part::range(Table table, std::string_view begin, std::string_view end) const {
+ReadRequest Component::range_read(Table table, std::string_view begin, std::string_view end) const {
   ReadRequest request;
   request.family = family();
   request.begin = record_key(vnode.id, table, begin);
@@ -37,66 +37,66 @@ ReadRequest Part::range(Table table, std::string_view begin, std::string_view en
   return request;
 }
 
-std::optional<ReadResult> Part::read(const ReadRequest& request) {
+std::optional<ReadResult> Component::read(const ReadRequest& request) {
   return turn.env.disk.read(ActorId{ActorKind::kVnode, 0, vnode.id}, vnode.tasks.new_op(), request);
 }
 
-SharedEntry Part::decode(const Record& record, absl::Status* status) {
+SharedEntry Component::decode(const Record& record, absl::Status* status) {
   auto entry = std::make_shared<crdt::Entry>();
   const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
   if (decoded.ok()) return entry;
   status->Update(decoded);
-  note_damage(decoded);
+  check_corruption(decoded);
   return nullptr;
 }
 
-void Part::note_damage(const absl::Status& status) {
+void Component::check_corruption(const absl::Status& status) {
   if (!absl::IsDataLoss(status) || vnode.corrupt()) return;
-  vnode.lifecycle.damage();
+  vnode.lifecycle.mark_corrupt();
   turn.env.telemetry.log(
       LogLevel::kError,
       "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
           ") is corrupt and has stopped serving: " + std::string(status.message()));
 }
 
-CommitGroup& Part::open() {
+CommitGroup& Component::open_group() {
   CommitGroup& group = vnode.uncommitted.open();
-  if (!std::exchange(group.wanted, true)) turn.unflushed.push_back(vnode.id);
+  if (!std::exchange(group.in_use, true)) turn.unflushed.push_back(vnode.id);
   return group;
 }
 
-ReplicaStatus& Part::change_status() {
-  CommitGroup& group = open();
+ReplicaStatus& Component::mutable_status() {
+  CommitGroup& group = open_group();
   group.record_changed = true;
   return vnode.status;
 }
 
-void Part::add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const {
+void Component::add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const {
   causal_delta.add_to(updates);
   updates->set_hlc(vnode.durable.hlc.word);
 }
 
-Hlc Part::announced_time() {
+Hlc Component::announced_time() {
   return vnode.time.announce(vnode.uncommitted.lowest_hlc(),
                              vnode.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());
 }
 
-void Part::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
+void Component::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
   message.set_partition(vnode.id.partition);
   message.set_replication_n(vnode.id.n);
   message.set_from_node(vnode.self.node);
   message.set_cluster(turn.configuration.cluster_hash());
   message.set_epoch(vnode.roles.epoch);
   message.set_pv(vnode.roles.pv);
-  if (!message.has_places()) to_pb(vnode.self, message.mutable_from_replica());
+  if (!message.has_back_refs()) to_pb(vnode.self, message.mutable_from_replica());
   const auto form_for = [&](NodeNumber node) { return wire_form(turn.configuration, node); };
   const auto is_short = [&](NodeNumber node) { return form_for(node) == WireForm::kShort; };
   if (std::all_of(to.begin(), to.end(), is_short)) {
-    put_in_form(WireForm::kShort, &message);
+    convert_to_form(WireForm::kShort, &message);
     return turn.env.network.send_all(to, message);
   }
   for (const NodeNumber node : to) {
-    put_in_form(form_for(node), &message);
+    convert_to_form(form_for(node), &message);
     turn.env.network.send(node, message);
   }
 }

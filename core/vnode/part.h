@@ -23,26 +23,26 @@ class Updates;
 
 namespace vordb::vnode {
 
-struct Part {
-  Part(State& state, Turn& of) : vnode(state), turn(of) {}
+struct Component {
+  Component(State& state, Turn& current_turn) : vnode(state), turn(current_turn) {}
 
   State& vnode;
   Turn& turn;
 
   // The column family of this vnode's data.
   Family family() const;
-  ReadRequest whole(Table table) const;
-  ReadRequest point(Table table, std::string_view name) const;
-  ReadRequest range(Table table, std::string_view begin, std::string_view end) const;
+  ReadRequest table_read(Table table) const;
+  ReadRequest point_read(Table table, std::string_view name) const;
+  ReadRequest range_read(Table table, std::string_view begin, std::string_view end) const;
 
   // Returns the result if it is available immediately. Otherwise the caller must park its task.
   std::optional<ReadResult> read(const ReadRequest& request);
   // Consumes and returns `completed` if it is non-null. Otherwise issues `request()` and returns
   // its result, or parks the task and returns nullopt if the read has to wait for the disk.
   template <typename AnyTask, typename MakeRequest>
-  std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& arrived,
+  std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& completed,
                                         MakeRequest&& request) {
-    if (ReadResult* came = std::exchange(arrived, nullptr)) return std::move(*came);
+    if (ReadResult* ready = std::exchange(completed, nullptr)) return std::move(*ready);
     ReadRequest next = request();
     next.background = is_background(task);
     std::optional<ReadResult> result = read(next);
@@ -50,17 +50,17 @@ struct Part {
     return result;
   }
   // Whether the task's reads succeeded and the vnode is not corrupt.
-  bool loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.corrupt(); }
+  bool is_loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.corrupt(); }
   // Decodes an entry. If it is corrupt, returns null, updates `status` and calls
   // check_corruption().
   SharedEntry decode(const Record& record, absl::Status* status);
   // If `status` is DataLoss, marks the vnode as corrupt and logs that once.
-  void note_damage(const absl::Status& status);
+  void check_corruption(const absl::Status& status);
 
   // Returns the open commit group and schedules its commit for the end of the turn.
-  CommitGroup& open();
+  CommitGroup& open_group();
   // Returns the status for modification and schedules a write of the state record.
-  ReplicaStatus& change_status();
+  ReplicaStatus& mutable_status();
 
   // Fills `updates` with a causal delta and the timestamp of the durable state.
   void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;

@@ -24,12 +24,12 @@ using crdt::Entry;
 
 namespace {
 
-ClientError read_error(bool corrupt) { return corrupt ? damaged() : unreadable(); }
+ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : read_failed(); }
 
 }  // namespace
 
 void Reads::begin(KeyRead&& read) {
-  if (read.now_ms != 0) take_time(read.now_ms);
+  if (read.now_ms != 0) observe_time(read.now_ms);
   KeyReadReply reply;
   reply.op = read.op;
   reply.now_ms = vnode.time.last().ms();
@@ -39,14 +39,14 @@ void Reads::begin(KeyRead&& read) {
     return;
   }
   if (vnode.corrupt()) {
-    reply.error = damaged();
+    reply.error = corrupt_partition();
   } else if (turn.disk_stalled) {
     reply.error = disk_stalled();
-  } else if (!vnode.status.fenced || (read.alone && !vnode.status.synced)) {
-    reply.error = unmet();
+  } else if (!vnode.status.fenced || (read.single_replica && !vnode.status.synced)) {
+    reply.error = not_synced();
   } else if (read.seen && read.seen->placement == vnode.id &&
              !vnode.durable.token(vnode.id)->seen.past.covers(read.seen->past)) {
-    reply.error = behind();
+    reply.error = replica_behind();
   }
   if (reply.error) {
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
@@ -54,47 +54,47 @@ void Reads::begin(KeyRead&& read) {
   }
   if (read.subkeys.empty() && read.limit == 0 && !read.after) {
     auto cached = turn.cache.find(read.key_hash, read.bucket, read.key);
-    if (cached && !turn.env.buggify(VnodeSite::kReadsPastCache)) {
-      answer_state(read, std::move(cached), false, *vnode.durable.token(vnode.id), durable_base());
+    if (cached && !turn.env.buggify(VnodeSite::kReadBypassesCache)) {
+      send_reply(read, std::move(cached), false, *vnode.durable.token(vnode.id), durable_base());
       return;
     }
   }
   ReadTask task;
   task.reading_meta = !read.subkeys.empty() || read.after;
-  task.begun_at = vnode.durable.groups();
+  task.groups_at_start = vnode.durable.groups();
   // The base is captured before the read. If it covered dots that the read did not see, they would
   // be treated as removed.
   task.base = durable_base();
   task.token = vnode.durable.token(vnode.id);
   task.read = std::move(read);
-  go_on(std::move(task), nullptr);
+  resume(std::move(task), nullptr);
 }
 
 std::optional<CachedKey> Reads::find_cached(const CachedRead& read) {
-  if (read.now_ms != 0) take_time(read.now_ms);
-  if (read.pv != vnode.roles.pv || !vnode.roles.serves() || vnode.gone() || vnode.corrupt() ||
+  if (read.now_ms != 0) observe_time(read.now_ms);
+  if (read.pv != vnode.roles.pv || !vnode.roles.serves() || vnode.is_erased() || vnode.corrupt() ||
       !vnode.status.fenced || !vnode.status.synced || vnode.stale())
     return std::nullopt;
-  const KeyState* state = turn.cache.look(read.key_hash, read.bucket, read.key);
-  if (!state || turn.env.buggify(VnodeSite::kReadsPastCache)) return std::nullopt;
+  const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
+  if (!state || turn.env.buggify(VnodeSite::kReadBypassesCache)) return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
-  if (shows_expiry(*state, now_ms)) return std::nullopt;
+  if (exposes_expiry(*state, now_ms)) return std::nullopt;
   std::string context = context_of(*state, now_ms, *vnode.durable.token(vnode.id));
   return CachedKey{state, std::move(context), now_ms};
 }
 
-void Reads::take_time(uint64_t now_ms) {
+void Reads::observe_time(uint64_t now_ms) {
   const Instant now = turn.env.clock.now();
   vnode.time.observe(Hlc::from_ms(now_ms), now);
   vnode.time.advance(now);
 }
 
-void Reads::deliver(Envelope answer, uint64_t pv, bool shows_expiry) {
-  if (!shows_expiry) {
-    turn.outbox.push_back(std::move(answer));
+void Reads::deliver(Envelope reply, uint64_t pv, bool exposes_expiry) {
+  if (!exposes_expiry) {
+    turn.outbox.push_back(std::move(reply));
     return;
   }
-  open().held.push_back({std::move(answer), pv});
+  open_group().held_replies.push_back({std::move(reply), pv});
 }
 
 void Reads::release(HeldReply held) {
@@ -111,16 +111,16 @@ ReadRequest Reads::next_read(const ReadTask& task) const {
   // A register is a single entry, and only a point read can use the bloom filters.
   const Bucket* bucket = turn.configuration.bucket(read.bucket);
   if (bucket && bucket->config.type == BucketType::kLww && !read.after && read.subkeys.empty())
-    return point(Table::kEntries, entry_name(read.bucket, read.key, crdt::kRegisterSubkey));
+    return point_read(Table::kEntries, entry_name(read.bucket, read.key, crdt::kRegisterSubkey));
   if (task.reading_meta || !read.subkeys.empty()) {
     const std::string& subkey =
         task.reading_meta ? crdt::meta_subkey() : read.subkeys[task.next_subkey];
-    return point(Table::kEntries, entry_name(read.bucket, read.key, subkey));
+    return point_read(Table::kEntries, entry_name(read.bucket, read.key, subkey));
   }
   const std::string begin =
       read.after ? entry_name(read.bucket, read.key, crdt::element_subkey(*read.after)) + '\0'
                  : key_begin(read.bucket, read.key);
-  ReadRequest page = range(Table::kEntries, begin, key_end(read.bucket, read.key));
+  ReadRequest page = range_read(Table::kEntries, begin, key_end(read.bucket, read.key));
   // One extra record for the deadline, which sorts first.
   const bool all = read.limit == 0 || read.limit == UINT32_MAX;
   page.limit_records = all ? UINT32_MAX : read.limit + 1;
@@ -128,31 +128,31 @@ ReadRequest Reads::next_read(const ReadTask& task) const {
   return page;
 }
 
-void Reads::go_on(ReadTask task, ReadResult* arrived) {
+void Reads::resume(ReadTask task, ReadResult* completed) {
   for (;;) {
     const auto request = [&] { return next_read(task); };
-    std::optional<ReadResult> result = next_result(task, arrived, request);
+    std::optional<ReadResult> result = next_result(task, completed, request);
     if (!result) return;
     const bool points = task.reading_meta || !task.read.subkeys.empty();
-    if (!points || !result->status.ok()) return answer(task, *std::move(result));
+    if (!points || !result->status.ok()) return finish(task, *std::move(result));
     absl::Status status;
     if (!result->records.empty()) {
       SharedEntry entry = decode(result->records[0], &status);
-      if (!status.ok()) return answer(task, ReadResult{status, {}, false});
+      if (!status.ok()) return finish(task, ReadResult{status, {}, false});
       task.found.set(task.reading_meta ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
                      std::move(entry));
     }
     if (!task.reading_meta) ++task.next_subkey;
     task.reading_meta = false;
     const bool all = !task.read.subkeys.empty() && task.next_subkey == task.read.subkeys.size();
-    if (all) return answer(task, ReadResult{});
+    if (all) return finish(task, ReadResult{});
   }
 }
 
-void Reads::answer(ReadTask& task, ReadResult result) {
+void Reads::finish(ReadTask& task, ReadResult result) {
   auto state = std::make_shared<KeyState>(std::move(task.found));
   absl::Status status = result.status;
-  note_damage(status);
+  check_corruption(status);
   for (const Record& record : result.records) {
     EntryName name;
     SharedEntry entry = decode(record, &status);
@@ -174,13 +174,13 @@ void Reads::answer(ReadTask& task, ReadResult result) {
     return;
   }
   const bool whole = !points && !read.after && !result.more;
-  const bool newest = task.begun_at == vnode.durable.groups();
+  const bool newest = task.groups_at_start == vnode.durable.groups();
   if (!vnode.uncommitted.of_key(read.bucket, read.key).empty()) {
-    turn.cache.forget(read.key_hash);
-  } else if (whole && newest && !turn.env.buggify(VnodeSite::kKeepsNoRead)) {
+    turn.cache.erase(read.key_hash);
+  } else if (whole && newest && !turn.env.buggify(VnodeSite::kReadNotCached)) {
     turn.cache.put(read.key_hash, read.bucket, read.key, state);
   }
-  answer_state(read, std::move(state), result.more, *task.token, std::move(task.base));
+  send_reply(read, std::move(state), result.more, *task.token, std::move(task.base));
 }
 
 crdt::VersionVector Reads::durable_base() const {
@@ -191,80 +191,82 @@ crdt::VersionVector Reads::durable_base() const {
 // that dot too.
 std::string Reads::context_of(const KeyState& state, uint64_t now_ms, const ReadToken& token) {
   if (vnode.sole_owner() && now_ms == 0) return token.bytes;
-  std::optional<CausalToken> more;
+  std::optional<CausalToken> extended;
   for (const KeyEntry& e : state.entries) {
     for (const crdt::LiveDot& live : e.entry->live) {
       if (token.seen.past.contains(live.dot)) continue;
-      if (!more) more = token.seen;
-      more->past.add(live.dot);
+      if (!extended) extended = token.seen;
+      extended->past.add(live.dot);
     }
   }
   if (now_ms != 0) {
-    if (!more) more = token.seen;
-    more->hlc = std::max(more->hlc, Hlc::from_ms(now_ms));
+    if (!extended) extended = token.seen;
+    extended->hlc = std::max(extended->hlc, Hlc::from_ms(now_ms));
   }
-  return more ? encode_token(*more) : token.bytes;
+  return extended ? encode_token(*extended) : token.bytes;
 }
 
-bool Reads::shows_expiry(const KeyState& state, uint64_t now_ms) const {
+bool Reads::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
   return now_ms != 0 && expires_between(state, turn.hlc_upper_bound.durable().ms(), now_ms);
 }
 
-void Reads::answer_state(const KeyRead& read, std::shared_ptr<const KeyState> state, bool more,
-                         const ReadToken& token, crdt::VersionVector base) {
+void Reads::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool more,
+                       const ReadToken& token, crdt::VersionVector base) {
   if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
   KeyReadReply reply;
   reply.op = read.op;
   reply.state = std::move(state);
   reply.more = more;
   reply.now_ms = vnode.time.last().ms();
-  const uint64_t judged_ms = read.now_ms == 0 ? 0 : reply.now_ms;
-  reply.context = context_of(*reply.state, judged_ms, token);
+  const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
+  reply.context = context_of(*reply.state, expiry_now_ms, token);
   reply.moved = read.pv != vnode.roles.pv;
   reply.base = std::move(base);
   reply.stale = vnode.stale();
-  const bool held = shows_expiry(*reply.state, judged_ms);
+  const bool held = exposes_expiry(*reply.state, expiry_now_ms);
   deliver(to_coordinator(vnode.self.node, read, std::move(reply)), read.pv, held);
 }
 
 void Reads::begin_listing(KeyList list) {
   // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
   // omit keys that all others have.
-  if (vnode.gone() || !vnode.status.fenced || !vnode.status.synced || turn.disk_stalled) {
-    KeyListReply refused;
-    refused.op = list.op;
-    refused.error = vnode.gone() ? not_owner() : turn.disk_stalled ? disk_stalled() : unmet();
-    turn.outbox.push_back(to_coordinator(vnode.self.node, list, std::move(refused)));
+  if (vnode.is_erased() || !vnode.status.fenced || !vnode.status.synced || turn.disk_stalled) {
+    KeyListReply reply;
+    reply.op = list.op;
+    reply.error = vnode.is_erased()   ? not_owner()
+                  : turn.disk_stalled ? disk_stalled()
+                                      : not_synced();
+    turn.outbox.push_back(to_coordinator(vnode.self.node, list, std::move(reply)));
     return;
   }
-  take_time(list.now_ms);
+  observe_time(list.now_ms);
   list.now_ms = vnode.time.last().ms();
   ListTask task;
   task.from = list.after.empty() ? bucket_begin(list.bucket) : key_end(list.bucket, list.after);
   task.list = std::move(list);
-  go_on_listing(std::move(task), nullptr);
+  resume_listing(std::move(task), nullptr);
 }
 
-void Reads::go_on_listing(ListTask task, ReadResult* arrived) {
+void Reads::resume_listing(ListTask task, ReadResult* completed) {
   KeyListReply reply;
   reply.op = task.list.op;
   const Bucket* bucket = turn.configuration.bucket(task.list.bucket);
   for (;;) {
     if (vnode.corrupt() || !bucket) {
-      reply.error = bucket ? damaged() : bucket_gone();
+      reply.error = bucket ? corrupt_partition() : bucket_deleted();
       break;
     }
     const auto request = [&] {
-      ReadRequest page = range(Table::kEntries, task.from, bucket_end(task.list.bucket));
+      ReadRequest page = range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
       page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
       page.limit_bytes = turn.options.max_reply_bytes;
       if (turn.env.buggify(VnodeSite::kListPageOfOne)) page.limit_records = 1;
       return page;
     };
-    const std::optional<ReadResult> result = next_result(task, arrived, request);
+    const std::optional<ReadResult> result = next_result(task, completed, request);
     if (!result) return;
     absl::Status status = result->status;
-    note_damage(status);
+    check_corruption(status);
     bool skipped = false;
     for (const Record& record : result->records) {
       EntryName name;
@@ -274,11 +276,11 @@ void Reads::go_on_listing(ListTask task, ReadResult* arrived) {
       task.from = std::string(raw) + '\0';
       const bool expired =
           name.subkey == crdt::meta_subkey() && crdt::meta_expired(*entry, task.list.now_ms);
-      const bool shown = shows(name.subkey, *entry, task.list.now_ms);
-      task.shows_expiry |= expires_between(name.subkey, *entry, turn.hlc_upper_bound.durable().ms(),
-                                           task.list.now_ms);
-      if (shown) task.keys.emplace_back(name.key);
-      if (!shown && !expired) continue;
+      const bool visible = is_visible(name.subkey, *entry, task.list.now_ms);
+      task.exposes_expiry |= expires_between(name.subkey, *entry,
+                                             turn.hlc_upper_bound.durable().ms(), task.list.now_ms);
+      if (visible) task.keys.emplace_back(name.key);
+      if (!visible && !expired) continue;
       // The key's other entries are irrelevant, so skip to the next key.
       task.from = key_end(task.list.bucket, name.key);
       skipped = bucket->config.type != BucketType::kLww;
@@ -292,10 +294,10 @@ void Reads::go_on_listing(ListTask task, ReadResult* arrived) {
     if (reply.more || (!result->more && !skipped)) break;
   }
   vnode.uncommitted.for_each_change([&](const Change& change) {
-    if (change.bucket == task.list.bucket) turn.cache.forget(change.hash);
+    if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
   });
   reply.keys = std::move(task.keys);
-  deliver(to_coordinator(vnode.self.node, task.list, std::move(reply)), 0, task.shows_expiry);
+  deliver(to_coordinator(vnode.self.node, task.list, std::move(reply)), 0, task.exposes_expiry);
 }
 
 }  // namespace vordb::vnode

@@ -15,34 +15,34 @@
 
 namespace vordb::vnode {
 
-class Reads : Part {
+class Reads : Component {
  public:
-  explicit Reads(const Part& part) : Part(part) {}
+  explicit Reads(const Component& component) : Component(component) {}
 
   void begin(KeyRead&& read);
   // Fast path. Returns nullopt if the key is not cached or this vnode cannot serve the read alone
   // and immediately.
   std::optional<CachedKey> find_cached(const CachedRead& read);
-  void go_on(ReadTask task, ReadResult* arrived);
+  void resume(ReadTask task, ReadResult* completed);
   void begin_listing(KeyList list);
-  void go_on_listing(ListTask task, ReadResult* arrived);
+  void resume_listing(ListTask task, ReadResult* completed);
   // Sends a reply that was held until its timestamp became durable.
   void release(HeldReply held);
 
  private:
   // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
-  void take_time(uint64_t now_ms);
-  void deliver(Envelope answer, uint64_t pv, bool shows_expiry);
+  void observe_time(uint64_t now_ms);
+  void deliver(Envelope reply, uint64_t pv, bool exposes_expiry);
   ReadRequest next_read(const ReadTask& task) const;
-  void answer(ReadTask& task, ReadResult result);
+  void finish(ReadTask& task, ReadResult result);
   // The clock base that accompanies the entries of a reply; empty if there is no other replica.
   crdt::VersionVector durable_base() const;
   // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.
   std::string context_of(const KeyState& state, uint64_t now_ms, const ReadToken& token);
   // Whether the key has expired at `now_ms` but could reappear after a restart.
-  bool shows_expiry(const KeyState& state, uint64_t now_ms) const;
-  void answer_state(const KeyRead& read, std::shared_ptr<const KeyState> state, bool more,
-                    const ReadToken& token, crdt::VersionVector base);
+  bool exposes_expiry(const KeyState& state, uint64_t now_ms) const;
+  void send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool more,
+                  const ReadToken& token, crdt::VersionVector base);
 };
 
 }  // namespace vordb::vnode

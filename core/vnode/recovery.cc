@@ -15,23 +15,24 @@ absl::Status Recovery::recover(const StoredVnode& stored) {
   vnode.clock = stored.clock;
   vnode.lifecycle.recover(state.dropped());
   vnode.status = decode_status(state);
-  const crdt::ReplicaId before = from_pb(state.self());
+  const crdt::ReplicaId previous = from_pb(state.self());
   vnode.durable.clock = vnode.clock;
   vnode.durable.status = vnode.status;
   vnode.durable.hlc = vnode.time.last();
-  VORDB_ASSERT(before.incarnation == vnode.self.incarnation,
+  VORDB_ASSERT(previous.incarnation == vnode.self.incarnation,
                "stored data must belong to this incarnation of the node");
-  VORDB_ASSERT(before < vnode.self, "a new generation must be higher than the previous one");
+  VORDB_ASSERT(previous < vnode.self, "a new generation must be higher than the previous one");
   vnode.status.fence.raise(vnode.self);
-  if (vnode.sole_owner()) vnode.status.seals.close(vnode.status.fence, turn.configuration);
+  if (vnode.sole_owner())
+    vnode.status.seals.mark_all_sealed(vnode.status.fence, turn.configuration);
   absl::Status indexes = recover_unstripped();
   if (indexes.ok()) indexes = recover_log();
-  note_damage(indexes);
+  check_corruption(indexes);
   return absl::IsDataLoss(indexes) ? absl::OkStatus() : indexes;
 }
 
 ReadResult Recovery::read_table(Table table) const {
-  ReadRequest request = whole(table);
+  ReadRequest request = table_read(table);
   request.limit_records = UINT32_MAX;
   return turn.env.disk.read_at_start(request);
 }
@@ -47,7 +48,7 @@ absl::Status Recovery::recover_unstripped() {
   if (!rows.status.ok()) return rows.status;
   for (const Record& row : rows.records) {
     const std::string name = row.key.substr(kTablePrefixBytes);
-    const ReadRequest entry_at = point(Table::kEntries, name);
+    const ReadRequest entry_at = point_read(Table::kEntries, name);
     const ReadResult found = turn.env.disk.read_at_start(entry_at);
     if (!found.status.ok()) return found.status;
     if (found.records.empty())

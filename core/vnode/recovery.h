@@ -8,9 +8,9 @@ namespace vordb::vnode {
 
 struct StoredVnode;
 
-class Recovery : Part {
+class Recovery : Component {
  public:
-  explicit Recovery(const Part& part) : Part(part) {}
+  explicit Recovery(const Component& component) : Component(component) {}
 
   // Restores the state from `stored` and rebuilds the in-memory indexes with blocking reads.
   // Corruption in the indexes marks only this vnode as corrupt and returns OK. Other read errors

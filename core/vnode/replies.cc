@@ -11,27 +11,27 @@ ClientError not_owner() {
                   "retry; cluster membership is changing");
 }
 
-ClientError damaged() {
+ClientError corrupt_partition() {
   return rejected(ErrorCode::kCorrupt, "the partition's data is corrupt on this node",
                   "restore the node from its peers or a backup");
 }
 
-ClientError unreadable() {
+ClientError read_failed() {
   return rejected(ErrorCode::kUnavailable, "the disk could not be read", "retry");
 }
 
-ClientError unmet() {
+ClientError not_synced() {
   return rejected(ErrorCode::kNotReady,
                   "this replica has not synchronized with the partition's other owners yet",
                   "retry on another node");
 }
 
-ClientError behind() {
+ClientError replica_behind() {
   return rejected(ErrorCode::kUnavailable,
                   "this replica has not received all writes in the request's context yet", "retry");
 }
 
-ClientError unsure_of_token() {
+ClientError idempotency_not_ready() {
   return rejected(
       ErrorCode::kUnavailable,
       "this owner cannot determine yet whether a previous owner handled this request token",
@@ -49,36 +49,36 @@ ClientError disk_stalled() {
                   "retry; /readyz identifies the affected node");
 }
 
-ClientError bucket_gone() {
+ClientError bucket_deleted() {
   return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
 }
 
-void answer_absent(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_absent(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyMutationReply reply;
   reply.op = mutation.op;
   reply.error = not_owner();
   outbox.push_back(to_coordinator(self, mutation, std::move(reply)));
 }
 
-void answer_absent(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_absent(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyReadReply reply;
   reply.op = read.op;
   reply.moved = true;
   outbox.push_back(to_coordinator(self, read, std::move(reply)));
 }
 
-void answer_absent(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_absent(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyListReply reply;
   reply.op = list.op;
   reply.error = not_owner();
   outbox.push_back(to_coordinator(self, list, std::move(reply)));
 }
 
-void answer_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyAck ack;
   ack.op = push.op;
   ack.source = self;
-  ack.refused = true;
+  ack.rejected = true;
   outbox.push_back(to_coordinator(self, push, std::move(ack)));
 }
 

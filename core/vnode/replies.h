@@ -13,30 +13,30 @@ namespace vordb::vnode {
 
 // Addresses `reply` to the coordinator of `request`. `request.from` is the coordinator's node (0 or
 // `self` if local), and `request.shard` is its shard.
-template <typename Asked>
-Envelope to_coordinator(NodeNumber self, const Asked& asked, Message&& answer) {
-  return Envelope{ActorId{ActorKind::kCoordinator, asked.shard, {}}, std::move(answer),
-                  asked.from == self ? 0 : asked.from};
+template <typename Request>
+Envelope to_coordinator(NodeNumber self, const Request& request, Message&& reply) {
+  return Envelope{ActorId{ActorKind::kCoordinator, request.shard, {}}, std::move(reply),
+                  request.from == self ? 0 : request.from};
 }
 
 // Returns an error that guarantees that the request was not and will not be applied.
 ClientError rejected(ErrorCode code, std::string message, std::string hint);
 
 ClientError not_owner();
-ClientError damaged();
-ClientError unreadable();  // a disk read failed without evidence of corruption
-ClientError unmet();       // the vnode lacks the fence or has not caught up yet
-ClientError behind();      // the client's causal token is ahead of this replica
-ClientError unsure_of_token();
+ClientError corrupt_partition();
+ClientError read_failed();     // a disk read failed without evidence of corruption
+ClientError not_synced();      // the vnode lacks the fence or has not caught up yet
+ClientError replica_behind();  // the client's causal token is ahead of this replica
+ClientError idempotency_not_ready();
 ClientError clock_ahead();
 ClientError disk_stalled();
-ClientError bucket_gone();
+ClientError bucket_deleted();
 
 // Rejects a request for a placement for which this node has no vnode, without creating one. Such
 // requests come from peers with a different configuration.
-void answer_absent(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox);
-void answer_absent(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox);
-void answer_absent(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox);
-void answer_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_absent(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_absent(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_absent(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox);
 
 }  // namespace vordb::vnode

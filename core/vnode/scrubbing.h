@@ -7,39 +7,39 @@
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::pb {
-class ScrubAsk;
-class ScrubAnswer;
+class ScrubRequest;
+class ScrubResponse;
 }  // namespace vordb::pb
 
 namespace vordb::vnode {
 
-class Scrubbing : Part {
+class Scrubber : Component {
  public:
-  explicit Scrubbing(const Part& part) : Part(part) {}
+  explicit Scrubber(const Component& component) : Component(component) {}
 
   // Called every sync interval. Begins a scrub if one is due, and sends pending requests.
   void tick();
   // Begins a scrub now: with all other owners if `urgent`, otherwise only with those that have
   // higher node numbers, so that each pair is compared once.
   void begin(bool urgent);
-  void take_in(const pb::ScrubAsk& ask, NodeNumber from, uint64_t epoch);
-  void take_in(const pb::ScrubAnswer& answer, NodeNumber from);
-  void go_on(ScrubTask task, ReadResult* arrived);
+  void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
+  void receive(const pb::ScrubResponse& response, NodeNumber from);
+  void resume(ScrubTask task, ReadResult* completed);
 
  private:
   enum Verdict : uint32_t { kSame, kDifferent, kIncomparable };
 
-  bool able() const;
+  bool can_scrub() const;
   uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
-  void ask();
-  void judge_doubt();
+  void compare_range();
+  void check_suspicion();
   void advance();
-  void give_up();
+  void abandon_peer();
   std::optional<ReadRequest> next_read(const ScrubTask& task) const;
-  absl::Status take(const ReadResult& result, ScrubTask& task);
-  absl::Status add(const Record& record, ScrubTask& task) const;
-  void end(ScrubTask task);
-  void answer(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries);
+  absl::Status consume(const ReadResult& result, ScrubTask& task);
+  absl::Status hash_entry(const Record& record, ScrubTask& task) const;
+  void finish(ScrubTask task);
+  void respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries);
 };
 
 }  // namespace vordb::vnode

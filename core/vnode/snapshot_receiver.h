@@ -13,27 +13,27 @@ class SnapshotPart;
 
 namespace vordb::vnode {
 
-class SnapshotReceiver : Part {
+class SnapshotReceiver : Component {
  public:
-  explicit SnapshotReceiver(const Part& part) : Part(part) {}
+  explicit SnapshotReceiver(const Component& component) : Component(component) {}
 
   // Requests a snapshot from `from`, or queues the request, if this vnode lacks any dot that `from`
   // has announced.
-  void consider(NodeNumber from);
-  void take_in(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
+  void maybe_fetch(NodeNumber from);
+  void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
   // Called every shard tick. Sends requests that are due and retries those that timed out.
   void pulse();
   // Begins comparing the local entries with the snapshot, once all parts have arrived and no commit
   // is pending.
   void advance();
-  void go_on(FetchScanTask task, ReadResult* arrived);
+  void resume(SnapshotScanTask task, ReadResult* completed);
 
  private:
-  void ask();
+  void request_part();
   void finish();
   void settle_merged(const pb::KeyUpdate& update);
-  void settle_log(const SnapshotRest& rest);
-  void end();
+  void settle_log(const SnapshotTail& tail);
+  void abort_session();
 };
 
 }  // namespace vordb::vnode

@@ -19,59 +19,59 @@ namespace vordb::vnode {
 
 using crdt::Dot;
 
-void SnapshotSender::give(const pb::SnapshotPull& pull, NodeNumber from) {
-  using Answer = SnapshotSessions::Answer;
+void SnapshotSender::serve(const pb::SnapshotPull& pull, NodeNumber from) {
+  using Action = SnapshotSessions::Action;
   const ReplicaStatus& status = vnode.durable.status;
-  if (!vnode.durable.any || !status.fenced || !status.complete) return;
+  if (!vnode.durable.has_batch || !status.fenced || !status.complete) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   SnapshotSessions& sessions = vnode.snapshot_sessions;
   if (sessions.is_outdated(from, pull) ||
-      (sessions.rests(from) && turn.env.buggify(VnodeSite::kGiverForgets)))
-    end(from);
-  const Answer answer = sessions.take(from, pull, now_us);
-  if (answer == Answer::kNone) return;
-  if (answer == Answer::kRefusal) return refuse(pull, from);
-  if (answer == Answer::kSamePart) return send_again(from);
-  if (answer == Answer::kSession) {
-    const uint64_t id = new_session(turn.env.random);
+      (sessions.is_idle(from) && turn.env.buggify(VnodeSite::kSenderDropsSession)))
+    end_session(from);
+  const Action action = sessions.handle_request(from, pull, now_us);
+  if (action == Action::kNone) return;
+  if (action == Action::kReject) return reject(pull, from);
+  if (action == Action::kResend) return resend(from);
+  if (action == Action::kNewSession) {
+    const uint64_t id = new_session_id(turn.env.random);
     sessions.begin(from, pull, id, turn.env.disk.open_snapshot(), now_us);
   }
-  go_on(ServeTask{from, std::nullopt}, nullptr);
+  resume(SnapshotSendTask{from, std::nullopt}, nullptr);
 }
 
-void SnapshotSender::refuse(const pb::SnapshotPull& pull, NodeNumber from) {
+void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
   pb::PeerMessage message;
   message.mutable_snapshot_part()->set_receiver_session(pull.receiver_session());
   send(from, message);
 }
 
-void SnapshotSender::send_again(NodeNumber to) {
-  const std::string& part = vnode.snapshot_sessions.of(to).sent;
+void SnapshotSender::resend(NodeNumber to) {
+  const std::string& part = vnode.snapshot_sessions.get(to).sent;
   pb::PeerMessage message;
   const bool parsed = message.mutable_snapshot_part()->ParseFromString(part);
   VORDB_ASSERT(parsed, "a stored snapshot part must parse");
-  turn.metrics.exchanged.sent_bytes += part.size();
+  turn.metrics.replication.sent_bytes += part.size();
   send(to, message);
 }
 
-void SnapshotSender::go_on(ServeTask task, ReadResult* arrived) {
+void SnapshotSender::resume(SnapshotSendTask task, ReadResult* completed) {
   for (;;) {
-    const SnapshotSession& session = vnode.snapshot_sessions.of(task.to);
+    const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
     std::optional<ReadRequest> request;
-    if (!arrived && !(request = next_read(session, task))) return send_part(task, {});
+    if (!completed && !(request = next_read(session, task))) return send_part(task, {});
     const std::optional<ReadResult> result =
-        next_result(task, arrived, [&] { return *std::move(request); });
+        next_result(task, completed, [&] { return *std::move(request); });
     if (!result) return;
     absl::Status status = result->status;
     if (status.ok() && !session.clock_known) {
-      status = take_clock(task.to, *result);
+      status = consume_clock(task.to, *result);
     } else if (status.ok() && task.page) {
-      status = task.page->take(*result, turn.configuration);
+      status = task.page->consume(*result, turn.configuration);
     } else if (status.ok()) {
       return send_part(task, *result);
     }
-    note_damage(status);
-    if (!status.ok()) return end(task.to);
+    check_corruption(status);
+    if (!status.ok()) return end_session(task.to);
   }
 }
 
@@ -81,41 +81,41 @@ PartLimits SnapshotSender::part_limits() const {
 }
 
 std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& session,
-                                                     ServeTask& task) {
+                                                     SnapshotSendTask& task) {
   if (!session.clock_known) {
     ReadRequest clock = read_stored(vnode.id);
-    clock.snapshot = session.view;
+    clock.snapshot = session.disk_snapshot;
     return clock;
   }
   if (session.begin.table == Table::kEntries) {
-    const CausalDelta::Bounds bounds{vnode.id, session.view, turn.options.max_reply_bytes,
+    const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
                                      BodyLimits::of(turn.env.knobs.vnode),
                                      crdt::VnodeClock(vnode.log.trimmed())};
     if (!task.page) task.page = SnapshotPage(bounds, part_limits(), session.begin);
     return task.page->next_read(family(), turn.configuration);
   }
-  ReadRequest rows = whole(session.begin.table);
+  ReadRequest rows = table_read(session.begin.table);
   rows.begin.append(session.begin.name);
   const PartLimits limits = part_limits();
   rows.limit_records = limits.records;
   rows.limit_bytes = limits.bytes;
-  rows.snapshot = session.view;
+  rows.snapshot = session.disk_snapshot;
   return rows;
 }
 
-absl::Status SnapshotSender::take_clock(NodeNumber to, const ReadResult& result) {
+absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& result) {
   StoredVnode stored;
   const absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
-  if (!stored.any) return absl::DataLossError("vnode state record is missing");
-  vnode.snapshot_sessions.take_clock(to, decode_status(stored.record).seals.known(stored.clock),
-                                     stored.clock.base());
+  if (!stored.exists) return absl::DataLossError("vnode state record is missing");
+  vnode.snapshot_sessions.set_clock(
+      to, decode_status(stored.record).seals.without_voids(stored.clock), stored.clock.base());
   return absl::OkStatus();
 }
 
-void SnapshotSender::send_part(const ServeTask& task, const ReadResult& rows) {
+void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& rows) {
   VORDB_ASSERT(vnode.durable.status.complete, "only a complete owner may send a snapshot");
-  const SnapshotSession& session = vnode.snapshot_sessions.of(task.to);
+  const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
   pb::PeerMessage message;
   pb::SnapshotPart* part = message.mutable_snapshot_part();
   part->set_session(session.id);
@@ -124,22 +124,22 @@ void SnapshotSender::send_part(const ServeTask& task, const ReadResult& rows) {
   to_pb(session.clock, part->mutable_clock());
   to_pb(session.base, part->mutable_updates()->mutable_base());
   part->mutable_updates()->set_hlc(vnode.durable.hlc.word);
-  std::optional<SnapshotPlace> next;
+  std::optional<SnapshotPosition> next;
   if (task.page) {
     task.page->add_to(part->mutable_updates());
-    next = task.page->end();
+    next = task.page->next_position();
   } else {
     const Table table = session.begin.table;
     const absl::Status added =
-        table == Table::kDots ? add_log(rows.records, part) : add_answers(rows.records, part);
-    note_damage(added);
-    if (!added.ok()) return end(task.to);
-    next = place_after(table, rows);
+        table == Table::kDots ? add_log(rows.records, part) : add_results(rows.records, part);
+    check_corruption(added);
+    if (!added.ok()) return end_session(task.to);
+    next = position_after(table, rows);
   }
   part->set_last(!next);
   std::string bytes = part->SerializeAsString();
-  turn.metrics.exchanged.sent_bytes += bytes.size();
-  vnode.snapshot_sessions.keep(task.to, std::move(bytes), std::move(next));
+  turn.metrics.replication.sent_bytes += bytes.size();
+  vnode.snapshot_sessions.store_part(task.to, std::move(bytes), std::move(next));
   send(task.to, message);
 }
 
@@ -148,7 +148,7 @@ absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::Sna
   for (const Record& row : records) {
     Dot dot;
     pb::DotRecord record;
-    const absl::Status opened = open_record(row.key, row.value, &record);
+    const absl::Status opened = decode_record(row.key, row.value, &record);
     if (!opened.ok()) return opened;
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) {
       return absl::DataLossError("corrupt dot log record: invalid key");
@@ -165,32 +165,33 @@ absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::Sna
   return absl::OkStatus();
 }
 
-absl::Status SnapshotSender::add_answers(const std::vector<Record>& records,
+absl::Status SnapshotSender::add_results(const std::vector<Record>& records,
                                          pb::SnapshotPart* part) {
   for (const Record& record : records) {
-    pb::TokenAnswer* answer = part->add_answers();
-    answer->set_token(record.key.substr(kTablePrefixBytes));
-    const absl::Status opened = open_record(record.key, record.value, answer->mutable_answer());
+    pb::KeyedResult* result = part->add_results();
+    result->set_token(record.key.substr(kTablePrefixBytes));
+    const absl::Status opened = decode_record(record.key, record.value, result->mutable_result());
     if (!opened.ok()) return opened;
   }
   return absl::OkStatus();
 }
 
-void SnapshotSender::end(NodeNumber to) {
+void SnapshotSender::end_session(NodeNumber to) {
   turn.env.disk.close_snapshot(vnode.snapshot_sessions.end(to));
 }
 
-void SnapshotSender::end_idle() {
+void SnapshotSender::end_idle_sessions() {
   const SnapshotSessions& sessions = vnode.snapshot_sessions;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const NodeNumber to : sessions.receivers()) {
     // `others` rather than `receivers`, because an incomplete former owner also fetches snapshots.
-    const bool gone = !contains(vnode.roles.others, to);
-    const bool quiet = sessions.is_quiet(to, now_us, turn.env.knobs.vnode.give_patience_us) ||
-                       turn.env.buggify(VnodeSite::kGiverLosesPatience);
-    const PeerView* view = vnode.peers.counting(to, vnode.peer_context(turn.configuration));
-    const bool taken = view && sessions.has_arrived(to, *view);
-    if (sessions.rests(to) && (gone || quiet || taken)) end(to);
+    const bool receiver_left = !contains(vnode.roles.others, to);
+    const bool timed_out =
+        sessions.has_timed_out(to, now_us, turn.env.knobs.vnode.snapshot_idle_timeout_us) ||
+        turn.env.buggify(VnodeSite::kSenderTimesOut);
+    const PeerView* view = vnode.peers.find_current(to, vnode.peer_context(turn.configuration));
+    const bool delivered = view && sessions.is_delivered(to, *view);
+    if (sessions.is_idle(to) && (receiver_left || timed_out || delivered)) end_session(to);
   }
 }
 

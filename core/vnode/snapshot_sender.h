@@ -17,28 +17,28 @@ class SnapshotPull;
 
 namespace vordb::vnode {
 
-class SnapshotSender : Part {
+class SnapshotSender : Component {
  public:
-  explicit SnapshotSender(const Part& part) : Part(part) {}
+  explicit SnapshotSender(const Component& component) : Component(component) {}
 
-  void give(const pb::SnapshotPull& pull, NodeNumber from);
+  void serve(const pb::SnapshotPull& pull, NodeNumber from);
   // Responds that the session is unknown or no snapshot is available. The receiver then aborts.
-  void refuse(const pb::SnapshotPull& pull, NodeNumber from);
-  void go_on(ServeTask task, ReadResult* arrived);
+  void reject(const pb::SnapshotPull& pull, NodeNumber from);
+  void resume(SnapshotSendTask task, ReadResult* completed);
   // Ends the sessions that were delivered, have timed out, or whose receiver has left.
-  void end_idle();
+  void end_idle_sessions();
 
  private:
-  absl::Status take_clock(NodeNumber to, const ReadResult& result);
+  absl::Status consume_clock(NodeNumber to, const ReadResult& result);
   PartLimits part_limits() const;
   // Returns the next read, or nullopt if `task.page` is complete.
-  std::optional<ReadRequest> next_read(const SnapshotSession& session, ServeTask& task);
+  std::optional<ReadRequest> next_read(const SnapshotSession& session, SnapshotSendTask& task);
   // Sends `task.page` if the part consists of entries, otherwise `rows`.
-  void send_part(const ServeTask& task, const ReadResult& rows);
-  void send_again(NodeNumber to);
+  void send_part(const SnapshotSendTask& task, const ReadResult& rows);
+  void resend(NodeNumber to);
   absl::Status add_log(const std::vector<Record>& records, pb::SnapshotPart* part);
-  absl::Status add_answers(const std::vector<Record>& records, pb::SnapshotPart* part);
-  void end(NodeNumber to);
+  absl::Status add_results(const std::vector<Record>& records, pb::SnapshotPart* part);
+  void end_session(NodeNumber to);
 };
 
 }  // namespace vordb::vnode

@@ -37,18 +37,18 @@ class VnodeState;
 namespace vordb::vnode {
 
 // The identity and initial clock of a new vnode.
-struct Birth {
+struct VnodeInit {
   NodeNumber node = 0;
   uint64_t incarnation = 0;
-  uint64_t life = 0;
+  uint64_t generation = 0;
   OpId first_op = 1;  // earlier vnodes of this placement used lower operation ids
-  Hlc above;          // upper bound on the timestamps of earlier generations
-  VORDB_FIELDS(Birth, node, incarnation, life, first_op, above)
+  Hlc hlc_floor;      // upper bound on the timestamps of earlier generations
+  VORDB_FIELDS(VnodeInit, node, incarnation, generation, first_op, hlc_floor)
 };
 
 struct State {
   // Creates the state of an empty vnode.
-  State(PlacementId placement, const Birth& birth, const Configuration& configuration);
+  State(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
 
   PlacementId id;
   crdt::ReplicaId self;
@@ -72,7 +72,7 @@ struct State {
   CatchUpState catch_up;
 
   // Snapshot transfers.
-  SnapshotReception reception;
+  IncomingSnapshot incoming_snapshot;
   SnapshotSessions snapshot_sessions;  // outgoing
 
   // Work in progress.
@@ -84,35 +84,35 @@ struct State {
   ScrubProgress scrub;
 
   // Whether this is an incomplete former owner, which needs a snapshot before its handoff (C22).
-  bool lacks_the_rest() const { return roles.draining && !status.complete; }
+  bool needs_snapshot_to_drain() const { return roles.draining && !status.complete; }
   // Whether the data has been or is being erased. The vnode then ignores all events.
-  bool gone() const { return lifecycle.dropping() || lifecycle.dropped(); }
+  bool is_erased() const { return lifecycle.dropping() || lifecycle.dropped(); }
   bool corrupt() const { return lifecycle.corrupt(); }
   // Whether this owner has every stored result, so that an unknown idempotency key is new (D17).
-  bool knows_answers() const {
-    return roles.answers_tokens && status.answers_since == roles.answering_since;
+  bool has_all_results() const {
+    return roles.is_idempotency_owner && status.results_since == roles.idempotency_owner_since;
   }
   // Whether this node has lost the idempotency owner role but has stored results that are not
   // durable yet. It must not announce meanwhile, because the new idempotency owner would assume
   // that the announced clock includes all results (D17).
-  bool owes_answers() const;
+  bool has_pending_results() const;
   // Whether no other node has or will receive data of this placement.
   bool sole_owner() const { return roles.others.empty() && roles.owner; }
   // Whether a mutation may overwrite an entry without reading it, which requires a clock without
   // gaps and no unstripped entries.
-  bool clean() const { return unstripped.empty() && clock.contiguous(); }
+  bool allows_blind_writes() const { return unstripped.empty() && clock.contiguous(); }
   // Whether this owner may lack many writes: it is catching up, or has received no announcement
   // since it started (D18).
   bool stale() const { return catch_up.active() || (peers.empty() && !roles.others.empty()); }
   // Whether a newer generation of this vnode exists, so that this one is a clone or restored
   // backup.
-  bool superseded() const { return status.fence.retired(self); }
-  size_t waiting() const { return tasks.size() + uncommitted.groups(); }
+  bool superseded() const { return status.fence.is_retired(self); }
+  size_t pending_count() const { return tasks.size() + uncommitted.groups(); }
   bool idle() const { return tasks.idle() && uncommitted.empty(); }
   // The highest timestamp that may be announced. It is unlimited for a sole owner, because no peer
   // relies on it.
-  Hlc hlc_upper_bound(const HlcUpperBound& of_shard) const {
-    return sole_owner() ? Hlc{UINT64_MAX} : of_shard.durable();
+  Hlc hlc_upper_bound(const HlcUpperBound& shard_bound) const {
+    return sole_owner() ? Hlc{UINT64_MAX} : shard_bound.durable();
   }
   PeerContext peer_context(const Configuration& configuration) const {
     return {roles, durable.status.fence, configuration};
@@ -120,20 +120,20 @@ struct State {
   // The content of this vnode's announcement, without its HLC timestamp.
   PeerView own_view(const Configuration& configuration) const;
   // Whether all owners have announced the same data and no stable time is awaited.
-  bool settled(const Configuration& configuration) const;
+  bool is_converged(const Configuration& configuration) const;
   // For each receiver, the number of local dots that it has not announced yet.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
   // Builds the on-disk state record. If `dropped`, it contains only the replica id and that flag.
-  pb::VnodeState record(bool drops) const;
+  pb::VnodeState to_record(bool dropped) const;
 
-  void take_roles(const Configuration& configuration);
+  void update_roles(const Configuration& configuration);
   // Hashes all state that affects future behavior. Metrics are excluded, and operation ids are
   // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
   // Asserts the invariants that hold between steps.
   void check() const;
   VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped, log, lifecycle, durable,
-               peers, stable, announced, progress, catch_up, reception, snapshot_sessions,
+               peers, stable, announced, progress, catch_up, incoming_snapshot, snapshot_sessions,
                uncommitted, tasks, scans, requests, scrub)
 };
 

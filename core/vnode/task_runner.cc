@@ -27,78 +27,78 @@ void TaskRunner::run_started() {
 }
 
 void TaskRunner::resume(Task task, ReadResult result) {
-  const auto go_on = [&](auto&& one) {
-    using Kind = std::decay_t<decltype(one)>;
+  const auto dispatch = [&](auto&& parked) {
+    using Kind = std::decay_t<decltype(parked)>;
     if constexpr (std::is_same_v<Kind, KeyTask> || std::is_same_v<Kind, CollectTask>) {
-      run(one, &result);
+      run(parked, &result);
     } else if constexpr (std::is_same_v<Kind, ReadTask>) {
-      Reads(*this).go_on(std::move(one), &result);
+      Reads(*this).resume(std::move(parked), &result);
     } else if constexpr (std::is_same_v<Kind, ListTask>) {
-      Reads(*this).go_on_listing(std::move(one), &result);
+      Reads(*this).resume_listing(std::move(parked), &result);
     } else if constexpr (std::is_same_v<Kind, ScanTask>) {
-      GarbageCollector(*this).take_page(one, std::move(result));
-    } else if constexpr (std::is_same_v<Kind, ServeTask>) {
-      SnapshotSender(*this).go_on(std::move(one), &result);
-    } else if constexpr (std::is_same_v<Kind, FetchScanTask>) {
-      SnapshotReceiver(*this).go_on(std::move(one), &result);
+      GarbageCollector(*this).process_page(parked, std::move(result));
+    } else if constexpr (std::is_same_v<Kind, SnapshotSendTask>) {
+      SnapshotSender(*this).resume(std::move(parked), &result);
+    } else if constexpr (std::is_same_v<Kind, SnapshotScanTask>) {
+      SnapshotReceiver(*this).resume(std::move(parked), &result);
     } else {
       static_assert(std::is_same_v<Kind, ScrubTask>);
-      Scrubbing(*this).go_on(std::move(one), &result);
+      Scrubber(*this).resume(std::move(parked), &result);
     }
   };
-  std::visit(go_on, std::move(task));
+  std::visit(dispatch, std::move(task));
 }
 
 // When the task ends, the tasks queued for its key run until one has to wait.
-void TaskRunner::run(KeyTask& task, ReadResult* arrived) {
-  if (!arrived) plan(task);
-  while (run_steps(task, arrived)) {
+void TaskRunner::run(KeyTask& task, ReadResult* completed) {
+  if (!completed) plan(task);
+  while (run_steps(task, completed)) {
     std::optional<KeyTask> next = vnode.tasks.end(task);
     if (!next) return;
     // Sweeps and strips do not keep their loaded state up to date.
-    const bool current = std::holds_alternative<MutateTask>(task.what) ||
-                         std::holds_alternative<MergeTask>(task.what);
+    const bool current = std::holds_alternative<MutateTask>(task.action) ||
+                         std::holds_alternative<MergeTask>(task.action);
     Load previous = current ? std::move(task.load) : Load{};
     task = *std::move(next);
     plan(task);
     Loads(*this).inherit(task, std::move(previous));
-    arrived = nullptr;
+    completed = nullptr;
   }
 }
 
 // A multi-step task processes one page of entries per turn and batch. This bounds the work of a
 // turn and the size of a batch, however large the key is.
-bool TaskRunner::run_steps(KeyTask& task, ReadResult* arrived) {
-  for (;; arrived = nullptr) {
-    if (Loads(*this).load(task, arrived) == Progress::kWaiting) return false;
+bool TaskRunner::run_steps(KeyTask& task, ReadResult* completed) {
+  for (;; completed = nullptr) {
+    if (Loads(*this).load(task, completed) == LoadProgress::kWaiting) return false;
     if (apply(task)) return true;
     if (!task.load.more) {
       plan(task);
       continue;
     }
     vnode.tasks.latch(task);
-    open().resting.push_back(std::move(task));
+    open_group().suspended.push_back(std::move(task));
     return false;
   }
 }
 
 void TaskRunner::plan(KeyTask& task) {
   task.load = Load{};
-  if (std::holds_alternative<MutateTask>(task.what)) {
+  if (std::holds_alternative<MutateTask>(task.action)) {
     Mutations(*this).plan(task);
-  } else if (const auto* merge = std::get_if<MergeTask>(&task.what)) {
+  } else if (const auto* merge = std::get_if<MergeTask>(&task.action)) {
     for (const KeyEntry& entry : merge->entries) task.load.points.push_back(entry.subkey);
-  } else if (std::holds_alternative<SweepTask>(task.what)) {
+  } else if (std::holds_alternative<SweepTask>(task.action)) {
     GarbageCollector(*this).plan(task);
   } else {
-    task.load.points.push_back(std::get<StripTask>(task.what).subkey);
+    task.load.points.push_back(std::get<StripTask>(task.action).subkey);
   }
 }
 
 bool TaskRunner::apply(KeyTask& task) {
-  if (std::holds_alternative<MutateTask>(task.what)) return Mutations(*this).apply(task);
-  if (std::holds_alternative<SweepTask>(task.what)) return GarbageCollector(*this).sweep(task);
-  if (std::holds_alternative<MergeTask>(task.what)) {
+  if (std::holds_alternative<MutateTask>(task.action)) return Mutations(*this).apply(task);
+  if (std::holds_alternative<SweepTask>(task.action)) return GarbageCollector(*this).sweep(task);
+  if (std::holds_alternative<MergeTask>(task.action)) {
     Merges(*this).apply(task);
   } else {
     GarbageCollector(*this).strip(task);
@@ -106,15 +106,15 @@ bool TaskRunner::apply(KeyTask& task) {
   return true;
 }
 
-void TaskRunner::run(CollectTask& task, ReadResult* arrived) {
-  const std::optional<absl::Status> status = CausalDeltaReader(*this).read(task, arrived);
+void TaskRunner::run(CollectTask& task, ReadResult* completed) {
+  const std::optional<absl::Status> status = CausalDeltaReader(*this).read(task, completed);
   if (!status) return;
-  if (const auto* round = std::get_if<GossipRound>(&task.why)) {
-    Gossip(*this).end(*round, task.causal_delta, status->ok());
-  } else if (const auto* delta = std::get_if<ClosedDelta>(&task.why)) {
-    if (status->ok()) Deltas(*this).end_closed(*delta, task.causal_delta);
+  if (const auto* round = std::get_if<GossipRound>(&task.purpose)) {
+    Gossip(*this).finish(*round, task.causal_delta, status->ok());
+  } else if (const auto* delta = std::get_if<ClosedDelta>(&task.purpose)) {
+    if (status->ok()) Deltas(*this).finish_closed_delta(*delta, task.causal_delta);
   } else {
-    Deltas(*this).end_push(std::get<KeyPush>(task.why), task.causal_delta, status->ok());
+    Deltas(*this).finish_push(std::get<KeyPush>(task.purpose), task.causal_delta, status->ok());
   }
 }
 

@@ -8,9 +8,9 @@
 
 namespace vordb::vnode {
 
-class TaskRunner : Part {
+class TaskRunner : Component {
  public:
-  explicit TaskRunner(const Part& part) : Part(part) {}
+  explicit TaskRunner(const Component& component) : Component(component) {}
 
   // Runs the tasks started in this step, including those that they start.
   void run_started();
@@ -21,10 +21,10 @@ class TaskRunner : Part {
 
  private:
   // `completed` is the read result that the task was parked for, or null.
-  void run(KeyTask& task, ReadResult* arrived);
-  void run(CollectTask& task, ReadResult* arrived);
+  void run(KeyTask& task, ReadResult* completed);
+  void run(CollectTask& task, ReadResult* completed);
   // Returns true if the task has ended, or false if it is waiting with its key latched.
-  bool run_steps(KeyTask& task, ReadResult* arrived);
+  bool run_steps(KeyTask& task, ReadResult* completed);
   void plan(KeyTask& task);
   // Applies one step. Returns false if more must be loaded first.
   bool apply(KeyTask& task);

@@ -35,15 +35,16 @@ absl::Status Vnode::recover(const StoredVnode& stored, Turn& turn) {
 
 // A step includes running all tasks that it starts.
 template <typename Step>
-void Vnode::act(Turn& turn, Step&& step) {
-  const Part part(state_, turn);
-  step(part);
-  TaskRunner(part).run_started();
+void Vnode::run_step(Turn& turn, Step&& step) {
+  const Component component(state_, turn);
+  step(component);
+  TaskRunner(component).run_started();
   state_.check();
 }
 
 void Vnode::step(KeyMutation&& mutation, Turn& turn) {
-  act(turn, [&](const Part& part) { Mutations(part).begin(std::move(mutation)); });
+  run_step(turn,
+           [&](const Component& component) { Mutations(component).begin(std::move(mutation)); });
 }
 
 void Vnode::step(KeyRead&& read, Turn& turn) { Reads({state_, turn}).begin(std::move(read)); }
@@ -55,61 +56,63 @@ std::optional<CachedKey> Vnode::find_cached(const CachedRead& read, Turn& turn) 
 void Vnode::step(KeyList list, Turn& turn) { Reads({state_, turn}).begin_listing(std::move(list)); }
 
 void Vnode::step(KeyPush push, Turn& turn) {
-  act(turn, [&](const Part& part) { Deltas(part).begin_push(std::move(push)); });
+  run_step(turn,
+           [&](const Component& component) { Deltas(component).begin_push(std::move(push)); });
 }
 
 void Vnode::step(const pb::PeerMessage& message, Turn& turn) {
-  if (state_.gone()) return;
-  act(turn, [&](const Part& part) { receive(message, part); });
+  if (state_.is_erased()) return;
+  run_step(turn, [&](const Component& component) { receive(message, component); });
 }
 
-void Vnode::receive(const pb::PeerMessage& message, const Part& part) {
-  Turn& turn = part.turn;
+void Vnode::receive(const pb::PeerMessage& message, const Component& component) {
+  Turn& turn = component.turn;
   if (state_.corrupt()) {
     if (message.has_snapshot_pull())
-      SnapshotSender(part).refuse(message.snapshot_pull(), message.from_node());
+      SnapshotSender(component).reject(message.snapshot_pull(), message.from_node());
     return;
   }
   const crdt::ReplicaId from = from_pb(message.from_replica());
   if (from.node != message.from_node()) return;
-  if (names_future_of(state_.self, state_.clock.highest_of(state_.self), message)) {
+  if (has_unissued_dots(state_.self, state_.clock.highest_of(state_.self), message)) {
     turn.env.telemetry.violated("PeerMessage: dots that the receiver has not issued");
     turn.env.telemetry.log(LogLevel::kWarning,
                            "rejected a peer message with dots that this vnode has not issued yet; "
                            "the sender's state is corrupt");
     return;
   }
-  if (!Agreement(part).admit(from)) return;
+  if (!Agreement(component).admit(from)) return;
   if (message.has_announcement()) {
-    Announcements(part).take_in(message, from);
+    Announcements(component).receive(message, from);
   } else if (message.has_snapshot_pull()) {
-    SnapshotSender(part).give(message.snapshot_pull(), from.node);
-  } else if (message.has_scrub_ask()) {
-    Scrubbing(part).take_in(message.scrub_ask(), from.node, message.epoch());
-  } else if (message.has_scrub_answer()) {
-    Scrubbing(part).take_in(message.scrub_answer(), from.node);
+    SnapshotSender(component).serve(message.snapshot_pull(), from.node);
+  } else if (message.has_scrub_request()) {
+    Scrubber(component).receive(message.scrub_request(), from.node, message.epoch());
+  } else if (message.has_scrub_response()) {
+    Scrubber(component).receive(message.scrub_response(), from.node);
   } else if (!state_.status.fenced ||
              !(state_.roles.serves() || (fetching() && message.has_snapshot_part()))) {
     // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
     // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
     return;
-  } else if (turn.env.disk.free_space() == FreeSpace::kLittle) {
+  } else if (turn.env.disk.free_space() == FreeSpace::kCritical) {
     // Gossip resends the data. With more free space than this, a replica accepts everything:
     // otherwise the stable time would stall, and no owner could delete data to free space.
     return;
   } else if (message.has_delta()) {
-    Merges(part).take_in(message.delta(), from, message.pv());
+    Merges(component).receive(message.delta(), from, message.pv());
   } else if (message.has_push()) {
-    Merges(part).take_in(message.push(), from, message.pv());
+    Merges(component).receive(message.push(), from, message.pv());
   } else if (message.has_gossip()) {
     const pb::Updates& updates = message.gossip();
-    CatchUp(part).record_batch(from.node, updates);
-    Merges(part).take_in(updates, from, message.pv(), true);
+    CatchUp(component).record_batch(from.node, updates);
+    Merges(component).receive(updates, from, message.pv(), true);
     if (!updates.unlogged()) return;
-    TaskRunner(part).run_started();  // merge first, so that these dots do not trigger a snapshot
-    SnapshotReceiver(part).consider(from.node);
+    TaskRunner(component)
+        .run_started();  // merge first, so that these dots do not trigger a snapshot
+    SnapshotReceiver(component).maybe_fetch(from.node);
   } else if (message.has_snapshot_part()) {
-    SnapshotReceiver(part).take_in(message.snapshot_part(), from);
+    SnapshotReceiver(component).receive(message.snapshot_part(), from);
   }
 }
 
@@ -122,111 +125,115 @@ ReceiverState Vnode::state_for(const pb::PeerMessage& message,
     const crdt::ReplicaId from = from_pb(message.from_replica());
     if (from.node != message.from_node()) return ReceiverState::kIllFormed;
     if (!contains(roles().others, from.node)) return ReceiverState::kUnrelatedSender;
-    if (retired(from, state_.status.fence, configuration)) return ReceiverState::kRetiredSender;
+    if (is_retired(from, state_.status.fence, configuration)) return ReceiverState::kRetiredSender;
   }
   if (state_.superseded()) return ReceiverState::kSuperseded;
   if (!state_.status.fenced) return ReceiverState::kUnfenced;
   if (!roles().serves())
-    return roles().draining ? ReceiverState::kDraining : ReceiverState::kUncalled;
-  if (!roles().owner) return counts() ? ReceiverState::kCounting : ReceiverState::kReceiving;
+    return roles().draining ? ReceiverState::kDraining : ReceiverState::kFormerOwner;
+  if (!roles().owner) return is_caught_up() ? ReceiverState::kCaughtUp : ReceiverState::kReceiving;
   return state_.status.complete ? ReceiverState::kOwner : ReceiverState::kIncomplete;
 }
 
 void Vnode::step(DiskEvent event, Turn& turn) {
   if (!state_.tasks.owns(event.op)) return;
-  act(turn, [&](const Part& part) {
+  run_step(turn, [&](const Component& component) {
     if (event.kind == DiskEvent::Kind::kRead)
-      return TaskRunner(part).resume(state_.tasks.take(event.op), std::move(event.result));
+      return TaskRunner(component).resume(state_.tasks.unpark(event.op), std::move(event.result));
     Box<CommitGroup> group = state_.uncommitted.take_durable(event.op);
-    for (KeyTask& task : Commits(part).take_durable(std::move(*group))) {
-      TaskRunner(part).continue_steps(std::move(task));
+    for (KeyTask& task : Commits(component).on_durable(std::move(*group))) {
+      TaskRunner(component).continue_steps(std::move(task));
     }
   });
 }
 
 void Vnode::configuration_changed(Turn& turn) {
-  const Part part(state_, turn);
-  state_.take_roles(turn.configuration);
-  if (state_.gone()) return;
+  const Component component(state_, turn);
+  state_.update_roles(turn.configuration);
+  if (state_.is_erased()) return;
   for (AckWaiter& waiter : state_.requests.take_delayed()) {
-    Acknowledgements(part).acknowledge_durable(waiter);
+    Acknowledgements(component).acknowledge_durable(waiter);
   }
-  Commits(part).end_sole_ownership();
-  Commits(part).erase_dropped_buckets();
+  Commits(component).end_sole_ownership();
+  Commits(component).erase_dropped_buckets();
 }
 
 void Vnode::tick(Turn& turn) {
-  if (state_.gone() || turn.env.buggify(VnodeSite::kTicksLater)) return;
-  act(turn, [&](const Part& part) {
-    GarbageCollector(part).go_on();
-    if (state_.sole_owner() || state_.gone()) return;
-    Commits(part).keep_lead();
-    Announcements(part).tick();
-    Handover(part).note_progress();
-    GarbageCollector(part).begin_log();
-    Scrubbing(part).tick();
+  if (state_.is_erased() || turn.env.buggify(VnodeSite::kTicksLater)) return;
+  run_step(turn, [&](const Component& component) {
+    GarbageCollector(component).continue_scans();
+    if (state_.sole_owner() || state_.is_erased()) return;
+    Commits(component).renew_upper_bound();
+    Announcements(component).tick();
+    Handoff(component).advance();
+    GarbageCollector(component).begin_log_trim();
+    Scrubber(component).tick();
   });
 }
 
 void Vnode::scrub(Turn& turn) {
-  if (!state_.gone()) Scrubbing({state_, turn}).begin(true);
+  if (!state_.is_erased()) Scrubber({state_, turn}).begin(true);
 }
 
-void Vnode::announce_to_all(Turn& turn) { Announcements({state_, turn}).tell_all(); }
+void Vnode::announce_to_all(Turn& turn) { Announcements({state_, turn}).announce_to_all(); }
 
 std::optional<IdleDigest> Vnode::idle_digest(Turn& turn) const {
-  if (state_.announced.none() || state_.gone() || !state_.durable.any) return std::nullopt;
-  if (state_.owes_answers()) return std::nullopt;
-  IdleDigest word;
-  word.content = state_.own_view(turn.configuration).content;
-  if (!state_.announced.all_know(word.content)) return std::nullopt;
-  word.hlc =
-      state_.time.tellable(state_.uncommitted.lowest_hlc(),
-                           state_.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());
-  word.stable = state_.stable.stable;
-  word.requested_stable_time = state_.stable.awaiting();
-  return word;
+  if (state_.announced.never_broadcast() || state_.is_erased() || !state_.durable.has_batch)
+    return std::nullopt;
+  if (state_.has_pending_results()) return std::nullopt;
+  IdleDigest digest;
+  digest.content_hash = state_.own_view(turn.configuration).content_hash;
+  if (!state_.announced.is_last_broadcast(digest.content_hash)) return std::nullopt;
+  digest.hlc =
+      state_.time.announceable(state_.uncommitted.lowest_hlc(),
+                               state_.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());
+  digest.stable = state_.stable.stable;
+  digest.requested_stable_time = state_.stable.pending_request();
+  return digest;
 }
 
-void Vnode::on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch, Turn& turn) {
-  act(turn, [&](const Part& part) { Announcements(part).on_idle_digest(from, word, epoch); });
+void Vnode::on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn) {
+  run_step(turn, [&](const Component& component) {
+    Announcements(component).on_idle_digest(from, digest, epoch);
+  });
 }
 
 void Vnode::sweep(Turn& turn) {
-  if (state_.gone() || turn.env.buggify(VnodeSite::kSweepsLater)) return;
-  act(turn, [&](const Part& part) {
-    Agreement(part).update_stable();
-    GarbageCollector(part).begin(ScanTask::Kind::kDue);
-    GarbageCollector(part).begin(ScanTask::Kind::kAnswers);
+  if (state_.is_erased() || turn.env.buggify(VnodeSite::kSweepsLater)) return;
+  run_step(turn, [&](const Component& component) {
+    Agreement(component).update_stable();
+    GarbageCollector(component).begin_scan(ScanTask::Kind::kDue);
+    GarbageCollector(component).begin_scan(ScanTask::Kind::kResults);
   });
 }
 
 void Vnode::pulse(Turn& turn) {
-  act(turn, [&](const Part& part) {
-    SnapshotSender(part).end_idle();
-    Announcements(part).tell_if_due();
-    GarbageCollector(part).begin_strips();
-    SnapshotReceiver(part).pulse();
+  run_step(turn, [&](const Component& component) {
+    SnapshotSender(component).end_idle_sessions();
+    Announcements(component).announce_if_urgent();
+    GarbageCollector(component).begin_strips();
+    SnapshotReceiver(component).pulse();
   });
   if (has_backlog()) resume_backlog(turn);
 }
 
 void Vnode::resume_backlog(Turn& turn) {
-  act(turn, [&](const Part& part) {
-    Announcements(part).continue_catch_up();
-    GarbageCollector(part).continue_fast_scans();
+  run_step(turn, [&](const Component& component) {
+    Announcements(component).continue_catch_up();
+    GarbageCollector(component).continue_fast_scans();
   });
 }
 
 bool Vnode::has_pulse() const {
-  const bool announces = state_.announced.in_a_hurry() && !state_.gone() && !state_.sole_owner();
-  return announces || !state_.unstripped.empty() || state_.reception.wanted() != 0 || fetching() ||
-         !state_.snapshot_sessions.empty() || has_backlog();
+  const bool announces =
+      state_.announced.is_urgent() && !state_.is_erased() && !state_.sole_owner();
+  return announces || !state_.unstripped.empty() || state_.incoming_snapshot.queued_source() != 0 ||
+         fetching() || !state_.snapshot_sessions.empty() || has_backlog();
 }
 
 uint64_t Vnode::dot_log_records() const {
   if (state_.sole_owner()) return 0;
-  return state_.durable.known().count_missing(crdt::VnodeClock(state_.log.trimmed()));
+  return state_.durable.clock_without_voids().count_missing(crdt::VnodeClock(state_.log.trimmed()));
 }
 
 void Vnode::flush(Turn& turn) { Commits({state_, turn}).flush(); }

@@ -49,15 +49,15 @@ class PeerMessage;
 
 namespace vordb::vnode {
 
-struct Part;
+struct Component;
 struct StoredVnode;
 
 class Vnode {
  public:
   // Creates an empty vnode. If an earlier vnode of the placement was dropped, `init.generation`
   // must be higher than that vnode's.
-  Vnode(PlacementId id, const Birth& birth, const Configuration& configuration)
-      : state_(id, birth, configuration) {}
+  Vnode(PlacementId id, const VnodeInit& init, const Configuration& configuration)
+      : state_(id, init, configuration) {}
 
   // Restores the state of the previous generation with blocking reads. Call only at startup.
   // Returns Unavailable on an I/O error; a corrupt index only marks the vnode as corrupt.
@@ -84,10 +84,10 @@ class Vnode {
   // Begins a scrub with every other owner now.
   void scrub(Turn& turn);
   // Records that `hlc` was announced, so that later mutations get a higher timestamp.
-  void told(Hlc hlc, const Instant& now) { state_.time.promise(hlc, now); }
+  void record_announced(Hlc hlc, const Instant& now) { state_.time.record_announced(hlc, now); }
   // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
   // the digest's hash does not match it.
-  void on_idle_digest(NodeNumber from, const IdleDigest& word, uint64_t epoch, Turn& turn);
+  void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn);
   // Called every sweep interval to begin collecting due entries and old stored results.
   void sweep(Turn& turn);
   // Called every shard tick while has_pulse(), for work that cannot wait for the sync interval.
@@ -103,13 +103,13 @@ class Vnode {
   const crdt::ReplicaId& self() const { return state_.self; }
   const Roles& roles() const { return state_.roles; }
   // Whether the vnode has enough data for the placement's move to complete (C19).
-  bool counts() const { return state_.lifecycle.counts_for(roles().move); }
+  bool is_caught_up() const { return state_.lifecycle.is_caught_up(roles().move); }
   // Whether all data was handed off and durably erased. The vnode may then be replaced.
   bool dropped() const { return state_.lifecycle.dropped(); }
   // Whether the vnode has neither data nor a role in the configuration.
-  bool stranger() const {
+  bool is_unused() const {
     return !roles().serves() && !roles().draining && !has_data() && !dropped() && idle() &&
-           !state_.durable.any;
+           !state_.durable.has_batch;
   }
   bool has_data() const { return !state_.durable.clock.empty(); }
   const crdt::VnodeClock& durable_clock() const { return state_.durable.clock; }
@@ -119,14 +119,16 @@ class Vnode {
   bool fenced() const { return state_.status.fenced; }
   bool synced() const { return state_.status.synced; }
   size_t unstripped_entries() const { return state_.unstripped.size(); }
-  size_t waiting() const { return state_.waiting(); }
+  size_t pending_count() const { return state_.pending_count(); }
   // Whether all owners have announced the same data and no stable time is awaited.
-  bool settled(const Configuration& configuration) const { return state_.settled(configuration); }
-  bool fetching() const { return state_.reception.under_way(); }
+  bool is_converged(const Configuration& configuration) const {
+    return state_.is_converged(configuration);
+  }
+  bool fetching() const { return state_.incoming_snapshot.in_progress(); }
   bool catching_up() const { return state_.catch_up.active(); }
   // An upper bound: after a restart, old dots are counted until all receivers have announced them.
   uint64_t dot_log_records() const;
-  bool scrubbing() const { return state_.scrub.under_way(); }
+  bool scrubbing() const { return state_.scrub.in_progress(); }
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
     return state_.unacknowledged_dots();
   }
@@ -138,8 +140,8 @@ class Vnode {
 
  private:
   template <typename Step>
-  void act(Turn& turn, Step&& step);
-  void receive(const pb::PeerMessage& message, const Part& part);
+  void run_step(Turn& turn, Step&& step);
+  void receive(const pb::PeerMessage& message, const Component& component);
 
   State state_;
   VORDB_FIELDS(Vnode, state_)

@@ -19,63 +19,63 @@ using crdt::Entry;
 
 SharedEntry Writes::write_entry(const KeyTask& task, std::string_view subkey, const Entry* before,
                                 Entry after) {
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   const std::string name = entry_name(task.bucket, task.key, subkey);
   const std::string key = record_key(vnode.id, Table::kEntries, name);
-  const Family at = family();
+  const Family data_family = family();
   if (after.vacant()) {
-    group.batch.erase(at, key);
+    group.batch.erase(data_family, key);
   } else {
-    group.batch.put(at, key, encode_entry(key, after));
+    group.batch.put(data_family, key, encode_entry(key, after));
   }
   const std::optional<Hlc> due_before = before ? due_at(subkey, *before) : std::nullopt;
   const std::optional<Hlc> due_after = due_at(subkey, after);
   if (due_before && due_before != due_after) {
-    group.batch.erase(at, record_key(vnode.id, Table::kDue, due_name(*due_before, name)));
+    group.batch.erase(data_family, record_key(vnode.id, Table::kDue, due_name(*due_before, name)));
   }
   if (due_after && due_before != due_after) {
-    group.batch.put(at, record_key(vnode.id, Table::kDue, due_name(*due_after, name)), {});
-    if (*due_after <= vnode.time.last()) vnode.stable.await(*due_after);
+    group.batch.put(data_family, record_key(vnode.id, Table::kDue, due_name(*due_after, name)), {});
+    if (*due_after <= vnode.time.last()) vnode.stable.request(*due_after);
   }
   index_unstripped(name, after);
   VORDB_ASSERT(after.context.empty() || vnode.unstripped.contains(name),
                "an entry with a context must be in the unstripped index");
   VORDB_ASSERT(after.highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
-  note_bucket(task.bucket);
+  register_bucket(task.bucket);
   auto entry = std::make_shared<const Entry>(std::move(after));
   vnode.uncommitted.write(name, entry);
   group.changes.push_back(Change{task.bucket, task.hash, task.key, std::string(subkey), entry});
   return entry;
 }
 
-void Writes::note_bucket(BucketId bucket) {
+void Writes::register_bucket(BucketId bucket) {
   const std::vector<BucketId>& held = vnode.status.buckets;
-  const auto at = std::lower_bound(held.begin(), held.end(), bucket);
-  if (at != held.end() && *at == bucket) return;
-  const auto place = at - held.begin();
-  std::vector<BucketId>& buckets = change_status().buckets;
-  buckets.insert(buckets.begin() + place, bucket);
+  const auto it = std::lower_bound(held.begin(), held.end(), bucket);
+  if (it != held.end() && *it == bucket) return;
+  const auto index = it - held.begin();
+  std::vector<BucketId>& buckets = mutable_status().buckets;
+  buckets.insert(buckets.begin() + index, bucket);
 }
 
 // Updates the index of unstripped entries, in memory and on disk.
 void Writes::index_unstripped(const std::string& name, const Entry& after) {
-  const bool had = vnode.unstripped.contains(name);
-  if (!had && after.context.empty()) return;
+  const bool was_indexed = vnode.unstripped.contains(name);
+  if (!was_indexed && after.context.empty()) return;
   vnode.unstripped.update(name, after.context);
   const std::string key = record_key(vnode.id, Table::kUnstripped, name);
   if (after.context.empty()) {
-    open().batch.erase(family(), key);
-  } else if (!had) {
-    open().batch.put(family(), key, {});
+    open_group().batch.erase(family(), key);
+  } else if (!was_indexed) {
+    open_group().batch.put(family(), key, {});
   }
 }
 
 Dot Writes::mint(KeyTask& task, Hlc hlc) {
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   const Dot dot{vnode.self, vnode.clock.highest_of(vnode.self) + 1};
   VORDB_ASSERT(!vnode.clock.contains(dot), "a dot must not be assigned twice");
-  if (auto* mutate = std::get_if<MutateTask>(&task.what)) mutate->dots.push_back(dot);
+  if (auto* mutate = std::get_if<MutateTask>(&task.action)) mutate->dots.push_back(dot);
   vnode.clock.add(dot);
   group.dots.push_back(dot);
   if (!vnode.sole_owner()) ++group.unlogged;
@@ -84,7 +84,7 @@ Dot Writes::mint(KeyTask& task, Hlc hlc) {
 }
 
 void Writes::settle(const Dot& dot) {
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   group.dots.push_back(dot);
   ++group.unlogged;
   vnode.clock.add(dot);
@@ -94,32 +94,33 @@ void Writes::settle(const Dot& dot) {
 void Writes::settle_void(const Dot& dot) {
   if (vnode.clock.contains(dot)) return;
   settle(dot);
-  vnode.log.write_void(dot, family(), open());
+  vnode.log.write_void(dot, family(), open_group());
 }
 
 // The dot log exists for the other owners, so a sole owner keeps none (D15).
 void Writes::log_dot(const KeyTask& task, const Dot& dot, std::vector<std::string> touched,
                      bool purge) {
   if (vnode.sole_owner()) return;
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   Delta delta{task.bucket, task.key, {dot, std::move(touched), std::nullopt, purge}, std::nullopt};
-  const bool mutates = std::holds_alternative<MutateTask>(task.what);
-  delta.closed = mutates && !purge && (task.load.found || logs_undurably(task, &LoggedKey::purge));
+  const bool mutates = std::holds_alternative<MutateTask>(task.action);
+  delta.needs_closure =
+      mutates && !purge && (task.load.found || has_uncommitted_log(task, &LoggedKey::purge));
   // For a client's mutation, the waiter was added just before this call.
   if (!group.waiters.empty() && group.waiters.back().dot == dot) {
     delta.waiter = group.waiters.back();
     // Acknowledging the last step of a deletion must imply all earlier steps.
-    delta.closed |= mutates && std::get<MutateTask>(task.what).dots.size() > 1;
+    delta.needs_closure |= mutates && std::get<MutateTask>(task.action).dots.size() > 1;
   }
-  if (!group.answers.empty() && group.answers.back().second.dot == dot) {
-    delta.logged.answer = group.answers.back();
+  if (!group.stored_results.empty() && group.stored_results.back().second.dot == dot) {
+    delta.logged.stored_result = group.stored_results.back();
   }
   write_log(task, delta.logged);
   group.deltas.push_back(std::move(delta));
 }
 
 void Writes::write_log(const KeyTask& task, const LoggedDot& logged) {
-  CommitGroup& group = open();
+  CommitGroup& group = open_group();
   vnode.log.write(task.bucket, task.key, logged, family(), group);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   if (!bucket || !bucket->has_deadlines()) return;
@@ -128,10 +129,10 @@ void Writes::write_log(const KeyTask& task, const LoggedDot& logged) {
   group.logged.push_back({task.bucket, task.key, data, logged.purge});
 }
 
-bool Writes::logs_undurably(const KeyTask& task, bool LoggedKey::*what) const {
+bool Writes::has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const {
   return vnode.uncommitted.any([&](const CommitGroup& group) {
     return std::any_of(group.logged.begin(), group.logged.end(), [&](const LoggedKey& logged) {
-      return logged.*what && logged.bucket == task.bucket && logged.key == task.key;
+      return logged.*flag && logged.bucket == task.bucket && logged.key == task.key;
     });
   });
 }

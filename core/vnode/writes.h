@@ -12,9 +12,9 @@
 
 namespace vordb::vnode {
 
-class Writes : Part {
+class Writes : Component {
  public:
-  explicit Writes(const Part& part) : Part(part) {}
+  explicit Writes(const Component& component) : Component(component) {}
 
   // Replaces the entry `before`, which is null if absent, and returns the new entry.
   SharedEntry write_entry(const KeyTask& task, std::string_view subkey, const crdt::Entry* before,
@@ -31,10 +31,10 @@ class Writes : Part {
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged);
   // Whether an uncommitted group has a log record for the task's key with `flag` set.
-  bool logs_undurably(const KeyTask& task, bool LoggedKey::*what) const;
+  bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
 
  private:
-  void note_bucket(BucketId bucket);
+  void register_bucket(BucketId bucket);
   void index_unstripped(const std::string& name, const crdt::Entry& after);
 };
 

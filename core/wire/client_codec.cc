@@ -15,7 +15,7 @@ namespace vordb {
 namespace {
 
 constexpr size_t kArenaBytes = 16384;
-constexpr size_t kSmallAnswerBytes = 4096;
+constexpr size_t kSmallResponseBytes = 4096;
 
 ClientError bad_request(std::string message) {
   return {.code = ErrorCode::kBadRequest,
@@ -28,13 +28,13 @@ ClientError bad_request(std::string message) {
 // if the response might exceed `bytes_max`; the caller then builds a pb::Response.
 bool encode_small(uint32_t request_id, std::string_view key, const ClientReply& reply,
                   size_t bytes_max, std::string* out) {
-  const bool shows_value = reply.kind == ClientReply::Kind::kValue;
-  if (!shows_value && reply.kind != ClientReply::Kind::kOk) return false;
+  const bool is_value = reply.kind == ClientReply::Kind::kValue;
+  if (!is_value && reply.kind != ClientReply::Kind::kOk) return false;
   constexpr size_t kFieldsBytes = 64;  // upper bound for everything except the strings
-  const size_t most = kFieldsBytes + key.size() + reply.value.size() + reply.context.size();
-  if (most > bytes_max) return false;
-  MessageWriter message(most);
-  if (shows_value) {
+  const size_t size_bound = kFieldsBytes + key.size() + reply.value.size() + reply.context.size();
+  if (size_bound > bytes_max) return false;
+  MessageWriter message(size_bound);
+  if (is_value) {
     message.message(pb::Response::kValueFieldNumber, [&] {
       message.bytes(pb::ValueResponse::kContextFieldNumber, reply.context);
       message.bytes(pb::ValueResponse::kValueFieldNumber, reply.value);
@@ -68,7 +68,7 @@ ClientCodec::ClientCodec(uint32_t max_frame_bytes)
     : impl_(std::make_unique<Impl>(max_frame_bytes)) {}
 ClientCodec::~ClientCodec() = default;
 
-void ClientCodec::observe(Observer observer) { impl_->observer = std::move(observer); }
+void ClientCodec::set_observer(Observer observer) { impl_->observer = std::move(observer); }
 
 std::optional<ClientError> ClientCodec::decode(std::string_view bytes, uint32_t* request_id,
                                                ClientRequest* request,
@@ -91,7 +91,7 @@ std::optional<ClientError> ClientCodec::decode(std::string_view bytes, uint32_t*
   return std::nullopt;
 }
 
-pb::Request* ClientCodec::begin() { return impl_->arena.make<pb::Request>(); }
+pb::Request* ClientCodec::new_request() { return impl_->arena.make<pb::Request>(); }
 
 std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequest* request) {
   request->operation = operation_of(*message);
@@ -100,7 +100,7 @@ std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequ
     error.hint = "set one field of Request.body";
     return error;
   }
-  if (!keeps_rules(*message)) {
+  if (!satisfies_rules(*message)) {
     if (absl::Status status = impl_->constraints.check(*message); !status.ok()) {
       if (impl_->observer) impl_->observer({status.message().data(), status.message().size()});
       return bad_request(std::string(status.message()));
@@ -114,7 +114,7 @@ std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequ
 
 void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&& reply,
                          std::string* out) {
-  const size_t small = std::min<size_t>(kSmallAnswerBytes, impl_->max_frame_bytes);
+  const size_t small = std::min<size_t>(kSmallResponseBytes, impl_->max_frame_bytes);
   if (encode_small(request_id, key, reply, small, out)) return;
   pb::Response* message = impl_->arena.make<pb::Response>(reply.value.size());
   message->set_request_id(request_id);

@@ -35,7 +35,7 @@ class ClientCodec {
 
   // Called for each request that violates a schema constraint (see Telemetry::violated).
   using Observer = std::function<void(std::string_view constraint)>;
-  void observe(Observer observer);
+  void set_observer(Observer observer);
 
   // Decodes one Request, without its length prefix. On success, fills `request` (except `client`)
   // and returns nullopt. Otherwise returns the error to send to the client (kUndecodable or
@@ -49,7 +49,7 @@ class ClientCodec {
 
   // Like decode(), for requests that are built in memory: fill the message that new_request()
   // returns, then convert() it. The codec owns the message, which is valid until the next call.
-  pb::Request* begin();
+  pb::Request* new_request();
   std::optional<ClientError> convert(pb::Request* message, ClientRequest* request);
 
   // Appends the response frame for `reply`, including its length prefix. `key` is the request's

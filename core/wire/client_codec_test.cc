@@ -119,10 +119,10 @@ TEST_CASE("client codec: the amount defaults to 1 and must not be negative") {
   message.mutable_counter_increment()->set_amount(std::numeric_limits<int64_t>::max());
   CHECK(decode(message).request.amount == uint64_t(std::numeric_limits<int64_t>::max()));
   message.mutable_counter_increment()->set_amount(-1);
-  const Decoded refused = decode(message);
-  REQUIRE(refused.error);
-  CHECK(std::string(tcp_code(refused.error->code)) == "BAD_REQUEST");
-  CHECK(refused.request.operation == Operation::kCounterIncrement);
+  const Decoded rejected = decode(message);
+  REQUIRE(rejected.error);
+  CHECK(std::string(tcp_code(rejected.error->code)) == "BAD_REQUEST");
+  CHECK(rejected.request.operation == Operation::kCounterIncrement);
 }
 
 TEST_CASE("client codec: bucket presets and quorums") {
@@ -243,17 +243,17 @@ TEST_CASE("client codec: bit flips decode or give an error without user data") {
   message.mutable_set_add()->add_elements("element");
   const std::string bytes = message.SerializeAsString();
   ClientCodec codec;
-  int refused = 0;
+  int rejected = 0;
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string flipped = bytes;
     flipped[bit / 8] = char(flipped[bit / 8] ^ (1 << bit % 8));
     ClientRequest request;
     uint32_t request_id = 0;
     const auto error = codec.decode(flipped, &request_id, &request);
-    refused += error.has_value();
+    rejected += error.has_value();
     if (error) CHECK(error->message.find("element\"") == std::string::npos);
   }
-  CHECK(refused > 0);
+  CHECK(rejected > 0);
 }
 
 TEST_CASE("client codec: encodes every kind of response") {
@@ -319,11 +319,11 @@ TEST_CASE("client codec: errors carry a code, an outcome and a hint") {
   CHECK(response.error().outcome() == pb::REJECTED);
   CHECK(response.error().hint() == "use add");
   for (int code = 0; code <= int(ErrorCode::kUnauthenticated); ++code) {
-    const pb::Response each = encode(ClientReply::failed(
+    const pb::Response encoded = encode(ClientReply::failed(
         {.code = ErrorCode(code), .outcome = Outcome::kUnknown, .message = {}, .hint = {}}));
-    CHECK(!each.error().code().empty());
-    CHECK(!each.error().message().empty());
-    CHECK(each.error().outcome() == pb::UNKNOWN);
+    CHECK(!encoded.error().code().empty());
+    CHECK(!encoded.error().message().empty());
+    CHECK(encoded.error().outcome() == pb::UNKNOWN);
   }
 }
 

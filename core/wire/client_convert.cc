@@ -13,7 +13,7 @@ namespace vordb {
 namespace {
 
 template <typename Body>
-absl::Status take_elements(Body* body, ClientRequest* request) {
+absl::Status move_elements(Body* body, ClientRequest* request) {
   if (body->elements().empty()) {
     request->elements.push_back(std::move(*body->mutable_element()));
     return absl::OkStatus();
@@ -105,7 +105,7 @@ namespace {
 
 // Moves each field that this body type has into `request`.
 template <typename Body>
-absl::Status take(Body* body, ClientRequest* request) {
+absl::Status decode_body(Body* body, ClientRequest* request) {
   VORDB_TAKE(name, bucket)
   VORDB_TAKE(bucket, bucket)
   VORDB_TAKE(key, key)
@@ -121,7 +121,7 @@ absl::Status take(Body* body, ClientRequest* request) {
   if constexpr (requires { body->amount(); })
     request->amount = body->amount() == 0 ? 1 : uint64_t(body->amount());
   if constexpr (requires { body->elements(); }) {
-    return take_elements(body, request);
+    return move_elements(body, request);
   } else if constexpr (requires { body->element(); }) {
     request->elements.push_back(std::move(*body->mutable_element()));
   }
@@ -130,7 +130,7 @@ absl::Status take(Body* body, ClientRequest* request) {
 
 #undef VORDB_TAKE
 
-absl::Status take(pb::CreateBucketRequest* body, ClientRequest* request) {
+absl::Status decode_body(pb::CreateBucketRequest* body, ClientRequest* request) {
   if (!body->has_config())
     return absl::InvalidArgumentError("CreateBucketRequest.config: must be set");
   return from_pb(body->config(), &request->config);
@@ -143,7 +143,7 @@ absl::Status from_pb(pb::Request* message, ClientRequest* request) {
   request->by_bucket_type = request->operation == Operation::kGet;
   if (message->has_auth()) return absl::OkStatus();
   return with_body(request->operation, message,
-                   [request](auto* body) { return take(body, request); });
+                   [request](auto* body) { return decode_body(body, request); });
 }
 
 namespace {
@@ -160,10 +160,10 @@ pb::Outcome outcome_of(Outcome outcome) {
   return pb::UNKNOWN;
 }
 
-void put_error(ClientError error, pb::ErrorResponse* message) {
+void set_error_body(ClientError error, pb::ErrorResponse* message) {
   message->set_code(tcp_code(error.code));
   message->set_outcome(outcome_of(error.outcome));
-  if (error.message.empty()) error.message = http_word(error.code);
+  if (error.message.empty()) error.message = http_error_code(error.code);
   if (!error.expected.empty())
     absl::StrAppend(&error.message, " (the bucket's type is ", error.expected, ")");
   message->set_message(std::move(error.message));
@@ -171,7 +171,7 @@ void put_error(ClientError error, pb::ErrorResponse* message) {
 }
 
 template <typename Body>
-void put_key(std::string_view key, ClientReply* reply, Body* body) {
+void set_key_and_context(std::string_view key, ClientReply* reply, Body* body) {
   body->set_key(key.data(), key.size());
   if (!reply->context.empty()) body->set_context(std::move(reply->context));
 }
@@ -185,15 +185,15 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
       if (!reply.context.empty()) message->mutable_ok()->set_context(std::move(reply.context));
       break;
     case ClientReply::Kind::kValue:
-      put_key(key, &reply, message->mutable_value());
+      set_key_and_context(key, &reply, message->mutable_value());
       message->mutable_value()->set_value(std::move(reply.value));
       break;
     case ClientReply::Kind::kNotFound:
-      put_key(key, &reply, message->mutable_not_found());
+      set_key_and_context(key, &reply, message->mutable_not_found());
       break;
     case ClientReply::Kind::kMembers: {
       auto* body = message->mutable_set_members();
-      put_key(key, &reply, body);
+      set_key_and_context(key, &reply, body);
       body->mutable_members()->Reserve(int(reply.items.size()));
       for (std::string& item : reply.items) body->add_members(std::move(item));
       if (reply.next) body->set_next(*std::move(reply.next));
@@ -205,7 +205,7 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
         message->mutable_set_contains()->set_context(std::move(reply.context));
       break;
     case ClientReply::Kind::kCounter:
-      put_key(key, &reply, message->mutable_counter_value());
+      set_key_and_context(key, &reply, message->mutable_counter_value());
       message->mutable_counter_value()->set_value(reply.counter);
       message->mutable_counter_value()->set_saturated(reply.saturated);
       break;
@@ -221,7 +221,7 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
       break;
     }
     case ClientReply::Kind::kError:
-      put_error(std::move(reply.error), message->mutable_error());
+      set_error_body(std::move(reply.error), message->mutable_error());
       break;
   }
 }

@@ -22,12 +22,12 @@ class PeerMessage;
 enum class Effect : uint8_t {
   kImpossible,  // never occurs between correct nodes, even with network and disk faults
   kIgnored,     // dropped; the sender retransmits if necessary
-  kRefused,     // the sender gets a negative response
-  kTaken,       // passed to its handler, which may still discard it as stale
+  kRejected,    // the sender gets a negative response
+  kHandled,     // passed to its handler, which may still discard it as stale
 };
 
 struct MessageRow {
-  bool of_cluster = false;  // a body of the nested pb::ClusterMessage
+  bool is_cluster = false;  // a body of the nested pb::ClusterMessage
   int body = 0;             // field number in the oneof
   ActorKind from = ActorKind::kVnode;
   ActorKind to = ActorKind::kVnode;

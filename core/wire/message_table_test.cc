@@ -29,16 +29,17 @@ namespace {
 // Returns an empty message with the row's body.
 pb::PeerMessage with_body(const MessageRow& row) {
   pb::PeerMessage message;
-  google::protobuf::Message* of = &message;
-  if (row.of_cluster) of = message.mutable_cluster_message();
-  of->GetReflection()->MutableMessage(of, of->GetDescriptor()->FindFieldByNumber(row.body));
+  google::protobuf::Message* parent = &message;
+  if (row.is_cluster) parent = message.mutable_cluster_message();
+  parent->GetReflection()->MutableMessage(parent,
+                                          parent->GetDescriptor()->FindFieldByNumber(row.body));
   return message;
 }
 
 const Descriptor* body_type(const MessageRow& row) {
-  const Descriptor* of =
-      row.of_cluster ? pb::ClusterMessage::descriptor() : pb::PeerMessage::descriptor();
-  return of->FindFieldByNumber(row.body)->message_type();
+  const Descriptor* parent =
+      row.is_cluster ? pb::ClusterMessage::descriptor() : pb::PeerMessage::descriptor();
+  return parent->FindFieldByNumber(row.body)->message_type();
 }
 
 }  // namespace
@@ -46,15 +47,15 @@ const Descriptor* body_type(const MessageRow& row) {
 TEST_CASE("message table: every body of the schema has one row") {
   std::set<std::pair<bool, int>> rows;
   for (const MessageRow& row : vordb::message_table()) {
-    CHECK_MESSAGE(rows.insert({row.of_cluster, row.body}).second, row.name() << " has two rows");
+    CHECK_MESSAGE(rows.insert({row.is_cluster, row.body}).second, row.name() << " has two rows");
   }
   for (const Descriptor* type : {pb::PeerMessage::descriptor(), pb::ClusterMessage::descriptor()}) {
-    const bool of_cluster = type == pb::ClusterMessage::descriptor();
+    const bool is_cluster = type == pb::ClusterMessage::descriptor();
     const auto* bodies = type->FindOneofByName("body");
     for (int i = 0; i < bodies->field_count(); ++i) {
       const FieldDescriptor* body = bodies->field(i);
       if (body->message_type() == pb::ClusterMessage::descriptor()) continue;
-      CHECK_MESSAGE(rows.erase({of_cluster, body->number()}) == 1, body->name() << " has no row");
+      CHECK_MESSAGE(rows.erase({is_cluster, body->number()}) == 1, body->name() << " has no row");
     }
   }
   CHECK_MESSAGE(rows.empty(), "a row matches no body in the schema");
@@ -77,76 +78,77 @@ TEST_CASE("message table: the receiver matches the dispatch target") {
 TEST_CASE("message table: the sender and receiver match the fields of the body") {
   for (const MessageRow& row : vordb::message_table()) {
     const Descriptor* type = body_type(row);
-    const bool asks = !row.of_cluster && type->FindFieldByName("origin") != nullptr;
-    const bool answers = !row.of_cluster && type->FindFieldByName("op") != nullptr;
-    CHECK_MESSAGE(asks == (row.from == ActorKind::kCoordinator), row.name());
-    CHECK_MESSAGE(answers == (row.to == ActorKind::kCoordinator), row.name());
-    CHECK_MESSAGE(row.of_cluster == (row.from == ActorKind::kMembership), row.name());
-    CHECK_MESSAGE(row.of_cluster == (row.to == ActorKind::kMembership), row.name());
+    const bool is_request = !row.is_cluster && type->FindFieldByName("origin") != nullptr;
+    const bool is_reply = !row.is_cluster && type->FindFieldByName("op") != nullptr;
+    CHECK_MESSAGE(is_request == (row.from == ActorKind::kCoordinator), row.name());
+    CHECK_MESSAGE(is_reply == (row.to == ActorKind::kCoordinator), row.name());
+    CHECK_MESSAGE(row.is_cluster == (row.from == ActorKind::kMembership), row.name());
+    CHECK_MESSAGE(row.is_cluster == (row.to == ActorKind::kMembership), row.name());
   }
 }
 
 TEST_CASE("message table: a row lists only states of its receiving actor") {
   const auto kind_of = [](ReceiverState state) {
-    return state >= ReceiverState::kSeeking       ? ActorKind::kMembership
-           : state >= ReceiverState::kNoOperation ? ActorKind::kCoordinator
-                                                  : ActorKind::kVnode;
+    return state >= ReceiverState::kRequestingJoin ? ActorKind::kMembership
+           : state >= ReceiverState::kNoOperation  ? ActorKind::kCoordinator
+                                                   : ActorKind::kVnode;
   };
   for (const MessageRow& row : vordb::message_table()) {
-    bool taken = false;
+    bool handled = false;
     for (size_t s = 0; s < kReceiverStates; ++s) {
       const ReceiverState state{uint8_t(s)};
-      taken = taken || row.effect(state) == Effect::kTaken;
+      handled = handled || row.effect(state) == Effect::kHandled;
       if (state < ReceiverState::kAbsent || kind_of(state) == row.to) continue;
       CHECK_MESSAGE(!row.possible(state), row.name() << " in " << to_string(state));
     }
-    CHECK_MESSAGE(taken, row.name() << " is never handled");
+    CHECK_MESSAGE(handled, row.name() << " is never handled");
     for (const ReceiverState never : {ReceiverState::kIllFormed, ReceiverState::kMisplaced}) {
       CHECK_MESSAGE(!row.possible(never), row.name() << " in " << to_string(never));
     }
     // A process running on a clone of this node's disk sends messages under this member's number.
-    const bool among_members = row.of_cluster && row.possible(ReceiverState::kMisaddressed);
+    const bool between_members = row.is_cluster && row.possible(ReceiverState::kMisaddressed);
     CHECK(row.possible(ReceiverState::kFromSelf) ==
-          (row.from == ActorKind::kCoordinator || among_members));
+          (row.from == ActorKind::kCoordinator || between_members));
   }
 }
 
 TEST_CASE("message table: only requests can be rejected") {
   for (const MessageRow& row : vordb::message_table()) {
-    bool refused = false;
-    for (const Effect effect : row.effects) refused = refused || effect == Effect::kRefused;
+    bool rejected = false;
+    for (const Effect effect : row.effects) rejected = rejected || effect == Effect::kRejected;
     const pb::PeerMessage message = with_body(row);
     const pb::ClusterMessage& inner = message.cluster_message();
-    const bool asks = row.from == ActorKind::kCoordinator || message.has_scrub_ask() ||
-                      message.has_snapshot_pull() || inner.has_join();
-    CHECK_MESSAGE(asks == refused, row.name());
+    const bool is_request = row.from == ActorKind::kCoordinator || message.has_scrub_request() ||
+                            message.has_snapshot_pull() || inner.has_join();
+    CHECK_MESSAGE(is_request == rejected, row.name());
   }
 }
 
 // Any node with the cluster secret can connect. Messages not listed here require membership.
 TEST_CASE("message table: a non-member can send only join, bootstrap and discovery messages") {
   using Names = std::set<std::string>;
-  vordb::sim::ShardLab lab;
-  const auto heard_of_stranger = [&](uint64_t cluster) {
+  vordb::sim::ShardHarness harness;
+  const auto allowed_from_non_member = [&](uint64_t cluster) {
     Names names;
     for (const MessageRow& row : vordb::message_table()) {
       pb::PeerMessage message = with_body(row);
       message.set_cluster(cluster);
-      message.set_from_node(lab.shard().node() + 1);
-      const ReceiverState state = lab.shard().receiver_state({lab.shard().node(), 0}, message);
-      const bool stopped = state < ReceiverState::kAbsent && row.effect(state) == Effect::kIgnored;
-      if (!stopped) names.insert(row.name());
+      message.set_from_node(harness.shard().node() + 1);
+      const ReceiverState state =
+          harness.shard().receiver_state({harness.shard().node(), 0}, message);
+      const bool dropped = state < ReceiverState::kAbsent && row.effect(state) == Effect::kIgnored;
+      if (!dropped) names.insert(row.name());
     }
     return names;
   };
-  const uint64_t own = lab.shard().configuration()->cluster_hash();
+  const uint64_t own = harness.shard().configuration()->cluster_hash();
   Names expected = {"join",           "join_reply",      "founding_hello",
                     "founding_entry", "founding_stored", "founding_refusal",
                     "seed_call"};
-  CHECK(heard_of_stranger(own + 1) == expected);
+  CHECK(allowed_from_non_member(own + 1) == expected);
   // The sender may have been admitted by a configuration that this node does not have yet.
   expected.insert({"call", "news"});
-  CHECK(heard_of_stranger(own) == expected);
+  CHECK(allowed_from_non_member(own) == expected);
 }
 
 TEST_CASE("message table: state names are unique") {

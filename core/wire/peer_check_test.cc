@@ -23,7 +23,7 @@ using google::protobuf::FieldDescriptor;
 namespace {
 
 // Returns the constraint that the field lacks, or an empty string if its options are complete.
-std::string not_said(const FieldDescriptor* field) {
+std::string missing_constraint(const FieldDescriptor* field) {
   const auto& options = field->options();
   const bool any = options.GetExtension(pb::any);
   if (field->is_repeated() && !any && !options.HasExtension(pb::max_items)) return "no count limit";
@@ -40,22 +40,22 @@ std::string not_said(const FieldDescriptor* field) {
 }
 
 // Appends to `report` the fields of `type` and of its nested types that lack constraints.
-void find_forgotten(const Descriptor* type, std::set<const Descriptor*>& seen,
-                    std::string& forgotten) {
+void find_unconstrained(const Descriptor* type, std::set<const Descriptor*>& seen,
+                        std::string& report) {
   if (!seen.insert(type).second) return;
   for (int i = 0; i < type->field_count(); ++i) {
     const FieldDescriptor* field = type->field(i);
-    const std::string open = not_said(field);
-    if (!open.empty()) forgotten += field->full_name() + ": " + open + "; ";
-    if (field->message_type()) find_forgotten(field->message_type(), seen, forgotten);
+    const std::string missing = missing_constraint(field);
+    if (!missing.empty()) report += field->full_name() + ": " + missing + "; ";
+    if (field->message_type()) find_unconstrained(field->message_type(), seen, report);
   }
 }
 
-int64_t highest(const Descriptor* type, const char* field) {
+int64_t max_of(const Descriptor* type, const char* field) {
   return type->FindFieldByName(field)->options().GetExtension(pb::max);
 }
 
-std::string refusal(const pb::PeerMessage& message) {
+std::string error_of(const pb::PeerMessage& message) {
   return std::string(check_peer_message(message).message());
 }
 
@@ -67,7 +67,7 @@ pb::PeerMessage between_vnodes() {
   return message;
 }
 
-pb::PeerMessage some_delta() {
+pb::PeerMessage sample_delta() {
   pb::PeerMessage message = between_vnodes();
   pb::Updates* updates = message.mutable_delta();
   pb::ReplicaClock* base = updates->add_base();
@@ -87,101 +87,101 @@ pb::PeerMessage some_delta() {
 }  // namespace
 
 TEST_CASE("peer check: every field of a peer message has constraints") {
-  std::string forgotten;
+  std::string report;
   std::set<const Descriptor*> seen;
-  find_forgotten(pb::PeerMessage::descriptor(), seen, forgotten);
-  CHECK(forgotten == "");
+  find_unconstrained(pb::PeerMessage::descriptor(), seen, report);
+  CHECK(report == "");
   CHECK(seen.size() > 30);
   CHECK(seen.contains(pb::Configuration::descriptor()));
   // Verify that the search detects unconstrained fields.
-  forgotten.clear();
-  find_forgotten(pb::NodeRecord::descriptor(), seen, forgotten);
-  CHECK(forgotten.find("vordb.pb.NodeRecord.node_id: no length limit") != std::string::npos);
-  CHECK(forgotten.find("vordb.pb.NodeRecord.boot: no maximum") != std::string::npos);
+  report.clear();
+  find_unconstrained(pb::NodeRecord::descriptor(), seen, report);
+  CHECK(report.find("vordb.pb.NodeRecord.node_id: no length limit") != std::string::npos);
+  CHECK(report.find("vordb.pb.NodeRecord.boot: no maximum") != std::string::npos);
 }
 
 TEST_CASE("peer check: ranges in the schema match the constants in the code") {
-  CHECK(highest(pb::PeerError::descriptor(), "code") == int64_t(ErrorCode::kUndecodable));
-  CHECK(highest(pb::PeerError::descriptor(), "outcome") == int64_t(Outcome::kUnknown));
-  CHECK(highest(pb::MemberRecord::descriptor(), "status") == int64_t(MemberStatus::kRemoved));
-  CHECK(highest(pb::MemberRecord::descriptor(), "node") == kNodesMax);
-  CHECK(highest(pb::Configuration::descriptor(), "last_node") == kNodesMax);
-  CHECK(highest(pb::PeerMessage::descriptor(), "replication_n") == kReplicationMax);
-  CHECK(highest(pb::AnnouncementDigest::descriptor(), "replication_n") == kReplicationMax);
-  CHECK(highest(pb::CausalToken::descriptor(), "replication_n") == kReplicationMax);
+  CHECK(max_of(pb::PeerError::descriptor(), "code") == int64_t(ErrorCode::kUndecodable));
+  CHECK(max_of(pb::PeerError::descriptor(), "outcome") == int64_t(Outcome::kUnknown));
+  CHECK(max_of(pb::MemberRecord::descriptor(), "status") == int64_t(MemberStatus::kRemoved));
+  CHECK(max_of(pb::MemberRecord::descriptor(), "node") == kNodesMax);
+  CHECK(max_of(pb::Configuration::descriptor(), "last_node") == kNodesMax);
+  CHECK(max_of(pb::PeerMessage::descriptor(), "replication_n") == kReplicationMax);
+  CHECK(max_of(pb::AnnouncementDigest::descriptor(), "replication_n") == kReplicationMax);
+  CHECK(max_of(pb::CausalToken::descriptor(), "replication_n") == kReplicationMax);
 }
 
 TEST_CASE("peer check: a timestamp of 2^47 milliseconds or more is rejected with its field name") {
   constexpr uint64_t kEnd = uint64_t{1} << 63;
-  pb::PeerMessage message = some_delta();
-  REQUIRE(refusal(message) == "");
+  pb::PeerMessage message = sample_delta();
+  REQUIRE(error_of(message) == "");
   message.mutable_delta()->set_hlc(kEnd - 1);
-  CHECK(refusal(message) == "");
+  CHECK(error_of(message) == "");
   for (const uint64_t word : {kEnd, UINT64_MAX - 1, UINT64_MAX}) {
     message.mutable_delta()->set_hlc(word);
-    CHECK(refusal(message) == "Updates.hlc: must be at most 9223372036854775807");
+    CHECK(error_of(message) == "Updates.hlc: must be at most 9223372036854775807");
   }
-  message = some_delta();
+  message = sample_delta();
   message.mutable_delta()
       ->mutable_keys(0)
       ->mutable_entries(0)
       ->mutable_entry()
       ->mutable_live(1)
       ->set_hlc(kEnd);
-  CHECK(refusal(message) == "LiveDot.hlc: must be at most 9223372036854775807");
+  CHECK(error_of(message) == "LiveDot.hlc: must be at most 9223372036854775807");
   pb::PeerMessage read;
   read.mutable_read()->mutable_origin();
   read.mutable_read()->set_bucket_id(1);
   read.mutable_read()->set_key("k");
   read.mutable_read()->set_now_ms((uint64_t{1} << 47) - 1);
-  CHECK(refusal(read) == "");
+  CHECK(error_of(read) == "");
   read.mutable_read()->set_now_ms(uint64_t{1} << 47);
-  CHECK(refusal(read) == "ReadRequest.now_ms: must be at most 140737488355327");
+  CHECK(error_of(read) == "ReadRequest.now_ms: must be at most 140737488355327");
 }
 
 TEST_CASE("peer check: missing, duplicate and unsorted values are rejected with their field name") {
-  CHECK(refusal(pb::PeerMessage{}) == "PeerMessage.body: is required");
+  CHECK(error_of(pb::PeerMessage{}) == "PeerMessage.body: is required");
   pb::PeerMessage message;
   message.mutable_cluster_message();
-  CHECK(refusal(message) == "ClusterMessage.body: is required");
+  CHECK(error_of(message) == "ClusterMessage.body: is required");
   message.mutable_cluster_message()->mutable_prepare();
-  CHECK(refusal(message) == "Prepare.ballot: is required");
+  CHECK(error_of(message) == "Prepare.ballot: is required");
 
-  message = some_delta();
+  message = sample_delta();
   pb::Entry* entry = message.mutable_delta()->mutable_keys(0)->mutable_entries(0)->mutable_entry();
   entry->mutable_live()->SwapElements(0, 1);
-  CHECK(refusal(message) == "Entry.live: must be in strictly ascending order");
+  CHECK(error_of(message) == "Entry.live: must be in strictly ascending order");
   *entry->mutable_live(1) = entry->live(0);
-  CHECK(refusal(message) == "Entry.live: must be in strictly ascending order");
+  CHECK(error_of(message) == "Entry.live: must be in strictly ascending order");
 
-  message = some_delta();
+  message = sample_delta();
   *message.mutable_delta()->add_base() = message.delta().base(0);
-  CHECK(refusal(message) == "Updates.base: must be in strictly ascending order");
-  message = some_delta();
+  CHECK(error_of(message) == "Updates.base: must be in strictly ascending order");
+  message = sample_delta();
   message.mutable_delta()->mutable_keys(0)->mutable_entries(0)->set_subkey("?");
-  CHECK(refusal(message) == "KeyEntry.subkey: must be a valid subkey");
-  message = some_delta();
+  CHECK(error_of(message) == "KeyEntry.subkey: must be a valid subkey");
+  message = sample_delta();
   message.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot()->set_counter(
       crdt::kDotCounterMax + 1);
-  CHECK(refusal(message) == "Dot.counter: must be at most 4611686018427387904");
-  message = some_delta();
+  CHECK(error_of(message) == "Dot.counter: must be at most 4611686018427387904");
+  message = sample_delta();
   message.mutable_delta()->mutable_base(0)->add_above(0);
-  CHECK(refusal(message) == "ReplicaClock.above: must be 1..4611686018427387904");
+  CHECK(error_of(message) == "ReplicaClock.above: must be 1..4611686018427387904");
 }
 
 TEST_CASE("peer check: validates the sender, error replies and join requests") {
-  pb::PeerMessage message = some_delta();
+  pb::PeerMessage message = sample_delta();
   message.clear_from_replica();
-  CHECK(refusal(message) == "PeerMessage.from_replica: is required");
-  message = some_delta();
+  CHECK(error_of(message) == "PeerMessage.from_replica: is required");
+  message = sample_delta();
   message.set_from_node(8);
-  CHECK(refusal(message) == "PeerMessage.from_replica: must belong to the sending node");
+  CHECK(error_of(message) == "PeerMessage.from_replica: must belong to the sending node");
 
   pb::PeerMessage reply;
   reply.mutable_read_reply()->set_failed(true);
-  CHECK(refusal(reply) == "ReadReply.error: is required");
+  CHECK(error_of(reply) == "ReadReply.error: is required");
   reply.mutable_read_reply()->mutable_error();
-  CHECK(refusal(reply) == "PeerError.outcome: must be 1..2");
+  CHECK(error_of(reply) == "PeerError.outcome: must be 1..2");
 
   pb::PeerMessage join;
   pb::JoinRequest* request = join.mutable_cluster_message()->mutable_join();
@@ -189,12 +189,12 @@ TEST_CASE("peer check: validates the sender, error replies and join requests") {
   request->set_address("host:7001");
   request->set_reply_address("host:7001");
   request->set_ring_size(8);
-  CHECK(refusal(join) == "");
+  CHECK(error_of(join) == "");
   request->set_node_id("n 1");
-  CHECK(refusal(join) == "JoinRequest.node_id: must be a valid node ID");
+  CHECK(error_of(join) == "JoinRequest.node_id: must be a valid node ID");
   request->set_node_id("n1");
   request->set_address("host");
-  CHECK(refusal(join) == "JoinRequest.address: must be host:port");
+  CHECK(error_of(join) == "JoinRequest.address: must be host:port");
 }
 
 }  // namespace peer_check_test

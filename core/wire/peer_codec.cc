@@ -16,14 +16,14 @@ namespace {
 
 using Body = pb::PeerMessage::BodyCase;
 
-absl::Status ill_formed(const char* what) { return absl::InvalidArgumentError(what); }
+absl::Status malformed(const char* reason) { return absl::InvalidArgumentError(reason); }
 
 NodeNumber or_sender(NodeNumber node, const pb::PeerMessage& message) {
   return node == 0 ? message.from_node() : node;
 }
 
 template <typename Request>
-void put_origin(const Request& from, pb::Origin* to) {
+void encode_origin(const Request& from, pb::Origin* to) {
   to->set_node(from.from);
   to->set_shard(from.shard);
   to->set_op(from.op);
@@ -32,9 +32,9 @@ void put_origin(const Request& from, pb::Origin* to) {
 // The origin of a request must be its sender. Otherwise the reply could reach an unrelated
 // operation on another node, or on the receiver itself.
 template <typename Request>
-absl::Status take_origin(const pb::Origin& from, const pb::PeerMessage& message, Request* to) {
+absl::Status decode_origin(const pb::Origin& from, const pb::PeerMessage& message, Request* to) {
   if (from.node() != 0 && from.node() != message.from_node()) {
-    return ill_formed("Origin.node: must be 0 or the sender");
+    return malformed("Origin.node: must be 0 or the sender");
   }
   to->from = message.from_node();
   to->shard = uint16_t(from.shard());
@@ -42,11 +42,11 @@ absl::Status take_origin(const pb::Origin& from, const pb::PeerMessage& message,
   return absl::OkStatus();
 }
 
-void put_token(const CausalToken* from, std::string* to) {
+void encode_context(const CausalToken* from, std::string* to) {
   if (from) *to = encode_token(*from);
 }
 
-absl::Status take_token(const std::string& from, std::shared_ptr<const CausalToken>* to) {
+absl::Status decode_context(const std::string& from, std::shared_ptr<const CausalToken>* to) {
   if (from.empty()) return absl::OkStatus();
   absl::StatusOr<CausalToken> context = decode_token(from);
   if (!context.ok()) return context.status();
@@ -55,7 +55,7 @@ absl::Status take_token(const std::string& from, std::shared_ptr<const CausalTok
 }
 
 template <typename Reply>
-void put_error(const std::optional<ClientError>& from, Reply* to) {
+void encode_error(const std::optional<ClientError>& from, Reply* to) {
   if (!from) return;
   to->set_failed(true);
   pb::PeerError* error = to->mutable_error();
@@ -67,31 +67,31 @@ void put_error(const std::optional<ClientError>& from, Reply* to) {
 }
 
 template <typename Reply>
-std::optional<ClientError> take_error(const Reply& from) {
+std::optional<ClientError> decode_error(const Reply& from) {
   if (!from.failed()) return std::nullopt;
   const pb::PeerError& error = from.error();
   return ClientError{ErrorCode(error.code()), Outcome(error.outcome()), error.message(),
                      error.hint(), error.expected()};
 }
 
-absl::Status take_entries(const google::protobuf::RepeatedPtrField<pb::KeyEntry>& from,
-                          std::shared_ptr<const KeyState>* to) {
+absl::Status decode_entries(const google::protobuf::RepeatedPtrField<pb::KeyEntry>& from,
+                            std::shared_ptr<const KeyState>* to) {
   if (from.empty()) return absl::OkStatus();
   auto state = std::make_shared<KeyState>();
   for (const pb::KeyEntry& e : from) {
     auto entry = std::make_shared<crdt::Entry>();
     if (absl::Status status = from_pb(e.entry(), entry.get()); !status.ok()) return status;
-    if (entry->vacant()) return ill_formed("KeyEntry.entry: must not be empty");
+    if (entry->vacant()) return malformed("KeyEntry.entry: must not be empty");
     state->entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
   *to = std::move(state);
   return absl::OkStatus();
 }
 
-void put(const KeyMutation& from, pb::PeerMessage* out) {
+void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   out->set_pv(from.pv);
   pb::MutateRequest* to = out->mutable_mutate();
-  put_origin(from, to->mutable_origin());
+  encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
   to->set_operation(uint32_t(from.operation));
   to->set_key(from.key);
@@ -99,40 +99,40 @@ void put(const KeyMutation& from, pb::PeerMessage* out) {
   for (const std::string& element : from.elements) to->add_elements(element);
   to->set_amount(from.amount);
   to->set_now_ms(from.now_ms);
-  put_token(from.seen.get(), to->mutable_context());
+  encode_context(from.seen.get(), to->mutable_context());
   to->set_request_token(from.request_token);
   to->set_wants_acks(from.wants_acks);
   to->set_timeout_ms(from.timeout_ms);
 }
 
-void put(const KeyMutationReply& from, pb::PeerMessage* out) {
+void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   pb::MutateReply* to = out->mutable_mutate_reply();
   to->set_op(from.op);
-  put_error(from.error, to);
+  encode_error(from.error, to);
   to->set_timestamp_ms(from.timestamp_ms);
   to->set_context(from.context);
   if (from.dot.counter != 0) to_pb(from.dot, to->mutable_dot());
   to->set_moved(from.moved);
 }
 
-void put(const KeyRead& from, pb::PeerMessage* out) {
+void encode_body(const KeyRead& from, pb::PeerMessage* out) {
   out->set_pv(from.pv);
   pb::ReadRequest* to = out->mutable_read();
-  put_origin(from, to->mutable_origin());
+  encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
   to->set_key(from.key);
   for (const std::string& subkey : from.subkeys) to->add_subkeys(subkey);
   if (from.after) to->set_after(*from.after);
   to->set_limit(from.limit);
   to->set_now_ms(from.now_ms);
-  to->set_alone(from.alone);
-  put_token(from.seen.get(), to->mutable_context());
+  to->set_single_replica(from.single_replica);
+  encode_context(from.seen.get(), to->mutable_context());
 }
 
-void put(const KeyReadReply& from, pb::PeerMessage* out) {
+void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   pb::ReadReply* to = out->mutable_read_reply();
   to->set_op(from.op);
-  put_error(from.error, to);
+  encode_error(from.error, to);
   if (from.state) {
     for (const KeyEntry& e : from.state->entries) {
       pb::KeyEntry* entry = to->add_entries();
@@ -148,27 +148,27 @@ void put(const KeyReadReply& from, pb::PeerMessage* out) {
   to->set_moved(from.moved);
 }
 
-void put(const KeyList& from, pb::PeerMessage* out) {
+void encode_body(const KeyList& from, pb::PeerMessage* out) {
   pb::ListRequest* to = out->mutable_list();
-  put_origin(from, to->mutable_origin());
+  encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
   to->set_after(from.after);
   to->set_limit(from.limit);
   to->set_now_ms(from.now_ms);
 }
 
-void put(const KeyListReply& from, pb::PeerMessage* out) {
+void encode_body(const KeyListReply& from, pb::PeerMessage* out) {
   pb::ListReply* to = out->mutable_list_reply();
   to->set_op(from.op);
-  put_error(from.error, to);
+  encode_error(from.error, to);
   for (const std::string& key : from.keys) to->add_keys(key);
   to->set_more(from.more);
 }
 
-void put(const KeyPush& from, pb::PeerMessage* out) {
+void encode_body(const KeyPush& from, pb::PeerMessage* out) {
   out->set_pv(from.pv);
   pb::PushRequest* to = out->mutable_push_request();
-  put_origin(from, to->mutable_origin());
+  encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
   to->set_key(from.key);
   for (const std::string& subkey : from.subkeys) to->add_subkeys(subkey);
@@ -176,28 +176,28 @@ void put(const KeyPush& from, pb::PeerMessage* out) {
   for (const NodeNumber target : from.targets) to->add_targets(target);
 }
 
-void put(const KeyAck& from, pb::PeerMessage* out) {
+void encode_body(const KeyAck& from, pb::PeerMessage* out) {
   pb::Ack* to = out->mutable_ack();
   to->set_op(from.op);
   to->set_source(from.source);
-  to->set_refused(from.refused);
+  to->set_rejected(from.rejected);
 }
 
 PlacementId placement_of(const pb::PeerMessage& message) {
   return PlacementId{uint8_t(message.replication_n()), uint16_t(message.partition())};
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyMutation* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   const pb::MutateRequest& from = message.mutate();
-  if (absl::Status origin = take_origin(from.origin(), message, to); !origin.ok()) return origin;
+  if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
   to->pv = message.pv();
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->key_hash = cluster::ring_hash(from.bucket_id(), from.key());
   const bool known = from.operation() < uint32_t(kOperations);
   to->operation = known ? Operation(from.operation()) : Operation::kPing;
-  if (!row_of(to->operation).of_key || !mutates(to->operation))
-    return ill_formed("MutateRequest.operation: must be a mutation of a key");
+  if (!row_of(to->operation).is_key_op || !mutates(to->operation))
+    return malformed("MutateRequest.operation: must be a mutation of a key");
   to->key = from.key();
   to->value = from.value();
   to->elements.assign(from.elements().begin(), from.elements().end());
@@ -206,13 +206,13 @@ absl::Status take(const pb::PeerMessage& message, KeyMutation* to) {
   to->request_token = from.request_token();
   to->wants_acks = from.wants_acks();
   to->timeout_ms = from.timeout_ms();
-  return take_token(from.context(), &to->seen);
+  return decode_context(from.context(), &to->seen);
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyMutationReply* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   const pb::MutateReply& from = message.mutate_reply();
   to->op = from.op();
-  to->error = take_error(from);
+  to->error = decode_error(from);
   to->timestamp_ms = from.timestamp_ms();
   to->context = from.context();
   to->node = message.from_node();
@@ -222,9 +222,9 @@ absl::Status take(const pb::PeerMessage& message, KeyMutationReply* to) {
   return absl::OkStatus();
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyRead* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   const pb::ReadRequest& from = message.read();
-  if (absl::Status origin = take_origin(from.origin(), message, to); !origin.ok()) return origin;
+  if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
   to->pv = message.pv();
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
@@ -233,15 +233,15 @@ absl::Status take(const pb::PeerMessage& message, KeyRead* to) {
   if (from.has_after()) to->after = from.after();
   to->limit = from.limit();
   to->now_ms = from.now_ms();
-  to->alone = from.alone();
+  to->single_replica = from.single_replica();
   to->subkeys.assign(from.subkeys().begin(), from.subkeys().end());
-  return take_token(from.context(), &to->seen);
+  return decode_context(from.context(), &to->seen);
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyReadReply* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   const pb::ReadReply& from = message.read_reply();
   to->op = from.op();
-  to->error = take_error(from);
+  to->error = decode_error(from);
   to->more = from.more();
   to->context = from.context();
   to->now_ms = from.now_ms();
@@ -249,12 +249,12 @@ absl::Status take(const pb::PeerMessage& message, KeyReadReply* to) {
   to->base = vector_from_pb(from.base());
   to->stale = from.stale();
   to->moved = from.moved();
-  return take_entries(from.entries(), &to->state);
+  return decode_entries(from.entries(), &to->state);
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyList* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyList* to) {
   const pb::ListRequest& from = message.list();
-  if (absl::Status origin = take_origin(from.origin(), message, to); !origin.ok()) return origin;
+  if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->after = from.after();
@@ -263,18 +263,18 @@ absl::Status take(const pb::PeerMessage& message, KeyList* to) {
   return absl::OkStatus();
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyListReply* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyListReply* to) {
   const pb::ListReply& from = message.list_reply();
   to->op = from.op();
-  to->error = take_error(from);
+  to->error = decode_error(from);
   to->keys.assign(from.keys().begin(), from.keys().end());
   to->more = from.more();
   return absl::OkStatus();
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyPush* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyPush* to) {
   const pb::PushRequest& from = message.push_request();
-  if (absl::Status origin = take_origin(from.origin(), message, to); !origin.ok()) return origin;
+  if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
   to->pv = message.pv();
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
@@ -286,19 +286,19 @@ absl::Status take(const pb::PeerMessage& message, KeyPush* to) {
   return absl::OkStatus();
 }
 
-absl::Status take(const pb::PeerMessage& message, KeyAck* to) {
+absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
   const pb::Ack& from = message.ack();
   to->op = from.op();
   to->node = message.from_node();
   to->source = or_sender(from.source(), message);
-  to->refused = from.refused();
+  to->rejected = from.rejected();
   return absl::OkStatus();
 }
 
 template <typename M>
 absl::StatusOr<Envelope> envelope_of(const pb::PeerMessage& message, ActorKind kind) {
   M body;
-  if (absl::Status status = take(message, &body); !status.ok()) return status;
+  if (absl::Status status = decode_body(message, &body); !status.ok()) return status;
   ActorId to{kind, uint16_t(message.shard()), {}};
   if (kind == ActorKind::kVnode) to = ActorId{kind, 0, placement_of(message)};
   return Envelope{to, std::move(body)};
@@ -315,8 +315,8 @@ bool to_peer(const Message& message, const ActorId& to, pb::PeerMessage* out) {
   }
   return std::visit(
       [&](const auto& body) {
-        if constexpr (requires { put(body, out); }) {
-          put(body, out);
+        if constexpr (requires { encode_body(body, out); }) {
+          encode_body(body, out);
           return true;
         } else {
           return false;
@@ -344,7 +344,7 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message) {
     case Body::kAck:
       return envelope_of<KeyAck>(message, ActorKind::kCoordinator);
     default:
-      return ill_formed("PeerMessage.body: must be a message between a coordinator and a vnode");
+      return malformed("PeerMessage.body: must be a message between a coordinator and a vnode");
   }
 }
 
@@ -370,8 +370,8 @@ bool is_between_vnodes(const pb::PeerMessage& message) {
     case Body::kSnapshotPull:
     case Body::kSnapshotPart:
     case Body::kPush:
-    case Body::kScrubAsk:
-    case Body::kScrubAnswer:
+    case Body::kScrubRequest:
+    case Body::kScrubResponse:
       return true;
     default:
       return false;

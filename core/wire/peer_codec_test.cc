@@ -19,25 +19,25 @@ using namespace vordb;
 namespace {
 
 constexpr NodeNumber kSender = 7;
-constexpr PlacementId kPlace{3, 200};
+constexpr PlacementId kPlacement{3, 200};
 constexpr crdt::Dot kDot{{2, 16, 0x99}, 5};
-const ActorId kVnodeActor{ActorKind::kVnode, 0, kPlace};
+const ActorId kVnodeActor{ActorKind::kVnode, 0, kPlacement};
 const ActorId kCoordinatorActor{ActorKind::kCoordinator, 4, {}};
 
-std::shared_ptr<const CausalToken> some_token() {
+std::shared_ptr<const CausalToken> sample_token() {
   auto context = std::make_shared<CausalToken>();
-  context->placement = kPlace;
+  context->placement = kPlacement;
   context->hlc = Hlc{77};
   context->past.add(kDot);
   return context;
 }
 
-KeyMutation some_mutation() {
+KeyMutation sample_mutation() {
   KeyMutation m;
   m.op = 1ull << 60;
   m.shard = 4;
   m.pv = 19;
-  m.placement = kPlace;
+  m.placement = kPlacement;
   m.bucket = 31;
   m.operation = Operation::kSetAdd;
   m.key = std::string("k\0", 2);
@@ -46,18 +46,18 @@ KeyMutation some_mutation() {
   m.elements = {"b", "", "a"};
   m.amount = INT64_MAX;
   m.now_ms = 12;
-  m.seen = some_token();
+  m.seen = sample_token();
   m.request_token = "token";
   return m;
 }
 
-KeyRead some_read() {
+KeyRead sample_read() {
   KeyRead r;
   r.op = 9;
   r.from = kSender;
   r.shard = 1;
   r.pv = 20;
-  r.placement = kPlace;
+  r.placement = kPlacement;
   r.bucket = 1;
   r.key = "key";
   r.key_hash = cluster::ring_hash(r.bucket, r.key);
@@ -66,11 +66,11 @@ KeyRead some_read() {
   r.after = "after";
   r.limit = 10;
   r.now_ms = 4;
-  r.alone = true;
+  r.single_replica = true;
   return r;
 }
 
-KeyReadReply some_read_reply() {
+KeyReadReply sample_read_reply() {
   KeyReadReply r;
   r.op = 9;
   auto state = std::make_shared<KeyState>();
@@ -90,9 +90,9 @@ KeyReadReply some_read_reply() {
 
 std::vector<std::pair<Message, ActorId>> all_messages() {
   const ClientError error{ErrorCode::kTypeMismatch, Outcome::kUnknown, "m", "h", "lww"};
-  KeyMutationReply refused;
-  refused.op = 3;
-  refused.error = error;
+  KeyMutationReply rejected;
+  rejected.op = 3;
+  rejected.error = error;
   KeyMutationReply done;
   done.op = 3;
   done.timestamp_ms = 5;
@@ -104,7 +104,7 @@ std::vector<std::pair<Message, ActorId>> all_messages() {
   KeyList list;
   list.op = 2;
   list.shard = 4;
-  list.placement = kPlace;
+  list.placement = kPlacement;
   list.bucket = 40;
   list.after = "a";
   list.limit = 3;
@@ -116,7 +116,7 @@ std::vector<std::pair<Message, ActorId>> all_messages() {
   KeyPush push;
   push.op = 4;
   push.pv = 21;
-  push.placement = kPlace;
+  push.placement = kPlacement;
   push.bucket = 40;
   push.key = "k";
   push.subkeys = {""};
@@ -125,12 +125,12 @@ std::vector<std::pair<Message, ActorId>> all_messages() {
   KeyAck ack;
   ack.op = 4;
   ack.source = 3;
-  ack.refused = true;
-  return {{some_mutation(), kVnodeActor},
-          {refused, kCoordinatorActor},
+  ack.rejected = true;
+  return {{sample_mutation(), kVnodeActor},
+          {rejected, kCoordinatorActor},
           {done, kCoordinatorActor},
-          {some_read(), kVnodeActor},
-          {some_read_reply(), kCoordinatorActor},
+          {sample_read(), kVnodeActor},
+          {sample_read_reply(), kCoordinatorActor},
           {failed, kCoordinatorActor},
           {list, kVnodeActor},
           {listed, kCoordinatorActor},
@@ -146,7 +146,7 @@ std::string encode(const Message& message, const ActorId& to) {
 }
 
 // Decodes a message as a shard does.
-absl::StatusOr<Envelope> checked(const pb::PeerMessage& message) {
+absl::StatusOr<Envelope> check_and_decode(const pb::PeerMessage& message) {
   if (absl::Status status = check_peer_message(message); !status.ok()) return status;
   return from_peer(message);
 }
@@ -154,13 +154,13 @@ absl::StatusOr<Envelope> checked(const pb::PeerMessage& message) {
 absl::StatusOr<Envelope> decode(const std::string& bytes) {
   pb::PeerMessage message;
   if (!message.ParseFromString(bytes)) return absl::InvalidArgumentError("no protobuf");
-  return checked(message);
+  return check_and_decode(message);
 }
 
-Envelope pass(const Message& message, const ActorId& to) {
-  absl::StatusOr<Envelope> back = decode(encode(message, to));
-  REQUIRE(back.ok());
-  return *std::move(back);
+Envelope round_trip(const Message& message, const ActorId& to) {
+  absl::StatusOr<Envelope> decoded = decode(encode(message, to));
+  REQUIRE(decoded.ok());
+  return *std::move(decoded);
 }
 
 void check_same(const std::optional<ClientError>& a, const std::optional<ClientError>& b) {
@@ -178,11 +178,11 @@ void check_same(const std::optional<ClientError>& a, const std::optional<ClientE
 TEST_CASE("peer codec: decoding and re-encoding gives the same bytes") {
   for (const auto& [message, to] : all_messages()) {
     const std::string bytes = encode(message, to);
-    const absl::StatusOr<Envelope> back = decode(bytes);
-    REQUIRE(back.ok());
-    CHECK(back->to == to);
-    CHECK(back->message.index() == message.index());
-    const std::string again = encode(back->message, back->to);
+    const absl::StatusOr<Envelope> decoded = decode(bytes);
+    REQUIRE(decoded.ok());
+    CHECK(decoded->to == to);
+    CHECK(decoded->message.index() == message.index());
+    const std::string again = encode(decoded->message, decoded->to);
     // Decoding has replaced 0 in `from` with the sender's number.
     pb::PeerMessage first, second;
     REQUIRE(first.ParseFromString(bytes));
@@ -197,32 +197,32 @@ TEST_CASE("peer codec: decoding and re-encoding gives the same bytes") {
 }
 
 TEST_CASE("peer codec: a mutation and its reply round-trip") {
-  const KeyMutation m = some_mutation();
-  const Envelope envelope = pass(m, kVnodeActor);
-  const KeyMutation& back = std::get<KeyMutation>(envelope.message);
+  const KeyMutation m = sample_mutation();
+  const Envelope envelope = round_trip(m, kVnodeActor);
+  const KeyMutation& decoded = std::get<KeyMutation>(envelope.message);
   CHECK(envelope.node == 0);
-  CHECK(back.op == m.op);
-  CHECK(back.shard == m.shard);
-  CHECK(back.pv == m.pv);
-  CHECK(back.placement == m.placement);
-  CHECK(back.bucket == m.bucket);
-  CHECK(back.key_hash == m.key_hash);
-  CHECK(back.operation == m.operation);
-  CHECK(back.key == m.key);
-  CHECK(back.value == m.value);
-  CHECK(back.elements == m.elements);
-  CHECK(back.amount == m.amount);
-  CHECK(back.now_ms == m.now_ms);
-  CHECK(back.request_token == m.request_token);
-  REQUIRE(back.seen);
-  CHECK(back.seen->placement == m.seen->placement);
-  CHECK(back.seen->hlc == m.seen->hlc);
-  CHECK(back.seen->past == m.seen->past);
+  CHECK(decoded.op == m.op);
+  CHECK(decoded.shard == m.shard);
+  CHECK(decoded.pv == m.pv);
+  CHECK(decoded.placement == m.placement);
+  CHECK(decoded.bucket == m.bucket);
+  CHECK(decoded.key_hash == m.key_hash);
+  CHECK(decoded.operation == m.operation);
+  CHECK(decoded.key == m.key);
+  CHECK(decoded.value == m.value);
+  CHECK(decoded.elements == m.elements);
+  CHECK(decoded.amount == m.amount);
+  CHECK(decoded.now_ms == m.now_ms);
+  CHECK(decoded.request_token == m.request_token);
+  REQUIRE(decoded.seen);
+  CHECK(decoded.seen->placement == m.seen->placement);
+  CHECK(decoded.seen->hlc == m.seen->hlc);
+  CHECK(decoded.seen->past == m.seen->past);
   for (const auto& [message, to] : all_messages()) {
     const auto* reply = std::get_if<KeyMutationReply>(&message);
     if (!reply) continue;
-    const Envelope answer = pass(message, to);
-    const KeyMutationReply& got = std::get<KeyMutationReply>(answer.message);
+    const Envelope decoded_reply = round_trip(message, to);
+    const KeyMutationReply& got = std::get<KeyMutationReply>(decoded_reply.message);
     CHECK(got.op == reply->op);
     CHECK(got.timestamp_ms == reply->timestamp_ms);
     CHECK(got.context == reply->context);
@@ -233,38 +233,38 @@ TEST_CASE("peer codec: a mutation and its reply round-trip") {
 }
 
 TEST_CASE("peer codec: a read reply round-trips with its entries and clock base") {
-  const KeyReadReply reply = some_read_reply();
-  const Envelope envelope = pass(reply, kCoordinatorActor);
-  const KeyReadReply& back = std::get<KeyReadReply>(envelope.message);
-  REQUIRE(back.state);
-  REQUIRE(back.state->entries.size() == reply.state->entries.size());
-  for (size_t i = 0; i < back.state->entries.size(); ++i) {
-    CHECK(back.state->entries[i].subkey == reply.state->entries[i].subkey);
-    CHECK(*back.state->entries[i].entry == *reply.state->entries[i].entry);
+  const KeyReadReply reply = sample_read_reply();
+  const Envelope envelope = round_trip(reply, kCoordinatorActor);
+  const KeyReadReply& decoded = std::get<KeyReadReply>(envelope.message);
+  REQUIRE(decoded.state);
+  REQUIRE(decoded.state->entries.size() == reply.state->entries.size());
+  for (size_t i = 0; i < decoded.state->entries.size(); ++i) {
+    CHECK(decoded.state->entries[i].subkey == reply.state->entries[i].subkey);
+    CHECK(*decoded.state->entries[i].entry == *reply.state->entries[i].entry);
   }
-  CHECK(back.base == reply.base);
-  CHECK(back.more);
-  CHECK(back.moved);
-  CHECK(back.now_ms == 8);
-  CHECK(back.context == "opaque");
+  CHECK(decoded.base == reply.base);
+  CHECK(decoded.more);
+  CHECK(decoded.moved);
+  CHECK(decoded.now_ms == 8);
+  CHECK(decoded.context == "opaque");
 }
 
 TEST_CASE("peer codec: node 0 becomes the sender, and other sources and targets are kept") {
-  KeyMutation mine = some_mutation();
-  CHECK(std::get<KeyMutation>(pass(mine, kVnodeActor).message).from == kSender);
+  KeyMutation local = sample_mutation();
+  CHECK(std::get<KeyMutation>(round_trip(local, kVnodeActor).message).from == kSender);
   KeyMutationReply reply;
-  CHECK(std::get<KeyMutationReply>(pass(reply, kCoordinatorActor).message).node == kSender);
+  CHECK(std::get<KeyMutationReply>(round_trip(reply, kCoordinatorActor).message).node == kSender);
   reply.node = 3;  // ignored: a reply is always attributed to its sender
-  CHECK(std::get<KeyMutationReply>(pass(reply, kCoordinatorActor).message).node == kSender);
+  CHECK(std::get<KeyMutationReply>(round_trip(reply, kCoordinatorActor).message).node == kSender);
   KeyAck ack;
-  CHECK(std::get<KeyAck>(pass(ack, kCoordinatorActor).message).node == kSender);
-  CHECK(std::get<KeyAck>(pass(ack, kCoordinatorActor).message).source == kSender);
+  CHECK(std::get<KeyAck>(round_trip(ack, kCoordinatorActor).message).node == kSender);
+  CHECK(std::get<KeyAck>(round_trip(ack, kCoordinatorActor).message).source == kSender);
   ack.source = 3;
-  CHECK(std::get<KeyAck>(pass(ack, kCoordinatorActor).message).source == 3);
+  CHECK(std::get<KeyAck>(round_trip(ack, kCoordinatorActor).message).source == 3);
   KeyPush push;
-  push.placement = kPlace;
+  push.placement = kPlacement;
   push.targets = {0, 3};
-  CHECK(std::get<KeyPush>(pass(push, kVnodeActor).message).targets ==
+  CHECK(std::get<KeyPush>(round_trip(push, kVnodeActor).message).targets ==
         std::vector<NodeNumber>{kSender, 3});
 }
 
@@ -286,48 +286,48 @@ TEST_CASE("peer codec: every body maps to its receiving actor") {
   delta.mutable_delta();
   CHECK(peer_target(delta) == ActorKind::kVnode);
   CHECK(is_between_vnodes(delta));
-  CHECK_FALSE(checked(delta).ok());
-  pb::PeerMessage chain;
-  chain.mutable_cluster_message();
-  CHECK(peer_target(chain) == ActorKind::kMembership);
-  CHECK_FALSE(checked(pb::PeerMessage{}).ok());
+  CHECK_FALSE(check_and_decode(delta).ok());
+  pb::PeerMessage membership;
+  membership.mutable_cluster_message();
+  CHECK(peer_target(membership) == ActorKind::kMembership);
+  CHECK_FALSE(check_and_decode(pb::PeerMessage{}).ok());
 }
 
 TEST_CASE("peer codec: malformed messages are rejected") {
-  const auto refused = [](auto&& damage, const Message& message, const ActorId& to) {
+  const auto rejected = [](auto&& corrupt, const Message& message, const ActorId& to) {
     pb::PeerMessage out;
     REQUIRE(to_peer(message, to, &out));
     out.set_from_node(kSender);
-    REQUIRE(checked(out).ok());
-    damage(out);
-    return !checked(out).ok();
+    REQUIRE(check_and_decode(out).ok());
+    corrupt(out);
+    return !check_and_decode(out).ok();
   };
-  const Message mutation = some_mutation();
-  CHECK(refused([](auto& m) { m.mutable_mutate()->set_operation(kOperations); }, mutation,
-                kVnodeActor));
-  CHECK(refused([](auto& m) { m.mutable_mutate()->set_operation(int(Operation::kGet)); }, mutation,
-                kVnodeActor));
-  CHECK(refused([](auto& m) { m.mutable_mutate()->clear_key(); }, mutation, kVnodeActor));
-  CHECK(refused([](auto& m) { m.mutable_mutate()->set_context("x"); }, mutation, kVnodeActor));
-  CHECK(refused([](auto& m) { m.mutable_mutate()->mutable_origin()->set_shard(65536); }, mutation,
-                kVnodeActor));
-  CHECK(refused([](auto& m) { m.set_replication_n(10); }, mutation, kVnodeActor));
-  CHECK(refused([](auto& m) { m.set_partition(65536); }, mutation, kVnodeActor));
+  const Message mutation = sample_mutation();
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->set_operation(kOperations); }, mutation,
+                 kVnodeActor));
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->set_operation(int(Operation::kGet)); }, mutation,
+                 kVnodeActor));
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->clear_key(); }, mutation, kVnodeActor));
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->set_context("x"); }, mutation, kVnodeActor));
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->mutable_origin()->set_shard(65536); }, mutation,
+                 kVnodeActor));
+  CHECK(rejected([](auto& m) { m.set_replication_n(10); }, mutation, kVnodeActor));
+  CHECK(rejected([](auto& m) { m.set_partition(65536); }, mutation, kVnodeActor));
   // The reply would go to an unrelated operation on another node.
-  CHECK(refused([](auto& m) { m.mutable_mutate()->mutable_origin()->set_node(kSender + 1); },
-                mutation, kVnodeActor));
-  const Message read = some_read();
-  CHECK(refused([](auto& m) { m.mutable_read()->mutable_origin()->set_node(kSender + 1); }, read,
-                kVnodeActor));
-  CHECK(refused([](auto& m) { m.mutable_read()->add_subkeys("?"); }, read, kVnodeActor));
-  CHECK(refused([](auto& m) { m.mutable_read()->add_subkeys(m.read().subkeys(0)); }, read,
-                kVnodeActor));
-  const Message reply = some_read_reply();
-  CHECK(refused([](auto& m) { m.mutable_read_reply()->mutable_entries()->SwapElements(0, 1); },
-                reply, kCoordinatorActor));
-  CHECK(refused([](auto& m) { m.mutable_read_reply()->mutable_entries(0)->clear_entry(); }, reply,
-                kCoordinatorActor));
-  CHECK(refused(
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->mutable_origin()->set_node(kSender + 1); },
+                 mutation, kVnodeActor));
+  const Message read = sample_read();
+  CHECK(rejected([](auto& m) { m.mutable_read()->mutable_origin()->set_node(kSender + 1); }, read,
+                 kVnodeActor));
+  CHECK(rejected([](auto& m) { m.mutable_read()->add_subkeys("?"); }, read, kVnodeActor));
+  CHECK(rejected([](auto& m) { m.mutable_read()->add_subkeys(m.read().subkeys(0)); }, read,
+                 kVnodeActor));
+  const Message reply = sample_read_reply();
+  CHECK(rejected([](auto& m) { m.mutable_read_reply()->mutable_entries()->SwapElements(0, 1); },
+                 reply, kCoordinatorActor));
+  CHECK(rejected([](auto& m) { m.mutable_read_reply()->mutable_entries(0)->clear_entry(); }, reply,
+                 kCoordinatorActor));
+  CHECK(rejected(
       [](auto& m) {
         m.mutable_read_reply()->set_failed(true);
         m.mutable_read_reply()->mutable_error()->set_code(99);
@@ -339,16 +339,16 @@ TEST_CASE("peer codec: truncations and bit flips give a valid message or an erro
   for (const auto& [message, to] : all_messages()) {
     const std::string bytes = encode(message, to);
     for (size_t length = 0; length < bytes.size(); ++length) {
-      const absl::StatusOr<Envelope> cut = decode(bytes.substr(0, length));
-      if (cut.ok()) CHECK(cut->message.index() == message.index());
+      const absl::StatusOr<Envelope> truncated = decode(bytes.substr(0, length));
+      if (truncated.ok()) CHECK(truncated->message.index() == message.index());
     }
     for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
       std::string flipped = bytes;
       flipped[bit / 8] = char(flipped[bit / 8] ^ (1 << bit % 8));
-      const absl::StatusOr<Envelope> back = decode(flipped);
-      if (!back.ok()) continue;
+      const absl::StatusOr<Envelope> decoded = decode(flipped);
+      if (!decoded.ok()) continue;
       pb::PeerMessage out;
-      CHECK(to_peer(back->message, back->to, &out));
+      CHECK(to_peer(decoded->message, decoded->to, &out));
     }
   }
 }

@@ -10,107 +10,107 @@ namespace {
 
 // Only this many replica IDs can be referenced, which keeps the linear search cheap. Further IDs
 // are always written in full.
-constexpr size_t kPlacesMax = 64;
+constexpr size_t kBackRefsMax = 64;
 
 // ---- traversal: visits every replica ID in a message. The order is part of the wire format.
 
 template <typename F>
-void walk(pb::Dot* dot, F& each) {
-  if (dot->has_replica()) each(dot->mutable_replica());
+void walk(pb::Dot* dot, F& visit) {
+  if (dot->has_replica()) visit(dot->mutable_replica());
 }
 
 template <typename F>
-void walk(pb::ReplicaClock* clock, F& each) {
-  if (clock->has_replica()) each(clock->mutable_replica());
+void walk(pb::ReplicaClock* clock, F& visit) {
+  if (clock->has_replica()) visit(clock->mutable_replica());
 }
 
 template <typename F>
-void walk(pb::ReplicaId* replica, F& each) {
-  each(replica);
+void walk(pb::ReplicaId* replica, F& visit) {
+  visit(replica);
 }
 
 template <typename F, typename M>
-void walk(google::protobuf::RepeatedPtrField<M>* all, F& each);
+void walk(google::protobuf::RepeatedPtrField<M>* items, F& visit);
 
 template <typename F>
-void walk(pb::KeyEntry* entry, F& each) {
+void walk(pb::KeyEntry* entry, F& visit) {
   if (!entry->has_entry()) return;
   pb::Entry* inner = entry->mutable_entry();
   for (pb::LiveDot& live : *inner->mutable_live()) {
-    if (live.has_dot()) walk(live.mutable_dot(), each);
+    if (live.has_dot()) walk(live.mutable_dot(), visit);
   }
-  walk(inner->mutable_context(), each);
+  walk(inner->mutable_context(), visit);
 }
 
 template <typename F>
-void walk(pb::LoggedDot* logged, F& each) {
-  if (logged->has_dot()) walk(logged->mutable_dot(), each);
+void walk(pb::LoggedDot* logged, F& visit) {
+  if (logged->has_dot()) walk(logged->mutable_dot(), visit);
 }
 
 template <typename F>
-void walk(pb::TokenAnswer* answer, F& each) {
-  if (answer->has_answer() && answer->answer().has_dot())
-    walk(answer->mutable_answer()->mutable_dot(), each);
+void walk(pb::KeyedResult* result, F& visit) {
+  if (result->has_result() && result->result().has_dot())
+    walk(result->mutable_result()->mutable_dot(), visit);
 }
 
 template <typename F>
-void walk(pb::KeyUpdate* update, F& each) {
-  walk(update->mutable_entries(), each);
-  walk(update->mutable_dots(), each);
-  walk(update->mutable_answers(), each);
+void walk(pb::KeyUpdate* update, F& visit) {
+  walk(update->mutable_entries(), visit);
+  walk(update->mutable_dots(), visit);
+  walk(update->mutable_results(), visit);
 }
 
 template <typename F, typename M>
-void walk(google::protobuf::RepeatedPtrField<M>* all, F& each) {
-  for (M& one : *all) walk(&one, each);
+void walk(google::protobuf::RepeatedPtrField<M>* items, F& visit) {
+  for (M& item : *items) walk(&item, visit);
 }
 
 template <typename F>
-void walk(pb::Updates* updates, F& each) {
-  walk(updates->mutable_base(), each);
-  walk(updates->mutable_keys(), each);
-  walk(updates->mutable_voids(), each);
+void walk(pb::Updates* updates, F& visit) {
+  walk(updates->mutable_base(), visit);
+  walk(updates->mutable_keys(), visit);
+  walk(updates->mutable_voids(), visit);
 }
 
 template <typename F>
-void walk(pb::Announcement* announcement, F& each) {
-  walk(announcement->mutable_clock(), each);
-  walk(announcement->mutable_fence(), each);
-  walk(announcement->mutable_contexts(), each);
-  walk(announcement->mutable_sealed(), each);
+void walk(pb::Announcement* announcement, F& visit) {
+  walk(announcement->mutable_clock(), visit);
+  walk(announcement->mutable_fence(), visit);
+  walk(announcement->mutable_contexts(), visit);
+  walk(announcement->mutable_sealed(), visit);
 }
 
 template <typename F>
-void walk(pb::SnapshotPart* part, F& each) {
-  walk(part->mutable_clock(), each);
-  if (part->has_updates()) walk(part->mutable_updates(), each);
-  walk(part->mutable_answers(), each);
-  walk(part->mutable_log(), each);
-  walk(part->mutable_voids(), each);
+void walk(pb::SnapshotPart* part, F& visit) {
+  walk(part->mutable_clock(), visit);
+  if (part->has_updates()) walk(part->mutable_updates(), visit);
+  walk(part->mutable_results(), visit);
+  walk(part->mutable_log(), visit);
+  walk(part->mutable_voids(), visit);
 }
 
 template <typename F>
-void walk(pb::ReadReply* reply, F& each) {
-  walk(reply->mutable_entries(), each);
-  walk(reply->mutable_base(), each);
+void walk(pb::ReadReply* reply, F& visit) {
+  walk(reply->mutable_entries(), visit);
+  walk(reply->mutable_base(), visit);
 }
 
 template <typename F>
-void walk(pb::PeerMessage* message, F& each) {
-  if (message->has_from_replica()) each(message->mutable_from_replica());
+void walk(pb::PeerMessage* message, F& visit) {
+  if (message->has_from_replica()) visit(message->mutable_from_replica());
   switch (message->body_case()) {
     case pb::PeerMessage::kDelta:
-      return walk(message->mutable_delta(), each);
+      return walk(message->mutable_delta(), visit);
     case pb::PeerMessage::kGossip:
-      return walk(message->mutable_gossip(), each);
+      return walk(message->mutable_gossip(), visit);
     case pb::PeerMessage::kPush:
-      return walk(message->mutable_push(), each);
+      return walk(message->mutable_push(), visit);
     case pb::PeerMessage::kAnnouncement:
-      return walk(message->mutable_announcement(), each);
+      return walk(message->mutable_announcement(), visit);
     case pb::PeerMessage::kSnapshotPart:
-      return walk(message->mutable_snapshot_part(), each);
+      return walk(message->mutable_snapshot_part(), visit);
     case pb::PeerMessage::kReadReply:
-      return walk(message->mutable_read_reply(), each);
+      return walk(message->mutable_read_reply(), visit);
     default:
       return;  // not compressed: too few replica IDs
   }
@@ -119,55 +119,56 @@ void walk(pb::PeerMessage* message, F& each) {
 // ---- visitors
 
 // The replica IDs that have been written in full so far.
-struct Named {
-  std::array<pb::ReplicaId*, kPlacesMax> replicas;
+struct ReplicaTable {
+  std::array<pb::ReplicaId*, kBackRefsMax> replicas;
   size_t count = 0;
 
   void add(pb::ReplicaId* replica) {
-    if (count < kPlacesMax) replicas[count++] = replica;
+    if (count < kBackRefsMax) replicas[count++] = replica;
   }
 };
 
-struct Shorten {
-  Named named;
-  bool any = false;
+struct Compressor {
+  ReplicaTable table;
+  bool changed = false;
 
   void operator()(pb::ReplicaId* replica) {
-    for (size_t i = 0; i < named.count; ++i) {
-      const pb::ReplicaId& before = *named.replicas[i];
-      if (before.life() != replica->life() || before.node() != replica->node() ||
-          before.incarnation() != replica->incarnation())
+    for (size_t i = 0; i < table.count; ++i) {
+      const pb::ReplicaId& earlier = *table.replicas[i];
+      if (earlier.generation() != replica->generation() || earlier.node() != replica->node() ||
+          earlier.incarnation() != replica->incarnation())
         continue;
       replica->Clear();
-      replica->set_place(uint32_t(i + 1));
-      any = true;
+      replica->set_back_ref(uint32_t(i + 1));
+      changed = true;
       return;
     }
-    named.add(replica);
+    table.add(replica);
   }
 };
 
-struct Lengthen {
-  Named named;
-  bool sound = true;
+struct Expander {
+  ReplicaTable table;
+  bool valid = true;
 
   void operator()(pb::ReplicaId* replica) {
-    const uint32_t place = replica->place();
-    if (place == 0) return named.add(replica);
-    const bool alone = replica->node() == 0 && replica->incarnation() == 0 && replica->life() == 0;
-    if (place > named.count || !alone) {
-      sound = false;
+    const uint32_t back_ref = replica->back_ref();
+    if (back_ref == 0) return table.add(replica);
+    const bool only_ref =
+        replica->node() == 0 && replica->incarnation() == 0 && replica->generation() == 0;
+    if (back_ref > table.count || !only_ref) {
+      valid = false;
     } else {
-      *replica = *named.replicas[place - 1];
+      *replica = *table.replicas[back_ref - 1];
     }
   }
 };
 
-bool lengthen(pb::PeerMessage* message) {
-  message->clear_has_places();
-  Lengthen each;
-  walk(message, each);
-  return each.sound;
+bool expand_back_refs(pb::PeerMessage* message) {
+  message->clear_has_back_refs();
+  Expander visit;
+  walk(message, visit);
+  return visit.valid;
 }
 
 }  // namespace
@@ -176,24 +177,24 @@ WireForm wire_form(const Configuration& configuration, NodeNumber to) {
   return configuration.member(to) ? WireForm::kShort : WireForm::kFull;
 }
 
-void put_in_form(WireForm form, pb::PeerMessage* message) {
-  const bool wanted = form == WireForm::kShort;
-  if (message->has_places() == wanted) return;
-  if (!wanted) {
-    lengthen(message);
+void convert_to_form(WireForm form, pb::PeerMessage* message) {
+  const bool want_short = form == WireForm::kShort;
+  if (message->has_back_refs() == want_short) return;
+  if (!want_short) {
+    expand_back_refs(message);
     return;
   }
-  Shorten each;
-  walk(message, each);
-  if (each.any) message->set_has_places(true);
+  Compressor visit;
+  walk(message, visit);
+  if (visit.changed) message->set_has_back_refs(true);
 }
 
 absl::Status read_peer_message(std::string_view bytes, pb::PeerMessage* message) {
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
     return absl::InvalidArgumentError("cannot parse the peer message");
   }
-  if (!message->has_places()) return absl::OkStatus();
-  if (!lengthen(message)) {
+  if (!message->has_back_refs()) return absl::OkStatus();
+  if (!expand_back_refs(message)) {
     return absl::InvalidArgumentError("the peer message has an invalid replica back-reference");
   }
   return absl::OkStatus();

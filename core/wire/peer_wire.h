@@ -24,7 +24,7 @@ WireForm wire_form(const Configuration& configuration, NodeNumber to);
 
 // Converts `message`, which may be in either form, to `form`. The two forms are identical if no
 // replica ID occurs twice.
-void put_in_form(WireForm form, pb::PeerMessage* message);
+void convert_to_form(WireForm form, pb::PeerMessage* message);
 
 // Parses bytes from a peer into the full form. Returns InvalidArgument if they are malformed.
 absl::Status read_peer_message(std::string_view bytes, pb::PeerMessage* message);

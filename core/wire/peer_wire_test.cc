@@ -62,68 +62,68 @@ Configuration configuration() {
     members[node - 1].node = node;
     members[node - 1].node_id = "n" + std::to_string(node);
   }
-  return found_cluster(std::string(16, 'c'), 4, members, BucketConfig{});
+  return initial_configuration(std::string(16, 'c'), 4, members, BucketConfig{});
 }
 
 }  // namespace
 
 TEST_CASE("peer wire: the short form of a replicated write is a sixth smaller and round-trips") {
   const pb::PeerMessage full = replicated_write();
-  pb::PeerMessage brief = full;
-  put_in_form(WireForm::kShort, &brief);
-  MESSAGE("a replicated write: " << full.ByteSizeLong() << " bytes, " << brief.ByteSizeLong()
+  pb::PeerMessage compact = full;
+  convert_to_form(WireForm::kShort, &compact);
+  MESSAGE("a replicated write: " << full.ByteSizeLong() << " bytes, " << compact.ByteSizeLong()
                                  << " in the short form");
-  CHECK(brief.ByteSizeLong() * 6 <= full.ByteSizeLong() * 5);
-  put_in_form(WireForm::kShort, &brief);  // no-op: already in the short form
+  CHECK(compact.ByteSizeLong() * 6 <= full.ByteSizeLong() * 5);
+  convert_to_form(WireForm::kShort, &compact);  // no-op: already in the short form
   pb::PeerMessage read;
-  REQUIRE(read_peer_message(brief.SerializeAsString(), &read).ok());
+  REQUIRE(read_peer_message(compact.SerializeAsString(), &read).ok());
   CHECK(read.SerializeAsString() == full.SerializeAsString());
-  put_in_form(WireForm::kFull, &brief);
-  CHECK(brief.SerializeAsString() == full.SerializeAsString());
+  convert_to_form(WireForm::kFull, &compact);
+  CHECK(compact.SerializeAsString() == full.SerializeAsString());
 }
 
 TEST_CASE("peer wire: validation rejects a message that is still in the short form") {
   pb::PeerMessage message = replicated_write();
-  put_in_form(WireForm::kShort, &message);
+  convert_to_form(WireForm::kShort, &message);
   CHECK_FALSE(check_peer_message(message).ok());
 }
 
 TEST_CASE("peer wire: a back-reference that is out of range or has other fields is rejected") {
   pb::PeerMessage message = replicated_write();
-  put_in_form(WireForm::kShort, &message);
+  convert_to_form(WireForm::kShort, &message);
   pb::PeerMessage read;
   pb::ReplicaId* dot =
       message.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot()->mutable_replica();
-  REQUIRE(dot->place() == 1);
-  const auto refused = [&] { return !read_peer_message(message.SerializeAsString(), &read).ok(); };
-  CHECK_FALSE(refused());
-  dot->set_place(4);
-  CHECK(refused());
-  dot->set_place(UINT32_MAX);
-  CHECK(refused());
-  dot->set_place(1);
-  dot->set_life(5);
-  CHECK(refused());
+  REQUIRE(dot->back_ref() == 1);
+  const auto rejected = [&] { return !read_peer_message(message.SerializeAsString(), &read).ok(); };
+  CHECK_FALSE(rejected());
+  dot->set_back_ref(4);
+  CHECK(rejected());
+  dot->set_back_ref(UINT32_MAX);
+  CHECK(rejected());
+  dot->set_back_ref(1);
+  dot->set_generation(5);
+  CHECK(rejected());
   // Without the flag, back-references are not expanded, and validation rejects them.
-  message.clear_has_places();
-  REQUIRE_FALSE(refused());
+  message.clear_has_back_refs();
+  REQUIRE_FALSE(rejected());
   CHECK_FALSE(check_peer_message(read).ok());
 }
 
 TEST_CASE("peer wire: replica IDs beyond the back-reference limit are written in full") {
   pb::PeerMessage message = replicated_write();
   for (uint32_t round = 0; round < 2; ++round) {
-    for (uint64_t life = 0; life < 200; ++life) {
+    for (uint64_t generation = 0; generation < 200; ++generation) {
       pb::Dot* dot = message.mutable_delta()->add_voids();
-      to_pb(crdt::Dot{{7, 16, life}, 1 + round}, dot);
+      to_pb(crdt::Dot{{7, 16, generation}, 1 + round}, dot);
     }
   }
   const std::string full = message.SerializeAsString();
-  put_in_form(WireForm::kShort, &message);
-  const std::string brief = message.SerializeAsString();
-  CHECK(brief.size() < full.size());
+  convert_to_form(WireForm::kShort, &message);
+  const std::string compact = message.SerializeAsString();
+  CHECK(compact.size() < full.size());
   pb::PeerMessage read;
-  REQUIRE(read_peer_message(brief, &read).ok());
+  REQUIRE(read_peer_message(compact, &read).ok());
   CHECK(read.SerializeAsString() == full);
 }
 
@@ -133,8 +133,8 @@ TEST_CASE("peer wire: members are sent the short form") {
 }
 
 TEST_CASE("peer wire: an unknown field is rejected at any depth") {
-  const auto with_field = [](google::protobuf::Message* inside) {
-    inside->GetReflection()->MutableUnknownFields(inside)->AddVarint(1000, 1);
+  const auto with_field = [](google::protobuf::Message* target) {
+    target->GetReflection()->MutableUnknownFields(target)->AddVarint(1000, 1);
   };
   pb::PeerMessage message = replicated_write();
   REQUIRE(check_peer_message(message).ok());

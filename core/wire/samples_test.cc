@@ -41,7 +41,7 @@ using google::protobuf::TextFormat;
 
 namespace {
 
-const std::string kFolder = std::string(VORDB_SOURCE_DIR) + "/proto/samples/";
+const std::string kSamplesDir = std::string(VORDB_SOURCE_DIR) + "/proto/samples/";
 
 struct Sample {
   std::string text;
@@ -51,10 +51,10 @@ struct Sample {
 
 // ---- filling every field of a message with a valid value
 
-constexpr int kDeepest = 9;
+constexpr int kDepthMax = 9;
 void fill(AnyMessage* message, int depth, uint32_t round);
 
-std::string some_text(const FieldDescriptor* field, uint32_t round) {
+std::string sample_text(const FieldDescriptor* field, uint32_t round) {
   const auto& options = field->options();
   if (options.GetExtension(pb::is_subkey)) return std::string(1, '\1') + char('a' + round);
   if (field->name().find("address") != std::string::npos)
@@ -67,7 +67,7 @@ std::string some_text(const FieldDescriptor* field, uint32_t round) {
   return text;
 }
 
-int64_t some_number(const FieldDescriptor* field, uint32_t round) {
+int64_t sample_number(const FieldDescriptor* field, uint32_t round) {
   const auto& options = field->options();
   int64_t number = 1 + round;
   if (options.GetExtension(pb::bound) == pb::HLC) number = 113'600'000'000'000'000 + round;
@@ -78,25 +78,25 @@ int64_t some_number(const FieldDescriptor* field, uint32_t round) {
 
 void fill_field(AnyMessage* message, const FieldDescriptor* field, int depth, uint32_t round) {
   const auto* reflection = message->GetReflection();
-  const bool many = field->is_repeated();
-  const int64_t n = some_number(field, round);
+  const bool repeated = field->is_repeated();
+  const int64_t n = sample_number(field, round);
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_MESSAGE:
       if (depth > 0) {
-        fill(many ? reflection->AddMessage(message, field)
-                  : reflection->MutableMessage(message, field),
+        fill(repeated ? reflection->AddMessage(message, field)
+                      : reflection->MutableMessage(message, field),
              depth - 1, round);
       }
       return;
     case FieldDescriptor::CPPTYPE_STRING:
-      return many ? reflection->AddString(message, field, some_text(field, round))
-                  : reflection->SetString(message, field, some_text(field, round));
+      return repeated ? reflection->AddString(message, field, sample_text(field, round))
+                      : reflection->SetString(message, field, sample_text(field, round));
     case FieldDescriptor::CPPTYPE_UINT32:
-      return many ? reflection->AddUInt32(message, field, uint32_t(n))
-                  : reflection->SetUInt32(message, field, uint32_t(n));
+      return repeated ? reflection->AddUInt32(message, field, uint32_t(n))
+                      : reflection->SetUInt32(message, field, uint32_t(n));
     case FieldDescriptor::CPPTYPE_UINT64:
-      return many ? reflection->AddUInt64(message, field, uint64_t(n))
-                  : reflection->SetUInt64(message, field, uint64_t(n));
+      return repeated ? reflection->AddUInt64(message, field, uint64_t(n))
+                      : reflection->SetUInt64(message, field, uint64_t(n));
     case FieldDescriptor::CPPTYPE_INT64:
       return reflection->SetInt64(message, field, n);
     case FieldDescriptor::CPPTYPE_BOOL:
@@ -131,9 +131,9 @@ void write_sample(const std::string& file, const Sample& sample) {
   std::filesystem::create_directories(std::filesystem::path(file).parent_path());
   std::ofstream out(file, std::ios::binary);
   out << sample.text;
-  const auto put = [&](const char* what, const std::string& bytes) {
+  const auto put = [&](const char* section, const std::string& bytes) {
     const std::string hex = absl::BytesToHexString(bytes);
-    out << "--- " << what << "\n";
+    out << "--- " << section << "\n";
     for (size_t at = 0; at < hex.size(); at += 80) out << hex.substr(at, 80) << "\n";
   };
   if (!sample.key.empty()) put("key", sample.key);
@@ -169,7 +169,7 @@ std::set<std::string>& seen() {
 // `message`.
 Sample sample_of(const std::string& name, const std::string& key, const AnyMessage& message,
                  const std::string& bytes) {
-  const std::string file = kFolder + name + ".txt";
+  const std::string file = kSamplesDir + name + ".txt";
   seen().insert(name + ".txt");
   if (!std::filesystem::exists(file) && std::getenv("VORDB_REWRITE_SAMPLES"))
     write_sample(file, {print(message), key, bytes});
@@ -181,38 +181,38 @@ Sample sample_of(const std::string& name, const std::string& key, const AnyMessa
 // Checks that `read`, parsed from the sample's bytes, equals the message in the sample's text.
 void check_message(const Sample& sample, AnyMessage* read, const std::string& name) {
   INFO(name);
-  std::unique_ptr<AnyMessage> said(read->New());
-  REQUIRE(TextFormat::ParseFromString(sample.text, said.get()));
-  CHECK(print(*read) == print(*said));
-  CHECK(read->SerializeAsString() == said->SerializeAsString());
+  std::unique_ptr<AnyMessage> from_text(read->New());
+  REQUIRE(TextFormat::ParseFromString(sample.text, from_text.get()));
+  CHECK(print(*read) == print(*from_text));
+  CHECK(read->SerializeAsString() == from_text->SerializeAsString());
 }
 
-void check_wire(const std::string& name, const AnyMessage& some) {
-  const Sample sample = sample_of(name, "", some, some.SerializeAsString());
-  std::unique_ptr<AnyMessage> read(some.New());
+void check_wire(const std::string& name, const AnyMessage& example) {
+  const Sample sample = sample_of(name, "", example, example.SerializeAsString());
+  std::unique_ptr<AnyMessage> read(example.New());
   REQUIRE(read->ParseFromString(sample.bytes));
   CHECK(read->SerializeAsString() == sample.bytes);
   check_message(sample, read.get(), name);
 }
 
-void check_record(const std::string& name, const std::string& key, const AnyMessage& some) {
-  const Sample sample = sample_of(name, key, some, seal_record(key, some));
+void check_record(const std::string& name, const std::string& key, const AnyMessage& example) {
+  const Sample sample = sample_of(name, key, example, encode_record(key, example));
   CHECK_MESSAGE(sample.key == key, name << " has a different record key than its sample");
-  std::unique_ptr<AnyMessage> read(some.New());
-  REQUIRE_MESSAGE(open_record(key, sample.bytes, read.get()).ok(), name);
-  CHECK(seal_record(key, *read) == sample.bytes);
+  std::unique_ptr<AnyMessage> read(example.New());
+  REQUIRE_MESSAGE(decode_record(key, sample.bytes, read.get()).ok(), name);
+  CHECK(encode_record(key, *read) == sample.bytes);
   check_message(sample, read.get(), name);
 }
 
 template <typename M>
 M filled() {
   M message;
-  fill(&message, kDeepest, 0);
+  fill(&message, kDepthMax, 0);
   return message;
 }
 
 // A cluster of three with a leaving member, a user-created bucket and a moving partition.
-Configuration some_configuration() {
+Configuration sample_configuration() {
   std::vector<Member> members;
   for (NodeNumber node = 1; node <= 3; ++node) {
     Member member;
@@ -224,12 +224,12 @@ Configuration some_configuration() {
     member.disk_id = std::string(16, char('a' + node));
     members.push_back(member);
   }
-  Configuration made = found_cluster(std::string(16, 'c'), 2, members, BucketConfig{});
+  Configuration result = initial_configuration(std::string(16, 'c'), 2, members, BucketConfig{});
   BucketConfig config;
   config.name = "sessions";
   config.type = BucketType::kOrswot;
   config.ttl_seconds = 60;
-  Configuration next = *create_bucket(made, config);
+  Configuration next = *create_bucket(result, config);
   next.members[2].status = MemberStatus::kLeaving;
   next.partitions[0].move = next.partitions[0].pv = next.epoch;
   next.partitions[0].next = {1, 2};
@@ -240,23 +240,24 @@ Configuration some_configuration() {
 }
 
 Configuration with_features() {
-  Configuration made = some_configuration();
-  made.members[0].features = made.members[1].features = made.features_on = {"short-replicas"};
-  return made;
+  Configuration result = sample_configuration();
+  result.members[0].features = result.members[1].features =
+      result.enabled_features = {"short-replicas"};
+  return result;
 }
 
 // A user in the middle of a secret rotation, and the anonymous user.
 Configuration with_users() {
-  Configuration made = some_configuration();
-  for (Member& member : made.members) member.features = made.features_on = {"users"};
-  made.users.push_back(
-      {++made.epoch,
+  Configuration result = sample_configuration();
+  for (Member& member : result.members) member.features = result.enabled_features = {"users"};
+  result.users.push_back(
+      {++result.epoch,
        "shop",
        {std::string(32, 'a'), std::string(32, 'b')},
        {*parse_grant("admin"), *parse_grant("read,write:cart*"), *parse_grant("buckets:tmp")}});
-  made.users.push_back(
-      {++made.epoch, "anonymous", {}, {*parse_grant("monitor"), *parse_grant("read:*")}});
-  return made;
+  result.users.push_back(
+      {++result.epoch, "anonymous", {}, {*parse_grant("monitor"), *parse_grant("read:*")}});
+  return result;
 }
 
 pb::Configuration record_of(const Configuration& configuration) {
@@ -266,9 +267,9 @@ pb::Configuration record_of(const Configuration& configuration) {
 }
 
 // Replaces every nested configuration with a valid one.
-void put_configurations(AnyMessage* message) {
+void set_valid_configurations(AnyMessage* message) {
   if (message->GetDescriptor() == pb::Configuration::descriptor()) {
-    message->CopyFrom(record_of(some_configuration()));
+    message->CopyFrom(record_of(sample_configuration()));
     return;
   }
   const auto* reflection = message->GetReflection();
@@ -276,20 +277,20 @@ void put_configurations(AnyMessage* message) {
   reflection->ListFields(*message, &fields);
   for (const FieldDescriptor* field : fields) {
     if (field->message_type() != nullptr && !field->is_repeated())
-      put_configurations(reflection->MutableMessage(message, field));
+      set_valid_configurations(reflection->MutableMessage(message, field));
   }
 }
 
 // Returns a message with the row's body and all header fields filled.
 pb::PeerMessage peer_message(const MessageRow& row) {
   pb::PeerMessage message = filled<pb::PeerMessage>();
-  AnyMessage* of = &message;
-  if (row.of_cluster) of = message.mutable_cluster_message();
-  const FieldDescriptor* body = of->GetDescriptor()->FindFieldByNumber(row.body);
-  fill(of->GetReflection()->MutableMessage(of, body), kDeepest, 0);
+  AnyMessage* parent = &message;
+  if (row.is_cluster) parent = message.mutable_cluster_message();
+  const FieldDescriptor* body = parent->GetDescriptor()->FindFieldByNumber(row.body);
+  fill(parent->GetReflection()->MutableMessage(parent, body), kDepthMax, 0);
   message.mutable_from_replica()->set_node(message.from_node());
-  message.clear_has_places();
-  put_configurations(&message);
+  message.clear_has_back_refs();
+  set_valid_configurations(&message);
   return message;
 }
 
@@ -304,9 +305,9 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
     case Table::kDots:
       *name = "dot";
       return std::make_unique<pb::DotRecord>(filled<pb::DotRecord>());
-    case Table::kAnswers:
+    case Table::kResults:
       *name = "stored_result";
-      return std::make_unique<pb::AnsweredRequest>(filled<pb::AnsweredRequest>());
+      return std::make_unique<pb::StoredResult>(filled<pb::StoredResult>());
     case Table::kTouched:
     case Table::kPurges:
     case Table::kUnstripped:
@@ -323,7 +324,7 @@ TEST_CASE("samples: every peer message has a sample that passes validation") {
     const std::string name = "peer/" + row.name();
     check_wire(name, peer_message(row));
     pb::PeerMessage read;
-    REQUIRE(read_peer_message(read_sample(kFolder + name + ".txt").bytes, &read).ok());
+    REQUIRE(read_peer_message(read_sample(kSamplesDir + name + ".txt").bytes, &read).ok());
     CHECK_MESSAGE(check_peer_message(read) == absl::OkStatus(), name);
   }
 }
@@ -331,16 +332,16 @@ TEST_CASE("samples: every peer message has a sample that passes validation") {
 TEST_CASE("samples: the short form of a message expands to a valid message and round-trips") {
   for (const MessageRow& row : message_table()) {
     const pb::PeerMessage full = peer_message(row);
-    pb::PeerMessage brief = full;
-    put_in_form(WireForm::kShort, &brief);
-    if (!brief.has_places()) continue;
+    pb::PeerMessage compact = full;
+    convert_to_form(WireForm::kShort, &compact);
+    if (!compact.has_back_refs()) continue;
     const std::string name = "peer/" + row.name() + ".short";
-    check_wire(name, brief);
-    const Sample sample = read_sample(kFolder + name + ".txt");
+    check_wire(name, compact);
+    const Sample sample = read_sample(kSamplesDir + name + ".txt");
     pb::PeerMessage read;
     REQUIRE(read_peer_message(sample.bytes, &read).ok());
     CHECK(check_peer_message(read) == absl::OkStatus());
-    put_in_form(WireForm::kShort, &read);
+    convert_to_form(WireForm::kShort, &read);
     CHECK(read.SerializeAsString() == sample.bytes);
   }
 }
@@ -356,8 +357,8 @@ TEST_CASE("samples: every client request and response") {
     for (int i = 0; i < bodies->field_count(); ++i) {
       std::unique_ptr<AnyMessage> message(
           google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
-      fill(message.get(), kDeepest, 0);
-      fill(message->GetReflection()->MutableMessage(message.get(), bodies->field(i)), kDeepest, 0);
+      fill(message.get(), kDepthMax, 0);
+      fill(message->GetReflection()->MutableMessage(message.get(), bodies->field(i)), kDepthMax, 0);
       check_wire("client/" + type->name() + "." + bodies->field(i)->name(), *message);
     }
   }
@@ -369,41 +370,42 @@ TEST_CASE("samples: on-disk records and their keys") {
   const crdt::ReplicaId replica{1, 16, 0x100000001};
   pb::NodeRecord node = filled<pb::NodeRecord>();
   pb::AcceptorRecord acceptor = filled<pb::AcceptorRecord>();
-  put_configurations(&node);
-  put_configurations(&acceptor);
+  set_valid_configurations(&node);
+  set_valid_configurations(&acceptor);
   check_record("disk/node", vnode::node_record_key(), node);
   check_record("disk/acceptor", vnode::acceptor_record_key(), acceptor);
   check_record("disk/vnode_state", vnode::vnode_state_key(id), filled<pb::VnodeState>());
   check_record("disk/clock_row", vnode::clock_row_key(id, replica), filled<pb::ReplicaClock>());
-  check_record("disk/hlc_upper_bound", vnode::hlc_upper_bound_key(2), filled<pb::CeilingRecord>());
+  check_record("disk/hlc_upper_bound", vnode::hlc_upper_bound_key(2),
+               filled<pb::HlcUpperBoundRecord>());
   for (const char table : std::string("edtpxga")) {
     std::string name;
-    const std::unique_ptr<AnyMessage> some = record_in(Table(table), &name);
-    if (!some) continue;
-    check_record("disk/" + name, vnode::record_key(id, Table(table), "name"), *some);
+    const std::unique_ptr<AnyMessage> example = record_in(Table(table), &name);
+    if (!example) continue;
+    check_record("disk/" + name, vnode::record_key(id, Table(table), "name"), *example);
   }
 }
 
 TEST_CASE("samples: configurations with and without features round-trip") {
   const std::string key = vnode::configuration_record_key();
-  for (const auto& [name, some] : {std::pair{"disk/configuration", some_configuration()},
-                                   std::pair{"disk/configuration.features", with_features()},
-                                   std::pair{"disk/configuration.users", with_users()}}) {
-    check_record(name, key, record_of(some));
+  for (const auto& [name, example] : {std::pair{"disk/configuration", sample_configuration()},
+                                      std::pair{"disk/configuration.features", with_features()},
+                                      std::pair{"disk/configuration.users", with_users()}}) {
+    check_record(name, key, record_of(example));
     pb::Configuration record;
-    REQUIRE(open_record(key, read_sample(kFolder + name + ".txt").bytes, &record).ok());
+    REQUIRE(decode_record(key, read_sample(kSamplesDir + name + ".txt").bytes, &record).ok());
     const absl::StatusOr<Configuration> read = from_pb(record);
     REQUIRE(read.status() == absl::OkStatus());
-    CHECK(*read == some);
+    CHECK(*read == example);
     CHECK(record_of(*read).SerializeAsString() == record.SerializeAsString());
   }
 }
 
 TEST_CASE("samples: the directory has no unused sample") {
   if (seen().empty()) return;  // this test case was run on its own
-  for (const auto& file : std::filesystem::recursive_directory_iterator(kFolder)) {
+  for (const auto& file : std::filesystem::recursive_directory_iterator(kSamplesDir)) {
     if (!file.is_regular_file()) continue;
-    const std::string name = std::filesystem::relative(file.path(), kFolder).string();
+    const std::string name = std::filesystem::relative(file.path(), kSamplesDir).string();
     CHECK_MESSAGE((name == "README.md" || seen().contains(name)), name);
   }
 }

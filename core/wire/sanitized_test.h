@@ -17,6 +17,6 @@ inline constexpr int kShards = 1;
 #endif
 
 // Multiplier for timeouts in tests.
-inline constexpr int kSlower = kSanitized ? 10 : 1;
+inline constexpr int kTimeoutScale = kSanitized ? 10 : 1;
 
 }  // namespace vordb

@@ -27,8 +27,8 @@ void AuditLog::record(const AuditEntry& entry) const {
   logger_->info("{}", line.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace));
 }
 
-void AuditLog::record_refusal(const AuditEntry& entry) {
-  if (refusals_.allows(entry.address, steady_us())) record(entry);
+void AuditLog::record_rejection(const AuditEntry& entry) {
+  if (rejection_throttle_.try_acquire(entry.address, steady_us())) record(entry);
 }
 
 }  // namespace vordb::io

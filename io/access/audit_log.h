@@ -37,11 +37,11 @@ class AuditLog {
   void record(const AuditEntry& entry) const;
   // Like record(), but limited to one entry per second and address, because any client can cause
   // rejections. Excess entries are dropped.
-  void record_refusal(const AuditEntry& entry);
+  void record_rejection(const AuditEntry& entry);
 
  private:
   const std::shared_ptr<spdlog::logger> logger_;
-  LogThrottle refusals_;
+  LogThrottle rejection_throttle_;
 };
 
 }  // namespace vordb::io

@@ -26,12 +26,12 @@ ClientError no_users_yet() {
 
 }  // namespace
 
-void Authenticator::use_admin_secrets(const std::vector<std::string>& secrets) {
+void Authenticator::set_admin_secrets(const std::vector<std::string>& secrets) {
   admin_hashes_.clear();
   for (const std::string& secret : secrets) admin_hashes_.push_back(sha256(secret));
 }
 
-bool Authenticator::use(std::shared_ptr<const Configuration> configuration) {
+bool Authenticator::set_configuration(std::shared_ptr<const Configuration> configuration) {
   if (configuration == configuration_) return false;
   const bool changed = configuration->users != configuration_->users;
   configuration_ = std::move(configuration);
@@ -45,7 +45,7 @@ bool Authenticator::use(std::shared_ptr<const Configuration> configuration) {
 }
 
 UserId Authenticator::find(const std::string& name, const std::string& secret_hash) const {
-  if (!is_on()) return kAdminUser;
+  if (!is_enabled()) return kAdminUser;
   const User* const user = configuration_->user(name);
   if (!user && name != kAdminName) return kNoUser;
   for (const std::string& hash : user ? user->secret_hashes : admin_hashes_) {
@@ -67,59 +67,62 @@ std::optional<ClientError> Login::log_in(const Credentials& credentials) {
   const bool known = name == kAdminName || users_.configuration().user(name);
   if (!known && users_.configuration().epoch == 0) return no_users_yet();
   // Unknown names are not logged: they may be a secret entered in the wrong field.
-  audit_.record_refusal(
+  audit_.record_rejection(
       {known ? name : "", address_, "login", "", known ? "wrong secret" : "unknown user"});
   return unauthenticated("invalid user name or secret");
 }
 
-bool Login::revoke_if_withdrawn() {
+bool Login::invalidate_if_revoked() {
   if (!user_ || user_ == kNoUser || user_ == users_.find(name_, secret_hash_)) return false;
-  audit_.record_refusal({name_, address_, "login", "", "secret revoked"});
+  audit_.record_rejection({name_, address_, "login", "", "secret revoked"});
   user_ = kNoUser;
   return true;
 }
 
-ClientError Login::refuse_stranger(const std::string& action) {
+ClientError Login::reject_unauthenticated(const std::string& action) {
   if (users_.configuration().epoch == 0) return no_users_yet();
-  return refuse(kNoUser, action, "", unauthenticated("authentication required"));
+  return reject(kNoUser, action, "", unauthenticated("authentication required"));
 }
 
-std::optional<ClientError> Login::check(Right right, const std::string& action) {
-  if (may(users_.configuration(), user(), right)) return std::nullopt;
-  return user() == kNoUser ? refuse_stranger(action) : refuse(user(), action, "", forbidden(right));
+std::optional<ClientError> Login::authorize(Right right, const std::string& action) {
+  if (has_right(users_.configuration(), user(), right)) return std::nullopt;
+  return user() == kNoUser ? reject_unauthenticated(action)
+                           : reject(user(), action, "", forbidden_error(right));
 }
 
-void Login::review_now(UserId user, Operation operation, const std::string& bucket,
-                       ClientReply* reply) {
+void Login::audit_reply_impl(UserId user, Operation operation, const std::string& bucket,
+                             ClientReply* reply) {
   const bool failed = reply->kind == ClientReply::Kind::kError;
   const OperationRow& row = row_of(operation);
   if (failed && reply->error.code == ErrorCode::kForbidden) {
-    const bool by_default = bucket.empty() && row.of_key;
-    reply->error = refuse(user, row.name, by_default ? row_of(row.type).default_bucket : bucket,
-                          std::move(reply->error));
-  } else if (row.mutates && !row.of_key && user != kNoUser) {
-    AuditEntry change = entry(user, row.name, bucket);
+    const bool uses_default_bucket = bucket.empty() && row.is_key_op;
+    reply->error =
+        reject(user, row.name, uses_default_bucket ? row_of(row.type).default_bucket : bucket,
+               std::move(reply->error));
+  } else if (row.mutates && !row.is_key_op && user != kNoUser) {
+    AuditEntry change = audit_entry(user, row.name, bucket);
     change.outcome = failed ? audit_outcome(reply->error) : "ok";
     audit_.record(change);
   }
 }
 
-ClientError Login::refuse(UserId user, const std::string& action, const std::string& object,
+ClientError Login::reject(UserId user, const std::string& action, const std::string& object,
                           ClientError error) {
-  record_refusal(user, action, object, audit_outcome(error));
+  record_rejection(user, action, object, audit_outcome(error));
   // Browsers and many libraries send credentials only after a 401 challenge.
   if (user != kNoUser && user == users_.anonymous())
     return unauthenticated("anonymous: " + error.message);
   return error;
 }
 
-void Login::record_refusal(UserId user, std::string action, std::string object, std::string why) {
-  AuditEntry refusal = entry(user, std::move(action), std::move(object));
-  refusal.outcome = std::move(why);
-  audit_.record_refusal(refusal);
+void Login::record_rejection(UserId user, std::string action, std::string object,
+                             std::string reason) {
+  AuditEntry rejection = audit_entry(user, std::move(action), std::move(object));
+  rejection.outcome = std::move(reason);
+  audit_.record_rejection(rejection);
 }
 
-AuditEntry Login::entry(UserId user, std::string action, std::string object) const {
+AuditEntry Login::audit_entry(UserId user, std::string action, std::string object) const {
   std::string name;
   if (user == kAdminUser) {
     name = kAdminName;
@@ -132,7 +135,7 @@ AuditEntry Login::entry(UserId user, std::string action, std::string object) con
 }
 
 std::string audit_outcome(const ClientError& error) {
-  return error.outcome == Outcome::kUnknown ? "unknown" : http_word(error.code);
+  return error.outcome == Outcome::kUnknown ? "unknown" : http_error_code(error.code);
 }
 
 }  // namespace vordb::io

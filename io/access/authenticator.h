@@ -21,16 +21,16 @@ class Authenticator {
  public:
   // Sets the secrets of the built-in admin user. An empty list disables authentication, and every
   // client then acts as admin.
-  void use_admin_secrets(const std::vector<std::string>& secrets);
+  void set_admin_secrets(const std::vector<std::string>& secrets);
   // Returns true if the users changed.
-  bool use(std::shared_ptr<const Configuration> configuration);
+  bool set_configuration(std::shared_ptr<const Configuration> configuration);
 
-  bool is_on() const { return !admin_hashes_.empty(); }
+  bool is_enabled() const { return !admin_hashes_.empty(); }
   const Configuration& configuration() const { return *configuration_; }
   // The user for clients without credentials; kNoUser if anonymous access is not configured.
-  UserId anonymous() const { return is_on() ? anonymous_ : kAdminUser; }
+  UserId anonymous() const { return is_enabled() ? anonymous_ : kAdminUser; }
   // Whether clients without credentials have a right other than `monitor`.
-  bool anonymous_has_data_access() const { return !is_on() || anonymous_has_data_access_; }
+  bool anonymous_has_data_access() const { return !is_enabled() || anonymous_has_data_access_; }
   // Returns the user with this name and secret hash, or kNoUser. Returns kAdminUser if
   // authentication is disabled.
   UserId find(const std::string& name, const std::string& secret_hash) const;
@@ -67,29 +67,31 @@ class Login {
   bool has_failed_too_often() const { return failures_ >= kFailuresMax; }
   // Call after users or secrets change. Returns true if the credentials used to log in are no
   // longer valid; the connection then has no user.
-  bool revoke_if_withdrawn();
+  bool invalidate_if_revoked();
 
   // Returns the error for an unauthenticated client that attempts `action`, and audits the
   // rejection.
-  ClientError refuse_stranger(const std::string& action);
+  ClientError reject_unauthenticated(const std::string& action);
   // Returns an error if the user lacks `right`. Only for admin requests; the coordinator authorizes
   // all others.
-  std::optional<ClientError> check(Right right, const std::string& action);
+  std::optional<ClientError> authorize(Right right, const std::string& action);
   // Call for each coordinator reply to a request by `user`. Audits permission errors and bucket
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.
-  void review(UserId user, Operation operation, const std::string& bucket, ClientReply* reply) {
-    if (users_.is_on()) review_now(user, operation, bucket, reply);
+  void audit_reply(UserId user, Operation operation, const std::string& bucket,
+                   ClientReply* reply) {
+    if (users_.is_enabled()) audit_reply_impl(user, operation, bucket, reply);
   }
 
-  void record_refusal(UserId user, std::string action, std::string object, std::string why);
+  void record_rejection(UserId user, std::string action, std::string object, std::string reason);
   // Returns an audit entry with an empty outcome.
-  AuditEntry entry(UserId user, std::string action, std::string object) const;
+  AuditEntry audit_entry(UserId user, std::string action, std::string object) const;
 
  private:
   static constexpr uint32_t kFailuresMax = 3;
 
-  void review_now(UserId user, Operation operation, const std::string& bucket, ClientReply* reply);
-  ClientError refuse(UserId user, const std::string& action, const std::string& object,
+  void audit_reply_impl(UserId user, Operation operation, const std::string& bucket,
+                        ClientReply* reply);
+  ClientError reject(UserId user, const std::string& action, const std::string& object,
                      ClientError error);
 
   const Authenticator& users_;

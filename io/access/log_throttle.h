@@ -12,10 +12,10 @@ namespace vordb::io {
 class LogThrottle {
  public:
   // Returns true if a line about `address` may be logged now, and counts it against the limit.
-  bool allows(const std::string& address, uint64_t now_us) {
+  bool try_acquire(const std::string& address, uint64_t now_us) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (now_us >= until_us_) {
-      until_us_ = now_us + 1'000'000;
+    if (now_us >= window_end_us_) {
+      window_end_us_ = now_us + 1'000'000;
       logged_.clear();
     }
     return logged_.size() < kAddressesMax && logged_.insert(address).second;
@@ -25,7 +25,7 @@ class LogThrottle {
   static constexpr size_t kAddressesMax = 64;
 
   std::mutex mutex_;
-  uint64_t until_us_ = 0;
+  uint64_t window_end_us_ = 0;
   std::set<std::string> logged_;
 };
 

@@ -8,7 +8,7 @@ namespace vordb::io {
 namespace {
 
 bool grants_overlap(const Grant& held, const Grant& revoked) {
-  if (held.gives(Right::kAdmin)) return true;
+  if (held.allows(Right::kAdmin)) return true;
   return (held.rights & revoked.rights) != 0 &&
          (held.covers(revoked.pattern) || revoked.covers(held.pattern));
 }

@@ -35,16 +35,16 @@ absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (fd < 0) return unreadable_file(path, errno);
   struct stat status {};
-  ssize_t got = ::fstat(fd, &status) == 0 && ::fcntl(fd, F_SETFL, 0) == 0 ? 1 : -1;
+  ssize_t bytes_read = ::fstat(fd, &status) == 0 && ::fcntl(fd, F_SETFL, 0) == 0 ? 1 : -1;
   std::string bytes;
-  while (got > 0 && bytes.size() <= kSmallFileBytesMax) {
-    char part[4096];
-    got = ::read(fd, part, sizeof part);
-    if (got > 0) bytes.append(part, size_t(got));
+  while (bytes_read > 0 && bytes.size() <= kSmallFileBytesMax) {
+    char chunk[4096];
+    bytes_read = ::read(fd, chunk, sizeof chunk);
+    if (bytes_read > 0) bytes.append(chunk, size_t(bytes_read));
   }
-  const int error = got < 0 ? errno : EFBIG;
+  const int error = bytes_read < 0 ? errno : EFBIG;
   ::close(fd);
-  if (got != 0) return unreadable_file(path, error);
+  if (bytes_read != 0) return unreadable_file(path, error);
   *mode = status.st_mode;
   return bytes;
 }
@@ -53,16 +53,16 @@ absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode
 
 std::string new_secret() {
   std::string bytes(32, '\0');
-  const int done = RAND_bytes(reinterpret_cast<uint8_t*>(bytes.data()), int(bytes.size()));
-  VORDB_ASSERT(done == 1, "RAND_bytes() failed");
+  const int result = RAND_bytes(reinterpret_cast<uint8_t*>(bytes.data()), int(bytes.size()));
+  VORDB_ASSERT(result == 1, "RAND_bytes() failed");
   return absl::BytesToHexString(bytes);
 }
 
 std::string sha256(std::string_view bytes) {
   std::string hash(32, '\0');
-  const int done = EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<uint8_t*>(hash.data()),
-                              nullptr, EVP_sha256(), nullptr);
-  VORDB_ASSERT(done == 1, "OpenSSL failed to compute SHA-256");
+  const int result = EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<uint8_t*>(hash.data()),
+                                nullptr, EVP_sha256(), nullptr);
+  VORDB_ASSERT(result == 1, "OpenSSL failed to compute SHA-256");
   return hash;
 }
 
@@ -87,20 +87,20 @@ absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
   const absl::StatusOr<std::string> text = read_private_file(path);
   if (!text.ok()) return text.status();
   std::vector<std::string> secrets;
-  size_t number = 0;
+  size_t line_number = 0;
   for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
-    ++number;
+    ++line_number;
     const absl::string_view secret = absl::StripAsciiWhitespace(line);
     if (secret.empty() || secret.front() == '#') continue;
     // Prose or the output of a failed command must not become a valid secret.
     if (secret.find_first_of(" \t") != absl::string_view::npos) {
       return absl::InvalidArgumentError(absl::StrCat(
-          path, ": line ", number,
+          path, ": line ", line_number,
           " contains white space, which is not allowed in a secret; comments must begin with #"));
     }
     if (secret.size() < kSecretCharactersMin || secret.size() > kSecretCharactersMax) {
       return absl::InvalidArgumentError(
-          absl::StrCat(path, ": line ", number, " has ", secret.size(),
+          absl::StrCat(path, ": line ", line_number, " has ", secret.size(),
                        " characters; a secret must have ", kSecretCharactersMin, " to ",
                        kSecretCharactersMax, "; generate one with `vordb-cli secret`"));
     }

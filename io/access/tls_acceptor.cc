@@ -6,40 +6,40 @@
 namespace vordb::io {
 
 struct TlsAcceptor::Client {
-  Client(Socket accepted, Done then)
-      : socket(std::move(accepted)), deadline(socket.get_executor()), done(std::move(then)) {}
+  Client(Socket accepted, Done on_done)
+      : socket(std::move(accepted)), deadline(socket.get_executor()), done(std::move(on_done)) {}
 
   Socket socket;
   boost::asio::steady_timer deadline;
   Done done;            // empty after it has been called
   std::string address;  // empty until the first byte, so that port probes are not logged
-  std::chrono::steady_clock::time_point begun;  // start of the handshake
+  std::chrono::steady_clock::time_point started_at;  // start of the handshake
   UnauthenticatedPool* pool = nullptr;
   UnauthenticatedPool::Id pool_id = 0;
 };
 
 void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, Done done) {
-  if (!is_on()) return done(std::move(socket));
+  if (!is_enabled()) return done(std::move(socket));
   const auto client = std::make_shared<Client>(std::move(socket), std::move(done));
   client->pool = &pool;
   client->pool_id = pool.add(client->socket.remote_address(), [this, weak = std::weak_ptr(client)] {
     drop(weak.lock(), "evicted at the connection limit");
     begin_handshakes();
   });
-  set_deadline(client, options_.silence);
-  client->socket.async_detect_tls([this, client](Socket::Error error, bool speaks_tls) {
+  set_deadline(client, options_.first_byte_timeout);
+  client->socket.async_detect_tls([this, client](Socket::Error error, bool is_tls) {
     if (!client->done) return;
     if (error) return drop(client, error.message());
     client->address = client->socket.remote_address();
-    if (!speaks_tls) return hand_on(client);
-    set_deadline(client, options_.timeout);
+    if (!is_tls) return hand_off(client);
+    set_deadline(client, options_.handshake_timeout);
     waiting_.push_back(client);
     begin_handshakes();
   });
 }
 
-void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::milliseconds after) {
-  client->deadline.expires_after(after);
+void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::milliseconds timeout) {
+  client->deadline.expires_after(timeout);
   client->deadline.async_wait([this, client](Socket::Error cancelled) {
     if (cancelled || !client->done) return;
     drop(client, "handshake timed out");
@@ -50,14 +50,14 @@ void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::millise
 void TlsAcceptor::begin_handshakes() {
   while (!waiting_.empty() && make_room()) {
     const ClientPointer client = running_.emplace_back(take_next_waiting());
-    client->begun = std::chrono::steady_clock::now();
+    client->started_at = std::chrono::steady_clock::now();
     client->socket.encrypt(context_, TlsRole::kServer);
     client->socket.async_handshake([this, client](Socket::Error error, size_t) {
       if (!client->done) return;
       if (error) {
-        drop(client, client->socket.reason(error));
+        drop(client, client->socket.error_text(error));
       } else {
-        hand_on(client);
+        hand_off(client);
       }
       begin_handshakes();
     });
@@ -78,7 +78,7 @@ TlsAcceptor::ClientPointer TlsAcceptor::take_next_waiting() {
 // schedules a retry of begin_handshakes().
 bool TlsAcceptor::make_room() {
   if (running_.size() < options_.handshakes_max) return true;
-  const auto slow_at = running_.front()->begun + options_.slow;
+  const auto slow_at = running_.front()->started_at + options_.slow_threshold;
   if (slow_at <= std::chrono::steady_clock::now()) {
     drop(running_.front(), "slow handshake aborted for a queued client");
     return true;
@@ -90,21 +90,22 @@ bool TlsAcceptor::make_room() {
   return false;
 }
 
-void TlsAcceptor::hand_on(const ClientPointer& client) {
-  if (refuses(client->socket))
-    audit_.record_refusal({"", client->address, "handshake", "", "client did not use TLS"});
-  forget(client)(std::move(client->socket));
+void TlsAcceptor::hand_off(const ClientPointer& client) {
+  if (should_reject(client->socket))
+    audit_.record_rejection({"", client->address, "handshake", "", "client did not use TLS"});
+  detach(client)(std::move(client->socket));
 }
 
 // `client` is passed by value because detach() erases the list entry a reference could point to.
 // NOLINTNEXTLINE(performance-unnecessary-value-param)
-void TlsAcceptor::drop(ClientPointer client, const std::string& why) {
-  if (!client->address.empty()) audit_.record_refusal({"", client->address, "handshake", "", why});
+void TlsAcceptor::drop(ClientPointer client, const std::string& reason) {
+  if (!client->address.empty())
+    audit_.record_rejection({"", client->address, "handshake", "", reason});
   client->socket.close();
-  forget(client)(std::nullopt);
+  detach(client)(std::nullopt);
 }
 
-TlsAcceptor::Done TlsAcceptor::forget(const ClientPointer& client) {
+TlsAcceptor::Done TlsAcceptor::detach(const ClientPointer& client) {
   client->deadline.cancel();
   client->pool->remove(client->pool_id);
   if (std::erase(running_, client) == 0) std::erase(waiting_, client);

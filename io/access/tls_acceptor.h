@@ -24,9 +24,9 @@ namespace vordb::io {
 struct TlsAcceptorOptions {
   bool accept_plaintext = false;
   size_t handshakes_max = 64;
-  std::chrono::milliseconds silence{10000};  // from accept to the first byte
-  std::chrono::milliseconds timeout{10000};  // from the first byte to completion
-  std::chrono::milliseconds slow{2000};      // older handshakes yield to queued clients
+  std::chrono::milliseconds first_byte_timeout{10000};  // from accept to the first byte
+  std::chrono::milliseconds handshake_timeout{10000};   // from the first byte to completion
+  std::chrono::milliseconds slow_threshold{2000};       // older handshakes yield to queued clients
 };
 
 class TlsAcceptor {
@@ -36,8 +36,8 @@ class TlsAcceptor {
       : options_(options), audit_(audit), retry_(loop) {}
 
   // Sets the certificate for subsequent handshakes. TLS is disabled until the first call.
-  void use(TlsContext context) { context_ = std::move(context); }
-  bool is_on() const { return context_ != nullptr; }
+  void set_context(TlsContext context) { context_ = std::move(context); }
+  bool is_enabled() const { return context_ != nullptr; }
 
   // Calls `done` once, possibly before returning, with the socket or with nullopt if the connection
   // was dropped. Plaintext connections are passed on too; see should_reject(). Until then the
@@ -45,21 +45,21 @@ class TlsAcceptor {
   using Done = std::function<void(std::optional<Socket>)>;
   void accept(Socket socket, UnauthenticatedPool& pool, Done done);
   // Whether `socket` is a plaintext connection although TLS is required.
-  bool refuses(const Socket& socket) const {
-    return is_on() && !socket.is_encrypted() && !options_.accept_plaintext;
+  bool should_reject(const Socket& socket) const {
+    return is_enabled() && !socket.is_encrypted() && !options_.accept_plaintext;
   }
 
  private:
   struct Client;
   using ClientPointer = std::shared_ptr<Client>;
 
-  void set_deadline(const ClientPointer& client, std::chrono::milliseconds after);
+  void set_deadline(const ClientPointer& client, std::chrono::milliseconds timeout);
   void begin_handshakes();
   bool make_room();
   ClientPointer take_next_waiting();
-  void hand_on(const ClientPointer& client);
-  void drop(ClientPointer client, const std::string& why);
-  Done forget(const ClientPointer& client);
+  void hand_off(const ClientPointer& client);
+  void drop(ClientPointer client, const std::string& reason);
+  Done detach(const ClientPointer& client);
 
   const TlsAcceptorOptions options_;
   AuditLog& audit_;

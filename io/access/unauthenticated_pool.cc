@@ -35,13 +35,14 @@ bool UnauthenticatedPool::evict_one() { return evict(0, 0); }
 
 bool UnauthenticatedPool::evict(size_t min_charged_bytes, Id spared) {
   Id victim = 0;
-  size_t most = 0;
+  size_t max_count = 0;
   for (const auto& [id, entry] : entries_) {
-    if (id == spared || entry.charged_bytes < min_charged_bytes || entry.address->second <= most)
+    if (id == spared || entry.charged_bytes < min_charged_bytes ||
+        entry.address->second <= max_count)
       continue;
     victim = id;
-    most = entry.address->second;
-    if (2 * most >= entries_.size()) break;  // no other address can have more
+    max_count = entry.address->second;
+    if (2 * max_count >= entries_.size()) break;  // no other address can have more
   }
   if (victim == 0) return false;
   const std::function<void()> close = std::move(entries_.at(victim).close);

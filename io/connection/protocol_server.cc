@@ -49,7 +49,7 @@ void ProtocolServer::adopt(boost::asio::ip::tcp::socket socket) {
 }
 
 void ProtocolServer::serve(Socket socket) {
-  if (shared_->access.tls.refuses(socket))
+  if (shared_->access.tls.should_reject(socket))
     return reject(std::move(socket), Rejection::kTlsRequired);
   ConnectionPlace place;
   if (finishing_ || !shared_->table.reserve(&place))
@@ -61,11 +61,11 @@ void ProtocolServer::serve(Socket socket) {
 
 void ProtocolServer::reject(Socket socket, Rejection reason) {
   if (reason == Rejection::kTooManyConnections) {
-    shared_->metrics.connection_refused(shared_->protocol);
+    shared_->metrics.connection_rejected(shared_->protocol);
     // Sending an error to a TLS client would require a handshake.
-    if (shared_->access.tls.is_on()) return;
+    if (shared_->access.tls.is_enabled()) return;
   }
-  shared_->closer.close_after(encode_rejection(reason), std::move(socket.transport()));
+  shared_->closer.write_and_close(encode_rejection(reason), std::move(socket.transport()));
 }
 
 bool ProtocolServer::deliver(ClientId client, ClientReply&& reply) {

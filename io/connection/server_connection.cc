@@ -30,8 +30,8 @@ void ServerConnection::update_pool_entry() {
   if (pool_id_ == 0) {
     socket_.limit_unsent_bytes(UnauthenticatedPool::kUnsentBytesMax);
     pool_id_ = pool.add(login_.address(), [this] {
-      shared_->metrics.connection_refused(shared_->protocol);
-      login_.record_refusal(kNoUser, "connect", "", "evicted before login");
+      shared_->metrics.connection_rejected(shared_->protocol);
+      login_.record_rejection(kNoUser, "connect", "", "evicted before login");
       shared_from_this()->close();
     });
   }
@@ -40,10 +40,10 @@ void ServerConnection::update_pool_entry() {
 }
 
 void ServerConnection::resume() {
-  if (!shared_->stopped) go_on();
+  if (!shared_->stopped) make_progress();
 }
 
-void ServerConnection::go_on() {
+void ServerConnection::make_progress() {
   if (handling_ || closed_) return;  // an outer call continues after handle_input()
   const std::shared_ptr<ServerConnection> alive = shared_from_this();
   handling_ = true;
@@ -55,7 +55,7 @@ void ServerConnection::go_on() {
   update_pool_entry();
   // A request that is incomplete at the end of the input gets no response.
   const bool ended = close_after_ || no_more_input_;
-  if (!ended || closed_ || has_unanswered() || write_active_ || !out_.empty() || reading_) return;
+  if (!ended || closed_ || has_in_flight() || write_active_ || !out_.empty() || reading_) return;
   if (!no_more_input_) shared_->closer.close(socket_.release());
   close();
 }
@@ -73,7 +73,7 @@ void ServerConnection::reserve_input(size_t wanted) {
 void ServerConnection::read() {
   if (reading_ || closed_ || no_more_input_ || close_after_ || paused() || !prepare_read()) return;
   reading_ = true;
-  socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
+  socket_.async_read_some(boost::asio::buffer(in_.write_ptr(), in_.writable_bytes()),
                           [self = shared_from_this()](error_code error, size_t bytes) {
                             self->reading_ = false;
                             self->on_read(error, bytes);
@@ -86,10 +86,10 @@ void ServerConnection::on_read(error_code error, size_t bytes) {
   if (error) {
     no_more_input_ = true;
   } else {
-    in_.received(bytes);
+    in_.commit(bytes);
     last_active_us_ = steady_us();
   }
-  go_on();
+  make_progress();
 }
 
 // ---- output ----
@@ -122,13 +122,13 @@ void ServerConnection::on_written(error_code error) {
   on_sent(bytes);
   if (error) return close();
   last_active_us_ = steady_us();
-  go_on();
+  make_progress();
 }
 
 // ---- closing ----
 
 void ServerConnection::end_if_revoked() {
-  if (!closed_ && login_.revoke_if_withdrawn()) finish();
+  if (!closed_ && login_.invalidate_if_revoked()) finish();
 }
 
 void ServerConnection::close() {
@@ -145,12 +145,12 @@ void ServerConnection::close() {
 void ServerConnection::check_time(uint64_t now_us) {
   update_pool_entry();  // a partial TLS record does not complete a read
   if (closed_) return;
-  if (!write_active_ && (has_unanswered() || check_request_time(now_us))) return;
+  if (!write_active_ && (has_in_flight() || check_request_time(now_us))) return;
   if (has_expired(last_active_us_, shared_->limits.idle_timeout_ms, now_us)) close();
 }
 
 void ServerConnection::release_if_unused() {
-  if (released_ || !closed_ || reading_ || write_active_ || has_unanswered()) return;
+  if (released_ || !closed_ || reading_ || write_active_ || has_in_flight()) return;
   released_ = true;
   shared_->table.release(place_);
 }

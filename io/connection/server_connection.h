@@ -30,7 +30,7 @@ struct ConnectionLimits {
   uint64_t request_timeout_ms = 0;       // see check_request_time(); 0 disables the timeout
   size_t kept_buffer_bytes = 0;          // larger output buffers are freed after use
   // A connection stops reading at any of these limits.
-  uint32_t max_unanswered = 0;      // requests in flight
+  uint32_t max_in_flight = 0;       // requests in flight
   uint64_t max_request_bytes = 0;   // their total size
   uint64_t max_response_bytes = 0;  // the estimated total size of their responses
   uint64_t max_unsent_bytes = 0;    // responses that are not yet written
@@ -41,7 +41,8 @@ struct ServerShared {
   ServerShared(boost::asio::io_context& io, Backend& to, ShardMetrics& counts, ClientAccess& checks,
                Protocol served, const ConnectionLimits& with)
       : loop(io), backend(to), metrics(counts), access(checks), protocol(served), limits(with) {
-    codec.observe([this](std::string_view constraint) { backend.violated(constraint); });
+    codec.set_observer(
+        [this](std::string_view constraint) { backend.on_schema_violation(constraint); });
   }
 
   boost::asio::io_context& loop;
@@ -51,7 +52,7 @@ struct ServerShared {
   const Protocol protocol;
   const ConnectionLimits limits;
   ClientCodec codec{limits.max_frame_bytes};
-  GentleCloser closer{closing_max(limits.max_connections)};
+  LingeringCloser closer{lingering_max(limits.max_connections)};
   UnauthenticatedPool unauthenticated;
   ConnectionTable<ServerConnection> table;
   ResumeQueue<ServerConnection> ready{loop};
@@ -90,10 +91,10 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual void on_closed() {}
   // Implemented by PipelinedConnection.
   virtual bool paused() const = 0;
-  virtual bool has_unanswered() const = 0;
+  virtual bool has_in_flight() const = 0;
 
   // Handles buffered input, writes pending output, then reads more or closes.
-  void go_on();
+  void make_progress();
   // `wanted` is the size of the incomplete request, or 0 if unknown.
   void reserve_input(size_t wanted);
   // Sets the ids by which the reply to request `number` is routed back, and submits the request.
@@ -107,7 +108,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void flush();
   // Completes a pending read as if the client had shut down its sending side.
   void cancel_read() {
-    if (reading_) socket_.end_receiving();
+    if (reading_) socket_.shutdown_receive();
   }
   size_t unsent_bytes() const { return out_.size() + writing_.size(); }
   static bool has_expired(uint64_t since_us, uint64_t timeout_ms, uint64_t now_us) {
@@ -155,11 +156,11 @@ class PipelinedConnection : public ServerConnection {
     if (!ring_.empty() && shared_->backend.saturated()) return true;
     const ConnectionLimits& limits = shared_->limits;
     const uint64_t window =
-        std::min<uint64_t>(ring_.window(limits.max_response_bytes), limits.max_unanswered);
+        std::min<uint64_t>(ring_.window(limits.max_response_bytes), limits.max_in_flight);
     return ring_.size() >= window || unsent_bytes() > limits.max_unsent_bytes ||
            requests_bytes_ > limits.max_request_bytes;
   }
-  bool has_unanswered() const final { return !ring_.empty(); }
+  bool has_in_flight() const final { return !ring_.empty(); }
 
   ReplyRing<Request> ring_;
 };

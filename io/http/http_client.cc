@@ -16,7 +16,7 @@ namespace http = boost::beast::http;
 
 constexpr uint64_t kBodyBytesMax = 128ull << 20;
 
-absl::StatusOr<HttpAnswer> exchange_http(ClientStream& stream, const std::string& request) {
+absl::StatusOr<HttpClientResponse> exchange_http(ClientStream& stream, const std::string& request) {
   std::string in;
   if (absl::Status status = stream.send(request, &in); !status.ok() && in.empty()) return status;
   http::response_parser<http::string_body> parser;
@@ -28,31 +28,31 @@ absl::StatusOr<HttpAnswer> exchange_http(ClientStream& stream, const std::string
     if (error != http::error::need_more) return absl::DataLossError(error.message());
     if (absl::Status status = stream.receive(&in); !status.ok()) return status;
   }
-  return HttpAnswer{int(parser.get().result_int()), std::move(parser.get().body())};
+  return HttpClientResponse{int(parser.get().result_int()), std::move(parser.get().body())};
 }
 
 }  // namespace
 
-absl::StatusOr<HttpAnswer> http_call(const std::string& host, uint16_t port,
-                                     const std::string& method, const std::string& target,
-                                     const std::string& body, int timeout_ms,
-                                     const ClientOptions& options) {
+absl::StatusOr<HttpClientResponse> http_call(const std::string& host, uint16_t port,
+                                             const std::string& method, const std::string& target,
+                                             const std::string& body, int timeout_ms,
+                                             const ClientOptions& options) {
   const auto stream =
       ClientStream::connect(host, port, timeout_ms, options.tls, options.destination);
   if (!stream.ok()) return stream.status();
-  const std::string where = format_address(without_brackets(host), port);
-  std::string request =
-      absl::StrCat(method, " ", target, " HTTP/1.1\r\nHost: ", where, "\r\nConnection: close\r\n");
-  if (const std::optional<Credentials>& shown = options.credentials)
+  const std::string endpoint = format_address(without_brackets(host), port);
+  std::string request = absl::StrCat(method, " ", target, " HTTP/1.1\r\nHost: ", endpoint,
+                                     "\r\nConnection: close\r\n");
+  if (const std::optional<Credentials>& credentials = options.credentials)
     absl::StrAppend(&request, "Authorization: Basic ",
-                    absl::Base64Escape(shown->user + ":" + shown->secret), "\r\n");
+                    absl::Base64Escape(credentials->user + ":" + credentials->secret), "\r\n");
   if (!body.empty()) request += "Content-Type: application/json\r\n";
   absl::StrAppend(&request, "Content-Length: ", body.size(), "\r\n\r\n", body);
-  absl::StatusOr<HttpAnswer> answer = exchange_http(**stream, request);
-  if (answer.ok()) return answer;
-  const std::string why = absl::StrCat(where, ": ", answer.status().message());
-  return absl::IsDeadlineExceeded(answer.status()) ? absl::DeadlineExceededError(why)
-                                                   : absl::AbortedError(why);
+  absl::StatusOr<HttpClientResponse> response = exchange_http(**stream, request);
+  if (response.ok()) return response;
+  const std::string message = absl::StrCat(endpoint, ": ", response.status().message());
+  return absl::IsDeadlineExceeded(response.status()) ? absl::DeadlineExceededError(message)
+                                                     : absl::AbortedError(message);
 }
 
 }  // namespace vordb::io

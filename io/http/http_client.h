@@ -10,7 +10,7 @@
 
 namespace vordb::io {
 
-struct HttpAnswer {
+struct HttpClientResponse {
   int status = 0;
   std::string body;
 };
@@ -21,9 +21,9 @@ struct HttpAnswer {
 // Returns Aborted if the connection failed or the response is malformed, and DeadlineExceeded if
 // nothing arrived for `timeout_ms`. Other errors come from ClientStream::connect() and mean that
 // nothing was sent.
-absl::StatusOr<HttpAnswer> http_call(const std::string& host, uint16_t port,
-                                     const std::string& method, const std::string& target,
-                                     const std::string& body, int timeout_ms,
-                                     const ClientOptions& options = {});
+absl::StatusOr<HttpClientResponse> http_call(const std::string& host, uint16_t port,
+                                             const std::string& method, const std::string& target,
+                                             const std::string& body, int timeout_ms,
+                                             const ClientOptions& options = {});
 
 }  // namespace vordb::io

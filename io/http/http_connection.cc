@@ -22,9 +22,11 @@ namespace {
 
 bool is_loopback(const boost::asio::ip::tcp::socket& socket) {
   error_code error;
-  const boost::asio::ip::address own = socket.local_endpoint(error).address();
-  if (!own.is_v6() || !own.to_v6().is_v4_mapped()) return own.is_loopback();
-  return boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, own.to_v6()).is_loopback();
+  const boost::asio::ip::address local_address = socket.local_endpoint(error).address();
+  if (!local_address.is_v6() || !local_address.to_v6().is_v4_mapped())
+    return local_address.is_loopback();
+  return boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, local_address.to_v6())
+      .is_loopback();
 }
 
 }  // namespace
@@ -54,7 +56,7 @@ HttpConnection::HttpConnection(Socket socket, const std::shared_ptr<HttpShared>&
                                ConnectionPlace place)
     : PipelinedConnection(std::move(socket), shared, place),
       http_(*shared),
-      local_(is_loopback(socket_.transport())) {}
+      is_loopback_(is_loopback(socket_.transport())) {}
 
 HttpConnection::~HttpConnection() = default;
 
@@ -65,22 +67,22 @@ size_t HttpConnection::parser_bytes() const {
 }
 
 bool HttpConnection::prepare_read() {
-  if (to_node_) return false;
+  if (admin_route_) return false;
   reserve_input(0);
   return true;
 }
 
 void HttpConnection::handle_input() {
   while (!closed_) {
-    if (to_node_) {
-      if (node_asked_ || ring_.size() > 1) return;
-      ask_node();
+    if (admin_route_) {
+      if (admin_call_started_ || ring_.size() > 1) return;
+      start_admin_call();
     } else if (close_after_ || paused() || !parse_some()) {
       break;
     }
   }
-  if (!owes_continue_ || !ring_.empty()) return;
-  owes_continue_ = false;
+  if (!continue_pending_ || !ring_.empty()) return;
+  continue_pending_ = false;
   out_ += "HTTP/1.1 100 Continue\r\n\r\n";
 }
 
@@ -88,17 +90,17 @@ void HttpConnection::handle_input() {
 bool HttpConnection::parse_some() {
   if (parser_ == nullptr) {
     // Empty lines between requests are allowed (RFC 9112, 2.2).
-    const std::string_view bytes = in_.unused();
-    in_.use(std::min(bytes.find_first_not_of("\r\n"), bytes.size()));
-    if (in_.unused().empty()) return false;
+    const std::string_view bytes = in_.unread();
+    in_.consume(std::min(bytes.find_first_not_of("\r\n"), bytes.size()));
+    if (in_.unread().empty()) return false;
     parser_ = std::make_unique<Parser>(http_.options);
     start_us_ = last_active_us_;
   }
-  const std::string_view bytes = in_.unused();
+  const std::string_view bytes = in_.unread();
   if (bytes.empty()) return false;
   error_code error;
   const size_t used = parser_->request.put(boost::asio::buffer(bytes.data(), bytes.size()), error);
-  in_.use(used);
+  in_.consume(used);
   if (!parser_->head_accepted) {
     // Beast applies header_limit() to each put() separately.
     parser_->head_bytes += used;
@@ -109,9 +111,9 @@ bool HttpConnection::parse_some() {
   if (!error && parser_->request.is_header_done() && !parser_->head_accepted && !accept_head())
     return false;
   if (error == http::error::need_more) {
-    if (in_.unused().size() >= http_.options.max_head_bytes) {
-      refuse(http_error(431, "too_large",
-                        "the request headers, a chunk header or the trailers are too large"));
+    if (in_.unread().size() >= http_.options.max_head_bytes) {
+      reject_and_close(http_error(
+          431, "too_large", "the request headers, a chunk header or the trailers are too large"));
     }
     return false;
   }
@@ -128,11 +130,11 @@ bool HttpConnection::accept_head() {
   const HttpHead& head = parser.request.get();
   head_only_ = head.method() == http::verb::head;
   std::optional<HeadProblem> problem = check_framing(head);
-  if (!problem) problem = check_web_page(head, local_, http_.options.names);
+  if (!problem) problem = check_web_page(head, is_loopback_, http_.options.names);
   if (!problem) problem = check_supported(head);
   std::optional<std::string> context, key;
-  if (!problem) problem = read_single(head, "X-Vordb-Context", &context);
-  if (!problem) problem = read_single(head, "Idempotency-Key", &key);
+  if (!problem) problem = read_single_header(head, "X-Vordb-Context", &context);
+  if (!problem) problem = read_single_header(head, "Idempotency-Key", &key);
   context_.clear();
   if (!problem && context &&
       (context->size() > 4096 || !absl::WebSafeBase64Unescape(*context, &context_))) {
@@ -143,11 +145,11 @@ bool HttpConnection::accept_head() {
     problem = HeadProblem{400, "Idempotency-Key must be 1 to 64 bytes long"};
   }
   if (problem) {
-    if (problem->status == 403) login_.record_refusal(kNoUser, "request", "", problem->word);
-    refuse(http_error(problem->status, problem->word, problem->message));
+    if (problem->status == 403) login_.record_rejection(kNoUser, "request", "", problem->code);
+    reject_and_close(http_error(problem->status, problem->code, problem->message));
     return false;
   }
-  if (shared_->access.users.is_on() && !authenticate()) return false;
+  if (shared_->access.users.is_enabled() && !authenticate()) return false;
   const uint64_t max_body_bytes = http_.options.max_body_bytes;
   if (parser.request.content_length().value_or(0) > max_body_bytes) {
     on_parse_error(http::error::body_limit);
@@ -160,7 +162,7 @@ bool HttpConnection::accept_head() {
       head.version() >= 11 && parser.request.keep_alive() && !login_.has_failed_too_often();
   parser.head_accepted = true;
   parser.request.eager(true);
-  owes_continue_ = !parser.request.is_done() && expects_continue(head) && in_.unused().empty();
+  continue_pending_ = !parser.request.is_done() && expects_continue(head) && in_.unread().empty();
   return true;
 }
 
@@ -169,34 +171,38 @@ bool HttpConnection::accept_head() {
 bool HttpConnection::authenticate() {
   const HttpHead& head = parser_->request.get();
   const auto field = head[http::field::authorization];
-  const std::string_view shown(field.data(), field.size());
+  const std::string_view authorization(field.data(), field.size());
   login_error_.reset();
-  if (shown.empty()) {
+  if (authorization.empty()) {
     authorization_.clear();
     login_.log_out();
-  } else if (!equal_in_constant_time(shown, authorization_)) {
-    login_error_ = login_.log_in(basic_credentials(shown));
-    authorization_ = login_error_ ? "" : shown;
+  } else if (!equal_in_constant_time(authorization, authorization_)) {
+    login_error_ = login_.log_in(basic_credentials(authorization));
+    authorization_ = login_error_ ? "" : authorization;
     if (login_error_) shared_->metrics.login_failed(Protocol::kHttp);
   }
-  const bool is_long = parser_->request.chunked() ||
-                       parser_->request.content_length().value_or(0) > kUnauthenticatedBytesMax;
-  if (login_.allows_large_requests() || !is_long) return true;
-  refuse(to_http(login_error_ ? *login_error_ : login_.refuse_stranger("request")));
+  const bool is_large = parser_->request.chunked() ||
+                        parser_->request.content_length().value_or(0) > kUnauthenticatedBytesMax;
+  if (login_.allows_large_requests() || !is_large) return true;
+  reject_and_close(
+      to_http(login_error_ ? *login_error_ : login_.reject_unauthenticated("request")));
   return false;
 }
 
 void HttpConnection::on_parse_error(error_code error) {
   if (error == http::error::header_limit)
-    return refuse(http_error(431, "too_large", "the request line and headers are too large"));
+    return reject_and_close(
+        http_error(431, "too_large", "the request line and headers are too large"));
   if (error == http::error::body_limit) {
-    return refuse(http_error(413, "too_large",
-                             "the request body exceeds the limit of " +
-                                 std::to_string(http_.options.max_body_bytes) + " bytes"));
+    return reject_and_close(http_error(413, "too_large",
+                                       "the request body exceeds the limit of " +
+                                           std::to_string(http_.options.max_body_bytes) +
+                                           " bytes"));
   }
   if (error == http::error::bad_version)
-    return refuse(http_error(505, "bad_request", "only HTTP/1.0 and HTTP/1.1 are supported"));
-  refuse(http_error(400, "bad_request", "malformed HTTP request"));
+    return reject_and_close(
+        http_error(505, "bad_request", "only HTTP/1.0 and HTTP/1.1 are supported"));
+  reject_and_close(http_error(400, "bad_request", "malformed HTTP request"));
 }
 
 // ---- requests ----
@@ -204,26 +210,26 @@ void HttpConnection::on_parse_error(error_code error) {
 void HttpConnection::handle_request() {
   auto message = parser_->request.release();
   parser_.reset();
-  owes_continue_ = false;
+  continue_pending_ = false;
   if (!keep_alive_) close_after_ = true;
   const uint32_t number = ring_.push();
-  HttpWaiting& waiting = ring_.at(number);
-  waiting.head_only = head_only_;
-  waiting.keep_alive = keep_alive_;
-  waiting.bytes = uint32_t(message.body().size());
-  waiting.start_us = start_us_;
-  requests_bytes_ += waiting.bytes;
+  PendingHttpRequest& pending = ring_.at(number);
+  pending.head_only = head_only_;
+  pending.keep_alive = keep_alive_;
+  pending.bytes = uint32_t(message.body().size());
+  pending.start_us = start_us_;
+  requests_bytes_ += pending.bytes;
   if (login_error_) return respond(number, to_http(*login_error_));
-  waiting.user = login_.user();
+  pending.user = login_.user();
   HttpRequest request;
   request.method = head_only_ ? "GET" : std::string(message.method_string());
   request.body = std::move(message.body());
   request.context = std::move(context_);
   request.idempotency_key = std::move(idempotency_key_);
   // "OPTIONS *" addresses the whole server and is treated like "OPTIONS /".
-  const bool whole = request.method == "OPTIONS" && message.target() == "*";
+  const bool is_asterisk = request.method == "OPTIONS" && message.target() == "*";
   std::optional<HttpTarget> target = parse_target(
-      whole ? "/" : std::string_view(message.target().data(), message.target().size()));
+      is_asterisk ? "/" : std::string_view(message.target().data(), message.target().size()));
   if (!target) {
     return respond(number,
                    http_error(400, "bad_request", "malformed request path or query string"));
@@ -231,36 +237,36 @@ void HttpConnection::handle_request() {
   request.target = std::move(*target);
 
   HttpRoute routed = route(std::move(request), shared_->codec);
-  waiting.echo = std::move(routed.echo);
-  waiting.counted = routed.counted;
-  if (waiting.user == kNoUser && (routed.data || routed.counted))
-    routed.answer = to_http(login_.refuse_stranger(to_string(waiting.echo.operation)));
-  if (routed.answer) {
-    if (waiting.counted) {
-      shared_->metrics.count(waiting.echo.operation, Protocol::kHttp, RequestStatus::kError,
+  pending.echo = std::move(routed.echo);
+  pending.counted = routed.counted;
+  if (pending.user == kNoUser && (routed.data || routed.counted))
+    routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
+  if (routed.response) {
+    if (pending.counted) {
+      shared_->metrics.count(pending.echo.operation, Protocol::kHttp, RequestStatus::kError,
                              steady_us() - start_us_);
     }
-    return respond(number, *routed.answer);
+    return respond(number, *routed.response);
   }
   if (routed.admin) {
-    to_node_ = std::move(routed);
+    admin_route_ = std::move(routed);
     return;
   }
-  routed.data->user = waiting.user;
+  routed.data->user = pending.user;
   submit(number, *std::move(routed.data));
 }
 
 bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
-  if (!ring_.waits(number)) return false;
-  const HttpWaiting& waiting = ring_.at(number);
-  login_.review(waiting.user, waiting.echo.operation, waiting.echo.bucket, &reply);
-  if (waiting.counted) {
-    const HttpEcho& echo = waiting.echo;
+  if (!ring_.is_pending(number)) return false;
+  const PendingHttpRequest& pending = ring_.at(number);
+  login_.audit_reply(pending.user, pending.echo.operation, pending.echo.bucket, &reply);
+  if (pending.counted) {
+    const HttpEcho& echo = pending.echo;
     shared_->metrics.count(counted_operation(echo.operation, echo.by_bucket_type, reply),
-                           Protocol::kHttp, status_of(reply), steady_us() - waiting.start_us);
+                           Protocol::kHttp, status_of(reply), steady_us() - pending.start_us);
   }
   last_active_us_ = steady_us();
-  respond(number, closed_ ? HttpResponse{} : to_http(waiting.echo, std::move(reply)));
+  respond(number, closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
   after_complete();
   return true;
 }
@@ -268,21 +274,21 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
 // ---- output ----
 
 void HttpConnection::respond(uint32_t number, const HttpResponse& response) {
-  ring_.answer(number, &out_, [&](const HttpWaiting& waiting, std::string* out) {
-    requests_bytes_ -= waiting.bytes;
-    if (!closed_) append_response(response, waiting.head_only, waiting.keep_alive, out);
+  ring_.respond(number, &out_, [&](const PendingHttpRequest& pending, std::string* out) {
+    requests_bytes_ -= pending.bytes;
+    if (!closed_) append_response(response, pending.head_only, pending.keep_alive, out);
   });
 }
 
 // Responds and closes the connection, because the end of the rejected request cannot be located in
 // the input.
-void HttpConnection::refuse(const HttpResponse& response) {
+void HttpConnection::reject_and_close(const HttpResponse& response) {
   close_after_ = true;
-  owes_continue_ = false;
+  continue_pending_ = false;
   const uint32_t number = ring_.push();
-  HttpWaiting& waiting = ring_.at(number);
-  waiting.head_only = head_only_ && parser_->request.is_header_done();
-  waiting.keep_alive = false;
+  PendingHttpRequest& pending = ring_.at(number);
+  pending.head_only = head_only_ && parser_->request.is_header_done();
+  pending.keep_alive = false;
   parser_.reset();
   respond(number, response);
 }
@@ -293,24 +299,24 @@ void HttpConnection::finish() {
   close_after_ = true;
   if (!ring_.empty()) ring_.at(ring_.newest()).keep_alive = false;
   cancel_read();
-  go_on();
+  make_progress();
 }
 
 void HttpConnection::on_closed() {
-  if (!to_node_) return;
+  if (!admin_route_) return;
   // The admin call may never complete.
-  to_node_.reset();
+  admin_route_.reset();
   respond(ring_.newest(), {});
 }
 
 bool HttpConnection::check_request_time(uint64_t now_us) {
   if (parser_ == nullptr) return false;
   if (has_expired(start_us_, shared_->limits.request_timeout_ms, now_us)) {
-    refuse(http_error(408, "timeout", "the request took too long to arrive"));
+    reject_and_close(http_error(408, "timeout", "the request took too long to arrive"));
     flush();
     // Ends the pending read. The connection closes once the response has been written.
     no_more_input_ = true;
-    socket_.end_receiving();
+    socket_.shutdown_receive();
   }
   return true;
 }

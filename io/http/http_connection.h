@@ -18,9 +18,13 @@
 namespace vordb::io {
 
 struct HttpShared : ServerShared {
-  HttpShared(boost::asio::io_context& io, Backend& to, ShardMetrics& counts, ClientAccess& checks,
-             const ConnectionLimits& bounds, NodeAdmin& node, const HttpServerOptions& with)
-      : ServerShared(io, to, counts, checks, Protocol::kHttp, bounds), admin(node), options(with) {}
+  HttpShared(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
+             ClientAccess& client_access, const ConnectionLimits& connection_limits,
+             NodeAdmin& node_admin, const HttpServerOptions& server_options)
+      : ServerShared(io, node_backend, shard_metrics, client_access, Protocol::kHttp,
+                     connection_limits),
+        admin(node_admin),
+        options(server_options) {}
 
   NodeAdmin& admin;
   const HttpServerOptions options;
@@ -31,7 +35,7 @@ struct HttpShared : ServerShared {
 void append_response(const HttpResponse& response, bool head_only, bool keep_alive,
                      std::string* out);
 
-struct HttpWaiting : WaitingRequest {
+struct PendingHttpRequest : PendingRequest {
   HttpEcho echo;
   UserId user = kNoUser;
   bool counted = false;  // whether to count it in the request metrics
@@ -40,16 +44,16 @@ struct HttpWaiting : WaitingRequest {
   uint32_t bytes = 0;     // body size
   uint64_t start_us = 0;  // arrival of the first byte
 
-  void forget() {
-    answered = counted = false;
+  void reset() {
+    completed = counted = false;
     bytes = 0;
     clear_for_reuse(echo.key);
     clear_for_reuse(echo.bucket);
-    clear_for_reuse(answer);
+    clear_for_reuse(encoded_response);
   }
 };
 
-class HttpConnection final : public PipelinedConnection<HttpWaiting> {
+class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
  public:
   HttpConnection(Socket socket, const std::shared_ptr<HttpShared>& shared, ConnectionPlace place);
   ~HttpConnection() override;
@@ -71,31 +75,31 @@ class HttpConnection final : public PipelinedConnection<HttpWaiting> {
   bool authenticate();
   void on_parse_error(boost::system::error_code error);
   void handle_request();
-  void ask_node();
-  void on_node_answer(const HttpResponse& response);
+  void start_admin_call();
+  void on_admin_response(const HttpResponse& response);
   void respond(uint32_t number, const HttpResponse& response);
-  void refuse(const HttpResponse& response);
+  void reject_and_close(const HttpResponse& response);
 
   template <typename T>
-  std::function<void(T)> answer_as(std::function<HttpResponse(const T&)> make);
-  Answer<AdminOutcome> audited_answer(const char* shown_action);
+  std::function<void(T)> response_callback(std::function<HttpResponse(const T&)> make_response);
+  AdminCallback<AdminOutcome> audited_callback(const char* action);
 
   const HttpShared& http_;          // *shared_
   std::string authorization_;       // the last Authorization header that login_ accepted
-  const bool local_;                // the client connected to a loopback address
+  const bool is_loopback_;          // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests
 
   // State of the request being parsed.
   bool head_only_ = false;
   bool keep_alive_ = true;
-  bool owes_continue_ = false;  // send "100 Continue" after all earlier responses
+  bool continue_pending_ = false;  // send "100 Continue" after all earlier responses
   uint64_t start_us_ = 0;
   std::string context_;
   std::string idempotency_key_;
   std::optional<ClientError> login_error_;
 
-  std::optional<HttpRoute> to_node_;  // the newest request, if it is an admin request
-  bool node_asked_ = false;
+  std::optional<HttpRoute> admin_route_;  // the newest request, if it is an admin request
+  bool admin_call_started_ = false;
 };
 
 }  // namespace vordb::io

@@ -37,79 +37,81 @@ std::optional<std::vector<std::string>> grant_texts(const std::vector<User>& use
 // Returns a callback for NodeAdmin. It may run on any thread, and dispatches the response to the
 // connection's event loop.
 template <typename T>
-std::function<void(T)> HttpConnection::answer_as(std::function<HttpResponse(const T&)> make) {
-  return [weak = weak_from_this(), shared = shared_, make = std::move(make)](T result) {
-    boost::asio::dispatch(shared->loop, [weak, response = make(result)] {
+std::function<void(T)> HttpConnection::response_callback(
+    std::function<HttpResponse(const T&)> make_response) {
+  return [weak = weak_from_this(), shared = shared_,
+          make_response = std::move(make_response)](T result) {
+    boost::asio::dispatch(shared->loop, [weak, response = make_response(result)] {
       if (const auto self = weak.lock())
-        static_cast<HttpConnection&>(*self).on_node_answer(response);
+        static_cast<HttpConnection&>(*self).on_admin_response(response);
     });
   };
 }
 
 // Returns the callback for the command in admin_route_. The outcome is audited even if the client
 // has disconnected.
-Answer<AdminOutcome> HttpConnection::audited_answer(const char* shown_action) {
-  Answer<AdminOutcome> answer =
-      answer_as<AdminOutcome>([shown_action, change = to_node_->change.user,
-                               enabled = shared_->access.users.is_on()](AdminOutcome result) {
+AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action) {
+  AdminCallback<AdminOutcome> callback = response_callback<AdminOutcome>(
+      [action, change = admin_route_->change.user,
+       enabled = shared_->access.users.is_enabled()](AdminOutcome result) {
         result.warnings = remaining_access(change, result.users, enabled);
-        return to_http(result, shown_action);
+        return to_http(result, action);
       });
-  if (!shared_->access.users.is_on()) return answer;
+  if (!shared_->access.users.is_enabled()) return callback;
   AuditEntry entry =
-      login_.entry(login_.user(), to_node_->action, changed_object(to_node_->change));
-  return [answer, entry, name = to_node_->change.user.name,
+      login_.audit_entry(login_.user(), admin_route_->action, changed_object(admin_route_->change));
+  return [callback, entry, name = admin_route_->change.user.name,
           &audit = shared_->access.audit](AdminOutcome result) mutable {
     entry.outcome = result.error ? audit_outcome(*result.error) : "ok";
     entry.grants = grant_texts(result.users, name);
     audit.record(entry);
-    answer(std::move(result));
+    callback(std::move(result));
   };
 }
 
 // Executes admin_route_. All earlier requests must have completed.
-void HttpConnection::ask_node() {
-  node_asked_ = true;
-  HttpRoute& asked = *to_node_;
-  if (const auto refusal = login_.check(right_of(*asked.admin), asked.action))
-    return on_node_answer(to_http(*refusal));
+void HttpConnection::start_admin_call() {
+  admin_call_started_ = true;
+  HttpRoute& routed = *admin_route_;
+  if (const auto error = login_.authorize(required_right(*routed.admin), routed.action))
+    return on_admin_response(to_http(*error));
   NodeAdmin& admin = http_.admin;
-  const auto plain = [](const auto& result) { return to_http(result); };
-  switch (*asked.admin) {
+  const auto as_http = [](const auto& result) { return to_http(result); };
+  switch (*routed.admin) {
     case AdminCall::kStatus:
-      return admin.status(answer_as<NodeStatus>(plain));
+      return admin.status(response_callback<NodeStatus>(as_http));
     case AdminCall::kReadiness:
-      return admin.status(answer_as<NodeStatus>(readiness));
+      return admin.status(response_callback<NodeStatus>(readiness_response));
     case AdminCall::kProbe:
-      return admin.status(answer_as<NodeStatus>([](const NodeStatus& status) {
-        HttpResponse response = readiness(status);
+      return admin.status(response_callback<NodeStatus>([](const NodeStatus& status) {
+        HttpResponse response = readiness_response(status);
         response.body.clear();
         response.allow = "GET";
         return response;
       }));
     case AdminCall::kMembers:
-      return admin.members(answer_as<MembersInfo>(plain));
+      return admin.members(response_callback<MembersInfo>(as_http));
     case AdminCall::kRing:
-      return admin.ring(answer_as<RingInfo>(plain));
+      return admin.ring(response_callback<RingInfo>(as_http));
     case AdminCall::kHandoff:
-      return admin.handoff(answer_as<HandoffInfo>(plain));
+      return admin.handoff(response_callback<HandoffInfo>(as_http));
     case AdminCall::kRepair:
-      return admin.repair(answer_as<RepairInfo>(plain));
+      return admin.repair(response_callback<RepairInfo>(as_http));
     case AdminCall::kUsers:
-      return on_node_answer(to_http(shared_->access.users.configuration().users));
+      return on_admin_response(to_http(shared_->access.users.configuration().users));
     case AdminCall::kPlan:
-      return admin.plan(std::move(asked.plan), answer_as<PlanInfo>(plain));
+      return admin.plan(std::move(routed.plan), response_callback<PlanInfo>(as_http));
     case AdminCall::kChange:
-      return admin.change(asked.change, audited_answer(""));
+      return admin.change(routed.change, audited_callback(""));
     case AdminCall::kFullSync:
-      return admin.full_sync(audited_answer("full_sync_triggered"));
+      return admin.full_sync(audited_callback("full_sync_triggered"));
     case AdminCall::kMetrics:
       break;
   }
   if (!http_.options.metrics_enabled) {
-    return on_node_answer(http_error(404, "not_found", "metrics are disabled"));
+    return on_admin_response(http_error(404, "not_found", "metrics are disabled"));
   }
-  admin.metrics(answer_as<std::string>([](const std::string& text) {
+  admin.metrics(response_callback<std::string>([](const std::string& text) {
     HttpResponse response;
     response.content_type = "text/plain; version=0.0.4; charset=utf-8";
     response.body = text;
@@ -117,10 +119,10 @@ void HttpConnection::ask_node() {
   }));
 }
 
-void HttpConnection::on_node_answer(const HttpResponse& response) {
-  if (!to_node_) return;  // the connection has been closed
-  to_node_.reset();
-  node_asked_ = false;
+void HttpConnection::on_admin_response(const HttpResponse& response) {
+  if (!admin_route_) return;  // the connection has been closed
+  admin_route_.reset();
+  admin_call_started_ = false;
   last_active_us_ = steady_us();
   respond(ring_.newest(), response);
   resume();

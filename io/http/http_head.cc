@@ -79,8 +79,8 @@ std::optional<HeadProblem> check_framing(const HttpHead& head) {
   return std::nullopt;
 }
 
-std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,
-                                       std::optional<std::string>* value) {
+std::optional<HeadProblem> read_single_header(const HttpHead& head, const char* name,
+                                              std::optional<std::string>* value) {
   const auto count = head.count(name);
   if (count > 1) return HeadProblem{400, "duplicate " + std::string(name) + " header"};
   if (count == 1) *value = std::string(head[name]);

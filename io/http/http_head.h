@@ -17,7 +17,7 @@ namespace vordb::io {
 struct HeadProblem {
   int status = 400;
   std::string message;
-  std::string word = "bad_request";  // the "error" field of the response
+  std::string code = "bad_request";  // the "error" field of the response
 };
 
 using HttpHead = boost::beast::http::header<true, boost::beast::http::fields>;
@@ -32,8 +32,8 @@ std::optional<HeadProblem> check_supported(const HttpHead& head);
 
 // Stores the value of header `name`, if present, in `value`. Returns a problem if the header is
 // repeated.
-std::optional<HeadProblem> read_single(const HttpHead& head, const char* name,
-                                       std::optional<std::string>* value);
+std::optional<HeadProblem> read_single_header(const HttpHead& head, const char* name,
+                                              std::optional<std::string>* value);
 
 // Parses a Basic Authorization header (RFC 7617). Returns empty credentials, which match no user,
 // if it is malformed.

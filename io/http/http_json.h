@@ -20,7 +20,7 @@ inline std::string to_text(const OrderedJson& json) {
 
 // Writes a JSON object field by field. Used for responses to data requests, where building a tree
 // would take half of the processing time. Field names must not need escaping.
-class JsonObjectText {
+class JsonObjectWriter {
  public:
   void add(std::string_view name, std::string_view text) {
     text_.reserve(text_.size() + name.size() + text.size() + 16);
@@ -41,7 +41,7 @@ class JsonObjectText {
     begin_field(name);
     text_ += "true";
   }
-  std::string end() && { return std::move(text_) + '}'; }
+  std::string finish() && { return std::move(text_) + '}'; }
 
  private:
   // Also true for non-ASCII bytes. The loop has no early exit so that compilers can vectorize it.
@@ -62,16 +62,16 @@ class JsonObjectText {
   std::string text_;
 };
 
-inline HttpResponse answer(int status, const OrderedJson& json) {
+inline HttpResponse json_response(int status, const OrderedJson& json) {
   HttpResponse response;
   response.status = status;
   response.body = to_text(json);
   return response;
 }
-inline HttpResponse answer(int status, JsonObjectText&& json) {
+inline HttpResponse json_response(int status, JsonObjectWriter&& json) {
   HttpResponse response;
   response.status = status;
-  response.body = std::move(json).end();
+  response.body = std::move(json).finish();
   return response;
 }
 

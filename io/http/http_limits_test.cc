@@ -22,7 +22,7 @@ int status_before_close(HttpFixture& fixture, const std::string& head,
                         const std::string& body = "") {
   RawClient client(fixture.port);
   client.try_send(head + body + kSmuggled);
-  client.shut_sending();
+  client.shutdown_write();
   const std::string all = client.read_to_end();
   CHECK(fixture.requests() == 0);
   CHECK(all.find("HTTP/1.1 ", 1) == std::string::npos);
@@ -99,7 +99,7 @@ TEST_CASE("http limits: oversized headers, chunk headers and trailers get a 431"
   CHECK(status_before_close(fixture, chunked + "0\r\nX: " + std::string(200000, 'x')) == 431);
   RawClient client(fixture.port);
   client.send(request("GET", "/kv/" + std::string(20000, 'k')));
-  CHECK(read_answer(client).status == 404);
+  CHECK(read_http_response(client).status == 404);
 }
 
 TEST_CASE("http limits: a body at the limit is accepted, and a larger one gets a 413") {
@@ -108,20 +108,20 @@ TEST_CASE("http limits: a body at the limit is accepted, and a larger one gets a
   const std::string value(900000, 'x');
   const std::string body = "{\"value\":\"" + value + "\"}";
   client.send(request("PUT", "/kv/k", body) + request("GET", "/kv/k"));
-  CHECK(read_answer(client).status == 200);
-  CHECK((read_answer(client).body == "{\"key\":\"k\",\"value\":\"" + value + "\"}"));
+  CHECK(read_http_response(client).status == 200);
+  CHECK((read_http_response(client).body == "{\"key\":\"k\",\"value\":\"" + value + "\"}"));
   const std::string largest = body + std::string(1000000 - body.size(), ' ');
   client.send(request("PUT", "/kv/k", largest));
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).status == 200);
   // Rejected by its Content-Length alone; the body is never sent.
   client.send("PUT /kv/k HTTP/1.1\r\nContent-Length: 1000001\r\n\r\n");
-  CHECK(read_answer(client).status == 413);
+  CHECK(read_http_response(client).status == 413);
   CHECK(client.read_to_end() == "");
   RawClient chunks(fixture.port);
   std::string stream = "PUT /kv/k HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
   for (int i = 0; i < 101; ++i) stream += "2710\r\n" + std::string(10000, 'x') + "\r\n";
   chunks.try_send(stream);
-  CHECK(read_answer(chunks).status == 413);
+  CHECK(read_http_response(chunks).status == 413);
 }
 
 TEST_CASE("http limits: a rejected client receives the response while it is still sending") {
@@ -129,7 +129,7 @@ TEST_CASE("http limits: a rejected client receives the response while it is stil
   RawClient client(fixture.port);
   client.send("PUT /kv/k HTTP/1.1\r\nContent-Length: 9000000\r\n\r\n");
   client.try_send(std::string(3000000, 'x'));
-  CHECK(read_answer(client).status == 413);
+  CHECK(read_http_response(client).status == 413);
 }
 
 TEST_CASE("http limits: unused bodies are consumed, not parsed as requests") {
@@ -138,11 +138,11 @@ TEST_CASE("http limits: unused bodies are consumed, not parsed as requests") {
   client.send(request("GET", "/kv/k", kSmuggled) + request("POST", "/nothing", kSmuggled) +
               request("DELETE", "/kv/k", kSmuggled) + request("OPTIONS", "/kv/k", kSmuggled) +
               request("GET", "/healthz"));
-  CHECK(read_answer(client).status == 400);
-  CHECK(read_answer(client).status == 404);
-  CHECK(read_answer(client).status == 400);
-  CHECK(read_answer(client).has("Allow: GET, PUT, DELETE"));
-  CHECK(read_answer(client).body == R"({"status":"alive"})");
+  CHECK(read_http_response(client).status == 400);
+  CHECK(read_http_response(client).status == 404);
+  CHECK(read_http_response(client).status == 400);
+  CHECK(read_http_response(client).has_header("Allow: GET, PUT, DELETE"));
+  CHECK(read_http_response(client).body == R"({"status":"alive"})");
   fixture.thread.run([&] {
     for (const ClientRequest& seen : fixture.backend.seen) CHECK(seen.key == "k");
   });
@@ -158,25 +158,25 @@ TEST_CASE("http limits: clients stuck in mid-request do not delay others") {
   }
   RawClient client(fixture.port);
   client.send(put);
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).status == 200);
   CHECK(fixture.requests() == 1);
 }
 
 TEST_CASE("http limits: a pipelining client that does not read gets backpressure") {
   HttpFixture fixture;
-  RawClient deaf(fixture.port);
-  deaf.send(request("PUT", "/kv/k", "{\"value\":\"" + std::string(500000, 'x') + "\"}"));
-  CHECK(read_answer(deaf).status == 200);
+  RawClient non_reader(fixture.port);
+  non_reader.send(request("PUT", "/kv/k", "{\"value\":\"" + std::string(500000, 'x') + "\"}"));
+  CHECK(read_http_response(non_reader).status == 200);
   std::string stream;
   for (int i = 0; i < 300; ++i) stream += request("GET", "/kv/k");
-  deaf.send(stream);
+  non_reader.send(stream);
   RawClient other(fixture.port);
   for (int i = 0; i < 50; ++i) {
     other.send(request("GET", "/kv/absent"));
-    CHECK(read_answer(other).status == 404);
+    CHECK(read_http_response(other).status == 404);
   }
   CHECK(fixture.requests() < 200);
-  for (int i = 0; i < 300; ++i) CHECK(read_answer(deaf).body.size() > 500000);
+  for (int i = 0; i < 300; ++i) CHECK(read_http_response(non_reader).body.size() > 500000);
 }
 
 TEST_CASE(
@@ -188,22 +188,22 @@ TEST_CASE(
   fixture.wait_for_requests(1);
   RawClient slow(fixture.port);
   slow.send("GET /kv/k HTT");
-  CHECK(read_answer(slow).status == 408);
+  CHECK(read_http_response(slow).status == 408);
   RawClient idle(fixture.port);
   CHECK(idle.read_to_end() == "");
-  fixture.thread.run([&] { fixture.backend.answer_held(0); });
-  CHECK(read_answer(waiting).status == 200);
+  fixture.thread.run([&] { fixture.backend.respond_to_held(0); });
+  CHECK(read_http_response(waiting).status == 200);
 }
 
 TEST_CASE("http limits: connections over the limit get a 503") {
   HttpFixture fixture({.max_connections = 1});
   RawClient first(fixture.port);
   first.send(request("GET", "/healthz"));
-  CHECK(read_answer(first).status == 200);
+  CHECK(read_http_response(first).status == 200);
   RawClient second(fixture.port);
-  const auto answer = read_answer(second);
-  CHECK(answer.status == 503);
-  CHECK(answer.has("Retry-After: 1"));
+  const auto response = read_http_response(second);
+  CHECK(response.status == 503);
+  CHECK(response.has_header("Retry-After: 1"));
   CHECK(second.read_to_end() == "");
 }
 
@@ -212,13 +212,13 @@ TEST_CASE("http limits: a saturated node accepts one pipelined request at a time
   fixture.thread.run([&] { fixture.backend.hold = fixture.backend.is_saturated = true; });
   RawClient client(fixture.port);
   client.send(request("GET", "/kv/a") + request("GET", "/kv/b"));
-  for (size_t answered = 0; answered < 2; ++answered) {
-    fixture.wait_for_requests(answered + 1);
+  for (size_t completed = 0; completed < 2; ++completed) {
+    fixture.wait_for_requests(completed + 1);
     fixture.thread.run([&] {
-      CHECK(fixture.backend.seen.size() == answered + 1);
-      fixture.backend.answer_held(answered);
+      CHECK(fixture.backend.seen.size() == completed + 1);
+      fixture.backend.respond_to_held(completed);
     });
-    CHECK(read_answer(client).status == 404);
+    CHECK(read_http_response(client).status == 404);
   }
 }
 
@@ -227,9 +227,9 @@ TEST_CASE("http limits: a deeply nested body is rejected, and the connection sta
   RawClient client(fixture.port);
   client.send(request("PUT", "/kv/k",
                       "{\"value\":" + std::string(200000, '[') + std::string(200000, ']') + "}"));
-  CHECK(read_answer(client).status == 400);
+  CHECK(read_http_response(client).status == 400);
   client.send(request("GET", "/healthz"));
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).status == 200);
 }
 
 TEST_CASE("http limits: the head limit also applies to a head that arrives in pieces") {
@@ -239,11 +239,11 @@ TEST_CASE("http limits: the head limit also applies to a head that arrives in pi
   for (int i = 0; i < 30; ++i) {
     // A round trip on another connection, so that the server reads each piece separately.
     other.send(request("GET", "/healthz"));
-    read_answer(other);
+    read_http_response(other);
     client.try_send(": " + std::string(100, 'v') + "\r\na");
   }
   client.try_send(": v\r\n\r\n");
-  CHECK(read_answer(client).status == 431);
+  CHECK(read_http_response(client).status == 431);
 }
 
 }  // namespace vordb::io::http_limits_test

@@ -24,6 +24,6 @@ struct HttpResponse {
 };
 
 // Returns a response with the body {"error": code, "message": message, "outcome": "rejected"}.
-HttpResponse http_error(int status, const std::string& word, const std::string& message);
+HttpResponse http_error(int status, const std::string& code, const std::string& message);
 
 }  // namespace vordb::io

@@ -40,19 +40,19 @@ int status_of(ErrorCode code, Operation operation) {
   return 500;
 }
 
-HttpResponse error_answer(const HttpEcho& asked, const ClientError& error) {
-  OrderedJson json = {{"error", http_word(error.code)}};
+HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
+  OrderedJson json = {{"error", http_error_code(error.code)}};
   if (error.code == ErrorCode::kTypeMismatch) {
     json["expected"] = error.expected.empty() ? error.hint : error.expected;
-    json["got"] = to_string(asked.operation);
+    json["got"] = to_string(echo.operation);
   }
   if (!error.message.empty()) json["message"] = error.message;
   json["outcome"] = error.outcome == Outcome::kUnknown ? "unknown" : "rejected";
   if (!error.hint.empty()) json["hint"] = error.hint;
-  int status = status_of(error.code, asked.operation);
+  int status = status_of(error.code, echo.operation);
   // Clients may assume that a 4xx had no effect, so an unknown outcome is never reported as one.
   if (error.outcome == Outcome::kUnknown && status < 500) status = 503;
-  return answer(status, json);
+  return json_response(status, json);
 }
 
 OrderedJson bucket_json(const BucketConfig& bucket) {
@@ -64,97 +64,97 @@ OrderedJson bucket_json(const BucketConfig& bucket) {
           {"read_quorum", bucket.read_quorum}};
 }
 
-HttpResponse done(const HttpEcho& asked, const ClientReply& reply) {
-  JsonObjectText json;
-  switch (asked.operation) {
+HttpResponse ok_response(const HttpEcho& echo, const ClientReply& reply) {
+  JsonObjectWriter json;
+  switch (echo.operation) {
     case Operation::kPut:
     case Operation::kDelete:
-      json.add_true(asked.operation == Operation::kPut ? "ok" : "deleted");
-      json.add("key", asked.key);
+      json.add_true(echo.operation == Operation::kPut ? "ok" : "deleted");
+      json.add("key", echo.key);
       json.add("timestamp", reply.timestamp_ms);
-      return answer(200, std::move(json));
+      return json_response(200, std::move(json));
     case Operation::kCreateBucket:
-      return answer(201, {{"ok", true}, {"bucket", asked.bucket}});
+      return json_response(201, {{"ok", true}, {"bucket", echo.bucket}});
     case Operation::kDeleteBucket:
-      return answer(200, {{"ok", true}, {"deleted", asked.bucket}});
+      return json_response(200, {{"ok", true}, {"deleted", echo.bucket}});
     default:
       json.add_true("ok");
-      json.add("key", asked.key);
-      return answer(200, std::move(json));
+      json.add("key", echo.key);
+      return json_response(200, std::move(json));
   }
 }
 
-HttpResponse value_answer(const HttpEcho& asked, const ClientReply& reply) {
-  JsonObjectText json;
-  json.add("key", asked.key);
+HttpResponse value_response(const HttpEcho& echo, const ClientReply& reply) {
+  JsonObjectWriter json;
+  json.add("key", echo.key);
   json.add("value", reply.value);
   if (!is_utf8(reply.value)) json.add("value_base64", absl::Base64Escape(reply.value));
-  return answer(200, std::move(json));
+  return json_response(200, std::move(json));
 }
 
-HttpResponse members_answer(const HttpEcho& asked, ClientReply reply) {
-  OrderedJson json = {{"key", asked.key}, {"members", OrderedJson::array()}};
+HttpResponse members_response(const HttpEcho& echo, ClientReply reply) {
+  OrderedJson json = {{"key", echo.key}, {"members", OrderedJson::array()}};
   for (std::string& member : reply.items) json["members"].push_back(std::move(member));
   if (reply.next) json["next"] = *reply.next;
-  return answer(200, json);
+  return json_response(200, json);
 }
 
-HttpResponse counter_answer(const HttpEcho& asked, const ClientReply& reply) {
-  OrderedJson json = {{"key", asked.key}, {"value", reply.counter}};
+HttpResponse counter_response(const HttpEcho& echo, const ClientReply& reply) {
+  OrderedJson json = {{"key", echo.key}, {"value", reply.counter}};
   if (reply.saturated) json["saturated"] = true;
-  return answer(200, json);
+  return json_response(200, json);
 }
 
-HttpResponse buckets_answer(const HttpEcho& asked, const ClientReply& reply) {
-  if (asked.operation == Operation::kGetBucket && reply.buckets.size() == 1) {
-    return answer(200, bucket_json(reply.buckets.front()));
+HttpResponse buckets_response(const HttpEcho& echo, const ClientReply& reply) {
+  if (echo.operation == Operation::kGetBucket && reply.buckets.size() == 1) {
+    return json_response(200, bucket_json(reply.buckets.front()));
   }
   OrderedJson list = OrderedJson::array();
   for (const BucketConfig& bucket : reply.buckets) list.push_back(bucket_json(bucket));
-  return answer(200, list);
+  return json_response(200, list);
 }
 
 // The cursor for the next page is binary, so it is base64-encoded.
-HttpResponse keys_answer(const HttpEcho& asked, ClientReply reply) {
-  OrderedJson json = {{"bucket", asked.bucket}, {"keys", OrderedJson::array()}};
+HttpResponse keys_response(const HttpEcho& echo, ClientReply reply) {
+  OrderedJson json = {{"bucket", echo.bucket}, {"keys", OrderedJson::array()}};
   for (std::string& key : reply.items) json["keys"].push_back(std::move(key));
   if (reply.next) json["next"] = absl::WebSafeBase64Escape(*reply.next);
-  return answer(200, json);
+  return json_response(200, json);
 }
 
-HttpResponse body_of(const HttpEcho& asked, ClientReply reply) {
+HttpResponse reply_response(const HttpEcho& echo, ClientReply reply) {
   switch (reply.kind) {
     case ClientReply::Kind::kOk:
-      return done(asked, reply);
+      return ok_response(echo, reply);
     case ClientReply::Kind::kValue:
-      return value_answer(asked, reply);
+      return value_response(echo, reply);
     case ClientReply::Kind::kNotFound:
-      return answer(404, {{"error", "not_found"}, {"key", asked.key}});
+      return json_response(404, {{"error", "not_found"}, {"key", echo.key}});
     case ClientReply::Kind::kMembers:
-      return members_answer(asked, std::move(reply));
+      return members_response(echo, std::move(reply));
     case ClientReply::Kind::kContains:
-      return answer(200, {{"key", asked.key}, {"contains", reply.contains}});
+      return json_response(200, {{"key", echo.key}, {"contains", reply.contains}});
     case ClientReply::Kind::kCounter:
-      return counter_answer(asked, reply);
+      return counter_response(echo, reply);
     case ClientReply::Kind::kBuckets:
-      return buckets_answer(asked, reply);
+      return buckets_response(echo, reply);
     case ClientReply::Kind::kKeys:
-      return keys_answer(asked, std::move(reply));
+      return keys_response(echo, std::move(reply));
     case ClientReply::Kind::kError:
       break;
   }
-  return error_answer(asked, reply.error);
+  return error_response(echo, reply.error);
 }
 
 }  // namespace
 
-HttpResponse http_error(int status, const std::string& word, const std::string& message) {
-  return answer(status, {{"error", word}, {"message", message}, {"outcome", "rejected"}});
+HttpResponse http_error(int status, const std::string& code, const std::string& message) {
+  return json_response(status, {{"error", code}, {"message", message}, {"outcome", "rejected"}});
 }
 
-HttpResponse to_http(const HttpEcho& asked, ClientReply reply) {
+HttpResponse to_http(const HttpEcho& echo, ClientReply reply) {
   std::string context = std::move(reply.context);
-  HttpResponse response = body_of(asked, std::move(reply));
+  HttpResponse response = reply_response(echo, std::move(reply));
   response.context = std::move(context);
   return response;
 }

@@ -19,7 +19,7 @@ struct HttpEcho {
   std::string bucket;
 };
 
-HttpResponse to_http(const HttpEcho& asked, ClientReply reply);
+HttpResponse to_http(const HttpEcho& echo, ClientReply reply);
 HttpResponse to_http(const ClientError& error);
 HttpResponse to_http(const std::vector<User>& users);
 HttpResponse to_http(const NodeStatus& status);
@@ -31,6 +31,6 @@ HttpResponse to_http(const PlanInfo& plan);
 // A nonempty `action` is included in the response if the command succeeded.
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action);
 // The response to /readyz: 200 if the node is serving, otherwise 503 with the reason.
-HttpResponse readiness(const NodeStatus& status);
+HttpResponse readiness_response(const NodeStatus& status);
 
 }  // namespace vordb::io

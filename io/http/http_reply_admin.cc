@@ -7,9 +7,8 @@
 namespace vordb::io {
 namespace {
 
-void append_figures(OrderedJson& json,
-                    const std::vector<std::pair<std::string, uint64_t>>& figures) {
-  for (const auto& [name, value] : figures) json[name] = value;
+void append_stats(OrderedJson& json, const std::vector<std::pair<std::string, uint64_t>>& stats) {
+  for (const auto& [name, value] : stats) json[name] = value;
 }
 
 }  // namespace
@@ -28,7 +27,7 @@ HttpResponse to_http(const std::vector<User>& users) {
     list.push_back(
         {{"name", user.name}, {"id", user.id}, {"grants", grants}, {"secrets_sha256", hashes}});
   }
-  return answer(200, {{"users", std::move(list)}});
+  return json_response(200, {{"users", std::move(list)}});
 }
 
 HttpResponse to_http(const NodeStatus& status) {
@@ -38,13 +37,13 @@ HttpResponse to_http(const NodeStatus& status) {
                       {"ring_version", status.ring_version},
                       {"alone", status.alone}};
   if (!status.insecure.empty()) body["insecure"] = status.insecure;
-  return answer(200, body);
+  return json_response(200, body);
 }
 
-HttpResponse readiness(const NodeStatus& status) {
+HttpResponse readiness_response(const NodeStatus& status) {
   OrderedJson body = {{"ready", status.serving}, {"status", status.state}, {"alone", status.alone}};
   if (!status.serving) body["reason"] = status.reason;
-  return answer(status.serving ? 200 : 503, std::move(body));
+  return json_response(status.serving ? 200 : 503, std::move(body));
 }
 
 HttpResponse to_http(const MembersInfo& info) {
@@ -61,9 +60,9 @@ HttpResponse to_http(const MembersInfo& info) {
                     {"incarnation", member.incarnation},
                     {"features", member.features}});
   }
-  return answer(200, {{"members", std::move(list)},
-                      {"plain_links", info.plain_links},
-                      {"plain_clients", info.plain_clients}});
+  return json_response(200, {{"members", std::move(list)},
+                             {"plain_links", info.plain_links},
+                             {"plain_clients", info.plain_clients}});
 }
 
 HttpResponse to_http(const RingInfo& ring) {
@@ -75,13 +74,13 @@ HttpResponse to_http(const RingInfo& ring) {
     versions.push_back(partition.version);
     if (!partition.next.empty()) moves.push_back({{"partition", p}, {"next", partition.next}});
   }
-  return answer(200, {{"version", ring.version},
-                      {"ring_size", ring.partitions.size()},
-                      {"partitions_owned", ring.partitions_owned},
-                      {"owners", std::move(owners)},
-                      {"partition_versions", std::move(versions)},
-                      {"moves", std::move(moves)},
-                      {"features", ring.features}});
+  return json_response(200, {{"version", ring.version},
+                             {"ring_size", ring.partitions.size()},
+                             {"partitions_owned", ring.partitions_owned},
+                             {"owners", std::move(owners)},
+                             {"partition_versions", std::move(versions)},
+                             {"moves", std::move(moves)},
+                             {"features", ring.features}});
 }
 
 HttpResponse to_http(const HandoffInfo& handoff) {
@@ -95,15 +94,15 @@ HttpResponse to_http(const HandoffInfo& handoff) {
   OrderedJson json = {{"version", handoff.version},   {"moving", handoff.moves.size()},
                       {"draining", handoff.draining}, {"draining_here", handoff.draining_here},
                       {"joining", handoff.joining},   {"waits_for", handoff.waits_for}};
-  append_figures(json, handoff.figures);
+  append_stats(json, handoff.stats);
   json["moves"] = std::move(moves);
-  return answer(200, json);
+  return json_response(200, json);
 }
 
 HttpResponse to_http(const RepairInfo& repair) {
   OrderedJson json = OrderedJson::object();
-  append_figures(json, repair.figures);
-  return answer(200, json);
+  append_stats(json, repair.stats);
+  return json_response(200, json);
 }
 
 HttpResponse to_http(const PlanInfo& plan) {
@@ -112,11 +111,11 @@ HttpResponse to_http(const PlanInfo& plan) {
   for (const PlanInfo::Load& load : plan.loads) {
     loads.push_back({{"node_id", load.node_id}, {"before", load.before}, {"after", load.after}});
   }
-  return answer(200, {{"change", plan.change},
-                      {"node_id", plan.node_id},
-                      {"partitions_moved", plan.partitions_moved},
-                      {"replicas_moved", plan.replicas_moved},
-                      {"members", std::move(loads)}});
+  return json_response(200, {{"change", plan.change},
+                             {"node_id", plan.node_id},
+                             {"partitions_moved", plan.partitions_moved},
+                             {"replicas_moved", plan.replicas_moved},
+                             {"members", std::move(loads)}});
 }
 
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {
@@ -125,7 +124,7 @@ HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {
   if (!action.empty()) json["action"] = action;
   if (outcome.unconfirmed) json["unconfirmed"] = *outcome.unconfirmed;
   if (!outcome.warnings.empty()) json["warnings"] = outcome.warnings;
-  return answer(200, json);
+  return json_response(200, json);
 }
 
 }  // namespace vordb::io

@@ -8,11 +8,11 @@
 namespace vordb::io::http_reply_test {
 namespace {
 
-HttpEcho asked(Operation operation) { return {operation, false, "k\"\x01", "b"}; }
+HttpEcho echo_of(Operation operation) { return {operation, false, "k\"\x01", "b"}; }
 
 HttpResponse reply_with(ErrorCode code, Operation operation, Outcome outcome = Outcome::kRejected) {
   return to_http(
-      asked(operation),
+      echo_of(operation),
       ClientReply::failed(
           {.code = code, .outcome = outcome, .message = "m", .hint = "h", .expected = "lww"}));
 }
@@ -63,11 +63,11 @@ TEST_CASE("http reply: arbitrary bytes in keys and values produce valid JSON") {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kValue;
   reply.value = std::string("a\0\"\\\n\xf4\x8f\xbf\xbf", 9);
-  CHECK(body_of(to_http(asked(Operation::kGet), reply))["value"] == reply.value);
-  CHECK(body_of(to_http(asked(Operation::kGet), reply))["key"] == "k\"\x01");
-  CHECK(!body_of(to_http(asked(Operation::kGet), reply)).contains("value_base64"));
+  CHECK(body_of(to_http(echo_of(Operation::kGet), reply))["value"] == reply.value);
+  CHECK(body_of(to_http(echo_of(Operation::kGet), reply))["key"] == "k\"\x01");
+  CHECK(!body_of(to_http(echo_of(Operation::kGet), reply)).contains("value_base64"));
   reply.value = "ok\xff\x00";
-  const auto body = body_of(to_http(asked(Operation::kGet), reply));
+  const auto body = body_of(to_http(echo_of(Operation::kGet), reply));
   CHECK(body["value"] == "ok\xef\xbf\xbd");
   CHECK(body["value_base64"] == "b2v/");
 }
@@ -77,7 +77,7 @@ TEST_CASE("http reply: each error maps to its HTTP status and error code") {
     ErrorCode code;
     Operation operation;
     int status;
-    const char* word;
+    const char* name;
   };
   for (const Row& row : std::initializer_list<Row>{
            {ErrorCode::kBadRequest, Operation::kPut, 400, "bad_request"},
@@ -98,10 +98,10 @@ TEST_CASE("http reply: each error maps to its HTTP status and error code") {
            {ErrorCode::kNotReady, Operation::kGet, 503, "not_ready"},
            {ErrorCode::kLeft, Operation::kPut, 503, "left"},
            {ErrorCode::kConflict, Operation::kPut, 409, "conflict"}}) {
-    CAPTURE(row.word);
+    CAPTURE(row.name);
     const HttpResponse response = reply_with(row.code, row.operation);
     CHECK(response.status == row.status);
-    CHECK(body_of(response)["error"] == row.word);
+    CHECK(body_of(response)["error"] == row.name);
     CHECK(body_of(response)["outcome"] == "rejected");
     CHECK(body_of(response)["hint"] == "h");
   }
@@ -123,18 +123,18 @@ TEST_CASE("http reply: bucket, readiness and admin responses") {
   reply.buckets = {{"b", BucketType::kPnCounter, 60, 3, 2, 1}};
   const std::string bucket = R"({"name":"b","type":"pn_counter","ttl_seconds":60,)"
                              R"("replication_n":3,"write_quorum":2,"read_quorum":1})";
-  CHECK(to_http(asked(Operation::kGetBucket), reply).body == bucket);
-  CHECK(to_http(asked(Operation::kListBuckets), reply).body == "[" + bucket + "]");
-  const HttpResponse waits =
-      readiness({.state = "starting", .serving = false, .reason = "waiting for n2"});
-  CHECK(waits.status == 503);
-  CHECK(waits.body ==
+  CHECK(to_http(echo_of(Operation::kGetBucket), reply).body == bucket);
+  CHECK(to_http(echo_of(Operation::kListBuckets), reply).body == "[" + bucket + "]");
+  const HttpResponse not_ready =
+      readiness_response({.state = "starting", .serving = false, .reason = "waiting for n2"});
+  CHECK(not_ready.status == 503);
+  CHECK(not_ready.body ==
         R"({"ready":false,"status":"starting","alone":false,"reason":"waiting for n2"})");
-  CHECK(readiness({.serving = true}).status == 200);
-  const HttpResponse refused =
+  CHECK(readiness_response({.serving = true}).status == 200);
+  const HttpResponse rejected =
       to_http(AdminOutcome{ClientError{ErrorCode::kNotEmpty, Outcome::kRejected, "", ""}}, "");
-  CHECK(refused.status == 409);
-  CHECK(refused.body == R"({"error":"not_empty","outcome":"rejected"})");
+  CHECK(rejected.status == 409);
+  CHECK(rejected.body == R"({"error":"not_empty","outcome":"rejected"})");
   CHECK(to_http(AdminOutcome{}, "full_sync_triggered").body ==
         R"({"ok":true,"action":"full_sync_triggered"})");
 }

@@ -110,36 +110,36 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   if (default_bucket != nullptr) return route_default(default_bucket->type, request, codec);
   if (first == "bucket" && path.size() >= 2) return route_bucket(request, codec);
   if (first == "buckets") return route_buckets(request, codec);
-  HttpRoute made = route_admin(request);
-  if (made.answer && made.answer->status != 200) return made;
+  HttpRoute routed = route_admin(request);
+  if (routed.response && routed.response->status != 200) return routed;
   const bool is_command = request.method == "POST";
   // Probes and scrapers add their own query parameters, so parameters are checked only for
   // commands.
   std::string problem = is_command ? check_parameters(request.target, {}) : "";
-  if (problem.empty() && is_command && made.admin != AdminCall::kPlan)
+  if (problem.empty() && is_command && routed.admin != AdminCall::kPlan)
     problem = check_no_idempotency_key(request);
-  if (problem.empty() && (!is_command || made.admin == AdminCall::kFullSync))
+  if (problem.empty() && (!is_command || routed.admin == AdminCall::kFullSync))
     problem = check_no_fields(request.body);
-  if (!problem.empty()) return refused(http_error(400, "bad_request", problem));
-  if (made.admin) made.action = absl::StrJoin(path, "/");
-  return made;
+  if (!problem.empty()) return immediate_response(http_error(400, "bad_request", problem));
+  if (routed.admin) routed.action = absl::StrJoin(path, "/");
+  return routed;
 }
 
 // No route accepts OPTIONS, so the allowed methods are taken from the route's 405 response.
 HttpRoute route_options(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   if (path.size() == 1 && (path[0].empty() || path[0] == "readyz")) {
-    HttpRoute made;
-    made.admin = AdminCall::kProbe;
-    return made;
+    HttpRoute routed;
+    routed.admin = AdminCall::kProbe;
+    return routed;
   }
-  HttpRoute made = route_method(request, codec);
-  if (made.answer && made.answer->status == 405) {
-    const std::string allow = made.answer->allow;
-    made.answer = HttpResponse{};
-    made.answer->allow = allow;
+  HttpRoute routed = route_method(request, codec);
+  if (routed.response && routed.response->status == 405) {
+    const std::string allow = routed.response->allow;
+    routed.response = HttpResponse{};
+    routed.response->allow = allow;
   }
-  return made;
+  return routed;
 }
 
 }  // namespace

@@ -28,17 +28,17 @@ enum class AdminCall : uint8_t {
 };
 
 // Returns the right required for `call`.
-Right right_of(AdminCall call);
+Right required_right(AdminCall call);
 
 struct HttpRoute {
   // Exactly one of the three is set.
-  std::optional<HttpResponse> answer;
+  std::optional<HttpResponse> response;
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
   std::string action;    // for admin calls: the path, for the audit log
   ClusterChange change;  // for kChange
-  PlanQuestion plan;     // for kPlan
+  PlanRequest plan;      // for kPlan
   HttpEcho echo;         // for data requests
   bool counted =
       false;  // count it in the request metrics under echo.operation, even if it was rejected

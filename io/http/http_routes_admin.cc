@@ -13,24 +13,24 @@ namespace {
 using Kind = ClusterChange::Kind;
 
 HttpRoute bad_request(const std::string& message) {
-  return refused(http_error(400, "bad_request", message));
+  return immediate_response(http_error(400, "bad_request", message));
 }
 
-HttpRoute ask(AdminCall call) {
-  HttpRoute made;
-  made.admin = call;
-  return made;
+HttpRoute make_admin_route(AdminCall call) {
+  HttpRoute routed;
+  routed.admin = call;
+  return routed;
 }
 
-HttpRoute change_of(Kind kind, std::string node) {
-  HttpRoute made = ask(AdminCall::kChange);
-  made.change.kind = kind;
-  made.change.node = std::move(node);
-  return made;
+HttpRoute make_change_route(Kind kind, std::string node) {
+  HttpRoute routed = make_admin_route(AdminCall::kChange);
+  routed.change.kind = kind;
+  routed.change.node = std::move(node);
+  return routed;
 }
 
 // Returns the value of a string field, or null if it is absent or has another type.
-const std::string* text_of(JsonFields& fields, std::string_view name) {
+const std::string* string_field(JsonFields& fields, std::string_view name) {
   const JsonFields::Field* field = fields.find(name);
   return field && field->kind == JsonFields::Kind::kString ? &field->text : nullptr;
 }
@@ -38,40 +38,40 @@ const std::string* text_of(JsonFields& fields, std::string_view name) {
 HttpRoute route_join(HttpRequest& request) {
   JsonFields fields({"seed_node"});
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
-  const std::string* seed = text_of(fields, "seed_node");
+  const std::string* seed = string_field(fields, "seed_node");
   if (!seed) return bad_request("seed_node must be a string");
   if (!parse_seed(*seed)) {
     return bad_request(
         "seed_node must be host:port or name@host[:port], with IPv6 addresses in brackets");
   }
-  return change_of(Kind::kJoin, *seed);
+  return make_change_route(Kind::kJoin, *seed);
 }
 
 // Routes a membership change. node_id is required, except that leave and force default to this
 // node.
 HttpRoute route_change(Kind kind, HttpRequest& request) {
   JsonFields fields({"node_id", "accept_loss"});
-  const bool of_this_node = kind == Kind::kLeave || kind == Kind::kForce;
-  if (!of_this_node || !request.body.empty()) {
+  const bool defaults_to_self = kind == Kind::kLeave || kind == Kind::kForce;
+  if (!defaults_to_self || !request.body.empty()) {
     if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   }
-  const std::string* node = text_of(fields, "node_id");
-  const bool optional = of_this_node && fields.find("node_id") == nullptr;
+  const std::string* node = string_field(fields, "node_id");
+  const bool optional = defaults_to_self && fields.find("node_id") == nullptr;
   if (!optional && (!node || node->empty()))
     return bad_request("node_id must be the name of a member");
-  HttpRoute made = change_of(kind, node ? *node : "");
+  HttpRoute routed = make_change_route(kind, node ? *node : "");
   if (const JsonFields::Field* accept = fields.find("accept_loss")) {
-    if (accept->kind != JsonFields::Kind::kFlag)
+    if (accept->kind != JsonFields::Kind::kBool)
       return bad_request("accept_loss must be true or false");
-    made.change.accept_loss = accept->integer != 0;
+    routed.change.accept_loss = accept->integer != 0;
   }
-  return made;
+  return routed;
 }
 
 struct ChangeName {
   const char* name;
   Kind kind;
-  bool moves;  // moves partitions immediately, so /admin/plan supports it
+  bool moves_partitions;  // moves partitions immediately, so /admin/plan supports it
 };
 constexpr ChangeName kChangeNames[] = {
     {"join", Kind::kJoin, true},       {"leave", Kind::kLeave, true},
@@ -82,16 +82,16 @@ constexpr ChangeName kChangeNames[] = {
 HttpRoute route_plan(HttpRequest& request) {
   JsonFields fields({"change", "node_id", "zone"});
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
-  const std::string* name = text_of(fields, "change");
-  const std::string* node = text_of(fields, "node_id");
-  const std::string* zone = text_of(fields, "zone");
+  const std::string* name = string_field(fields, "change");
+  const std::string* node = string_field(fields, "node_id");
+  const std::string* zone = string_field(fields, "zone");
   if (fields.find("zone") && !zone) return bad_request("zone must be a string");
   for (const ChangeName& each : kChangeNames) {
-    if (!name || *name != each.name || !each.moves) continue;
+    if (!name || *name != each.name || !each.moves_partitions) continue;
     if (!node || node->empty()) return bad_request("node_id must be the name of a node");
-    HttpRoute made = ask(AdminCall::kPlan);
-    made.plan = {each.kind, *node, zone ? *zone : ""};
-    return made;
+    HttpRoute routed = make_admin_route(AdminCall::kPlan);
+    routed.plan = {each.kind, *node, zone ? *zone : ""};
+    return routed;
   }
   return bad_request("change must be join, leave, remove or replace");
 }
@@ -106,19 +106,19 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   if (kind == Change::kCreate || kind == Change::kRotate) names.emplace_back("secret_sha256");
   JsonFields fields(std::move(names));
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
-  const std::string* name = text_of(fields, "name");
+  const std::string* name = string_field(fields, "name");
   if (!name) return bad_request("name must be a string");
-  HttpRoute made = change_of(Kind::kUser, "");
-  UserChange& change = made.change.user = {.kind = kind, .name = *name};
+  HttpRoute routed = make_change_route(Kind::kUser, "");
+  UserChange& change = routed.change.user = {.kind = kind, .name = *name};
   if (fields.find("secret_sha256")) {
-    const std::string* hex = text_of(fields, "secret_sha256");
+    const std::string* hex = string_field(fields, "secret_sha256");
     if (!hex || hex->size() != 2 * kSecretHashBytes ||
         hex->find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
       return bad_request("secret_sha256 must be 64 hex digits");
     change.secret_hash = boost::algorithm::unhex(*hex);
   }
   const JsonFields::Field* grants = fields.find("grants");
-  if (!grants) return made;
+  if (!grants) return routed;
   if (grants->kind != JsonFields::Kind::kStrings)
     return bad_request("grants must be a list of strings");
   for (const std::string& text : grants->strings) {
@@ -126,7 +126,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
     if (!grant.ok()) return bad_request(std::string(grant.status().message()));
     change.grants.push_back(*grant);
   }
-  return made;
+  return routed;
 }
 
 // Routes /admin/users/:verb.
@@ -164,7 +164,7 @@ constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStat
 }  // namespace
 
 // The switch has no default, so the compiler flags a new call that has no right assigned.
-Right right_of(AdminCall call) {
+Right required_right(AdminCall call) {
   switch (call) {
     case AdminCall::kReadiness:
     case AdminCall::kProbe:
@@ -185,12 +185,14 @@ Right right_of(AdminCall call) {
   return Right::kAdmin;
 }
 
-HttpRoute no_such_route() { return refused(http_error(404, "not_found", "no such route")); }
+HttpRoute no_such_route() {
+  return immediate_response(http_error(404, "not_found", "no such route"));
+}
 
 HttpRoute wrong_method(const std::string& allow) {
   HttpResponse response = http_error(405, "method_not_allowed", "method not allowed; use " + allow);
   response.allow = allow;
-  return refused(std::move(response));
+  return immediate_response(std::move(response));
 }
 
 HttpRoute route_admin(HttpRequest& request) {
@@ -199,12 +201,12 @@ HttpRoute route_admin(HttpRequest& request) {
     if (request.method != "GET") return wrong_method("GET");
     HttpResponse alive;
     alive.body = R"({"status":"alive"})";
-    return refused(std::move(alive));
+    return immediate_response(std::move(alive));
   }
   for (const AdminPath& each : kAdminPaths) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;
     if (each.second != nullptr && path[1] != each.second) continue;
-    return request.method == each.method ? ask(each.call) : wrong_method(each.method);
+    return request.method == each.method ? make_admin_route(each.call) : wrong_method(each.method);
   }
   if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
   if (path.size() != 2 || path[0] != "admin") return no_such_route();

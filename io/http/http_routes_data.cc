@@ -18,7 +18,7 @@ namespace {
 using Problem = std::string;
 
 constexpr size_t kMaxBucketNameBytes = 64;
-constexpr size_t kMaxTokenBytes = 64;
+constexpr size_t kMaxIdempotencyKeyBytes = 64;
 
 // Parses a decimal integer in [1, max].
 bool parse_number(const std::string& text, uint32_t max, uint32_t* out) {
@@ -141,10 +141,10 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
     Problem problem = check_parameters(request.target, accepted_parameters(body));
     if (!problem.empty()) return problem;
   }
-  constexpr bool kOfKey = requires { body->set_key(""); };
+  constexpr bool kHasKey = requires { body->set_key(""); };
   if constexpr (requires { body->set_name(""); }) body->set_name(target.bucket);
   if constexpr (requires { body->set_bucket(""); }) body->set_bucket(target.bucket);
-  if constexpr (kOfKey) {
+  if constexpr (kHasKey) {
     body->set_key(target.key);
     if (!request.context.empty()) body->set_context(std::move(request.context));
   }
@@ -158,9 +158,9 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   if constexpr (requires { body->set_r(0); }) body->set_r(parameters.r);
   if constexpr (requires { body->set_limit(0); }) body->set_limit(parameters.limit);
   if constexpr (requires { body->set_after(""); }) {
-    if (parameters.after && kOfKey) body->set_after(*parameters.after);
+    if (parameters.after && kHasKey) body->set_after(*parameters.after);
     // The cursor for listing keys is binary, so it is base64-encoded.
-    if (parameters.after && !kOfKey &&
+    if (parameters.after && !kHasKey &&
         !absl::WebSafeBase64Unescape(*parameters.after, body->mutable_after()))
       return "invalid after; send the next field of the previous page unchanged";
   }
@@ -180,22 +180,23 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
 
 // The last step of every data route: validates `message` against the schema and returns the
 // ClientRequest or an error response.
-HttpRoute converted(HttpEcho echo, Problem problem, pb::Request* message, ClientCodec& codec) {
-  HttpRoute made;
-  made.counted = true;
-  made.echo = std::move(echo);
+HttpRoute finish_data_route(HttpEcho echo, Problem problem, pb::Request* message,
+                            ClientCodec& codec) {
+  HttpRoute routed;
+  routed.counted = true;
+  routed.echo = std::move(echo);
   if (!problem.empty()) {
-    made.answer = http_error(400, http_word(ErrorCode::kBadRequest), problem);
-    return made;
+    routed.response = http_error(400, http_error_code(ErrorCode::kBadRequest), problem);
+    return routed;
   }
   ClientRequest request;
   if (auto error = codec.convert(message, &request)) {
-    made.answer = to_http(made.echo, ClientReply::failed(std::move(*error)));
-    return made;
+    routed.response = to_http(routed.echo, ClientReply::failed(std::move(*error)));
+    return routed;
   }
-  request.by_bucket_type = made.echo.by_bucket_type;
-  made.data = std::move(request);
-  return made;
+  request.by_bucket_type = routed.echo.by_bucket_type;
+  routed.data = std::move(request);
+  return routed;
 }
 
 // Passes the integer field `name` to `set`. Does nothing if the field is absent.
@@ -273,46 +274,46 @@ std::string check_no_fields(const std::string& body) {
   return problem ? *problem + "; send this request without a body" : "";
 }
 
-HttpRoute refused(HttpResponse answer) {
-  HttpRoute made;
-  made.answer = std::move(answer);
-  return made;
+HttpRoute immediate_response(HttpResponse response) {
+  HttpRoute routed;
+  routed.response = std::move(response);
+  return routed;
 }
 
 HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec) {
   HttpEcho echo{target.operation, target.by_bucket_type, target.key, target.bucket};
   if (target.bucket.size() > kMaxBucketNameBytes) {
     // No bucket can have such a name.
-    HttpRoute made = refused(to_http(
+    HttpRoute routed = immediate_response(to_http(
         echo, ClientReply::failed({.code = ErrorCode::kBucketNotFound,
                                    .outcome = Outcome::kRejected,
                                    .message = "bucket not found: the name is longer than 64 bytes",
                                    .hint = {}})));
-    made.counted = true;
-    made.echo = std::move(echo);
-    return made;
+    routed.counted = true;
+    routed.echo = std::move(echo);
+    return routed;
   }
-  pb::Request* message = codec.begin();
+  pb::Request* message = codec.new_request();
   Parameters parameters;
   Problem problem = parameters.read(request.target);
-  if (problem.empty() && request.idempotency_key.size() > kMaxTokenBytes) {
+  if (problem.empty() && request.idempotency_key.size() > kMaxIdempotencyKeyBytes) {
     problem = "Idempotency-Key must be 1 to 64 bytes long";
   }
   if (problem.empty()) {
     problem = with_body(target.operation, message,
                         [&](auto* body) { return fill(target, request, parameters, body); });
   }
-  return converted(std::move(echo), std::move(problem), message, codec);
+  return finish_data_route(std::move(echo), std::move(problem), message, codec);
 }
 
 HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec) {
-  pb::Request* message = codec.begin();
+  pb::Request* message = codec.new_request();
   pb::BucketConfig* config = message->mutable_create_bucket()->mutable_config();
   Problem problem = read_bucket(request, config);
   if (problem.empty()) problem = check_parameters(request.target, {});
   if (problem.empty()) problem = check_no_idempotency_key(request);
   HttpEcho echo{Operation::kCreateBucket, false, {}, config->name()};
-  return converted(std::move(echo), std::move(problem), message, codec);
+  return finish_data_route(std::move(echo), std::move(problem), message, codec);
 }
 
 }  // namespace vordb::io

@@ -20,7 +20,7 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
 HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec);
 
 // Returns a route that sends `response` without contacting the backend or the node.
-HttpRoute refused(HttpResponse answer);
+HttpRoute immediate_response(HttpResponse response);
 
 // Returns an error message if the target has a query parameter that is repeated or not in
 // `accepted`, else an empty string. The conventional cache buster `_` is always accepted.

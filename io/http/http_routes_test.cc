@@ -8,8 +8,8 @@
 namespace vordb::io::http_routes_test {
 namespace {
 
-HttpRoute ask(const std::string& method, const std::string& target, const std::string& body = "",
-              const std::string& token = "") {
+HttpRoute route_request(const std::string& method, const std::string& target,
+                        const std::string& body = "", const std::string& token = "") {
   static ClientCodec codec;
   HttpRequest request;
   request.method = method;
@@ -26,9 +26,10 @@ ClientRequest data(const HttpRoute& routed) {
 }
 
 // Returns the status of the immediate response, or 0 if there is none.
-int refusal(const std::string& method, const std::string& target, const std::string& body = "") {
-  const HttpRoute routed = ask(method, target, body);
-  return routed.answer ? routed.answer->status : 0;
+int immediate_status(const std::string& method, const std::string& target,
+                     const std::string& body = "") {
+  const HttpRoute routed = route_request(method, target, body);
+  return routed.response ? routed.response->status : 0;
 }
 
 }  // namespace
@@ -62,7 +63,7 @@ TEST_CASE("http routes: data operations") {
            {"POST", "/bucket/b/k/decrement", "", Operation::kCounterDecrement, "b", false},
            {"GET", "/bucket/b/k/contains?element=", "", Operation::kSetContains, "b", false}}) {
     CAPTURE(row.target);
-    const HttpRoute routed = ask(row.method, row.target, row.body);
+    const HttpRoute routed = route_request(row.method, row.target, row.body);
     const ClientRequest request = data(routed);
     CHECK(request.operation == row.operation);
     CHECK(request.bucket == row.bucket);
@@ -74,67 +75,69 @@ TEST_CASE("http routes: data operations") {
 }
 
 TEST_CASE("http routes: path, query, body and headers populate the request") {
-  CHECK(data(ask("PUT", "/kv/a%2Fb?w=2&_=1", R"({"value":"\u0000","key":"k"})", "tok")).key ==
-        "a/b");
-  CHECK(data(ask("PUT", "/kv/k?w=2", R"({"value":"v"})", "tok")).w == 2);
-  CHECK(data(ask("PUT", "/kv/k", R"({"value":"\u0000"})", "tok")).value == std::string(1, '\0'));
-  CHECK(data(ask("PUT", "/kv/k", R"({"value":"v"})", "tok")).request_token == "tok");
-  CHECK(data(ask("GET", "/set/k?limit=3&after=a%20b&r=3")).limit == 3);
-  CHECK(data(ask("GET", "/set/k?limit=3&after=a%20b&r=3")).after == "a b");
-  CHECK(data(ask("GET", "/set/k?limit=3&after=")).after == "");
-  CHECK_FALSE(data(ask("GET", "/set/k?limit=3")).after.has_value());
-  CHECK(data(ask("GET", "/set/k?limit=3&after=a%20b&r=3")).r == 3);
-  CHECK(data(ask("POST", "/set/k/add", R"({"elements":["x","y"]})")).elements ==
+  CHECK(data(route_request("PUT", "/kv/a%2Fb?w=2&_=1", R"({"value":"\u0000","key":"k"})", "tok"))
+            .key == "a/b");
+  CHECK(data(route_request("PUT", "/kv/k?w=2", R"({"value":"v"})", "tok")).w == 2);
+  CHECK(data(route_request("PUT", "/kv/k", R"({"value":"\u0000"})", "tok")).value ==
+        std::string(1, '\0'));
+  CHECK(data(route_request("PUT", "/kv/k", R"({"value":"v"})", "tok")).request_token == "tok");
+  CHECK(data(route_request("GET", "/set/k?limit=3&after=a%20b&r=3")).limit == 3);
+  CHECK(data(route_request("GET", "/set/k?limit=3&after=a%20b&r=3")).after == "a b");
+  CHECK(data(route_request("GET", "/set/k?limit=3&after=")).after == "");
+  CHECK_FALSE(data(route_request("GET", "/set/k?limit=3")).after.has_value());
+  CHECK(data(route_request("GET", "/set/k?limit=3&after=a%20b&r=3")).r == 3);
+  CHECK(data(route_request("POST", "/set/k/add", R"({"elements":["x","y"]})")).elements ==
         std::vector<std::string>{"x", "y"});
-  CHECK(data(ask("POST", "/counter/k/increment", R"({"amount":9223372036854775807})")).amount ==
-        9223372036854775807u);
-  CHECK(data(ask("POST", "/counter/k/increment")).amount == 1);
-  CHECK(data(ask("GET", "/bucket/b?limit=5&after=_w")).after == "\xff");
-  CHECK(data(ask("GET", "/bucket/b?limit=5")).operation == Operation::kListKeys);
+  CHECK(data(route_request("POST", "/counter/k/increment", R"({"amount":9223372036854775807})"))
+            .amount == 9223372036854775807u);
+  CHECK(data(route_request("POST", "/counter/k/increment")).amount == 1);
+  CHECK(data(route_request("GET", "/bucket/b?limit=5&after=_w")).after == "\xff");
+  CHECK(data(route_request("GET", "/bucket/b?limit=5")).operation == Operation::kListKeys);
 }
 
 TEST_CASE("http routes: malformed data requests are rejected") {
   for (const char* body : {"", "{", "[]", "null", "{}", R"({"value":1})", R"({"value":null})",
                            R"({"value":["a"]})", R"({"Value":"v"})", "{\"value\":\"\xff\"}"}) {
     CAPTURE(body);
-    CHECK(refusal("PUT", "/kv/k", body) == 400);
+    CHECK(immediate_status("PUT", "/kv/k", body) == 400);
   }
   for (const char* amount :
        {"0", "-1", "1.5", "1.0", "\"1\"", "true", "null", "9223372036854775808", "[1]"}) {
     CAPTURE(amount);
-    CHECK(refusal("POST", "/counter/k/increment", std::string("{\"amount\":") + amount + "}") ==
-          400);
+    CHECK(immediate_status("POST", "/counter/k/increment",
+                           std::string("{\"amount\":") + amount + "}") == 400);
   }
   for (const char* body :
        {"", "{}", R"({"element":1})", R"({"elements":[]})", R"({"elements":["a",1]})",
         R"({"elements":"a"})", R"({"element":"a","elements":["b"]})"}) {
     CAPTURE(body);
-    CHECK(refusal("POST", "/set/k/add", body) == 400);
+    CHECK(immediate_status("POST", "/set/k/add", body) == 400);
   }
   for (const char* query : {"w=0", "w=256", "w=-1", "w=x", "w=", "w=1.5", "w=+1", "r=0", "limit=0",
                             "limit=4294967296"}) {
     CAPTURE(query);
-    CHECK(refusal("GET", std::string("/kv/k?") + query) == 400);
+    CHECK(immediate_status("GET", std::string("/kv/k?") + query) == 400);
   }
-  CHECK(refusal("GET", "/kv/%ff") == 400);
-  CHECK(refusal("GET", "/kv/") == 400);
-  CHECK(refusal("GET", "/set/k/contains") == 400);
-  CHECK(refusal("GET", "/bucket/b?after=!!") == 400);
-  CHECK(refusal("POST", "/set/k/add", "{\"elements\":[" + std::string(2000, ' ') + "]}") == 400);
+  CHECK(immediate_status("GET", "/kv/%ff") == 400);
+  CHECK(immediate_status("GET", "/kv/") == 400);
+  CHECK(immediate_status("GET", "/set/k/contains") == 400);
+  CHECK(immediate_status("GET", "/bucket/b?after=!!") == 400);
+  CHECK(immediate_status("POST", "/set/k/add", "{\"elements\":[" + std::string(2000, ' ') + "]}") ==
+        400);
 }
 
 TEST_CASE("http routes: an overlong bucket name is reported as not found") {
   const std::string name(65, 'b');
-  CHECK(refusal("GET", "/buckets/" + name) == 404);
-  CHECK(refusal("GET", "/bucket/" + name + "/k") == 404);
-  CHECK(refusal("PUT", "/bucket/" + name + "/k", R"({"value":"v"})") == 400);
-  CHECK(ask("GET", "/buckets/" + name).answer->body.find("\"bucket_not_found\"") !=
+  CHECK(immediate_status("GET", "/buckets/" + name) == 404);
+  CHECK(immediate_status("GET", "/bucket/" + name + "/k") == 404);
+  CHECK(immediate_status("PUT", "/bucket/" + name + "/k", R"({"value":"v"})") == 400);
+  CHECK(route_request("GET", "/buckets/" + name).response->body.find("\"bucket_not_found\"") !=
         std::string::npos);
 }
 
 TEST_CASE("http routes: creating buckets") {
   const HttpRoute routed =
-      ask("POST", "/buckets", R"({"name":"a/b","type":"orswot","ttl_seconds":60,
+      route_request("POST", "/buckets", R"({"name":"a/b","type":"orswot","ttl_seconds":60,
                                "replication_n":5,"consistency":"session"})");
   const BucketConfig config = data(routed).config;
   CHECK(config.name == "a/b");
@@ -144,7 +147,7 @@ TEST_CASE("http routes: creating buckets") {
   CHECK(config.replication_n == 5);
   CHECK(config.write_quorum == 2);
   CHECK(config.read_quorum == 1);
-  CHECK(data(ask("POST", "/buckets", R"({"name":"b"})")).config.type == BucketType::kLww);
+  CHECK(data(route_request("POST", "/buckets", R"({"name":"b"})")).config.type == BucketType::kLww);
   for (const char* fields : {R"("type":"lww")",
                              R"("name":"")",
                              R"("name":5)",
@@ -166,9 +169,9 @@ TEST_CASE("http routes: creating buckets") {
                              R"("name":"b","consistency":2)",
                              R"("name":"b","write_quorum":"2")"}) {
     CAPTURE(fields);
-    CHECK(refusal("POST", "/buckets", std::string("{") + fields + "}") == 400);
+    CHECK(immediate_status("POST", "/buckets", std::string("{") + fields + "}") == 400);
   }
-  CHECK(refusal("POST", "/buckets", "{\"name\":\"" + std::string(65, 'b') + "\"}") == 400);
+  CHECK(immediate_status("POST", "/buckets", "{\"name\":\"" + std::string(65, 'b') + "\"}") == 400);
 }
 
 TEST_CASE("http routes: unknown routes and wrong methods") {
@@ -177,16 +180,16 @@ TEST_CASE("http routes: unknown routes and wrong methods") {
         "/bucket//k", "/bucket/b/k/x", "/bucket/b/k/add/x", "/buckets/", "/buckets/b/x",
         "/status/x", "/admin", "/admin/x", "/nothing", "//kv/k"}) {
     CAPTURE(target);
-    CHECK(refusal("GET", target) == 404);
+    CHECK(immediate_status("GET", target) == 404);
   }
-  CHECK(ask("GET", "/nothing").answer->body.find("\"not_found\"") != std::string::npos);
-  CHECK(refusal("POST", "/kv/k") == 405);
-  CHECK(refusal("PUT", "/set/k") == 405);
-  CHECK(refusal("GET", "/set/k/add") == 405);
-  CHECK(refusal("DELETE", "/buckets") == 405);
-  CHECK(refusal("POST", "/status") == 405);
-  CHECK(refusal("GET", "/admin/join") == 405);
-  CHECK(ask("PUT", "/set/k").answer->allow == "GET, DELETE");
+  CHECK(route_request("GET", "/nothing").response->body.find("\"not_found\"") != std::string::npos);
+  CHECK(immediate_status("POST", "/kv/k") == 405);
+  CHECK(immediate_status("PUT", "/set/k") == 405);
+  CHECK(immediate_status("GET", "/set/k/add") == 405);
+  CHECK(immediate_status("DELETE", "/buckets") == 405);
+  CHECK(immediate_status("POST", "/status") == 405);
+  CHECK(immediate_status("GET", "/admin/join") == 405);
+  CHECK(route_request("PUT", "/set/k").response->allow == "GET, DELETE");
 }
 
 TEST_CASE("http routes: OPTIONS lists the allowed methods or runs the health probe") {
@@ -202,32 +205,32 @@ TEST_CASE("http routes: OPTIONS lists the allowed methods or runs the health pro
                                                         {"/admin/plan", "POST"}}) {
     const std::string target = path;
     CAPTURE(target);
-    const HttpRoute routed = ask("OPTIONS", target);
-    REQUIRE(routed.answer);
-    CHECK(routed.answer->status == 200);
-    CHECK(routed.answer->allow == allow);
-    CHECK(routed.answer->body.empty());
+    const HttpRoute routed = route_request("OPTIONS", target);
+    REQUIRE(routed.response);
+    CHECK(routed.response->status == 200);
+    CHECK(routed.response->allow == allow);
+    CHECK(routed.response->body.empty());
     CHECK_FALSE(routed.counted);
   }
-  CHECK(refusal("OPTIONS", "/nothing") == 404);
-  const HttpRoute alive = ask("OPTIONS", "/healthz");
-  CHECK(alive.answer->status == 200);
-  CHECK(alive.answer->body.empty());
+  CHECK(immediate_status("OPTIONS", "/nothing") == 404);
+  const HttpRoute alive = route_request("OPTIONS", "/healthz");
+  CHECK(alive.response->status == 200);
+  CHECK(alive.response->body.empty());
   // HAProxy's default health check is "OPTIONS /".
   for (const char* target : {"/readyz", "/"}) {
     CAPTURE(target);
-    CHECK(ask("OPTIONS", target).admin == AdminCall::kProbe);
+    CHECK(route_request("OPTIONS", target).admin == AdminCall::kProbe);
   }
 }
 
 TEST_CASE("http routes: administration") {
-  CHECK(ask("GET", "/status").admin == AdminCall::kStatus);
-  CHECK(ask("GET", "/readyz").admin == AdminCall::kReadiness);
-  CHECK(ask("GET", "/admin/members").admin == AdminCall::kMembers);
-  CHECK(ask("POST", "/admin/full-sync", "{}").admin == AdminCall::kFullSync);
-  CHECK(refusal("GET", "/healthz") == 200);
-  CHECK_FALSE(ask("POST", "/admin/join", R"({"seed_node":"[::1]:7001"})").answer);
-  const HttpRoute join = ask("POST", "/admin/join", R"({"seed_node":"n@h:5"})");
+  CHECK(route_request("GET", "/status").admin == AdminCall::kStatus);
+  CHECK(route_request("GET", "/readyz").admin == AdminCall::kReadiness);
+  CHECK(route_request("GET", "/admin/members").admin == AdminCall::kMembers);
+  CHECK(route_request("POST", "/admin/full-sync", "{}").admin == AdminCall::kFullSync);
+  CHECK(immediate_status("GET", "/healthz") == 200);
+  CHECK_FALSE(route_request("POST", "/admin/join", R"({"seed_node":"[::1]:7001"})").response);
+  const HttpRoute join = route_request("POST", "/admin/join", R"({"seed_node":"n@h:5"})");
   CHECK(join.admin == AdminCall::kChange);
   CHECK(join.change.kind == ClusterChange::Kind::kJoin);
   CHECK(join.change.node == "n@h:5");
@@ -235,24 +238,25 @@ TEST_CASE("http routes: administration") {
        {"", "{}", "[]", R"({"seed_node":""})", R"({"seed_node":5})", R"({"seed_node":null})",
         R"({"seed_node":"nonsense"})", R"({"seed_node":"::1:7001"})"}) {
     CAPTURE(body);
-    CHECK(refusal("POST", "/admin/join", body) == 400);
+    CHECK(immediate_status("POST", "/admin/join", body) == 400);
   }
 }
 
 TEST_CASE("http routes: membership changes") {
   const HttpRoute remove =
-      ask("POST", "/admin/remove", R"({"node_id":"node2","accept_loss":true})");
+      route_request("POST", "/admin/remove", R"({"node_id":"node2","accept_loss":true})");
   CHECK(remove.admin == AdminCall::kChange);
   CHECK(remove.change.kind == ClusterChange::Kind::kRemove);
   CHECK(remove.change.node == "node2");
   CHECK(remove.change.accept_loss);
-  CHECK(!ask("POST", "/admin/remove", R"({"node_id":"n"})").change.accept_loss);
-  CHECK(ask("POST", "/admin/down", R"({"node_id":"n"})").change.kind == ClusterChange::Kind::kDown);
-  CHECK(ask("POST", "/admin/leave").change.node == "");
-  CHECK(ask("POST", "/admin/leave", "{}").change.kind == ClusterChange::Kind::kLeave);
-  CHECK(ask("POST", "/admin/leave", R"({"node_id":"n"})").change.node == "n");
+  CHECK(!route_request("POST", "/admin/remove", R"({"node_id":"n"})").change.accept_loss);
+  CHECK(route_request("POST", "/admin/down", R"({"node_id":"n"})").change.kind ==
+        ClusterChange::Kind::kDown);
+  CHECK(route_request("POST", "/admin/leave").change.node == "");
+  CHECK(route_request("POST", "/admin/leave", "{}").change.kind == ClusterChange::Kind::kLeave);
+  CHECK(route_request("POST", "/admin/leave", R"({"node_id":"n"})").change.node == "n");
   const HttpRoute plan =
-      ask("POST", "/admin/plan", R"({"change":"leave","node_id":"n","zone":"z"})");
+      route_request("POST", "/admin/plan", R"({"change":"leave","node_id":"n","zone":"z"})");
   CHECK(plan.admin == AdminCall::kPlan);
   CHECK(plan.plan.change == ClusterChange::Kind::kLeave);
   CHECK(plan.plan.node_id == "n");
@@ -260,17 +264,17 @@ TEST_CASE("http routes: membership changes") {
   for (const char* body : {"", "{}", R"({"node_id":""})", R"({"node_id":5})",
                            R"({"node_id":"n","accept_loss":"yes"})"}) {
     CAPTURE(body);
-    CHECK(refusal("POST", "/admin/remove", body) == 400);
+    CHECK(immediate_status("POST", "/admin/remove", body) == 400);
   }
   for (const char* body :
        {"", "{}", R"({"change":"join"})", R"({"change":"x","node_id":"n"})",
         R"({"change":"down","node_id":"n"})", R"({"change":"join","node_id":"n","zone":1})"}) {
     CAPTURE(body);
-    CHECK(refusal("POST", "/admin/plan", body) == 400);
+    CHECK(immediate_status("POST", "/admin/plan", body) == 400);
   }
-  CHECK(refusal("POST", "/admin/leave", R"({"node_id":5})") == 400);
-  CHECK(refusal("GET", "/admin/remove") == 405);
-  CHECK(refusal("POST", "/admin/handoff") == 405);
+  CHECK(immediate_status("POST", "/admin/leave", R"({"node_id":5})") == 400);
+  CHECK(immediate_status("GET", "/admin/remove") == 405);
+  CHECK(immediate_status("POST", "/admin/handoff") == 405);
 }
 
 TEST_CASE("http routes: fields and parameters that would be ignored are rejected by name") {
@@ -301,12 +305,12 @@ TEST_CASE("http routes: fields and parameters that would be ignored are rejected
            {"POST", "/admin/users/delete", R"({"name":"u","grants":["admin"]})", "grants"},
            {"POST", "/admin/users/grant", R"({"name":"u","secret_sha256":""})", "secret_sha256"}}) {
     const HttpResponse response =
-        ask(row.method, row.target, row.body).answer.value_or(HttpResponse{});
+        route_request(row.method, row.target, row.body).response.value_or(HttpResponse{});
     CAPTURE(row.target);
     CHECK(response.status == 400);
     CHECK(response.body.find("'" + row.name + "'") != std::string::npos);
   }
-  CHECK(refusal("GET", "/readyz?verbose") == 0);
+  CHECK(immediate_status("GET", "/readyz?verbose") == 0);
 }
 
 TEST_CASE("http routes: a route that takes no body rejects one") {
@@ -323,8 +327,8 @@ TEST_CASE("http routes: a route that takes no body rejects one") {
     const std::string route = method + " " + target;
     CAPTURE(route);
     for (const char* body : {"element=a", R"({"element":"a")", R"(["a"])", "null"})
-      CHECK(refusal(method, target, body) == 400);
-    CHECK(refusal(method, target, "{}") != 400);
+      CHECK(immediate_status(method, target, body) == 400);
+    CHECK(immediate_status(method, target, "{}") != 400);
   }
 }
 
@@ -338,19 +342,19 @@ TEST_CASE("http routes: a mutation that ignores Idempotency-Key rejects it") {
                                          {"POST", "/admin/full-sync", ""},
                                          {"POST", "/admin/users/delete", R"({"name":"u"})"}}) {
     CAPTURE(row.target);
-    CHECK(refusal(row.method, row.target, row.body) == 0);
+    CHECK(immediate_status(row.method, row.target, row.body) == 0);
     const HttpResponse response =
-        ask(row.method, row.target, row.body, "tok").answer.value_or(HttpResponse{});
+        route_request(row.method, row.target, row.body, "tok").response.value_or(HttpResponse{});
     CHECK(response.status == 400);
     CHECK(response.body.find("Idempotency-Key") != std::string::npos);
   }
-  CHECK(data(ask("DELETE", "/bucket/b/k", "", "tok")).request_token == "tok");
-  CHECK(ask("GET", "/buckets/b", "", "tok").data);
+  CHECK(data(route_request("DELETE", "/bucket/b/k", "", "tok")).request_token == "tok");
+  CHECK(route_request("GET", "/buckets/b", "", "tok").data);
 }
 
 TEST_CASE("http routes: value_base64 must be canonical") {
   const auto put = [](const std::string& text) {
-    return refusal("PUT", "/kv/k", R"({"value_base64":")" + text + R"("})");
+    return immediate_status("PUT", "/kv/k", R"({"value_base64":")" + text + R"("})");
   };
   for (const char* text : {"", "YQ==", "YQ", "+/8=", "-_8=", "-_8"}) CHECK(put(text) == 0);
   for (const char* text : {"Y Q==", "YR==", "YQ==\\n", "YQ..", "YQ=", "-_9", "+_8=", "="}) {

@@ -13,7 +13,7 @@ ConnectionLimits http_limits(const HttpServerOptions& options) {
           .idle_timeout_ms = options.idle_timeout_ms,
           .request_timeout_ms = options.request_timeout_ms,
           .kept_buffer_bytes = 64u << 10,
-          .max_unanswered = 100,
+          .max_in_flight = 100,
           .max_request_bytes = 1u << 20,
           .max_response_bytes = 1u << 20,
           .max_unsent_bytes = 1u << 20};

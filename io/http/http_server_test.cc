@@ -22,14 +22,14 @@ TEST_CASE("http: sequential requests on one connection") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(kPut);
-  HttpAnswerText answer = read_answer(client);
-  CHECK(answer.status == 200);
-  CHECK(answer.has("Content-Type: application/json"));
-  CHECK(answer.body.find(R"("timestamp":)") != std::string::npos);
+  RawHttpResponse response = read_http_response(client);
+  CHECK(response.status == 200);
+  CHECK(response.has_header("Content-Type: application/json"));
+  CHECK(response.body.find(R"("timestamp":)") != std::string::npos);
   client.send(kGet);
-  CHECK(read_answer(client).body == R"({"key":"key","value":"v"})");
+  CHECK(read_http_response(client).body == R"({"key":"key","value":"v"})");
   client.send(request("GET", "/kv/absent"));
-  CHECK(read_answer(client).status == 404);
+  CHECK(read_http_response(client).status == 404);
   CHECK(fixture.thread.get<uint64_t>([&] {
     return fixture.metrics.requests(Operation::kGet, Protocol::kHttp, RequestStatus::kNotFound);
   }) == 1);
@@ -44,11 +44,12 @@ TEST_CASE("http: pipelined requests take effect and receive responses in order")
   }
   client.send(stream + request("GET", "/status") + kGet);
   for (int i = 0; i < 50; ++i) {
-    CHECK(read_answer(client).status == 200);
-    CHECK(read_answer(client).body == "{\"key\":\"key\",\"value\":\"" + std::to_string(i) + "\"}");
+    CHECK(read_http_response(client).status == 200);
+    CHECK(read_http_response(client).body ==
+          "{\"key\":\"key\",\"value\":\"" + std::to_string(i) + "\"}");
   }
-  CHECK(read_answer(client).body.find("running") != std::string::npos);
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).body.find("running") != std::string::npos);
+  CHECK(read_http_response(client).status == 200);
 }
 
 TEST_CASE("http: requests run concurrently, and responses are sent in request order") {
@@ -61,12 +62,12 @@ TEST_CASE("http: requests run concurrently, and responses are sent in request or
     const std::vector<ClientRequest>& seen = fixture.backend.seen;
     CHECK(seen[0].connection != 0);
     CHECK(seen[0].connection == seen[1].connection);
-    CHECK(fixture.backend.answer_held(1));
-    CHECK(!fixture.backend.answer_held(1));
-    CHECK(fixture.backend.answer_held(0));
+    CHECK(fixture.backend.respond_to_held(1));
+    CHECK(!fixture.backend.respond_to_held(1));
+    CHECK(fixture.backend.respond_to_held(0));
   });
-  CHECK(read_answer(client).body.find("timestamp") != std::string::npos);
-  CHECK(read_answer(client).status == 404);  // the backend completed the GET before the PUT
+  CHECK(read_http_response(client).body.find("timestamp") != std::string::npos);
+  CHECK(read_http_response(client).status == 404);  // the backend completed the GET before the PUT
 }
 
 TEST_CASE("http: an admin request waits for earlier requests and blocks later ones") {
@@ -76,19 +77,19 @@ TEST_CASE("http: an admin request waits for earlier requests and blocks later on
   client.send(kPut + kPut + request("POST", "/admin/join", R"({"seed_node":"node2@localhost"})") +
               kGet);
   fixture.wait_for_requests(2);
-  fixture.thread.run([&] { CHECK(fixture.backend.answer_held(0)); });
-  CHECK(read_answer(client).status == 200);
+  fixture.thread.run([&] { CHECK(fixture.backend.respond_to_held(0)); });
+  CHECK(read_http_response(client).status == 200);
   fixture.thread.run([&] {
     CHECK(fixture.node.last_change.node == "");
     CHECK(fixture.backend.seen.size() == 2);
-    CHECK(fixture.backend.answer_held(1));
+    CHECK(fixture.backend.respond_to_held(1));
   });
-  CHECK(read_answer(client).status == 200);
-  CHECK(read_answer(client).body == R"({"ok":true})");
+  CHECK(read_http_response(client).status == 200);
+  CHECK(read_http_response(client).body == R"({"ok":true})");
   CHECK(fixture.node.last_change.node == "node2@localhost");
   fixture.wait_for_requests(3);
-  fixture.thread.run([&] { CHECK(fixture.backend.answer_held(2)); });
-  CHECK(read_answer(client).body == R"({"key":"key","value":"v"})");
+  fixture.thread.run([&] { CHECK(fixture.backend.respond_to_held(2)); });
+  CHECK(read_http_response(client).body == R"({"key":"key","value":"v"})");
 }
 
 TEST_CASE("http: input split at any byte is parsed identically") {
@@ -105,8 +106,8 @@ TEST_CASE("http: input split at any byte is parsed identically") {
     fixture.thread.run([] {});
     fixture.thread.run([] {});
     client.send(stream.substr(split));
-    CHECK(read_answer(client).status == 200);
-    CHECK(read_answer(client).body == R"({"key":"key","value":"val"})");
+    CHECK(read_http_response(client).status == 200);
+    CHECK(read_http_response(client).body == R"({"key":"key","value":"val"})");
   }
 }
 
@@ -114,7 +115,7 @@ TEST_CASE("http: a request sent byte by byte is parsed") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   for (const char byte : kPut) client.send(std::string_view(&byte, 1));
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).status == 200);
 }
 
 TEST_CASE("http: trailers are ignored") {
@@ -124,8 +125,8 @@ TEST_CASE("http: trailers are ignored") {
       "PUT /kv/key HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
       "d\r\n{\"value\":\"v\"}\r\n0\r\nConnection: close\r\nIdempotency-Key: evil\r\n\r\n" +
       kGet);
-  CHECK(!read_answer(client).has("Connection: close"));
-  CHECK(read_answer(client).status == 200);
+  CHECK(!read_http_response(client).has_header("Connection: close"));
+  CHECK(read_http_response(client).status == 200);
   CHECK(fixture.thread.get<std::string>([&] { return fixture.backend.seen[0].request_token; }) ==
         "");
 }
@@ -134,13 +135,13 @@ TEST_CASE("http: connection close and HTTP/1.0") {
   HttpFixture fixture;
   RawClient closing(fixture.port);
   closing.send(request("GET", "/kv/key", "", "Connection: close\r\n") + kGet);
-  CHECK(read_answer(closing).has("Connection: close"));
+  CHECK(read_http_response(closing).has_header("Connection: close"));
   CHECK(closing.read_to_end() == "");
   RawClient old(fixture.port);
   old.send("GET /healthz HTTP/1.0\r\n\r\n");
-  const HttpAnswerText answer = read_answer(old);
-  CHECK(answer.status == 200);
-  CHECK(!answer.has("Transfer-Encoding"));
+  const RawHttpResponse response = read_http_response(old);
+  CHECK(response.status == 200);
+  CHECK(!response.has_header("Transfer-Encoding"));
   CHECK(old.read_to_end() == "");
   CHECK(fixture.requests() == 1);
 }
@@ -151,21 +152,21 @@ TEST_CASE("http: expect 100-continue") {
   client.send("PUT /kv/key HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 13\r\n\r\n");
   CHECK(client.read_through("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
   client.send(R"({"value":"v"})");
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).status == 200);
   // "100 Continue" must not precede the response to an earlier request.
   fixture.thread.run([&] { fixture.backend.hold = true; });
   client.send(kGet + "PUT /kv/key HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 13\r\n\r\n");
   fixture.wait_for_requests(2);
   fixture.thread.run([&] {
     fixture.backend.hold = false;
-    fixture.backend.answer_held(1);
+    fixture.backend.respond_to_held(1);
   });
-  CHECK(read_answer(client).body == R"({"key":"key","value":"v"})");
+  CHECK(read_http_response(client).body == R"({"key":"key","value":"v"})");
   CHECK(client.read_through("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
   client.send(R"({"value":"v"})");
-  CHECK(read_answer(client).status == 200);
+  CHECK(read_http_response(client).status == 200);
   client.send("PUT /kv/key HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 1000001\r\n\r\n");
-  CHECK(read_answer(client).status == 413);
+  CHECK(read_http_response(client).status == 413);
   CHECK(client.read_to_end() == "");
 }
 
@@ -173,11 +174,11 @@ TEST_CASE("http: HEAD returns the headers of GET without a body") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   client.send(kPut + request("HEAD", "/kv/key") + kGet);
-  CHECK(read_answer(client).status == 200);
-  const HttpAnswerText head = read_answer(client, false);
+  CHECK(read_http_response(client).status == 200);
+  const RawHttpResponse head = read_http_response(client, false);
   CHECK(head.status == 200);
-  CHECK(head.has("Content-Length: 25"));
-  CHECK(read_answer(client).body.size() == 25);
+  CHECK(head.has_header("Content-Length: 25"));
+  CHECK(read_http_response(client).body.size() == 25);
 }
 
 TEST_CASE("http: context and idempotency headers") {
@@ -194,15 +195,15 @@ TEST_CASE("http: context and idempotency headers") {
     reply.context = "\xfe";
     fixture.server->deliver(fixture.backend.seen[0].client, std::move(reply));
   });
-  CHECK(read_answer(client).has("X-Vordb-Context: _g"));
+  CHECK(read_http_response(client).has_header("X-Vordb-Context: _g"));
   for (const std::string& header :
        {std::string("X-Vordb-Context: !!\r\n"),
         "X-Vordb-Context: " + std::string(4097, 'a') + "\r\n", std::string("Idempotency-Key: \r\n"),
         "Idempotency-Key: " + std::string(65, 'k') + "\r\n",
         std::string("Idempotency-Key: a\r\nIdempotency-Key: b\r\n")}) {
-    RawClient refused(fixture.port);
-    refused.send(request("PUT", "/kv/key", R"({"value":"v"})", header));
-    CHECK(read_answer(refused).status == 400);
+    RawClient rejected(fixture.port);
+    rejected.send(request("PUT", "/kv/key", R"({"value":"v"})", header));
+    CHECK(read_http_response(rejected).status == 400);
   }
   CHECK(fixture.requests() == 1);
 }
@@ -212,10 +213,10 @@ TEST_CASE("http: a half-closed client receives its responses, and a partial requ
   fixture.backend.hold = true;
   RawClient client(fixture.port);
   client.send(kPut + kPut.substr(0, kPut.size() - 1));
-  client.shut_sending();
+  client.shutdown_write();
   fixture.wait_for_requests(1);
-  fixture.thread.run([&] { fixture.backend.answer_held(0); });
-  CHECK(read_answer(client).status == 200);
+  fixture.thread.run([&] { fixture.backend.respond_to_held(0); });
+  CHECK(read_http_response(client).status == 200);
   CHECK(client.read_to_end() == "");
   CHECK(fixture.requests() == 1);
 }
@@ -228,9 +229,9 @@ TEST_CASE("http: the reply for a disconnected client is discarded") {
     client.send(kPut);
     fixture.wait_for_requests(1);
   }
-  fixture.thread.run([&] { CHECK(fixture.backend.answer_held(0)); });
+  fixture.thread.run([&] { CHECK(fixture.backend.respond_to_held(0)); });
   fixture.wait_for([&] { return fixture.server->connections() == 0; });
-  fixture.thread.run([&] { CHECK(!fixture.backend.answer_held(0)); });
+  fixture.thread.run([&] { CHECK(!fixture.backend.respond_to_held(0)); });
 }
 
 TEST_CASE("http: status, administration, health and metrics") {
@@ -238,26 +239,27 @@ TEST_CASE("http: status, administration, health and metrics") {
   RawClient client(fixture.port);
   fixture.node.state.num_vnodes = 256;
   client.send(request("GET", "/status"));
-  CHECK(read_answer(client).body.find(R"("status":"running","num_vnodes":256)") !=
+  CHECK(read_http_response(client).body.find(R"("status":"running","num_vnodes":256)") !=
         std::string::npos);
   client.send(request("GET", "/admin/members"));
-  CHECK(read_answer(client).body.find(R"("node_id":"node1","address":"127.0.0.1:7001")") !=
+  CHECK(read_http_response(client).body.find(R"("node_id":"node1","address":"127.0.0.1:7001")") !=
         std::string::npos);
   client.send(request("GET", "/admin/ring"));
-  CHECK(read_answer(client).body.find(R"("owners":[["node1"],["node1"]])") != std::string::npos);
+  CHECK(read_http_response(client).body.find(R"("owners":[["node1"],["node1"]])") !=
+        std::string::npos);
   client.send(request("POST", "/admin/full-sync"));
-  CHECK(read_answer(client).body == R"({"ok":true,"action":"full_sync_triggered"})");
+  CHECK(read_http_response(client).body == R"({"ok":true,"action":"full_sync_triggered"})");
   fixture.node.outcome.error =
       ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "no response", "is the seed up?"};
   client.send(request("POST", "/admin/join", R"({"seed_node":"node2@localhost"})"));
-  CHECK(read_answer(client).status == 503);
+  CHECK(read_http_response(client).status == 503);
   CHECK(fixture.node.last_change.node == "node2@localhost");
   fixture.node.state.serving = false;
   client.send(request("GET", "/readyz") + request("GET", "/healthz") + request("GET", "/metrics"));
-  CHECK(read_answer(client).status == 503);
-  CHECK(read_answer(client).status == 200);
-  const HttpAnswerText metrics = read_answer(client);
-  CHECK(metrics.has("Content-Type: text/plain; version=0.0.4; charset=utf-8"));
+  CHECK(read_http_response(client).status == 503);
+  CHECK(read_http_response(client).status == 200);
+  const RawHttpResponse metrics = read_http_response(client);
+  CHECK(metrics.has_header("Content-Type: text/plain; version=0.0.4; charset=utf-8"));
   CHECK(metrics.body == "# HELP x y\n# TYPE x counter\nx 1\n");
 }
 
@@ -269,15 +271,15 @@ TEST_CASE("http: OPTIONS on a probe returns the status of GET without a body, as
     client.send(request("OPTIONS", "/readyz") + request("OPTIONS", "/healthz") +
                 request("OPTIONS", "/kv/k"));
     for (const int status : {serving ? 200 : 503, 200, 200}) {
-      const HttpAnswerText answer = read_answer(client);
-      CHECK(answer.status == status);
-      CHECK(answer.has("Content-Length: 0"));
-      CHECK(answer.has("Allow: GET"));
+      const RawHttpResponse response = read_http_response(client);
+      CHECK(response.status == status);
+      CHECK(response.has_header("Content-Length: 0"));
+      CHECK(response.has_header("Allow: GET"));
     }
     for (const std::string target : {"/", "*"}) {
       RawClient haproxy(fixture.port);
       haproxy.send("OPTIONS " + target + " HTTP/1.0\r\n\r\n");
-      CHECK(read_answer(haproxy).status == (serving ? 200 : 503));
+      CHECK(read_http_response(haproxy).status == (serving ? 200 : 503));
       CHECK(haproxy.read_to_end() == "");
     }
   }
@@ -285,7 +287,7 @@ TEST_CASE("http: OPTIONS on a probe returns the status of GET without a body, as
   RawClient browser(fixture.port);
   browser.send(request("OPTIONS", "/kv/k", "",
                        "Origin: http://evil.example\r\nAccess-Control-Request-Method: PUT\r\n"));
-  CHECK(read_answer(browser).status == 403);
+  CHECK(read_http_response(browser).status == 403);
   CHECK(fixture.requests() == 0);
 }
 
@@ -299,11 +301,11 @@ TEST_CASE("http: stop completes the requests in flight and then closes") {
   fixture.thread.run([&] { fixture.server->stop(); });
   CHECK(idle.read_to_end() == "");
   fixture.thread.run([&] {
-    fixture.backend.answer_held(0);
-    fixture.backend.answer_held(1);
+    fixture.backend.respond_to_held(0);
+    fixture.backend.respond_to_held(1);
   });
-  CHECK(!read_answer(busy).has("Connection: close"));
-  CHECK(read_answer(busy).has("Connection: close"));
+  CHECK(!read_http_response(busy).has_header("Connection: close"));
+  CHECK(read_http_response(busy).has_header("Connection: close"));
   CHECK(busy.read_to_end() == "");
 }
 
@@ -314,14 +316,14 @@ TEST_CASE("http: a header that requests unsupported behavior is rejected by name
         "X-HTTP-Method-Override", "X-Vordb-TTL"}) {
     RawClient client(f.port);
     client.send(request("PUT", "/kv/k", R"({"value":"v"})", name + ": *\r\n"));
-    const HttpAnswerText response = read_answer(client);
+    const RawHttpResponse response = read_http_response(client);
     CHECK(response.status == 400);
     CHECK(response.body.find(name) != std::string::npos);
   }
   CHECK(f.requests() == 0);
   RawClient cache(f.port);
   cache.send(request("GET", "/kv/absent", "", "If-None-Match: \"a\"\r\nX-Request-Id: 1\r\n"));
-  CHECK(read_answer(cache).status == 404);
+  CHECK(read_http_response(cache).status == 404);
 }
 
 TEST_CASE("http: the response to a GET can be PUT without loss") {
@@ -331,11 +333,11 @@ TEST_CASE("http: the response to a GET can be PUT without loss") {
   RawClient client(f.port);
   const auto put = [&](const std::string& body) {
     client.send(request("PUT", "/kv/copy", body));
-    if (read_answer(client).status == 400) return std::string("rejected");
+    if (read_http_response(client).status == 400) return std::string("rejected");
     return f.thread.get<std::string>([&] { return f.backend.values["copy"]; });
   };
   client.send(request("GET", "/kv/k"));
-  CHECK(put(read_answer(client).body) == binary);
+  CHECK(put(read_http_response(client).body) == binary);
   CHECK(put(R"({"value_base64":"+/8="})") == "\xfb\xff");
   CHECK(put(R"({"value_base64":"-_8"})") == "\xfb\xff");
   CHECK(put(R"({"value_base64":"!"})") == "rejected");

@@ -59,12 +59,13 @@ std::optional<HttpTarget> parse_target(std::string_view target) {
   }
   if (target.empty() || target[0] != '/') return std::nullopt;
   HttpTarget parsed;
-  const size_t question = target.find('?');
-  if (question != std::string_view::npos && !parse_query(target.substr(question + 1), &parsed)) {
+  const size_t query_start = target.find('?');
+  if (query_start != std::string_view::npos &&
+      !parse_query(target.substr(query_start + 1), &parsed)) {
     return std::nullopt;
   }
   std::string_view path =
-      target.substr(1, question == std::string_view::npos ? question : question - 1);
+      target.substr(1, query_start == std::string_view::npos ? query_start : query_start - 1);
   for (;;) {
     const size_t slash = path.find('/');
     std::string segment;

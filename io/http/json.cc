@@ -13,13 +13,13 @@ using Json = nlohmann::json;
 
 // The SAX handler for nlohmann::json. Returning false stops the parse.
 struct FieldReader {
-  explicit FieldReader(JsonFields* to) : out(to) {}
+  explicit FieldReader(JsonFields* fields) : out(fields) {}
 
   bool null() { return value(); }
   bool boolean(bool flag) {
     if (!value()) return false;
     if (depth == 1 && current != nullptr) {
-      current->kind = JsonFields::Kind::kFlag;
+      current->kind = JsonFields::Kind::kBool;
       current->integer = flag;
     }
     return true;
@@ -54,7 +54,7 @@ struct FieldReader {
 
   bool parse_error(size_t, const std::string&, const nlohmann::detail::exception& error) {
     // Error 406 is "number overflow".
-    beyond_double = error.id == 406;
+    number_overflow = error.id == 406;
     if (problem.empty()) problem = "the body is not valid JSON";
     return false;
   }
@@ -122,7 +122,7 @@ struct FieldReader {
   JsonFields::Field* current = nullptr;  // null: the field is not kept
   int depth = 0;
   bool in_list = false;
-  bool beyond_double = false;
+  bool number_overflow = false;
   std::string problem;
 };
 
@@ -164,7 +164,7 @@ std::optional<std::string> JsonFields::parse(std::string_view text) {
   fields_.reserve(names_.size());  // keeps FieldReader::current valid
   FieldReader reader(this);
   bool valid = Json::sax_parse(text.begin(), text.end(), &reader);
-  if (reader.beyond_double) {
+  if (reader.number_overflow) {
     const std::string shorter = with_short_numbers(text);
     fields_.clear();
     reader = FieldReader(this);

@@ -16,7 +16,7 @@ class JsonFields {
   // Deeper nesting is rejected.
   static constexpr int kMaxDepth = 128;
 
-  enum class Kind : uint8_t { kString, kInteger, kFlag, kStrings, kOther };
+  enum class Kind : uint8_t { kString, kInteger, kBool, kStrings, kOther };
 
   struct Field {
     std::string name;

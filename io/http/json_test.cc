@@ -18,7 +18,7 @@ std::optional<Kind> kind_of_a(const std::string& text) {
   return field == nullptr ? std::nullopt : std::optional<Kind>(field->kind);
 }
 
-bool refused(const std::string& text) { return JsonFields({"a"}).parse(text).has_value(); }
+bool is_rejected(const std::string& text) { return JsonFields({"a"}).parse(text).has_value(); }
 
 std::string text_of_a(const std::string& text) {
   JsonFields fields({"a"});
@@ -39,7 +39,7 @@ TEST_CASE("json: field kinds") {
     CAPTURE(other);
     CHECK(kind_of_a(std::string("{\"a\":") + other + "}") == Kind::kOther);
   }
-  CHECK(kind_of_a(R"({"a":true})") == Kind::kFlag);
+  CHECK(kind_of_a(R"({"a":true})") == Kind::kBool);
   CHECK(kind_of_a(R"({"a":["x","y"]})") == Kind::kStrings);
   CHECK(kind_of_a(R"({"a":[]})") == Kind::kStrings);
   CHECK(!kind_of_a(R"({"c":{"a":"x"},"b":["a"]})"));
@@ -54,8 +54,8 @@ TEST_CASE("json: values") {
 }
 
 TEST_CASE("json: a repeated field is rejected") {
-  CHECK(refused(R"({"a":["old"],"a":"new"})"));
-  CHECK(refused(R"({"a":"old","\u0061":null})"));
+  CHECK(is_rejected(R"({"a":["old"],"a":"new"})"));
+  CHECK(is_rejected(R"({"a":"old","\u0061":null})"));
   CHECK(text_of_a(R"({"a":"outer","b":{"a":"inner"}})") == "outer");
 }
 
@@ -88,10 +88,10 @@ TEST_CASE("json: anything but a valid object is rejected") {
                            "/**/{}",
                            "\xff\xfe{}"}) {
     CAPTURE(text);
-    CHECK(refused(text));
+    CHECK(is_rejected(text));
   }
-  CHECK(refused(std::string("{\"a\":\"x\"}\0", 10)));
-  CHECK(!refused("{}"));
+  CHECK(is_rejected(std::string("{\"a\":\"x\"}\0", 10)));
+  CHECK(!is_rejected("{}"));
 }
 
 TEST_CASE("json: numbers outside the range of a double are valid, but are not integers") {
@@ -107,14 +107,14 @@ TEST_CASE("json: numbers outside the range of a double are valid, but are not in
     REQUIRE(fields.find("b") != nullptr);
     CHECK(fields.find("b")->kind == Kind::kOther);
   }
-  for (const std::string wrong : {"1e", "1e+", "01", "1.", "1ee5", "--1", "1e4.0", "1e400x"}) {
-    CAPTURE(wrong);
-    CHECK(refused("{\"n\":1e400,\"a\":" + wrong + "}"));
-    CHECK(refused("{\"n\":1e400,\"a\":" + wrong + digits + "x}"));
+  for (const std::string invalid : {"1e", "1e+", "01", "1.", "1ee5", "--1", "1e4.0", "1e400x"}) {
+    CAPTURE(invalid);
+    CHECK(is_rejected("{\"n\":1e400,\"a\":" + invalid + "}"));
+    CHECK(is_rejected("{\"n\":1e400,\"a\":" + invalid + digits + "x}"));
   }
   std::string many = "{\"a\":[1e400";
   for (int i = 0; i < 100000; ++i) many += ",1e400";
-  CHECK(!refused(many + "]}"));
+  CHECK(!is_rejected(many + "]}"));
 }
 
 TEST_CASE("json: nesting depth is limited") {
@@ -124,8 +124,8 @@ TEST_CASE("json: nesting depth is limited") {
     JsonFields fields({"a"});
     CHECK(fields.parse(deep) == "the body is nested too deeply");
   }
-  std::string fair = "{\"a\":" + std::string(100, '[') + std::string(100, ']') + "}";
-  CHECK(!refused(fair));
+  std::string within_limit = "{\"a\":" + std::string(100, '[') + std::string(100, ']') + "}";
+  CHECK(!is_rejected(within_limit));
 }
 
 TEST_CASE("json: unrequested fields are not kept") {

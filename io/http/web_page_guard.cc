@@ -37,14 +37,14 @@ bool is_navigation(const HttpHead& head) {
 }
 
 // Strips the default port of `scheme`.
-string_view plain_host(string_view host, string_view scheme) {
+string_view without_default_port(string_view host, string_view scheme) {
   const string_view port = scheme == "https" ? ":443" : ":80";
   if (host.ends_with(port)) host.remove_suffix(port.size());
   return host;
 }
 
 // Whether the request is same-origin, comes from an allowed host, or does not come from a web page.
-bool is_own_page(const HttpHead& head, const HostNames& names) {
+bool is_trusted_origin(const HttpHead& head, const HostNames& names) {
   const string_view site = head["Sec-Fetch-Site"];
   if (site == "same-origin" || site == "none") return true;
   const string_view origin = head[http::field::origin];
@@ -53,8 +53,8 @@ bool is_own_page(const HttpHead& head, const HostNames& names) {
   // is opaque and not trusted.
   if (scheme_end == string_view::npos) return site.empty() && origin.empty();
   const string_view scheme = origin.substr(0, scheme_end);
-  const string_view host = plain_host(origin.substr(scheme_end + 3), scheme);
-  const bool same = iequals(host, plain_host(head[http::field::host], scheme));
+  const string_view host = without_default_port(origin.substr(scheme_end + 3), scheme);
+  const bool same = iequals(host, without_default_port(head[http::field::host], scheme));
   return (site.empty() && same) || is_one_of(names.allowed, host);
 }
 
@@ -64,7 +64,7 @@ std::optional<HeadProblem> check_web_page(const HttpHead& head, bool local,
                                           const HostNames& names) {
   if (head.count(http::field::host) > 1)
     return HeadProblem{400, "duplicate Host header", "bad_request"};
-  if (!is_navigation(head) && !is_own_page(head, names)) {
+  if (!is_navigation(head) && !is_trusted_origin(head, names)) {
     const std::string origin(head[http::field::origin]);
     return HeadProblem{403, "cross-site request rejected" + (origin.empty() ? "" : ": " + origin),
                        "cross_site"};

@@ -26,21 +26,21 @@ namespace {
 
 constexpr size_t kQueuedLines = 8192;
 // The time allowed for flushing at exit.
-constexpr uint64_t kLastLinesUs = 500'000;
-constexpr auto kStuck = std::chrono::milliseconds(1000);
+constexpr uint64_t kLogFlushTimeoutUs = 500'000;
+constexpr auto kLogShutdownTimeout = std::chrono::milliseconds(1000);
 constexpr int kPollMs = 50;
 
 // After this time, output is dropped if standard error is blocked.
-std::atomic<uint64_t> give_up_us{UINT64_MAX};
+std::atomic<uint64_t> log_deadline_us{UINT64_MAX};
 
 // A full pipe or a stopped terminal blocks its writer. O_NONBLOCK is not an option, because the
 // file's flags are shared with other processes. Instead, this polls before each write and writes at
 // most PIPE_BUF bytes, which a writable pipe accepts without blocking.
-void write_while_taken(std::string_view text) {
+void write_until_deadline(std::string_view text) {
   while (!text.empty()) {
     pollfd standard_error{STDERR_FILENO, POLLOUT, 0};
     if (poll(&standard_error, 1, kPollMs) <= 0) {
-      if (steady_us() >= give_up_us) return;
+      if (steady_us() >= log_deadline_us) return;
       continue;
     }
     const ssize_t written =
@@ -50,7 +50,7 @@ void write_while_taken(std::string_view text) {
     } else if (errno == EAGAIN) {
       // The descriptor is non-blocking, and another writer filled it first.
       poll(nullptr, 0, kPollMs);
-      if (steady_us() >= give_up_us) return;
+      if (steady_us() >= log_deadline_us) return;
     } else if (errno != EINTR) {
       return;
     }
@@ -63,7 +63,7 @@ class StandardErrorSink final : public spdlog::sinks::base_sink<spdlog::details:
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
-    write_while_taken({line.data(), line.size()});
+    write_until_deadline({line.data(), line.size()});
   }
   void flush_() override {}
 };
@@ -109,7 +109,7 @@ std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json)
 }
 
 bool finish_logging() {
-  give_up_us = steady_us() + kLastLinesUs;
+  log_deadline_us = steady_us() + kLogFlushTimeoutUs;
   std::promise<void> done;
   std::future<void> finished = done.get_future();
   std::thread(
@@ -120,13 +120,13 @@ bool finish_logging() {
       std::move(done))
       .detach();
   // A write can still block if another process fills the pipe between poll() and write().
-  return finished.wait_for(kStuck) == std::future_status::ready;
+  return finished.wait_for(kLogShutdownTimeout) == std::future_status::ready;
 }
 
 void write_to_standard_error(std::string_view text) {
-  give_up_us = steady_us() + kLastLinesUs;
-  write_while_taken(text);
-  give_up_us = UINT64_MAX;
+  log_deadline_us = steady_us() + kLogFlushTimeoutUs;
+  write_until_deadline(text);
+  log_deadline_us = UINT64_MAX;
 }
 
 }  // namespace vordb::io

@@ -12,13 +12,13 @@ RequestStatus status_of(const ClientReply& reply) {
   return reply.kind == ClientReply::Kind::kError ? RequestStatus::kError : RequestStatus::kOk;
 }
 
-Operation counted_operation(Operation asked, bool by_bucket_type, const ClientReply& reply) {
-  if (!by_bucket_type) return asked;
+Operation counted_operation(Operation requested, bool by_bucket_type, const ClientReply& reply) {
+  if (!by_bucket_type) return requested;
   const bool is_read =
       reply.operation == Operation::kSetMembers || reply.operation == Operation::kCounterValue;
   if (reply.kind == ClientReply::Kind::kMembers) return Operation::kSetMembers;
   if (reply.kind == ClientReply::Kind::kCounter) return Operation::kCounterValue;
-  return is_read ? reply.operation : asked;
+  return is_read ? reply.operation : requested;
 }
 
 void ShardMetrics::count(Operation operation, Protocol protocol, RequestStatus status,
@@ -35,7 +35,7 @@ void ShardMetrics::connection_opened(Protocol protocol, bool plain) {
   Connections& connections = connections_[int(protocol)];
   ++connections.open;
   connections.plain_open += plain;
-  connections.plain_ever += plain;
+  connections.plain_total += plain;
 }
 
 void ShardMetrics::connection_closed(Protocol protocol, bool plain) {
@@ -60,9 +60,9 @@ void ShardMetrics::add(const ShardMetrics& other) {
     Connections& into = connections_[protocol];
     const Connections& from = other.connections_[protocol];
     into.open += from.open;
-    into.refused += from.refused;
+    into.rejected += from.rejected;
     into.plain_open += from.plain_open;
-    into.plain_ever += from.plain_ever;
+    into.plain_total += from.plain_total;
     into.failed_logins += from.failed_logins;
   }
 }
@@ -73,7 +73,7 @@ struct MetricsCollector::Visit {
   std::function<void(std::vector<ShardSample>)> done;
 };
 
-MetricsCollector::MetricsCollector(std::vector<Source> sources, std::function<NodeFigures()> node)
+MetricsCollector::MetricsCollector(std::vector<Source> sources, std::function<NodeStats()> node)
     : sources_(std::move(sources)), node_(std::move(node)) {
   VORDB_ASSERT(!sources_.empty(), "a metrics collector needs at least one source");
 }
@@ -87,7 +87,7 @@ void MetricsCollector::gather(std::function<void(std::vector<ShardSample>)> done
 void MetricsCollector::visit_next(std::shared_ptr<Visit> visit) const {
   const Source& source = sources_[visit->next];
   source.post([this, &source, visit = std::move(visit)]() mutable {
-    visit->samples.push_back({*source.metrics, source.figures(), *source.telemetry});
+    visit->samples.push_back({*source.metrics, source.stats(), *source.telemetry});
     if (++visit->next < sources_.size()) return visit_next(std::move(visit));
     visit->done(std::move(visit->samples));
   });

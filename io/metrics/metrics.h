@@ -28,7 +28,7 @@ RequestStatus status_of(const ClientReply& reply);
 
 // Returns the operation under which a request is counted. A read whose type is determined by the
 // bucket (`by_bucket_type`) is counted as the type that it resolved to.
-Operation counted_operation(Operation asked, bool by_bucket_type, const ClientReply& reply);
+Operation counted_operation(Operation requested, bool by_bucket_type, const ClientReply& reply);
 
 // The client request and connection counters of one shard. Only the shard's thread updates them,
 // and a scrape copies them on that thread.
@@ -46,9 +46,9 @@ class ShardMetrics {
 
   struct Connections {
     uint64_t open = 0;
-    uint64_t refused = 0;
+    uint64_t rejected = 0;
     uint64_t plain_open = 0;
-    uint64_t plain_ever = 0;
+    uint64_t plain_total = 0;
     uint64_t failed_logins = 0;
   };
 
@@ -59,7 +59,7 @@ class ShardMetrics {
   void connection_opened(Protocol protocol, bool plain);
   void connection_closed(Protocol protocol, bool plain);
   void login_failed(Protocol protocol) { ++connections_[int(protocol)].failed_logins; }
-  void connection_refused(Protocol protocol) { ++connections_[int(protocol)].refused; }
+  void connection_rejected(Protocol protocol) { ++connections_[int(protocol)].rejected; }
 
   uint64_t requests(Operation operation, Protocol protocol, RequestStatus status) const {
     return requests_[int(operation)][int(protocol)][int(status)];
@@ -88,7 +88,7 @@ struct PeerSample {
 };
 
 // Statistics that belong to the node as a whole, not to a shard.
-struct NodeFigures {
+struct NodeStats {
   uint64_t ring_version = 0;
   uint64_t partitions_owned = 0;
   std::vector<PeerSample> others;  // the other members
@@ -102,18 +102,18 @@ struct NodeFigures {
 
 struct ShardSample {
   ShardMetrics metrics;
-  ShardFigures figures;
+  ShardStats stats;
   TelemetryCounts telemetry;
 };
 
-ShardFigures sum_of(const std::vector<ShardSample>& samples);
+ShardStats sum_of(const std::vector<ShardSample>& samples);
 
 // Renders the metrics in the Prometheus text format, version 0.0.4.
-std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFigures& node);
+std::string render_metrics(const std::vector<ShardSample>& samples, const NodeStats& node);
 
 // The named statistics that GET /admin/handoff and GET /admin/repair return.
-std::vector<std::pair<std::string, uint64_t>> handoff_figures(const ShardFigures& figures);
-std::vector<std::pair<std::string, uint64_t>> repair_figures(const ShardFigures& figures);
+std::vector<std::pair<std::string, uint64_t>> handoff_stats(const ShardStats& stats);
+std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& stats);
 
 class MetricsCollector {
  public:
@@ -122,12 +122,12 @@ class MetricsCollector {
   struct Source {
     std::function<void(std::function<void()>)> post;
     const ShardMetrics* metrics = nullptr;
-    std::function<ShardFigures()> figures;
+    std::function<ShardStats()> stats;
     const TelemetryCounts* telemetry = nullptr;
   };
 
   // `sources` must not be empty. `node` is called on the last source's thread.
-  MetricsCollector(std::vector<Source> sources, std::function<NodeFigures()> node);
+  MetricsCollector(std::vector<Source> sources, std::function<NodeStats()> node);
 
   // Thread-safe. `done` is called on the last source's thread. The collector must outlive all
   // pending calls.
@@ -139,7 +139,7 @@ class MetricsCollector {
   void visit_next(std::shared_ptr<Visit> visit) const;
 
   std::vector<Source> sources_;
-  std::function<NodeFigures()> node_;
+  std::function<NodeStats()> node_;
 };
 
 }  // namespace vordb::io

@@ -14,123 +14,124 @@ using prometheus::MetricType;
 
 // Maps a ShardStats field to a metric. The value is the sum over all shards, or the maximum if
 // `use_max` is set.
-struct FigureRow {
-  uint64_t ShardFigures::*member;
+struct StatMetric {
+  uint64_t ShardStats::*member;
   const char* name;
   const char* help;
   MetricType type;
-  bool highest = false;
+  bool use_max = false;
   double per_unit = 1;  // units of the field per unit of the metric
 };
-constexpr FigureRow kFigures[] = {
-    {&ShardFigures::cache_hits, "vordb_cache_hit_total", "Reads served from the key cache.",
+constexpr StatMetric kStatMetrics[] = {
+    {&ShardStats::cache_hits, "vordb_cache_hit_total", "Reads served from the key cache.",
      MetricType::Counter},
-    {&ShardFigures::cache_misses, "vordb_cache_miss_total", "Reads that missed the key cache.",
+    {&ShardStats::cache_misses, "vordb_cache_miss_total", "Reads that missed the key cache.",
      MetricType::Counter},
-    {&ShardFigures::cache_bytes, "vordb_cache_bytes", "Bytes in the key cache.", MetricType::Gauge},
-    {&ShardFigures::keys_purged, "vordb_keys_purged_total", "Expired keys whose data was removed.",
+    {&ShardStats::cache_bytes, "vordb_cache_bytes", "Bytes in the key cache.", MetricType::Gauge},
+    {&ShardStats::keys_purged, "vordb_keys_purged_total", "Expired keys whose data was removed.",
      MetricType::Counter},
-    {&ShardFigures::contexts_withheld, "vordb_contexts_withheld_total",
+    {&ShardStats::contexts_withheld, "vordb_contexts_withheld_total",
      "Responses that omitted the causal context because it exceeded 4 KiB.", MetricType::Counter},
-    {&ShardFigures::commits, "vordb_commits_total", "Write batches committed to disk.",
+    {&ShardStats::commits, "vordb_commits_total", "Write batches committed to disk.",
      MetricType::Counter},
-    {&ShardFigures::corrupt_vnodes, "vordb_corrupt_vnodes",
+    {&ShardStats::corrupt_vnodes, "vordb_corrupt_vnodes",
      "Vnodes that are not served because their data is corrupt.", MetricType::Gauge},
-    {&ShardFigures::waiting_operations, "vordb_waiting_operations", "Requests in progress.",
+    {&ShardStats::waiting_operations, "vordb_waiting_operations", "Requests in progress.",
      MetricType::Gauge},
-    {&ShardFigures::queued_requests, "vordb_queued_requests", "Requests waiting for admission.",
+    {&ShardStats::queued_requests, "vordb_queued_requests", "Requests waiting for admission.",
      MetricType::Gauge},
-    {&ShardFigures::shed_requests, "vordb_shed_requests_total",
+    {&ShardStats::shed_requests, "vordb_shed_requests_total",
      "Requests rejected because the node was overloaded.", MetricType::Counter},
-    {&ShardFigures::deferred_retries, "vordb_deferred_retries_total",
+    {&ShardStats::deferred_retries, "vordb_deferred_retries_total",
      "Retries postponed because the retry budget was exhausted.", MetricType::Counter},
-    {&ShardFigures::dot_log_records, "vordb_dot_log_records",
+    {&ShardStats::dot_log_records, "vordb_dot_log_records",
      "Upper bound on the number of records in the replication logs (dot logs).", MetricType::Gauge},
-    {&ShardFigures::catching_up_vnodes, "vordb_catching_up_vnodes",
+    {&ShardStats::catching_up_vnodes, "vordb_catching_up_vnodes",
      "Vnodes that are fetching missed writes or waiting to do so.", MetricType::Gauge},
-    {&ShardFigures::delta_messages, "vordb_gossip_delta_sent_total",
+    {&ShardStats::delta_messages, "vordb_gossip_delta_sent_total",
      "Delta messages sent to replicate writes to other replicas.", MetricType::Counter},
-    {&ShardFigures::delta_keys, "vordb_gossip_delta_keys_total",
+    {&ShardStats::delta_keys, "vordb_gossip_delta_keys_total",
      "Keys sent to other replicas in delta messages.", MetricType::Counter},
-    {&ShardFigures::delta_bytes, "vordb_gossip_delta_bytes_total",
+    {&ShardStats::delta_bytes, "vordb_gossip_delta_bytes_total",
      "Bytes sent to other replicas in delta messages.", MetricType::Counter},
-    {&ShardFigures::gossip_keys, "vordb_gossip_repair_keys_total",
+    {&ShardStats::gossip_keys, "vordb_gossip_repair_keys_total",
      "Keys sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
-    {&ShardFigures::gossip_bytes, "vordb_gossip_repair_bytes_total",
+    {&ShardStats::gossip_bytes, "vordb_gossip_repair_bytes_total",
      "Bytes sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
-    {&ShardFigures::repairs, "vordb_read_repairs_total",
+    {&ShardStats::repairs, "vordb_read_repairs_total",
      "Read repairs: reads that found a stale replica and triggered its update.",
      MetricType::Counter},
-    {&ShardFigures::due_entries, "vordb_due_entries",
+    {&ShardStats::due_entries, "vordb_due_entries",
      "Tombstones, counter resets and expiry records awaiting garbage collection, as of the last "
      "scan.",
      MetricType::Gauge},
-    {&ShardFigures::scrubbing_vnodes, "vordb_scrubbing_vnodes",
+    {&ShardStats::scrubbing_vnodes, "vordb_scrubbing_vnodes",
      "Vnodes that are being scrubbed (compared with another replica).", MetricType::Gauge},
-    {&ShardFigures::scrub_ranges, "vordb_scrub_ranges_total",
+    {&ShardStats::scrub_ranges, "vordb_scrub_ranges_total",
      "Key ranges that a scrub found identical on another replica.", MetricType::Counter},
-    {&ShardFigures::scrub_entries, "vordb_scrub_entries_total",
+    {&ShardStats::scrub_entries, "vordb_scrub_entries_total",
      "Entries in the key ranges that a scrub found identical.", MetricType::Counter},
-    {&ShardFigures::scrub_differences, "vordb_scrub_differences_total",
+    {&ShardStats::scrub_differences, "vordb_scrub_differences_total",
      "Key ranges that differ between replicas that have applied the same writes; should always be "
      "0.",
      MetricType::Counter},
-    {&ShardFigures::scrub_given_up, "vordb_scrubs_given_up_total",
+    {&ShardStats::scrubs_abandoned, "vordb_scrubs_given_up_total",
      "Scrubs abandoned because the other replica did not respond or was never quiescent.",
      MetricType::Counter},
-    {&ShardFigures::unacknowledged_dots, "vordb_unacknowledged_dots",
+    {&ShardStats::unacknowledged_dots, "vordb_unacknowledged_dots",
      "Mutations that another replica has not yet acknowledged.", MetricType::Gauge},
-    {&ShardFigures::stable_lag_ms, "vordb_convergence_lag_seconds",
+    {&ShardStats::stable_lag_ms, "vordb_convergence_lag_seconds",
      "Replication lag: current time minus the time up to which all replicas have all writes; 0 "
      "while they agree and nothing waits for that time to advance.",
      MetricType::Gauge, true, 1000},
-    {&ShardFigures::moving_vnodes, "vordb_moving_vnodes",
+    {&ShardStats::moving_vnodes, "vordb_moving_vnodes",
      "Vnodes on this node whose partition is moving to new owners.", MetricType::Gauge},
-    {&ShardFigures::receiving_vnodes, "vordb_receiving_vnodes",
+    {&ShardStats::receiving_vnodes, "vordb_receiving_vnodes",
      "Moving vnodes for which this node is a pending owner.", MetricType::Gauge},
-    {&ShardFigures::counting_vnodes, "vordb_counting_vnodes",
+    {&ShardStats::caught_up_vnodes, "vordb_counting_vnodes",
      "Receiving vnodes that have caught up enough for their move to complete.", MetricType::Gauge},
-    {&ShardFigures::draining_vnodes, "vordb_draining_vnodes",
+    {&ShardStats::draining_vnodes, "vordb_draining_vnodes",
      "Vnodes that this node no longer owns and is still handing off.", MetricType::Gauge},
-    {&ShardFigures::fetching_vnodes, "vordb_fetching_vnodes",
-     "Vnodes that are receiving a snapshot.", MetricType::Gauge},
-    {&ShardFigures::handoff_received_bytes, "vordb_handoff_received_bytes_total",
+    {&ShardStats::fetching_vnodes, "vordb_fetching_vnodes", "Vnodes that are receiving a snapshot.",
+     MetricType::Gauge},
+    {&ShardStats::handoff_received_bytes, "vordb_handoff_received_bytes_total",
      "Bytes received in snapshots.", MetricType::Counter},
-    {&ShardFigures::handoff_sent_bytes, "vordb_handoff_sent_bytes_total",
-     "Bytes sent in snapshots.", MetricType::Counter},
-    {&ShardFigures::handoff_received_entries, "vordb_handoff_received_entries_total",
+    {&ShardStats::handoff_sent_bytes, "vordb_handoff_sent_bytes_total", "Bytes sent in snapshots.",
+     MetricType::Counter},
+    {&ShardStats::handoff_received_entries, "vordb_handoff_received_entries_total",
      "Entries received in snapshots.", MetricType::Counter},
 };
 
-MetricFamily single(const char* name, const char* help, MetricType type, double value) {
-  MetricFamily made = family(name, help, type);
-  made.metric.emplace_back();
-  made.metric.back().counter.value = value;
-  made.metric.back().gauge.value = value;
-  return made;
+MetricFamily single_value_family(const char* name, const char* help, MetricType type,
+                                 double value) {
+  MetricFamily result = family(name, help, type);
+  result.metric.emplace_back();
+  result.metric.back().counter.value = value;
+  result.metric.back().gauge.value = value;
+  return result;
 }
 
-void add(MetricFamily& made, std::vector<ClientMetric::Label> labels, double value) {
-  made.metric.emplace_back();
-  made.metric.back().label = std::move(labels);
-  made.metric.back().counter.value = value;
-  made.metric.back().gauge.value = value;
+void add(MetricFamily& result, std::vector<ClientMetric::Label> labels, double value) {
+  result.metric.emplace_back();
+  result.metric.back().label = std::move(labels);
+  result.metric.back().counter.value = value;
+  result.metric.back().gauge.value = value;
 }
 
 // Event counts by actor and kind, from the `received` or `sent` table. Zero counts are omitted.
 MetricFamily event_counts(const char* name, const char* help,
                           const std::vector<ShardSample>& samples,
                           decltype(TelemetryCounts::received) TelemetryCounts::*table) {
-  MetricFamily made = family(name, help, MetricType::Counter);
+  MetricFamily result = family(name, help, MetricType::Counter);
   for (size_t actor = 0; actor < size_t(kActorKinds); ++actor) {
     for (size_t tag = 0; tag < kTagNames.size(); ++tag) {
       uint64_t sum = 0;
       for (const ShardSample& sample : samples) sum += (sample.telemetry.*table)[actor][tag];
       if (sum > 0)
-        add(made, {{"actor", kActorNames[actor]}, {"kind", kTagNames[tag]}}, double(sum));
+        add(result, {{"actor", kActorNames[actor]}, {"kind", kTagNames[tag]}}, double(sum));
     }
   }
-  return made;
+  return result;
 }
 
 void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* families) {
@@ -138,7 +139,7 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
   const auto append = [families](const char* name, const char* help,
                                  const std::atomic<uint64_t>& value) {
     families->push_back(
-        single(name, help, kCounter, double(value.load(std::memory_order_relaxed))));
+        single_value_family(name, help, kCounter, double(value.load(std::memory_order_relaxed))));
   };
   append("vordb_peer_bytes_sent_total", "Bytes sent to other nodes.", peers.bytes_sent);
   append("vordb_peer_bytes_received_total", "Bytes received from other nodes.",
@@ -153,22 +154,22 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
   append("vordb_peer_connections_lost_total", "Outbound connections to other nodes that were lost.",
          peers.connections_lost);
   append("vordb_peer_connections_refused_total",
-         "Peer connections rejected by this node or by the peer.", peers.connections_refused);
+         "Peer connections rejected by this node or by the peer.", peers.connections_rejected);
   append("vordb_peer_garbage_total", "Peer connections closed because of invalid data.",
-         peers.garbage);
-  families->push_back(single("vordb_plain_links",
-                             "Open connections to and from other nodes that are not encrypted.",
-                             MetricType::Gauge, double(peers.plain_links)));
+         peers.protocol_errors);
+  families->push_back(single_value_family(
+      "vordb_plain_links", "Open connections to and from other nodes that are not encrypted.",
+      MetricType::Gauge, double(peers.plain_links)));
   MetricFamily dropped =
       family("vordb_peer_messages_dropped_total",
              "Peer messages dropped, by reason; the protocols retransmit as needed.", kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));
   add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_full));
-  add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_arrived));
+  add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_inbound));
   families->push_back(std::move(dropped));
 }
 
-void append_other_members(const ShardFigures& figures, const std::vector<PeerSample>& others,
+void append_other_members(const ShardStats& stats, const std::vector<PeerSample>& others,
                           std::vector<MetricFamily>* families) {
   MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.",
                            MetricType::Gauge);
@@ -184,97 +185,98 @@ void append_other_members(const ShardFigures& figures, const std::vector<PeerSam
              "Messages dropped because the send queue for the peer was full.", MetricType::Counter);
   for (const PeerSample& other : others) {
     const auto label = [&] { return std::vector<ClientMetric::Label>{{"peer", other.node_id}}; };
-    const auto found = figures.peers.find(other.node);
-    const PeerFigures of = found == figures.peers.end() ? PeerFigures{} : found->second;
+    const auto found = stats.peers.find(other.node);
+    const PeerStats peer = found == stats.peers.end() ? PeerStats{} : found->second;
     add(up, label(), other.connected);
-    add(dots, label(), double(of.unacknowledged_dots));
-    if (of.clock_ahead_ms) add(ahead, label(), double(*of.clock_ahead_ms) / 1000);
+    add(dots, label(), double(peer.unacknowledged_dots));
+    if (peer.clock_ahead_ms) add(ahead, label(), double(*peer.clock_ahead_ms) / 1000);
     add(queued, label(), double(other.queued_bytes));
     add(shed, label(), double(other.shed));
   }
-  for (MetricFamily* made : {&up, &dots, &ahead, &queued, &shed})
-    families->push_back(std::move(*made));
+  for (MetricFamily* result : {&up, &dots, &ahead, &queued, &shed})
+    families->push_back(std::move(*result));
 }
 
 MetricFamily convergence_lags(const LagHistogram& lags) {
-  MetricFamily made = family("vordb_convergence_seconds",
-                             "Time from a local commit until all replicas have acknowledged the "
-                             "mutation, in seconds (sampled).",
-                             MetricType::Histogram);
-  made.metric.emplace_back();
-  made.metric.back().histogram =
+  MetricFamily result = family("vordb_convergence_seconds",
+                               "Time from a local commit until all replicas have acknowledged the "
+                               "mutation, in seconds (sampled).",
+                               MetricType::Histogram);
+  result.metric.emplace_back();
+  result.metric.back().histogram =
       histogram(lags.buckets, LagHistogram::kBoundsMs, lags.sum_ms, 1000);
-  return made;
+  return result;
 }
 
 }  // namespace
 
 MetricFamily family(std::string name, std::string help, MetricType type) {
-  MetricFamily made;
-  made.name = std::move(name);
-  made.help = std::move(help);
-  made.type = type;
-  return made;
+  MetricFamily result;
+  result.name = std::move(name);
+  result.help = std::move(help);
+  result.type = type;
+  return result;
 }
 
-ShardFigures sum_of(const std::vector<ShardSample>& samples) {
-  ShardFigures sum;
+ShardStats sum_of(const std::vector<ShardSample>& samples) {
+  ShardStats sum;
   for (const ShardSample& sample : samples) {
-    sum.vnodes += sample.figures.vnodes;
-    sum.convergence.add(sample.figures.convergence);
-    for (const auto& [why, times] : sample.figures.turned_away) sum.turned_away[why] += times;
-    for (const auto& [node, peer] : sample.figures.peers) {
-      PeerFigures& into = sum.peers[node];
+    sum.vnodes += sample.stats.vnodes;
+    sum.convergence.add(sample.stats.convergence);
+    for (const auto& [reason, count] : sample.stats.rejected_messages)
+      sum.rejected_messages[reason] += count;
+    for (const auto& [node, peer] : sample.stats.peers) {
+      PeerStats& into = sum.peers[node];
       into.unacknowledged_dots += peer.unacknowledged_dots;
       if (peer.clock_ahead_ms) into.clock_ahead_ms = peer.clock_ahead_ms;
     }
-    for (const FigureRow& row : kFigures) {
-      const uint64_t value = sample.figures.*row.member;
-      sum.*row.member = row.highest ? std::max(sum.*row.member, value) : sum.*row.member + value;
+    for (const StatMetric& row : kStatMetrics) {
+      const uint64_t value = sample.stats.*row.member;
+      sum.*row.member = row.use_max ? std::max(sum.*row.member, value) : sum.*row.member + value;
     }
   }
   return sum;
 }
 
-std::vector<std::pair<std::string, uint64_t>> handoff_figures(const ShardFigures& figures) {
-  return {{"receiving_here", figures.receiving_vnodes},
-          {"counting_here", figures.counting_vnodes},
-          {"fetching_here", figures.fetching_vnodes},
-          {"handing_over_here", figures.draining_vnodes},
-          {"received_bytes", figures.handoff_received_bytes},
-          {"received_entries", figures.handoff_received_entries},
-          {"sent_bytes", figures.handoff_sent_bytes}};
+std::vector<std::pair<std::string, uint64_t>> handoff_stats(const ShardStats& stats) {
+  return {{"receiving_here", stats.receiving_vnodes},
+          {"counting_here", stats.caught_up_vnodes},
+          {"fetching_here", stats.fetching_vnodes},
+          {"handing_over_here", stats.draining_vnodes},
+          {"received_bytes", stats.handoff_received_bytes},
+          {"received_entries", stats.handoff_received_entries},
+          {"sent_bytes", stats.handoff_sent_bytes}};
 }
 
-std::vector<std::pair<std::string, uint64_t>> repair_figures(const ShardFigures& figures) {
-  return {{"delta_messages_sent", figures.delta_messages},
-          {"delta_keys_sent", figures.delta_keys},
-          {"delta_bytes_sent", figures.delta_bytes},
-          {"repair_keys_sent", figures.gossip_keys},
-          {"repair_bytes_sent", figures.gossip_bytes},
-          {"read_repairs", figures.repairs},
-          {"due_entries", figures.due_entries},
-          {"scrubs_under_way", figures.scrubbing_vnodes},
-          {"scrub_ranges_equal", figures.scrub_ranges},
-          {"scrub_entries_equal", figures.scrub_entries},
-          {"scrub_ranges_different", figures.scrub_differences},
-          {"scrubs_given_up", figures.scrub_given_up},
-          {"unacknowledged_dots", figures.unacknowledged_dots},
-          {"convergence_lag_ms", figures.stable_lag_ms},
-          {"corrupt_vnodes", figures.corrupt_vnodes}};
+std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& stats) {
+  return {{"delta_messages_sent", stats.delta_messages},
+          {"delta_keys_sent", stats.delta_keys},
+          {"delta_bytes_sent", stats.delta_bytes},
+          {"repair_keys_sent", stats.gossip_keys},
+          {"repair_bytes_sent", stats.gossip_bytes},
+          {"read_repairs", stats.repairs},
+          {"due_entries", stats.due_entries},
+          {"scrubs_under_way", stats.scrubbing_vnodes},
+          {"scrub_ranges_equal", stats.scrub_ranges},
+          {"scrub_entries_equal", stats.scrub_entries},
+          {"scrub_ranges_different", stats.scrub_differences},
+          {"scrubs_given_up", stats.scrubs_abandoned},
+          {"unacknowledged_dots", stats.unacknowledged_dots},
+          {"convergence_lag_ms", stats.stable_lag_ms},
+          {"corrupt_vnodes", stats.corrupt_vnodes}};
 }
 
-void append_node_families(const std::vector<ShardSample>& samples, const NodeFigures& node,
+void append_node_families(const std::vector<ShardSample>& samples, const NodeStats& node,
                           std::vector<MetricFamily>* families) {
   constexpr MetricType kGauge = MetricType::Gauge;
-  const ShardFigures figures = sum_of(samples);
-  for (const FigureRow& row : kFigures)
-    families->push_back(
-        single(row.name, row.help, row.type, double(figures.*row.member) / row.per_unit));
+  const ShardStats stats = sum_of(samples);
+  for (const StatMetric& row : kStatMetrics)
+    families->push_back(single_value_family(row.name, row.help, row.type,
+                                            double(stats.*row.member) / row.per_unit));
   const auto append = [families](const char* name, const char* help, uint64_t value) {
-    families->push_back(single(name, help, kGauge, double(value)));
+    families->push_back(single_value_family(name, help, kGauge, double(value)));
   };
-  append("vordb_vnodes", "Vnodes (partition replicas) on this node.", figures.vnodes);
+  append("vordb_vnodes", "Vnodes (partition replicas) on this node.", stats.vnodes);
   append("vordb_ring_version", "Version (epoch) of the cluster configuration in use.",
          node.ring_version);
   append("vordb_partitions_owned", "Partitions that this node owns.", node.partitions_owned);
@@ -285,20 +287,22 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
                                 [](const PeerSample& other) { return other.connected; })));
   append("vordb_cluster_alone",
          "1 if the cluster has other members and this node suspects all of them to be down.",
-         !samples.empty() && samples.front().figures.alone);
-  const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().figures.disk;
-  families->push_back(single("vordb_disk_pending_seconds",
-                             "Age of the oldest incomplete disk operation; 5 or more is a stall.",
-                             kGauge, double(disk.age_us) / 1e6));
+         !samples.empty() && samples.front().stats.isolated);
+  const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().stats.disk;
+  families->push_back(
+      single_value_family("vordb_disk_pending_seconds",
+                          "Age of the oldest incomplete disk operation; 5 or more is a stall.",
+                          kGauge, double(disk.age_us) / 1e6));
   append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", disk.bytes);
-  families->push_back(single("vordb_store_write_stall_seconds_total",
-                             "Time during which RocksDB delayed or stopped writes, in seconds.",
-                             MetricType::Counter, double(node.store.write_stall_us) / 1e6));
+  families->push_back(
+      single_value_family("vordb_store_write_stall_seconds_total",
+                          "Time during which RocksDB delayed or stopped writes, in seconds.",
+                          MetricType::Counter, double(node.store.write_stall_us) / 1e6));
   append("vordb_store_compaction_debt_bytes", "Estimated size of the pending compactions.",
          node.store.compaction_debt_bytes);
-  families->push_back(single("vordb_store_compactions_aborted_total",
-                             "Compactions aborted for lack of free space.", MetricType::Counter,
-                             double(node.store.aborted_compactions)));
+  families->push_back(single_value_family(
+      "vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
+      MetricType::Counter, double(node.store.aborted_compactions)));
   append("vordb_moving_partitions", "Partitions that are moving to new owners.",
          node.moving_partitions);
   append("vordb_draining_partitions", "Partitions that former owners are still handing off.",
@@ -307,19 +311,19 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
          "1 if this node is exposed to the network without full security; see /status.",
          node.insecure);
   if (node.certificate_seconds_left) {
-    families->push_back(
-        single("vordb_certificate_expires_seconds",
-               "Seconds until the TLS certificate served to clients expires; negative if expired.",
-               kGauge, double(*node.certificate_seconds_left)));
+    families->push_back(single_value_family(
+        "vordb_certificate_expires_seconds",
+        "Seconds until the TLS certificate served to clients expires; negative if expired.", kGauge,
+        double(*node.certificate_seconds_left)));
   }
-  append_other_members(figures, node.others, families);
-  MetricFamily turned_away =
+  append_other_members(stats, node.others, families);
+  MetricFamily rejected =
       family("vordb_peer_messages_turned_away_total",
              "Messages from other nodes that were rejected, by reason.", MetricType::Counter);
-  for (const auto& [why, times] : figures.turned_away)
-    add(turned_away, {{"reason", to_string(why)}}, double(times));
-  families->push_back(std::move(turned_away));
-  families->push_back(convergence_lags(figures.convergence));
+  for (const auto& [reason, count] : stats.rejected_messages)
+    add(rejected, {{"reason", to_string(reason)}}, double(count));
+  families->push_back(std::move(rejected));
+  families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
   families->push_back(event_counts("vordb_events_received_total",
                                    "Events delivered to actors, by actor and kind.", samples,
@@ -329,9 +333,9 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeFig
                                    &TelemetryCounts::sent));
   uint64_t violated = 0;
   for (const ShardSample& sample : samples) violated += sample.telemetry.violated;
-  families->push_back(single("vordb_constraints_violated_total",
-                             "Inputs rejected for violating a schema constraint.",
-                             MetricType::Counter, double(violated)));
+  families->push_back(single_value_family("vordb_constraints_violated_total",
+                                          "Inputs rejected for violating a schema constraint.",
+                                          MetricType::Counter, double(violated)));
 }
 
 }  // namespace vordb::io

@@ -22,18 +22,18 @@ template <size_t kBounds>
 prometheus::ClientMetric::Histogram histogram(const std::array<uint64_t, kBounds + 1>& counts,
                                               const std::array<uint64_t, kBounds>& bounds,
                                               uint64_t sum, uint64_t per_second) {
-  prometheus::ClientMetric::Histogram made;
+  prometheus::ClientMetric::Histogram result;
   for (size_t i = 0; i < counts.size(); ++i) {
-    made.sample_count += counts[i];
-    made.bucket.push_back({made.sample_count, i == kBounds
-                                                  ? std::numeric_limits<double>::infinity()
-                                                  : double(bounds[i]) / double(per_second)});
+    result.sample_count += counts[i];
+    result.bucket.push_back({result.sample_count, i == kBounds
+                                                      ? std::numeric_limits<double>::infinity()
+                                                      : double(bounds[i]) / double(per_second)});
   }
-  made.sample_sum = double(sum) / double(per_second);
-  return made;
+  result.sample_sum = double(sum) / double(per_second);
+  return result;
 }
 
-void append_node_families(const std::vector<ShardSample>& samples, const NodeFigures& node,
+void append_node_families(const std::vector<ShardSample>& samples, const NodeStats& node,
                           std::vector<prometheus::MetricFamily>* families);
 
 }  // namespace vordb::io

@@ -18,12 +18,12 @@ using prometheus::MetricType;
 
 void append(std::vector<prometheus::MetricFamily>* families, const char* name, const char* help,
             MetricType type, double value) {
-  prometheus::MetricFamily made = family(name, help, type);
+  prometheus::MetricFamily result = family(name, help, type);
   prometheus::ClientMetric metric;
   metric.counter.value = value;
   metric.gauge.value = value;
-  made.metric.push_back(std::move(metric));
-  families->push_back(std::move(made));
+  result.metric.push_back(std::move(metric));
+  families->push_back(std::move(result));
 }
 
 // Returns 0 if unknown.

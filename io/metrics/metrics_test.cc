@@ -12,12 +12,12 @@ namespace vordb::io::metrics_test {
 namespace {
 
 ShardSample sample() {
-  ShardSample made;
-  made.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 10);
-  made.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 11);
-  made.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kError, 99000000);
-  made.figures.cache_hits = 5;
-  return made;
+  ShardSample result;
+  result.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 10);
+  result.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 11);
+  result.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kError, 99000000);
+  result.stats.cache_hits = 5;
+  return result;
 }
 
 bool has_line(const std::string& text, const std::string& line) {
@@ -100,10 +100,10 @@ TEST_CASE("metrics: a scrape visits the shards one at a time through their task 
   telemetry.violated = 1;
   MetricsCollector::Source source{
       [&](std::function<void()> task) { queue.push_back(std::move(task)); }, &metrics,
-      [] { return ShardFigures{}; }, &telemetry};
-  const MetricsCollector collector({source, source, source}, [] { return NodeFigures{}; });
+      [] { return ShardStats{}; }, &telemetry};
+  const MetricsCollector collector({source, source, source}, [] { return NodeStats{}; });
   std::string text;
-  collector.scrape([&](std::string made) { text = std::move(made); });
+  collector.scrape([&](std::string result) { text = std::move(result); });
   for (int visits = 0; visits < 3; ++visits) {
     CHECK(text.empty());
     REQUIRE(queue.size() == 1);
@@ -141,13 +141,13 @@ TEST_CASE("metrics: peer traffic, replication lag and clock offsets") {
   // Every shard reports its own unacknowledged dots, but only shard 0 reports clock offsets.
   ShardSample first = sample();
   ShardSample second = sample();
-  first.figures.peers[2] = {5, -30};
-  second.figures.peers[2] = {4, std::nullopt};
-  first.figures.turned_away[ReceiverState::kForeign] = 2;
-  second.figures.turned_away[ReceiverState::kForeign] = 1;
-  first.figures.stable_lag_ms = 1500;
-  first.figures.convergence.record(7);
-  second.figures.convergence.record(8);
+  first.stats.peers[2] = {5, -30};
+  second.stats.peers[2] = {4, std::nullopt};
+  first.stats.rejected_messages[ReceiverState::kForeign] = 2;
+  second.stats.rejected_messages[ReceiverState::kForeign] = 1;
+  first.stats.stable_lag_ms = 1500;
+  first.stats.convergence.record(7);
+  second.stats.convergence.record(8);
   const std::string text = render_metrics(
       {first, second},
       {.others = {{2, "node2", true, 100, 3}, {4, "node4", false, 0, 0}}, .peers = &peers});

@@ -23,11 +23,11 @@ constexpr const char* kProtocolNames[kProtocols] = {"http", "tcp"};
 constexpr const char* kStatusNames[kRequestStatuses] = {"ok", "not_found", "error"};
 
 // Covers the single-key operations if `single_key` is set, and all other operations otherwise.
-MetricFamily request_counts(const char* name, const char* help, bool of_key,
+MetricFamily request_counts(const char* name, const char* help, bool single_key,
                             const ShardMetrics& sum) {
-  MetricFamily made = family(name, help, MetricType::Counter);
+  MetricFamily result = family(name, help, MetricType::Counter);
   for (const OperationRow& row : kOperationTable) {
-    if (row.of_key != of_key) continue;
+    if (row.is_key_op != single_key) continue;
     for (int protocol = 0; protocol < kProtocols; ++protocol) {
       for (int status = 0; status < kRequestStatuses; ++status) {
         ClientMetric metric;
@@ -36,16 +36,16 @@ MetricFamily request_counts(const char* name, const char* help, bool of_key,
                         {"status", kStatusNames[status]}};
         metric.counter.value =
             double(sum.requests(row.operation, Protocol(protocol), RequestStatus(status)));
-        made.metric.push_back(std::move(metric));
+        result.metric.push_back(std::move(metric));
       }
     }
   }
-  return made;
+  return result;
 }
 
 // Omits empty histograms, which would make up most of the output.
 MetricFamily request_durations(const ShardMetrics& sum) {
-  MetricFamily made =
+  MetricFamily result =
       family("vordb_request_duration_seconds",
              "Request latency from arrival to response, in seconds.", MetricType::Histogram);
   for (int operation = 0; operation < kOperations; ++operation) {
@@ -57,29 +57,29 @@ MetricFamily request_durations(const ShardMetrics& sum) {
           sum.durations(Operation(operation), Protocol(protocol));
       metric.histogram = histogram(durations.buckets, ShardMetrics::kDurationBoundsUs,
                                    durations.sum_us, 1'000'000);
-      if (metric.histogram.sample_count > 0) made.metric.push_back(std::move(metric));
+      if (metric.histogram.sample_count > 0) result.metric.push_back(std::move(metric));
     }
   }
-  return made;
+  return result;
 }
 
 MetricFamily per_protocol(const char* name, const char* help, MetricType type,
                           const ShardMetrics& sum, uint64_t ShardMetrics::Connections::*count) {
-  MetricFamily made = family(name, help, type);
+  MetricFamily result = family(name, help, type);
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
     const double value = double(sum.connections(Protocol(protocol)).*count);
     ClientMetric metric;
     metric.label = {{"protocol", kProtocolNames[protocol]}};
     metric.counter.value = value;
     metric.gauge.value = value;
-    made.metric.push_back(std::move(metric));
+    result.metric.push_back(std::move(metric));
   }
-  return made;
+  return result;
 }
 
 }  // namespace
 
-std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFigures& node) {
+std::string render_metrics(const std::vector<ShardSample>& samples, const NodeStats& node) {
   ShardMetrics sum;
   for (const ShardSample& sample : samples) sum.add(sample.metrics);
   constexpr MetricType kCounter = MetricType::Counter;
@@ -96,12 +96,12 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeFi
                    sum, &Connections::plain_open),
       per_protocol("vordb_plain_clients_accepted_total",
                    "Client connections that were served without encryption.", kCounter, sum,
-                   &Connections::plain_ever),
+                   &Connections::plain_total),
       per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
       per_protocol("vordb_connections_refused_total",
                    "Client connections rejected because of a limit.", kCounter, sum,
-                   &Connections::refused)};
+                   &Connections::rejected)};
   append_node_families(samples, node, &families);
   append_process_families(&families);
   std::ostringstream text;

@@ -25,7 +25,7 @@ class Backend {
   virtual bool saturated() const { return false; }
 
   // Reports the schema constraint for which a request was rejected before submission.
-  virtual void violated(std::string_view) {}
+  virtual void on_schema_violation(std::string_view) {}
 };
 
 enum class Protocol : uint8_t { kHttp, kTcp };

@@ -26,12 +26,12 @@ using KeyPointer = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
 
 constexpr int kAuthorityDays = 3650;
 
-BioPointer reading_from(const std::string& text) {
+BioPointer memory_bio(const std::string& text) {
   return {BIO_new_mem_buf(text.data(), int(text.size())), BIO_free};
 }
 
 template <typename Write>
-std::string written_by(Write write) {
+std::string bio_output(Write write) {
   const BioPointer bio(BIO_new(BIO_s_mem()), BIO_free);
   write(bio.get());
   char* bytes = nullptr;
@@ -43,7 +43,7 @@ std::string written_by(Write write) {
 int no_password(char*, int, int, void*) { return -1; }
 
 absl::StatusOr<std::vector<X509Pointer>> parse_chain(const std::string& text) {
-  const BioPointer bio = reading_from(text);
+  const BioPointer bio = memory_bio(text);
   std::vector<X509Pointer> chain;
   while (X509* const next = PEM_read_bio_X509(bio.get(), nullptr, no_password, nullptr))
     chain.emplace_back(next, X509_free);
@@ -61,9 +61,8 @@ struct ParsedPair {
 absl::StatusOr<ParsedPair> parse_pair(const CertifiedKey& pair) {
   absl::StatusOr<std::vector<X509Pointer>> chain = parse_chain(pair.certificate);
   if (!chain.ok()) return chain.status();
-  KeyPointer key(
-      PEM_read_bio_PrivateKey(reading_from(pair.key).get(), nullptr, no_password, nullptr),
-      EVP_PKEY_free);
+  KeyPointer key(PEM_read_bio_PrivateKey(memory_bio(pair.key).get(), nullptr, no_password, nullptr),
+                 EVP_PKEY_free);
   if (!key) return absl::InvalidArgumentError("no unencrypted PEM private key found");
   if (X509_check_private_key(chain->front().get(), key.get()) != 1)
     return absl::InvalidArgumentError("the private key does not match the certificate");
@@ -77,7 +76,7 @@ std::vector<std::string> alternative_names(const X509* certificate) {
   for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {
     const GENERAL_NAME* const name = sk_GENERAL_NAME_value(all, i);
     if (name->type == GEN_DNS)
-      names.push_back(written_by([&](BIO* out) { ASN1_STRING_print(out, name->d.dNSName); }));
+      names.push_back(bio_output([&](BIO* out) { ASN1_STRING_print(out, name->d.dNSName); }));
     if (name->type != GEN_IPADD) continue;
     const ASN1_OCTET_STRING& ip = *name->d.iPAddress;
     char text[INET6_ADDRSTRLEN];
@@ -108,7 +107,7 @@ void narrow_validity(const X509* certificate, CertificateInfo* info) {
 CertificateInfo certificate_info(const X509* certificate) {
   CertificateInfo info;
   info.names = alternative_names(certificate);
-  info.issuer = written_by([&](BIO* out) {
+  info.issuer = bio_output([&](BIO* out) {
     X509_NAME_print_ex(out, X509_get_issuer_name(certificate), 0, XN_FLAG_RFC2253);
   });
   info.valid_from = unix_seconds(X509_get0_notBefore(certificate));
@@ -125,44 +124,44 @@ struct Extension {
 };
 
 // Creates a key and its certificate, which is self-signed if `authority` is null.
-absl::StatusOr<CertifiedKey> certify(const char* title, int days, std::vector<Extension> extensions,
-                                     const ParsedPair* authority) {
+absl::StatusOr<CertifiedKey> create_certificate(const char* title, int days,
+                                                std::vector<Extension> extensions,
+                                                const ParsedPair* authority) {
   const KeyPointer key(EVP_EC_gen("P-256"), EVP_PKEY_free);
   const X509Pointer certificate(X509_new(), X509_free);
-  X509* const made = certificate.get();
-  X509* const issuer = authority ? authority->chain.front().get() : made;
+  X509* const raw = certificate.get();
+  X509* const issuer = authority ? authority->chain.front().get() : raw;
   uint64_t serial = 0;
-  bool done = key && made && RAND_bytes(reinterpret_cast<uint8_t*>(&serial), sizeof serial) == 1;
+  bool ok = key && raw && RAND_bytes(reinterpret_cast<uint8_t*>(&serial), sizeof serial) == 1;
   // The random suffix distinguishes the authorities of different clusters in error messages.
   const std::string name = absl::StrCat(title, " ", absl::Hex(uint32_t(serial), absl::kZeroPad8));
-  done =
-      done && X509_set_version(made, X509_VERSION_3) == 1 &&
-      ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial) == 1 &&
-      X509_NAME_add_entry_by_NID(X509_get_subject_name(made), NID_commonName, MBSTRING_ASC,
-                                 reinterpret_cast<const uint8_t*>(name.c_str()), -1, -1, 0) == 1 &&
-      X509_set_issuer_name(made, X509_get_subject_name(issuer)) == 1 &&
-      X509_set_pubkey(made, key.get()) == 1 &&
-      // Backdated by one day, for clients whose clocks are behind.
-      X509_time_adj_ex(X509_getm_notBefore(made), -1, 0, nullptr) &&
-      X509_time_adj_ex(X509_getm_notAfter(made), days, 0, nullptr);
-  if (done && ASN1_TIME_compare(X509_get0_notAfter(made), X509_get0_notAfter(issuer)) > 0)
-    done = X509_set1_notAfter(made, X509_get0_notAfter(issuer)) == 1;
+  ok = ok && X509_set_version(raw, X509_VERSION_3) == 1 &&
+       ASN1_INTEGER_set_uint64(X509_get_serialNumber(raw), serial) == 1 &&
+       X509_NAME_add_entry_by_NID(X509_get_subject_name(raw), NID_commonName, MBSTRING_ASC,
+                                  reinterpret_cast<const uint8_t*>(name.c_str()), -1, -1, 0) == 1 &&
+       X509_set_issuer_name(raw, X509_get_subject_name(issuer)) == 1 &&
+       X509_set_pubkey(raw, key.get()) == 1 &&
+       // Backdated by one day, for clients whose clocks are behind.
+       X509_time_adj_ex(X509_getm_notBefore(raw), -1, 0, nullptr) &&
+       X509_time_adj_ex(X509_getm_notAfter(raw), days, 0, nullptr);
+  if (ok && ASN1_TIME_compare(X509_get0_notAfter(raw), X509_get0_notAfter(issuer)) > 0)
+    ok = X509_set1_notAfter(raw, X509_get0_notAfter(issuer)) == 1;
   extensions.push_back({NID_subject_key_identifier, "hash"});
   X509V3_CTX context{};
-  X509V3_set_ctx(&context, issuer, made, nullptr, nullptr, 0);
+  X509V3_set_ctx(&context, issuer, raw, nullptr, nullptr, 0);
   for (const Extension& each : extensions) {
     X509_EXTENSION* const extension =
         X509V3_EXT_conf_nid(nullptr, &context, each.id, each.value.c_str());
-    done = done && extension && X509_add_ext(made, extension, -1) == 1;
+    ok = ok && extension && X509_add_ext(raw, extension, -1) == 1;
     X509_EXTENSION_free(extension);
   }
-  if (!done || X509_sign(made, authority ? authority->key.get() : key.get(), EVP_sha256()) <= 0)
+  if (!ok || X509_sign(raw, authority ? authority->key.get() : key.get(), EVP_sha256()) <= 0)
     return absl::InternalError("cannot create the certificate: " + last_tls_error());
   const auto write_key = [&](BIO* out) {
     PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   };
-  return CertifiedKey{written_by([&](BIO* out) { PEM_write_bio_X509(out, made); }),
-                      written_by(write_key)};
+  return CertifiedKey{bio_output([&](BIO* out) { PEM_write_bio_X509(out, raw); }),
+                      bio_output(write_key)};
 }
 
 }  // namespace
@@ -176,20 +175,20 @@ std::string CertificateInfo::names_text() const {
 }
 
 CertifiedKey new_authority() {
-  absl::StatusOr<CertifiedKey> made =
-      certify("VorDB authority", kAuthorityDays,
-              {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
-               {NID_key_usage, "critical,keyCertSign"}},
-              nullptr);
-  VORDB_ASSERT(made.ok(), "OpenSSL failed to create an ECDSA certificate");
-  return *std::move(made);
+  absl::StatusOr<CertifiedKey> authority =
+      create_certificate("VorDB authority", kAuthorityDays,
+                         {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+                          {NID_key_usage, "critical,keyCertSign"}},
+                         nullptr);
+  VORDB_ASSERT(authority.ok(), "OpenSSL failed to create an ECDSA certificate");
+  return *std::move(authority);
 }
 
 absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
                                                const std::vector<std::string>& names, int days) {
   std::vector<std::string> entries;
   for (const std::string& name : names) {
-    if (!is_host(name.starts_with("*.") ? name.substr(2) : name) || is_every_address(name)) {
+    if (!is_host(name.starts_with("*.") ? name.substr(2) : name) || is_wildcard_address(name)) {
       return absl::InvalidArgumentError(absl::StrCat(
           "\"", name,
           "\" must be a host name or an IP address that clients connect to, without a port"));
@@ -200,13 +199,13 @@ absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
   if (!signer.ok())
     return absl::InvalidArgumentError(
         absl::StrCat("invalid certificate authority: ", signer.status().message()));
-  return certify("VorDB node", days,
-                 {{NID_basic_constraints, "critical,CA:FALSE"},
-                  {NID_key_usage, "critical,digitalSignature"},
-                  {NID_ext_key_usage, "serverAuth"},
-                  {NID_authority_key_identifier, "keyid"},
-                  {NID_subject_alt_name, absl::StrJoin(entries, ",")}},
-                 &*signer);
+  return create_certificate("VorDB node", days,
+                            {{NID_basic_constraints, "critical,CA:FALSE"},
+                             {NID_key_usage, "critical,digitalSignature"},
+                             {NID_ext_key_usage, "serverAuth"},
+                             {NID_authority_key_identifier, "keyid"},
+                             {NID_subject_alt_name, absl::StrJoin(entries, ",")}},
+                            &*signer);
 }
 
 absl::StatusOr<CertificateInfo> parse_certificate(const std::string& text) {
@@ -239,10 +238,10 @@ absl::Status check_usable(const std::string& text) {
 }
 
 absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session) {
-  const X509* const shown = SSL_get0_peer_certificate(session.native_handle());
-  if (shown == nullptr)
+  const X509* const certificate = SSL_get0_peer_certificate(session.native_handle());
+  if (certificate == nullptr)
     return absl::FailedPreconditionError("the server did not present a certificate");
-  CertificateInfo info = certificate_info(shown);
+  CertificateInfo info = certificate_info(certificate);
   const auto* const chain = SSL_get_peer_cert_chain(session.native_handle());
   for (int i = 0; i < sk_X509_num(chain); ++i) narrow_validity(sk_X509_value(chain, i), &info);
   return info;
@@ -252,11 +251,11 @@ absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair) {
   const absl::StatusOr<ParsedPair> parsed = parse_pair(pair);
   if (!parsed.ok()) return parsed.status();
   TlsContext context = new_tls_context();
-  bool taken = SSL_CTX_use_certificate(context.get(), parsed->chain.front().get()) == 1 &&
-               SSL_CTX_use_PrivateKey(context.get(), parsed->key.get()) == 1;
+  bool loaded = SSL_CTX_use_certificate(context.get(), parsed->chain.front().get()) == 1 &&
+                SSL_CTX_use_PrivateKey(context.get(), parsed->key.get()) == 1;
   for (size_t i = 1; i < parsed->chain.size(); ++i)
-    taken = taken && SSL_CTX_add1_chain_cert(context.get(), parsed->chain[i].get()) == 1;
-  if (!taken)
+    loaded = loaded && SSL_CTX_add1_chain_cert(context.get(), parsed->chain[i].get()) == 1;
+  if (!loaded)
     return absl::InvalidArgumentError("OpenSSL rejected the certificate: " + last_tls_error());
   return context;
 }

@@ -127,9 +127,9 @@ absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(const std::s
   int fd = -1, error = 0;
   for (size_t i = 0; i < addresses.size() && fd < 0; ++i)
     fd = connect_one({addresses[i], port}, timeout_ms, &error);
-  const std::string where = format_address(name, port);
-  if (fd < 0) return absl::UnavailableError(where + ": " + errno_text(error));
-  std::unique_ptr<ClientStream> stream(new ClientStream(fd, where, timeout_ms));
+  const std::string endpoint = format_address(name, port);
+  if (fd < 0) return absl::UnavailableError(endpoint + ": " + errno_text(error));
+  std::unique_ptr<ClientStream> stream(new ClientStream(fd, endpoint, timeout_ms));
   if (!tls) return stream;
   const absl::StatusOr<TlsContext> context = client_context(*tls);
   if (!context.ok()) return context.status();
@@ -138,8 +138,8 @@ absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(const std::s
   return stream;
 }
 
-absl::StatusOr<CertificateInfo> ClientStream::certificate_of(const std::string& host, uint16_t port,
-                                                             int timeout_ms) {
+absl::StatusOr<CertificateInfo> ClientStream::fetch_certificate(const std::string& host,
+                                                                uint16_t port, int timeout_ms) {
   const auto stream = connect(host, port, timeout_ms, std::nullopt);
   if (!stream.ok()) return stream.status();
   if (absl::Status status = (*stream)->handshake(host, new_tls_context()); !status.ok())
@@ -160,69 +160,70 @@ absl::Status ClientStream::handshake(const std::string& host, const TlsContext& 
     const TlsSession::Progress progress = tls_->handshake();
     if (progress.error && !tls_->has_received())
       return absl::UnavailableError(
-          where_ + " closed the connection; it may be at its connection limit or shutting down");
+          endpoint_ + " closed the connection; it may be at its connection limit or shutting down");
     if (progress.error) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(where_, " does not accept TLS from clients (", tls_->reason(progress.error),
-                       "); check that tls_cert_file is set on that node"));
+      return absl::FailedPreconditionError(absl::StrCat(
+          endpoint_, " does not accept TLS from clients (", tls_->error_text(progress.error),
+          "); check that tls_cert_file is set on that node"));
     }
     if (progress.wait == TlsSession::Wait::kNone) return absl::OkStatus();
     if (!wait_for(fd_, poll_events(progress.wait), timeout_ms_).ok())
-      return absl::UnavailableError(where_ + " did not complete the TLS handshake in time");
+      return absl::UnavailableError(endpoint_ + " did not complete the TLS handshake in time");
   }
 }
 
 absl::Status ClientStream::verify(const std::string& host, const Trust& trust) const {
-  const absl::StatusOr<CertificateInfo> shown = peer_certificate(*tls_);
-  if (!shown.ok()) return shown.status();
-  const auto refuse = [&](const auto&... why) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(where_, " presented a certificate for ", shown->names_text(), why...));
+  const absl::StatusOr<CertificateInfo> certificate = peer_certificate(*tls_);
+  if (!certificate.ok()) return certificate.status();
+  const auto reject = [&](const auto&... details) {
+    return absl::FailedPreconditionError(absl::StrCat(endpoint_, " presented a certificate for ",
+                                                      certificate->names_text(), details...));
   };
   if (!trust.fingerprint.empty()) {
-    if (shown->fingerprint == trust.fingerprint) return absl::OkStatus();
-    return refuse(" with fingerprint ", shown->fingerprint, "; expected ", trust.fingerprint);
+    if (certificate->fingerprint == trust.fingerprint) return absl::OkStatus();
+    return reject(" with fingerprint ", certificate->fingerprint, "; expected ", trust.fingerprint);
   }
-  const long verdict = SSL_get_verify_result(tls_->native_handle());
-  if (verdict == X509_V_OK) return absl::OkStatus();
-  if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
-    return refuse(", which does not match the host ", host);
-  if (shown->seconds_left() <= 0) return refuse(" that expired at ", shown->expiry_text());
-  return refuse(" issued by ", shown->issuer, ", which cannot be verified against ",
+  const long result = SSL_get_verify_result(tls_->native_handle());
+  if (result == X509_V_OK) return absl::OkStatus();
+  if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)
+    return reject(", which does not match the host ", host);
+  if (certificate->seconds_left() <= 0)
+    return reject(" that expired at ", certificate->expiry_text());
+  return reject(" issued by ", certificate->issuer, ", which cannot be verified against ",
                 trust.ca_file.empty() ? "the system trust store" : trust.ca_file, " (",
-                X509_verify_cert_error_string(verdict), ")");
+                X509_verify_cert_error_string(result), ")");
 }
 
 absl::Status ClientStream::send(std::string_view bytes, std::string* in) {
   while (!bytes.empty()) {
     const TlsSession::Progress sent = write_some(bytes);
-    if (sent.error) return broken(sent.error);
+    if (sent.error) return to_status(sent.error);
     bytes.remove_prefix(sent.bytes);
     if (sent.wait == TlsSession::Wait::kNone) continue;
     if (absl::Status status = wait_for(fd_, POLLIN | POLLOUT, timeout_ms_); !status.ok())
       return status;
-    if (const auto error = read_some(in).error) return broken(error);
+    if (const auto error = read_some(in).error) return to_status(error);
   }
   return absl::OkStatus();
 }
 
 absl::Status ClientStream::receive(std::string* in) {
   for (;;) {
-    const TlsSession::Progress got = read_some(in);
-    if (got.error) return broken(got.error);
-    if (got.bytes > 0) return absl::OkStatus();
-    if (absl::Status status = wait_for(fd_, poll_events(got.wait), timeout_ms_); !status.ok())
+    const TlsSession::Progress progress = read_some(in);
+    if (progress.error) return to_status(progress.error);
+    if (progress.bytes > 0) return absl::OkStatus();
+    if (absl::Status status = wait_for(fd_, poll_events(progress.wait), timeout_ms_); !status.ok())
       return status;
   }
 }
 
 TlsSession::Progress ClientStream::read_some(std::string* in) {
-  char room[kReadBytes];
-  const TlsSession::Progress got =
-      tls_ ? tls_->read(room, sizeof room)
-           : plain_progress(recv(fd_, room, sizeof room, 0), TlsSession::Wait::kToRead);
-  in->append(room, got.bytes);
-  return got;
+  char buffer[kReadBytes];
+  const TlsSession::Progress progress =
+      tls_ ? tls_->read(buffer, sizeof buffer)
+           : plain_progress(recv(fd_, buffer, sizeof buffer, 0), TlsSession::Wait::kToRead);
+  in->append(buffer, progress.bytes);
+  return progress;
 }
 
 TlsSession::Progress ClientStream::write_some(std::string_view bytes) {
@@ -231,11 +232,11 @@ TlsSession::Progress ClientStream::write_some(std::string_view bytes) {
                         TlsSession::Wait::kToWrite);
 }
 
-absl::Status ClientStream::broken(const boost::system::error_code& error) const {
+absl::Status ClientStream::to_status(const boost::system::error_code& error) const {
   if (error == boost::asio::error::eof)
     return absl::UnavailableError("the server closed the connection");
   return absl::UnavailableError("connection lost: " +
-                                (tls_ ? tls_->reason(error) : error.message()));
+                                (tls_ ? tls_->error_text(error) : error.message()));
 }
 
 }  // namespace vordb::io

@@ -43,8 +43,8 @@ class ClientStream {
       Destination destination = Destination::kAny);
 
   // Returns the server's certificate without verifying it.
-  static absl::StatusOr<CertificateInfo> certificate_of(const std::string& host, uint16_t port,
-                                                        int timeout_ms);
+  static absl::StatusOr<CertificateInfo> fetch_certificate(const std::string& host, uint16_t port,
+                                                           int timeout_ms);
 
   ~ClientStream();
   ClientStream(const ClientStream&) = delete;
@@ -64,17 +64,17 @@ class ClientStream {
   int fd() const { return fd_; }
   TlsSession::Progress read_some(std::string* in);
   TlsSession::Progress write_some(std::string_view bytes);
-  absl::Status broken(const boost::system::error_code& error) const;
+  absl::Status to_status(const boost::system::error_code& error) const;
 
  private:
-  ClientStream(int fd, std::string where, int timeout_ms)
-      : fd_(fd), where_(std::move(where)), timeout_ms_(timeout_ms) {}
+  ClientStream(int fd, std::string endpoint, int timeout_ms)
+      : fd_(fd), endpoint_(std::move(endpoint)), timeout_ms_(timeout_ms) {}
 
   absl::Status handshake(const std::string& host, const TlsContext& context);
   absl::Status verify(const std::string& host, const Trust& trust) const;
 
   const int fd_;
-  const std::string where_;  // host:port
+  const std::string endpoint_;  // host:port
   const int timeout_ms_;
   std::optional<TlsSession> tls_;
 };

@@ -18,40 +18,41 @@ constexpr uint64_t kConnectionsMin = 32;
 // Descriptors set aside for the standard streams, listeners, the lock file, logs, manifests, flush
 // and compaction files, outbound peer connections, and accepted sockets not yet passed to a shard.
 // The per-shard term covers the event loop and rounding.
-uint64_t reserve(uint16_t shards) { return 112 + 16 * uint64_t{shards}; }
+uint64_t reserved_descriptors(uint16_t shards) { return 112 + 16 * uint64_t{shards}; }
 
 // Adds the sockets in lingering close (io/net/gentle_closer.h).
-uint64_t with_closing(uint64_t connections) { return connections + (connections + 7) / 8; }
+uint64_t with_lingering(uint64_t connections) { return connections + (connections + 7) / 8; }
 
 }  // namespace
 
-absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish) {
-  const uint64_t reserved = reserve(wish.shards);
-  const uint64_t least = reserved + kStoreFilesMin + with_closing(kConnectionsMin);
-  const uint64_t clients = uint64_t{wish.tcp_connections} + wish.http_connections;
+absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorRequest& request) {
+  const uint64_t reserved = reserved_descriptors(request.shards);
+  const uint64_t min_limit = reserved + kStoreFilesMin + with_lingering(kConnectionsMin);
+  const uint64_t clients = uint64_t{request.tcp_connections} + request.http_connections;
   DescriptorShares shares;
-  shares.limit_for_all = reserved + kStoreFilesShare + with_closing(kPeersMax + clients);
-  if (wish.limit < least) {
+  shares.recommended_limit = reserved + kStoreFilesShare + with_lingering(kPeersMax + clients);
+  if (request.limit < min_limit) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "the open file limit is ", wish.limit, ", but a node with ", wish.shards,
-        " shards needs at least ", least, ", and ", shares.limit_for_all,
+        "the open file limit is ", request.limit, ", but a node with ", request.shards,
+        " shards needs at least ", min_limit, ", and ", shares.recommended_limit,
         " for all configured connections; raise it with ulimit -n or systemd's LimitNOFILE="));
   }
-  const uint64_t left = wish.limit - reserved;
-  const uint64_t store = std::clamp(left / 3, kStoreFilesMin, kStoreFilesShare);
-  const uint64_t connections = (left - store) * 8 / 9;
+  const uint64_t available = request.limit - reserved;
+  const uint64_t store = std::clamp(available / 3, kStoreFilesMin, kStoreFilesShare);
+  const uint64_t connections = (available - store) * 8 / 9;
   const uint64_t peers = std::min(connections / 4, kPeersMax);
   // Each protocol gets its requested number, up to half plus whatever the other leaves unused.
   const uint64_t half = (connections - peers) / 2;
-  const uint64_t tcp_least = std::min<uint64_t>(wish.tcp_connections, half);
-  const uint64_t http = std::min<uint64_t>(wish.http_connections, connections - peers - tcp_least);
-  const uint64_t tcp = std::min<uint64_t>(wish.tcp_connections, connections - peers - http);
-  const uint64_t surplus = wish.limit - std::min(wish.limit, shares.limit_for_all);
+  const uint64_t tcp_guaranteed = std::min<uint64_t>(request.tcp_connections, half);
+  const uint64_t http =
+      std::min<uint64_t>(request.http_connections, connections - peers - tcp_guaranteed);
+  const uint64_t tcp = std::min<uint64_t>(request.tcp_connections, connections - peers - http);
+  const uint64_t surplus = request.limit - std::min(request.limit, shares.recommended_limit);
   shares.store_files = uint32_t(std::min(store + surplus, kStoreFilesMax));
   shares.peer_connections = uint32_t(peers);
   shares.tcp_connections = uint32_t(tcp);
   shares.http_connections = uint32_t(http);
-  shares.cut = (tcp < wish.tcp_connections || http < wish.http_connections);
+  shares.reduced = (tcp < request.tcp_connections || http < request.http_connections);
   return shares;
 }
 

@@ -9,7 +9,7 @@
 
 namespace vordb::io {
 
-struct DescriptorWish {
+struct DescriptorRequest {
   uint64_t limit = 0;  // the process's open file limit
   uint16_t shards = 1;
   uint32_t tcp_connections = 0;
@@ -21,12 +21,12 @@ struct DescriptorShares {
   uint32_t peer_connections = 0;  // inbound only; outbound connections use the reserve
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
-  uint64_t limit_for_all = 0;  // the lowest limit at which no share is reduced
-  bool cut = false;            // a client protocol got fewer connections than requested
+  uint64_t recommended_limit = 0;  // the lowest limit at which no share is reduced
+  bool reduced = false;            // a client protocol got fewer connections than requested
 };
 
 // Returns FailedPrecondition, with the required limit in the message, if the limit is too low to
 // run a node.
-absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorWish& wish);
+absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorRequest& request);
 
 }  // namespace vordb::io

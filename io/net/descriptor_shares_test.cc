@@ -8,19 +8,21 @@
 namespace vordb::io::descriptor_shares_test {
 namespace {
 
-DescriptorWish wish(uint64_t limit, uint16_t shards = 1) { return {limit, shards, 1000, 4096}; }
+DescriptorRequest make_request(uint64_t limit, uint16_t shards = 1) {
+  return {limit, shards, 1000, 4096};
+}
 
 TEST_CASE("descriptors: the recommended limit is the lowest that satisfies every request") {
   for (const uint16_t shards : {1, 3, 256}) {
     CAPTURE(shards);
-    const uint64_t enough = share_descriptors(wish(1 << 20, shards))->limit_for_all;
-    const DescriptorShares all = *share_descriptors(wish(enough, shards));
-    CHECK_FALSE(all.cut);
+    const uint64_t enough = share_descriptors(make_request(1 << 20, shards))->recommended_limit;
+    const DescriptorShares all = *share_descriptors(make_request(enough, shards));
+    CHECK_FALSE(all.reduced);
     CHECK(all.store_files == 512);
     CHECK(all.peer_connections == 256);
     CHECK(all.tcp_connections == 1000);
     CHECK(all.http_connections == 4096);
-    CHECK(share_descriptors(wish(enough - 1, shards))->cut);
+    CHECK(share_descriptors(make_request(enough - 1, shards))->reduced);
   }
 }
 
@@ -28,7 +30,8 @@ TEST_CASE("descriptors: the shares and the reserve fit into every accepted limit
   for (const uint16_t shards : {1, 2, 16}) {
     for (uint64_t limit = 0; limit < 8000; ++limit) {
       CAPTURE(limit);
-      const absl::StatusOr<DescriptorShares> shares = share_descriptors(wish(limit, shards));
+      const absl::StatusOr<DescriptorShares> shares =
+          share_descriptors(make_request(limit, shards));
       if (!shares.ok()) {
         CHECK(limit < 196u + 16 * shards);
         continue;
@@ -45,9 +48,9 @@ TEST_CASE("descriptors: the shares and the reserve fit into every accepted limit
 }
 
 TEST_CASE("descriptors: the store gets the surplus, up to a maximum") {
-  const uint64_t enough = share_descriptors(wish(1 << 20))->limit_for_all;
-  CHECK(share_descriptors(wish(enough + 1000))->store_files == 1512);
-  CHECK(share_descriptors(wish(UINT64_MAX))->store_files == 65536);
+  const uint64_t enough = share_descriptors(make_request(1 << 20))->recommended_limit;
+  CHECK(share_descriptors(make_request(enough + 1000))->store_files == 1512);
+  CHECK(share_descriptors(make_request(UINT64_MAX))->store_files == 65536);
 }
 
 TEST_CASE("descriptors: one protocol's unused share goes to the other") {
@@ -58,12 +61,12 @@ TEST_CASE("descriptors: one protocol's unused share goes to the other") {
 }
 
 TEST_CASE("descriptors: the error for a low limit states the required limit") {
-  const absl::StatusOr<DescriptorShares> shares = share_descriptors(wish(64));
+  const absl::StatusOr<DescriptorShares> shares = share_descriptors(make_request(64));
   REQUIRE_FALSE(shares.ok());
-  const std::string why(shares.status().message());
-  CHECK(why.find("the open file limit is 64") != std::string::npos);
-  CHECK(why.find("at least 212") != std::string::npos);
-  CHECK(why.find("6661 for all") != std::string::npos);
+  const std::string message(shares.status().message());
+  CHECK(message.find("the open file limit is 64") != std::string::npos);
+  CHECK(message.find("at least 212") != std::string::npos);
+  CHECK(message.find("6661 for all") != std::string::npos);
 }
 
 }  // namespace

@@ -13,37 +13,37 @@ namespace vordb::io {
 class FrameBuffer {
  public:
   // The initial capacity, kept until a read fills it. Most connections receive only small requests.
-  static constexpr size_t kFirstBytes = 1024;
+  static constexpr size_t kInitialBytes = 1024;
   static constexpr size_t kSmallBytes = 16384;
 
-  std::string_view unused() const { return {bytes_.get() + begin_, end_ - begin_}; }
-  void use(size_t count) { begin_ += count; }
+  std::string_view unread() const { return {bytes_.get() + begin_, end_ - begin_}; }
+  void consume(size_t count) { begin_ += count; }
 
   // The space to read into. It is never empty after prepare().
-  char* room() { return bytes_.get() + end_; }
-  size_t room_bytes() const { return capacity_ - end_; }
-  void received(size_t count) { end_ += count; }
+  char* write_ptr() { return bytes_.get() + end_; }
+  size_t writable_bytes() const { return capacity_ - end_; }
+  void commit(size_t count) { end_ += count; }
 
   size_t capacity() const { return capacity_; }
 
   // Makes room for at least one byte. `wanted` is the size of the incomplete frame, or 0 if
   // unknown. Beyond kSmallBytes, the buffer grows only when it is at least half full.
   void prepare(size_t wanted) {
-    const size_t left = end_ - begin_;
-    if (left == 0 && capacity_ > kSmallBytes) return resize(kSmallBytes);
-    if (bytes_ == nullptr) return resize(kFirstBytes);
+    const size_t unread_bytes = end_ - begin_;
+    if (unread_bytes == 0 && capacity_ > kSmallBytes) return resize(kSmallBytes);
+    if (bytes_ == nullptr) return resize(kInitialBytes);
     if (capacity_ < kSmallBytes && (end_ == capacity_ || wanted > capacity_))
       return resize(kSmallBytes);
-    const size_t needed = wanted > left ? wanted : left + 1;
-    if (needed > capacity_ && left >= capacity_ / 2) {
+    const size_t needed = wanted > unread_bytes ? wanted : unread_bytes + 1;
+    if (needed > capacity_ && unread_bytes >= capacity_ / 2) {
       return resize(wanted > capacity_ && wanted < capacity_ * 2 ? wanted : capacity_ * 2);
     }
-    if (begin_ > 0 && capacity_ - begin_ < capacity_ / 2 + left) compact();
+    if (begin_ > 0 && capacity_ - begin_ < capacity_ / 2 + unread_bytes) compact();
   }
 
   // Like prepare(), but grows only when unread bytes fill the buffer, trading speed for memory.
   void prepare_minimal() {
-    size_t capacity = kFirstBytes;
+    size_t capacity = kInitialBytes;
     while (capacity <= end_ - begin_) capacity *= 2;
     if (capacity != capacity_) return resize(capacity);
     compact();
@@ -56,20 +56,20 @@ class FrameBuffer {
 
  private:
   void compact() {
-    const size_t left = end_ - begin_;
-    if (left > 0) std::memmove(bytes_.get(), bytes_.get() + begin_, left);
+    const size_t unread_bytes = end_ - begin_;
+    if (unread_bytes > 0) std::memmove(bytes_.get(), bytes_.get() + begin_, unread_bytes);
     begin_ = 0;
-    end_ = left;
+    end_ = unread_bytes;
   }
 
   void resize(size_t capacity) {
-    std::unique_ptr<char[]> larger(new char[capacity]);  // deliberately uninitialized
-    const size_t left = end_ - begin_;
-    if (left > 0) std::memcpy(larger.get(), bytes_.get() + begin_, left);
-    bytes_ = std::move(larger);
+    std::unique_ptr<char[]> resized(new char[capacity]);  // deliberately uninitialized
+    const size_t unread_bytes = end_ - begin_;
+    if (unread_bytes > 0) std::memcpy(resized.get(), bytes_.get() + begin_, unread_bytes);
+    bytes_ = std::move(resized);
     capacity_ = capacity;
     begin_ = 0;
-    end_ = left;
+    end_ = unread_bytes;
   }
 
   std::unique_ptr<char[]> bytes_;

@@ -7,12 +7,12 @@ namespace {
 
 using boost::asio::ip::tcp;
 
-struct Closing : std::enable_shared_from_this<Closing> {
-  Closing(tcp::socket from, std::shared_ptr<size_t> counter)
+struct LingeringSocket : std::enable_shared_from_this<LingeringSocket> {
+  LingeringSocket(tcp::socket from, std::shared_ptr<size_t> counter)
       : socket(std::move(from)), deadline(socket.get_executor()), open(std::move(counter)) {
     ++*open;
   }
-  ~Closing() { --*open; }
+  ~LingeringSocket() { --*open; }
 
   void start(uint64_t timeout_ms) {
     boost::system::error_code ignored;
@@ -43,19 +43,19 @@ struct Closing : std::enable_shared_from_this<Closing> {
 
 }  // namespace
 
-void GentleCloser::close(tcp::socket socket) {
+void LingeringCloser::close(tcp::socket socket) {
   boost::system::error_code ignored;
-  if (*open_ >= max_at_once_) {
+  if (*open_ >= max_lingering_) {
     socket.close(ignored);
     return;
   }
-  std::make_shared<Closing>(std::move(socket), open_)->start(timeout_ms_);
+  std::make_shared<LingeringSocket>(std::move(socket), open_)->start(timeout_ms_);
 }
 
-void GentleCloser::close_after(std::string_view answer, tcp::socket socket) {
+void LingeringCloser::write_and_close(std::string_view response, tcp::socket socket) {
   boost::system::error_code ignored;
   socket.non_blocking(true, ignored);
-  socket.write_some(boost::asio::buffer(answer), ignored);
+  socket.write_some(boost::asio::buffer(response), ignored);
   close(std::move(socket));
 }
 

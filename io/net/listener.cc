@@ -22,13 +22,13 @@ constexpr int kBacklog = 4096;
 
 // The maximum number of connections being handed off to other shards. Further connections stay in
 // the kernel's backlog, where they use no descriptor.
-constexpr int kOnTheWayMax = 8;
+constexpr int kPendingHandoffsMax = 8;
 
 }  // namespace
 
 struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
-  Impl(boost::asio::io_context& io, std::vector<Target> to)
-      : loop(io), targets(std::move(to)), acceptor(io), pause(io) {}
+  Impl(boost::asio::io_context& io, std::vector<Target> shards)
+      : loop(io), targets(std::move(shards)), acceptor(io), pause(io) {}
 
   error_code open(const tcp::endpoint& endpoint) {
     error_code error;
@@ -44,11 +44,11 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     next = (next + 1) % targets.size();
     acceptor.async_accept(
         *target.loop, [self = shared_from_this(), &target](error_code error, tcp::socket socket) {
-          self->accepted(target, error, std::move(socket));
+          self->on_accept(target, error, std::move(socket));
         });
   }
 
-  void accepted(const Target& target, error_code error, tcp::socket socket) {
+  void on_accept(const Target& target, error_code error, tcp::socket socket) {
     if (!acceptor.is_open()) return;
     if (error) {
       pause.expires_after(kAcceptPause);
@@ -65,22 +65,22 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
       boost::asio::post(*target.loop,
                         [self = shared_from_this(), &target, moved = std::move(socket)]() mutable {
                           target.adopt(std::move(moved));
-                          boost::asio::post(self->loop, [self] { self->arrived(); });
+                          boost::asio::post(self->loop, [self] { self->on_handoff_done(); });
                         });
-      if (++on_the_way >= kOnTheWayMax) return;
+      if (++pending_handoffs >= kPendingHandoffsMax) return;
     }
     accept();
   }
 
-  void arrived() {
-    const bool was_full = on_the_way-- >= kOnTheWayMax;
+  void on_handoff_done() {
+    const bool was_full = pending_handoffs-- >= kPendingHandoffsMax;
     if (was_full && acceptor.is_open()) accept();
   }
 
   boost::asio::io_context& loop;
   std::vector<Target> targets;
   size_t next = 0;
-  int on_the_way = 0;
+  int pending_handoffs = 0;
   tcp::acceptor acceptor;
   boost::asio::steady_timer pause;
 };

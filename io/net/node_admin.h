@@ -19,7 +19,7 @@
 namespace vordb::io {
 
 template <typename T>
-using Answer = std::function<void(T)>;
+using AdminCallback = std::function<void(T)>;
 
 struct NodeStatus {
   // One of "starting", "founding" (bootstrapping), "joining", "running", "leaving", "left",
@@ -83,11 +83,11 @@ struct HandoffInfo {
   std::vector<std::string> joining;    // nodes whose partitions are not assigned yet
   std::vector<std::string> waits_for;  // unresponsive members that may block moves
   // This node's handoff stats, as name and value.
-  std::vector<std::pair<std::string, uint64_t>> figures;
+  std::vector<std::pair<std::string, uint64_t>> stats;
 };
 
 // A membership change to evaluate without applying it (a dry run).
-struct PlanQuestion {
+struct PlanRequest {
   ClusterChange::Kind change = ClusterChange::Kind::kJoin;  // or kLeave, kRemove, kReplace
   std::string node_id;
   std::string zone;  // for kJoin
@@ -110,7 +110,7 @@ struct PlanInfo {
 
 // This node's replication and repair stats, as name and value, in display order.
 struct RepairInfo {
-  std::vector<std::pair<std::string, uint64_t>> figures;
+  std::vector<std::pair<std::string, uint64_t>> stats;
 };
 
 // The result of an admin command.
@@ -127,18 +127,18 @@ class NodeAdmin {
  public:
   virtual ~NodeAdmin() = default;
 
-  virtual void status(Answer<NodeStatus> done) = 0;
-  virtual void members(Answer<MembersInfo> done) = 0;
-  virtual void ring(Answer<RingInfo> done) = 0;
-  virtual void handoff(Answer<HandoffInfo> done) = 0;
-  virtual void repair(Answer<RepairInfo> done) = 0;
-  virtual void plan(PlanQuestion question, Answer<PlanInfo> done) = 0;
+  virtual void status(AdminCallback<NodeStatus> done) = 0;
+  virtual void members(AdminCallback<MembersInfo> done) = 0;
+  virtual void ring(AdminCallback<RingInfo> done) = 0;
+  virtual void handoff(AdminCallback<HandoffInfo> done) = 0;
+  virtual void repair(AdminCallback<RepairInfo> done) = 0;
+  virtual void plan(PlanRequest request, AdminCallback<PlanInfo> done) = 0;
   // Calls `done` when the change has completed or been rejected, which can take a long time.
-  virtual void change(ClusterChange change, Answer<AdminOutcome> done) = 0;
-  virtual void full_sync(Answer<AdminOutcome> done) = 0;
+  virtual void change(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
+  virtual void full_sync(AdminCallback<AdminOutcome> done) = 0;
 
   // Produces the body of /metrics (MetricsCollector::scrape).
-  virtual void metrics(Answer<std::string> done) = 0;
+  virtual void metrics(AdminCallback<std::string> done) = 0;
 };
 
 }  // namespace vordb::io

@@ -15,9 +15,9 @@ namespace vordb::io {
 
 // The ring's state for one request. Each protocol extends it with the data needed to build the
 // response.
-struct WaitingRequest {
-  bool answered = false;
-  std::string answer;  // the encoded response, held until earlier requests complete
+struct PendingRequest {
+  bool completed = false;
+  std::string encoded_response;  // the encoded response, held until earlier requests complete
 };
 
 // Request must derive from PendingRequest and provide reset(), which is called when a request
@@ -31,8 +31,8 @@ class ReplyRing {
     return tail_++;
   }
 
-  bool waits(uint32_t number) const {
-    return number - head_ < size() && !rows_[number & mask()].answered;
+  bool is_pending(uint32_t number) const {
+    return number - head_ < size() && !rows_[number & mask()].completed;
   }
   Request& at(uint32_t number) { return rows_[number & mask()]; }
 
@@ -43,21 +43,22 @@ class ReplyRing {
   // Completes the pending request `number`. `write(Request&, std::string* to)` must append its
   // response to `to`. The response is appended to `out` once all earlier requests have completed.
   template <typename Write>
-  void answer(uint32_t number, std::string* out, Write&& write) {
-    VORDB_ASSERT(waits(number), "a request must be completed exactly once");
+  void respond(uint32_t number, std::string* out, Write&& write) {
+    VORDB_ASSERT(is_pending(number), "a request must be completed exactly once");
     Request& request = at(number);
-    std::string* to = number == head_ ? out : &request.answer;
+    std::string* to = number == head_ ? out : &request.encoded_response;
     const size_t before = to->size();
     write(request, to);
     const uint64_t bytes = to->size() - before;
-    usual_bytes_ = std::max(bytes, usual_bytes_ - usual_bytes_ / 8);
-    request.answered = true;
-    held_bytes_ += request.answer.size();
-    for (; !empty() && at(head_).answered; ++head_) {
+    response_bytes_estimate_ =
+        std::max(bytes, response_bytes_estimate_ - response_bytes_estimate_ / 8);
+    request.completed = true;
+    held_bytes_ += request.encoded_response.size();
+    for (; !empty() && at(head_).completed; ++head_) {
       Request& oldest = at(head_);
-      held_bytes_ -= oldest.answer.size();
-      *out += oldest.answer;
-      oldest.forget();
+      held_bytes_ -= oldest.encoded_response.size();
+      *out += oldest.encoded_response;
+      oldest.reset();
     }
   }
 
@@ -67,7 +68,7 @@ class ReplyRing {
   // Returns how many requests (at least one) may be in flight so that their responses total at most
   // `bytes`, estimated from recent response sizes.
   uint64_t window(uint64_t bytes) const {
-    return std::max<uint64_t>(bytes / std::max<uint64_t>(usual_bytes_, 1), 1);
+    return std::max<uint64_t>(bytes / std::max<uint64_t>(response_bytes_estimate_, 1), 1);
   }
 
  private:
@@ -87,7 +88,7 @@ class ReplyRing {
   uint64_t held_bytes_ = 0;
   // A slowly decaying maximum of the response size. It starts large, so a client gets a large
   // window only after its responses have proved to be small.
-  uint64_t usual_bytes_ = 512u << 10;
+  uint64_t response_bytes_estimate_ = 512u << 10;
 };
 
 // Clears `text`, keeping its capacity unless it is unusually large.

@@ -9,27 +9,27 @@
 namespace vordb::io::reply_ring_test {
 namespace {
 
-struct Request : WaitingRequest {
+struct Request : PendingRequest {
   std::string name;
-  void forget() {
-    answered = false;
+  void reset() {
+    completed = false;
     clear_for_reuse(name);
-    clear_for_reuse(answer);
+    clear_for_reuse(encoded_response);
   }
 };
 
-void answer(ReplyRing<Request>& ring, uint32_t number, std::string* out) {
-  ring.answer(number, out,
-              [](const Request& request, std::string* to) { *to += request.name + ";"; });
+void respond(ReplyRing<Request>& ring, uint32_t number, std::string* out) {
+  ring.respond(number, out,
+               [](const Request& request, std::string* to) { *to += request.name + ";"; });
 }
 
 void receive(FrameBuffer& buffer, const std::string& bytes) {
   for (size_t at = 0; at < bytes.size();) {
     buffer.prepare(0);
-    const size_t count = std::min(buffer.room_bytes(), bytes.size() - at);
+    const size_t count = std::min(buffer.writable_bytes(), bytes.size() - at);
     REQUIRE(count > 0);
-    std::memcpy(buffer.room(), bytes.data() + at, count);
-    buffer.received(count);
+    std::memcpy(buffer.write_ptr(), bytes.data() + at, count);
+    buffer.commit(count);
     at += count;
   }
 }
@@ -47,12 +47,12 @@ TEST_CASE("reply ring: responses are emitted in request order, whatever the comp
   }
   CHECK(ring.size() == count);
   CHECK(ring.newest() == count - 1);
-  CHECK(!ring.waits(count));
+  CHECK(!ring.is_pending(count));
   for (uint32_t i = 0; i < count; ++i) {
     const uint32_t number = i * 7 % count;  // 7 and 1000 are coprime
-    CHECK(ring.waits(number));
-    answer(ring, number, &out);
-    CHECK(!ring.waits(number));
+    CHECK(ring.is_pending(number));
+    respond(ring, number, &out);
+    CHECK(!ring.is_pending(number));
     CHECK(expected.starts_with(out));
   }
   CHECK(out == expected);
@@ -66,11 +66,11 @@ TEST_CASE("reply ring: a reused entry is empty") {
   for (int i = 0; i < 40; ++i) {
     const uint32_t older = ring.push(), number = ring.push();
     CHECK(ring.at(number).name.empty());
-    CHECK(ring.at(number).answer.empty());
+    CHECK(ring.at(number).encoded_response.empty());
     ring.at(number).name = std::string(size_t(i) * 100, 'x');
-    answer(ring, number, &out);
+    respond(ring, number, &out);
     CHECK(ring.held_bytes() == size_t(i) * 100 + 1);
-    answer(ring, older, &out);
+    respond(ring, older, &out);
     CHECK(ring.held_bytes() == 0);
   }
 }
@@ -78,15 +78,15 @@ TEST_CASE("reply ring: a reused entry is empty") {
 TEST_CASE("reply ring: the window adapts to recent response sizes") {
   ReplyRing<Request> ring;
   std::string out;
-  const auto answer_with = [&](size_t bytes) {
+  const auto respond_with = [&](size_t bytes) {
     const uint32_t number = ring.push();
     ring.at(number).name = std::string(bytes - 1, 'x');
-    answer(ring, number, &out);
+    respond(ring, number, &out);
   };
   CHECK(ring.window(1 << 20) == 2);
-  for (int i = 0; i < 200; ++i) answer_with(100);
+  for (int i = 0; i < 200; ++i) respond_with(100);
   CHECK(ring.window(1 << 20) > 9000);
-  answer_with(1 << 21);
+  respond_with(1 << 21);
   CHECK(ring.window(1 << 20) == 1);
 }
 
@@ -97,11 +97,11 @@ TEST_CASE("frame buffer: contents are preserved across growth and compaction") {
     const std::string piece(size_t(i % 97 * 31 + 1), char('a' + i % 26));
     receive(buffer, piece);
     sent += piece;
-    const size_t use = i % 5 == 4 ? buffer.unused().size() : buffer.unused().size() / 2;
-    got += buffer.unused().substr(0, use);
-    buffer.use(use);
+    const size_t consumed = i % 5 == 4 ? buffer.unread().size() : buffer.unread().size() / 2;
+    got += buffer.unread().substr(0, consumed);
+    buffer.consume(consumed);
   }
-  got += buffer.unused();
+  got += buffer.unread();
   CHECK(got == sent);
 }
 
@@ -110,9 +110,9 @@ TEST_CASE("frame buffer: input of unknown length needs few reads") {
   int reads = 0;
   for (size_t received = 0; received < 1u << 20; ++reads) {
     buffer.prepare(0);
-    const size_t count = buffer.room_bytes();
-    std::memset(buffer.room(), 'x', count);
-    buffer.received(count);
+    const size_t count = buffer.writable_bytes();
+    std::memset(buffer.write_ptr(), 'x', count);
+    buffer.commit(count);
     received += count;
   }
   CHECK(reads < 10);
@@ -122,19 +122,19 @@ TEST_CASE("frame buffer: a declared length allocates nothing until the data arri
   FrameBuffer buffer;
   const size_t claimed = 16u << 20;
   buffer.prepare(claimed);
-  CHECK(buffer.capacity() == FrameBuffer::kFirstBytes);
+  CHECK(buffer.capacity() == FrameBuffer::kInitialBytes);
   size_t received = 0;
   while (received < claimed) {
     buffer.prepare(claimed);
-    REQUIRE(buffer.room_bytes() > 0);
+    REQUIRE(buffer.writable_bytes() > 0);
     CHECK(buffer.capacity() <= std::max<size_t>(FrameBuffer::kSmallBytes, 2 * received + 2));
-    const size_t count = std::min(buffer.room_bytes(), claimed - received);
-    std::memset(buffer.room(), 'x', count);
-    buffer.received(count);
+    const size_t count = std::min(buffer.writable_bytes(), claimed - received);
+    std::memset(buffer.write_ptr(), 'x', count);
+    buffer.commit(count);
     received += count;
   }
   CHECK(buffer.capacity() == claimed);
-  buffer.use(claimed);
+  buffer.consume(claimed);
   buffer.prepare(0);
   CHECK(buffer.capacity() == FrameBuffer::kSmallBytes);
 }

@@ -10,8 +10,8 @@ void Socket::encrypt(const TlsContext& context, TlsRole role) {
   tls_ = std::make_unique<TlsSession>(context, role, socket_.native_handle());
 }
 
-std::string Socket::reason(const Error& error) const {
-  return tls_ ? tls_->reason(error) : error.message();
+std::string Socket::error_text(const Error& error) const {
+  return tls_ ? tls_->error_text(error) : error.message();
 }
 
 std::string Socket::remote_address() const {
@@ -24,27 +24,27 @@ void Socket::limit_unsent_bytes(int bytes) {
   setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
-void Socket::end_sending() {
-  if (tls_) tls_->end_sending();
+void Socket::shutdown_send() {
+  if (tls_) tls_->send_close_notify();
   Error ignored;
   socket_.shutdown(tcp::socket::shutdown_send, ignored);
 }
 
-void Socket::end_receiving() {
+void Socket::shutdown_receive() {
   Error ignored;
   socket_.shutdown(tcp::socket::shutdown_receive, ignored);
 }
 
 void Socket::close() {
-  if (tls_) tls_->end_sending();
+  if (tls_) tls_->send_close_notify();
   tls_.reset();
-  ++closes_;
+  ++close_count_;
   Error ignored;
   socket_.close(ignored);
 }
 
 Socket::tcp::socket Socket::release() {
-  end_sending();
+  shutdown_send();
   tls_.reset();
   return std::move(socket_);
 }

@@ -38,7 +38,7 @@ class Socket {
   bool is_encrypted() const { return tls_ != nullptr; }
   const TlsSession& tls() const { return *tls_; }
   // Describes `error` for logging, including any TLS failure.
-  std::string reason(const Error& error) const;
+  std::string error_text(const Error& error) const;
   // Returns the peer's IP address, or an empty string if it has disconnected.
   std::string remote_address() const;
 
@@ -60,10 +60,10 @@ class Socket {
   }
 
   template <typename Handler>
-  void async_read_some(boost::asio::mutable_buffer room, Handler&& handler) {
-    if (!tls_) return socket_.async_read_some(room, std::forward<Handler>(handler));
-    const auto attempt = [room](TlsSession& tls) {
-      return tls.read(static_cast<char*>(room.data()), room.size());
+  void async_read_some(boost::asio::mutable_buffer buffer, Handler&& handler) {
+    if (!tls_) return socket_.async_read_some(buffer, std::forward<Handler>(handler));
+    const auto attempt = [buffer](TlsSession& tls) {
+      return tls.read(static_cast<char*>(buffer.data()), buffer.size());
     };
     if (tls_->is_drained()) return wait(Wait::kToRead, attempt, std::forward<Handler>(handler));
     start(attempt, std::forward<Handler>(handler));
@@ -77,9 +77,9 @@ class Socket {
   }
 
   // Shuts down the sending side. All writes must have completed.
-  void end_sending();
+  void shutdown_send();
   // Shuts down the receiving side, so that a pending read completes as if the peer had closed.
-  void end_receiving();
+  void shutdown_receive();
   void close();
   // Shuts down the sending side and releases the TCP socket for closing. No operation may be in
   // flight.
@@ -116,12 +116,13 @@ class Socket {
   }
 
   template <typename Attempt, typename Handler>
-  void wait(Wait what, Attempt attempt, Handler&& handler) {
-    const auto ready = what == Wait::kToRead ? tcp::socket::wait_read : tcp::socket::wait_write;
-    socket_.async_wait(ready, [this, closes = closes_, attempt = std::move(attempt),
+  void wait(Wait direction, Attempt attempt, Handler&& handler) {
+    const auto ready =
+        direction == Wait::kToRead ? tcp::socket::wait_read : tcp::socket::wait_write;
+    socket_.async_wait(ready, [this, closes = close_count_, attempt = std::move(attempt),
                                handler = std::forward<Handler>(handler)](Error error) mutable {
       // The socket may have been closed and reconnected in the meantime.
-      if (closes != closes_) error = boost::asio::error::operation_aborted;
+      if (closes != close_count_) error = boost::asio::error::operation_aborted;
       if (error) return handler(error, 0);
       const Progress progress = attempt(*tls_);
       if (progress.wait == Wait::kNone) return handler(progress.error, progress.bytes);
@@ -131,7 +132,7 @@ class Socket {
 
   tcp::socket socket_;
   std::unique_ptr<TlsSession> tls_;  // null: plaintext
-  uint32_t closes_ = 0;
+  uint32_t close_count_ = 0;
   char first_byte_ = 0;
 };
 

@@ -51,7 +51,7 @@ const BIO_METHOD* socket_method() {
 }
 
 // SSL_get_error() would attribute this thread's earlier errors to the next call.
-void forget_tls_errors() {
+void clear_tls_errors() {
   if (ERR_peek_error() != 0) ERR_clear_error();
 }
 
@@ -59,24 +59,24 @@ void forget_tls_errors() {
 
 TlsContext new_tls_context() {
   TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
-  SSL_CTX* const made = context.get();
+  SSL_CTX* const raw = context.get();
   // OpenSSL 3.0's default group list makes a handshake four times as expensive.
-  const bool ready = made != nullptr && SSL_CTX_set_min_proto_version(made, TLS1_2_VERSION) == 1 &&
-                     SSL_CTX_set1_groups_list(made, "X25519:P-256") == 1 &&
-                     SSL_CTX_set_cipher_list(made, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
+  const bool ready = raw != nullptr && SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION) == 1 &&
+                     SSL_CTX_set1_groups_list(raw, "X25519:P-256") == 1 &&
+                     SSL_CTX_set_cipher_list(raw, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
   VORDB_ASSERT(ready, "OpenSSL failed to create a TLS context");
   // Many clients would choose SHA-384, which few processors accelerate.
   SSL_CTX_set_ciphersuites(
-      made, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
-  SSL_CTX_set_options(made, SSL_OP_CIPHER_SERVER_PREFERENCE);
-  SSL_CTX_set_num_tickets(made, 0);
-  SSL_CTX_set_session_cache_mode(made, SSL_SESS_CACHE_OFF);
+      raw, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+  SSL_CTX_set_options(raw, SSL_OP_CIPHER_SERVER_PREFERENCE);
+  SSL_CTX_set_num_tickets(raw, 0);
+  SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
   // All protocols delimit their messages, so truncation is detected even without close_notify.
-  SSL_CTX_set_options(made,
+  SSL_CTX_set_options(raw,
                       SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
-  SSL_CTX_set_mode(made, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-                             SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-  SSL_CTX_set_read_ahead(made, 1);
+  SSL_CTX_set_mode(raw, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                            SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_read_ahead(raw, 1);
   return context;
 }
 
@@ -103,42 +103,42 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, int descriptor)
 TlsSession::~TlsSession() { SSL_free(ssl_); }
 
 TlsSession::Progress TlsSession::handshake() {
-  forget_tls_errors();
+  clear_tls_errors();
   const int result = SSL_do_handshake(ssl_);
-  if (result != 1) return no_progress(result);
+  if (result != 1) return classify_failure(result);
   SSL_free_buffers(ssl_);
   drained_ = SSL_has_pending(ssl_) == 0;
   return {};
 }
 
-TlsSession::Progress TlsSession::read(char* room, size_t size) {
-  forget_tls_errors();
+TlsSession::Progress TlsSession::read(char* buffer, size_t size) {
+  clear_tls_errors();
   drained_ = false;
   size_t bytes = 0;
   while (bytes < size && !drained_) {
-    size_t got = 0;
-    const int result = SSL_read_ex(ssl_, room + bytes, size - bytes, &got);
-    if (result != 1 && bytes == 0) return no_progress(result);
+    size_t count = 0;
+    const int result = SSL_read_ex(ssl_, buffer + bytes, size - bytes, &count);
+    if (result != 1 && bytes == 0) return classify_failure(result);
     if (result != 1) break;  // the next read reports the same condition
-    bytes += got;
+    bytes += count;
     drained_ = SSL_has_pending(ssl_) == 0;
   }
   return {.bytes = bytes};
 }
 
 TlsSession::Progress TlsSession::write(std::string_view bytes) {
-  forget_tls_errors();
+  clear_tls_errors();
   size_t sent = 0;
   const int result = SSL_write_ex(ssl_, bytes.data(), bytes.size(), &sent);
-  if (result != 1) return no_progress(result);
+  if (result != 1) return classify_failure(result);
   return {.bytes = sent};
 }
 
-void TlsSession::end_sending() {
+void TlsSession::send_close_notify() {
   if (failure_.empty() && SSL_is_init_finished(ssl_) == 1) SSL_shutdown(ssl_);
 }
 
-TlsSession::Progress TlsSession::no_progress(int result) {
+TlsSession::Progress TlsSession::classify_failure(int result) {
   switch (SSL_get_error(ssl_, result)) {
     case SSL_ERROR_WANT_READ:
       return {.wait = Wait::kToRead};
@@ -157,11 +157,11 @@ TlsSession::Progress TlsSession::no_progress(int result) {
 
 bool TlsSession::has_received() const { return BIO_number_read(SSL_get_rbio(ssl_)) > 0; }
 
-std::string TlsSession::reason(const boost::system::error_code& error) const {
+std::string TlsSession::error_text(const boost::system::error_code& error) const {
   return failure_.empty() ? error.message() : failure_;
 }
 
-void TlsSession::note_key(SSL* ssl, std::string name) {
+void TlsSession::set_key_name(SSL* ssl, std::string name) {
   static_cast<TlsSession*>(SSL_get_app_data(ssl))->key_name_ = std::move(name);
 }
 

@@ -43,26 +43,26 @@ class TlsSession {
 
   // Optional: read() and write() perform the handshake if necessary.
   Progress handshake();
-  Progress read(char* room, size_t size);
+  Progress read(char* buffer, size_t size);
   Progress write(std::string_view bytes);
   // Sends close_notify if that is possible without blocking.
-  void end_sending();
+  void send_close_notify();
 
   // Whether OpenSSL has no buffered input, so that read() needs the descriptor to be readable.
   bool is_drained() const { return drained_; }
   bool has_received() const;
   // Describes `error`, using OpenSSL's reason if there is one.
-  std::string reason(const boost::system::error_code& error) const;
+  std::string error_text(const boost::system::error_code& error) const;
 
   // The identity of the pre-shared key that the client offered, or empty if none. The OpenSSL
   // callbacks that select the key call set_key_name().
   const std::string& key_name() const { return key_name_; }
-  static void note_key(SSL* ssl, std::string name);
+  static void set_key_name(SSL* ssl, std::string name);
 
   SSL* native_handle() const { return ssl_; }
 
  private:
-  Progress no_progress(int result);
+  Progress classify_failure(int result);
 
   SSL* const ssl_;
   int descriptor_;  // read by the BIO of ssl_

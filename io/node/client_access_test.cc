@@ -27,19 +27,19 @@ void set_users(Fixture& f, std::vector<User> users, uint64_t epoch = 30) {
   configuration->epoch = epoch;
   configuration->users = std::move(users);
   f.thread.run([&] {
-    f.access.users.use_admin_secrets({"secret of admin"});
-    if (f.access.users.use(configuration)) f.server->end_revoked();
+    f.access.users.set_admin_secrets({"secret of admin"});
+    if (f.access.users.set_configuration(configuration)) f.server->end_revoked();
   });
 }
 
 std::string basic(const std::string& pair) {
   return "Authorization: Basic " + absl::Base64Escape(pair) + "\r\n";
 }
-std::string as(const std::string& name) { return basic(name + ":secret of " + name); }
+std::string auth_as(const std::string& name) { return basic(name + ":secret of " + name); }
 
 int get(RawClient& client, const std::string& target, const std::string& headers) {
   client.send(request("GET", target, "", headers));
-  return read_answer(client).status;
+  return read_http_response(client).status;
 }
 
 std::string auth_frame(const std::string& name, const std::string& secret) {
@@ -70,10 +70,11 @@ TEST_CASE("access: every node route requires exactly its own right") {
   const auto expect = [&](const char* method, const std::string& target,
                           std::vector<int> statuses) {
     std::vector<int> got;
-    for (const std::string& headers : {std::string(), as("shop"), as("watcher"), as("admin")}) {
+    for (const std::string& headers :
+         {std::string(), auth_as("shop"), auth_as("watcher"), auth_as("admin")}) {
       const bool takes_body = std::string_view(method) != "GET";
       client.send(request(method, target, takes_body ? body_for(target) : "", headers));
-      got.push_back(read_answer(client).status);
+      got.push_back(read_http_response(client).status);
     }
     CHECK_MESSAGE(got == statuses, target);
   };
@@ -97,14 +98,14 @@ TEST_CASE("access: each HTTP request has its own user, as behind a proxy") {
   HttpFixture f;
   set_users(f, {kShop});
   RawClient client(f.port);
-  CHECK(get(client, "/kv/k", as("admin")) == 404);
+  CHECK(get(client, "/kv/k", auth_as("admin")) == 404);
   client.send(request("GET", "/kv/k"));
-  CHECK(read_answer(client).has("WWW-Authenticate: Basic"));
-  CHECK(get(client, "/kv/k", as("admin")) == 404);
-  CHECK(get(client, "/kv/k", as("shop")) == 404);
+  CHECK(read_http_response(client).has_header("WWW-Authenticate: Basic"));
+  CHECK(get(client, "/kv/k", auth_as("admin")) == 404);
+  CHECK(get(client, "/kv/k", auth_as("shop")) == 404);
   CHECK(get(client, "/kv/k", basic("admin:secret of shop")) == 401);
-  CHECK(get(client, "/kv/k", as("shop")) == 404);
-  CHECK(get(client, "/kv/k", as("shop") + "Origin: https://evil.example\r\n") == 403);
+  CHECK(get(client, "/kv/k", auth_as("shop")) == 404);
+  CHECK(get(client, "/kv/k", auth_as("shop") + "Origin: https://evil.example\r\n") == 403);
   std::vector<UserId> users;
   f.thread.run([&] {
     for (const ClientRequest& seen : f.backend.seen) users.push_back(seen.user);
@@ -123,9 +124,9 @@ TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a 
   client.send(request("GET", "/kv/k"));
   f.wait_for_requests(1);
   f.thread.run([&] {
-    f.backend.deliver(f.backend.seen[0].client, ClientReply::failed(forbidden(Right::kRead)));
+    f.backend.deliver(f.backend.seen[0].client, ClientReply::failed(forbidden_error(Right::kRead)));
   });
-  CHECK(read_answer(client).status == 401);
+  CHECK(read_http_response(client).status == 401);
   set_users(f, {});
   CHECK(get(client, "/metrics", "") == 401);
 }
@@ -134,9 +135,9 @@ TEST_CASE("access: a node outside a cluster serves admin and returns 503 to othe
   HttpFixture f;
   set_users(f, {}, 0);
   RawClient client(f.port);
-  CHECK(get(client, "/status", as("admin")) == 200);
+  CHECK(get(client, "/status", auth_as("admin")) == 200);
   CHECK(get(client, "/status", basic("admin:wrong")) == 401);
-  CHECK(get(client, "/kv/k", as("shop")) == 503);
+  CHECK(get(client, "/kv/k", auth_as("shop")) == 503);
 }
 
 TEST_CASE("access: three failed logins close a connection, and the credentials are not logged") {
@@ -145,7 +146,7 @@ TEST_CASE("access: three failed logins close a connection, and the credentials a
   RawClient browser(http.port);
   for (const std::string& wrong :
        {basic("guess:guess"), basic("shop"), std::string("Authorization: B\r\n")}) {
-    CHECK(get(browser, "/kv/k", as("shop")) == 404);
+    CHECK(get(browser, "/kv/k", auth_as("shop")) == 404);
     CHECK(get(browser, "/kv/k", wrong) == 401);
   }
   CHECK(browser.read_to_end() == "");
@@ -200,7 +201,7 @@ TEST_CASE("access: revoking a secret closes only the connections that used it") 
   set_users(http, {rotating});
   set_users(f, {rotating});
   RawClient old_http(http.port), new_http(http.port), old_frames(f.port), new_frames(f.port);
-  CHECK(get(old_http, "/kv/k", as("shop")) == 404);
+  CHECK(get(old_http, "/kv/k", auth_as("shop")) == 404);
   CHECK(get(new_http, "/kv/k", basic("shop:new")) == 404);
   CHECK(error_code(old_frames, auth_frame("shop", "secret of shop")) == "");
   CHECK(error_code(new_frames, auth_frame("shop", "new")) == "");
@@ -215,12 +216,12 @@ TEST_CASE("access: revoking a secret closes only the connections that used it") 
 
 TEST_CASE("access: at most one rejection per second is logged for each address") {
   LogThrottle throttle;
-  CHECK(throttle.allows("a", 5));
-  CHECK(!throttle.allows("a", 1'000'004));
-  CHECK(throttle.allows("b", 1'000'004));
-  CHECK(throttle.allows("a", 1'000'005));
+  CHECK(throttle.try_acquire("a", 5));
+  CHECK(!throttle.try_acquire("a", 1'000'004));
+  CHECK(throttle.try_acquire("b", 1'000'004));
+  CHECK(throttle.try_acquire("a", 1'000'005));
   int allowed = 1;
-  for (int i = 0; i < 1000; ++i) allowed += throttle.allows(std::to_string(i), 1'000'006);
+  for (int i = 0; i < 1000; ++i) allowed += throttle.try_acquire(std::to_string(i), 1'000'006);
   CHECK(allowed == 64);
 }
 
@@ -274,7 +275,7 @@ TEST_CASE("access: at the connection limit, unauthenticated clients make room fo
   }
   SUBCASE("HTTP") {
     HttpFixture f({.max_connections = 5});
-    check(f, [](RawClient& c) { return get(c, "/kv/k", as("shop")) == 404; });
+    check(f, [](RawClient& c) { return get(c, "/kv/k", auth_as("shop")) == 404; });
   }
 }
 
@@ -293,7 +294,7 @@ TEST_CASE(
   for (int i = 0; i < 100; ++i) attackers.emplace_back(f.port).try_send(head);
   CHECK(attackers.front().read_to_end() == "");
   RawClient client(f.port);
-  CHECK(get(client, "/kv/" + std::string(60000, 'k'), as("shop")) == 404);
+  CHECK(get(client, "/kv/" + std::string(60000, 'k'), auth_as("shop")) == 404);
   CHECK(get(probe, "/healthz", "") == 200);
 }
 
@@ -303,13 +304,14 @@ TEST_CASE("access: repeated or numerous grants cannot push one out of the audit 
   RawClient client(f.port);
   std::string body = R"({"name":"shop","grants":[)";
   for (int i = 0; i < 25000; ++i) body += "\"read:carts" + std::to_string(i % 500) + "\",";
-  client.send(request("POST", "/admin/users/grant", body + R"("write:z*","admin"]})", as("admin")));
-  CHECK(read_answer(client).status == 200);
+  client.send(
+      request("POST", "/admin/users/grant", body + R"("write:z*","admin"]})", auth_as("admin")));
+  CHECK(read_http_response(client).status == 200);
   CHECK(f.log.count("shop admin ") == 1);
   CHECK(f.log.count(" write:z*") == 1);
   client.send(
-      request("POST", "/admin/remove", R"({"node_id":"n","accept_loss":true})", as("admin")));
-  CHECK(read_answer(client).status == 200);
+      request("POST", "/admin/remove", R"({"node_id":"n","accept_loss":true})", auth_as("admin")));
+  CHECK(read_http_response(client).status == 200);
   CHECK(f.log.count("n accept_loss") == 1);
 }
 

@@ -23,7 +23,7 @@ const char* name_of(Kind kind) {
 }
 
 // Returns the number of nodes that become owners through this move.
-uint32_t newcomers(const cluster::PlannedMove& move) {
+uint32_t count_new_owners(const cluster::PlannedMove& move) {
   return uint32_t(std::count_if(move.to.begin(), move.to.end(), [&](NodeNumber node) {
     return std::find(move.from.begin(), move.from.end(), node) == move.from.end();
   }));
@@ -31,15 +31,15 @@ uint32_t newcomers(const cluster::PlannedMove& move) {
 
 }  // namespace
 
-PlanInfo plan_change(const Configuration& configuration, const PlanQuestion& question) {
+PlanInfo plan_change(const Configuration& configuration, const PlanRequest& request) {
   using cluster::PlannedChange;
   PlanInfo plan;
-  plan.change = name_of(question.change);
-  plan.node_id = question.node_id;
-  const PlannedChange change = question.change == Kind::kJoin    ? PlannedChange::kJoin
-                               : question.change == Kind::kLeave ? PlannedChange::kLeave
-                                                                 : PlannedChange::kRemove;
-  const auto moves = cluster::plan(configuration, change, question.node_id, question.zone);
+  plan.change = name_of(request.change);
+  plan.node_id = request.node_id;
+  const PlannedChange change = request.change == Kind::kJoin    ? PlannedChange::kJoin
+                               : request.change == Kind::kLeave ? PlannedChange::kLeave
+                                                                : PlannedChange::kRemove;
+  const auto moves = cluster::plan(configuration, change, request.node_id, request.zone);
   if (!moves.ok()) {
     plan.error = to_error(moves.status());
     return plan;
@@ -53,7 +53,7 @@ PlanInfo plan_change(const Configuration& configuration, const PlanQuestion& que
   }
   for (auto& [node, load] : loads) load.after = load.before;
   for (const cluster::PlannedMove& move : *moves) {
-    plan.replicas_moved += newcomers(move);
+    plan.replicas_moved += count_new_owners(move);
     for (const NodeNumber node : move.from) --loads[node].after;
     for (const NodeNumber node : move.to) ++loads[node].after;
   }

@@ -8,6 +8,6 @@
 namespace vordb::io {
 
 // An invalid change is reported in PlanInfo::error.
-PlanInfo plan_change(const Configuration& configuration, const PlanQuestion& question);
+PlanInfo plan_change(const Configuration& configuration, const PlanRequest& request);
 
 }  // namespace vordb::io

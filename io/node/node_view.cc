@@ -18,7 +18,7 @@ namespace {
 
 // After this time, a change fails with outcome `unknown`, although it may still take effect. For a
 // join, the time to connect to the seed is not included.
-constexpr std::chrono::seconds kPatience{35};
+constexpr std::chrono::seconds kChangeTimeout{35};
 // How long a user change waits for confirmation from the members: three default heartbeat
 // intervals.
 constexpr uint64_t kConfirmationUs = 3'000'000;
@@ -36,24 +36,24 @@ std::vector<std::string> names_of(const Configuration& configuration,
   return names;
 }
 
-bool holds(const std::vector<NodeNumber>& nodes, NodeNumber node) {
+bool contains_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
 uint32_t partitions_of(const Configuration& configuration, NodeNumber node) {
-  return uint32_t(
-      std::count_if(configuration.partitions.begin(), configuration.partitions.end(),
-                    [node](const Partition& partition) { return holds(partition.owners, node); }));
+  return uint32_t(std::count_if(
+      configuration.partitions.begin(), configuration.partitions.end(),
+      [node](const Partition& partition) { return contains_node(partition.owners, node); }));
 }
 
-ClientError late() {
+ClientError change_timeout_error() {
   return {ErrorCode::kUnavailable, Outcome::kUnknown,
           "timed out waiting for the cluster to commit the change",
           "it may still take effect; check /admin/members"};
 }
 
-ClientError unreachable(const std::string& address, const std::string& why) {
-  return {ErrorCode::kUnavailable, Outcome::kRejected, address + ": " + why,
+ClientError unreachable_error(const std::string& address, const std::string& reason) {
+  return {ErrorCode::kUnavailable, Outcome::kRejected, address + ": " + reason,
           "check that a node is running at this address and that the port is its cluster port"};
 }
 
@@ -67,14 +67,15 @@ void NodeView::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
   // source's thread.
   for (auto shard = shards_.rbegin(); shard != shards_.rend(); ++shard) {
     sources.push_back({[loop = *shard](std::function<void()> task) { loop->post(std::move(task)); },
-                       &(*shard)->metrics(), [loop = *shard] { return loop->figures(); },
+                       &(*shard)->metrics(), [loop = *shard] { return loop->stats(); },
                        &(*shard)->telemetry()});
   }
-  collector_ = std::make_unique<MetricsCollector>(std::move(sources), [this] { return figures(); });
+  collector_ = std::make_unique<MetricsCollector>(std::move(sources), [this] { return stats(); });
 }
 
-void NodeView::with_configuration(std::function<void(const Configuration&)> use) {
-  shards_.front()->post([this, use = std::move(use)] { use(*shards_.front()->configuration()); });
+void NodeView::with_configuration(std::function<void(const Configuration&)> task) {
+  shards_.front()->post(
+      [this, task = std::move(task)] { task(*shards_.front()->configuration()); });
 }
 
 // Returns null until this node has joined. Runs on shard 0's thread.
@@ -82,27 +83,27 @@ const Member* NodeView::self(const Configuration& configuration) const {
   return configuration.member(shards_.front()->node());
 }
 
-NodeFigures NodeView::figures() {
+NodeStats NodeView::stats() {
   const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
-  NodeFigures figures;
-  figures.ring_version = configuration->epoch;
+  NodeStats stats;
+  stats.ring_version = configuration->epoch;
   const Member* own = self(*configuration);
-  if (own) figures.partitions_owned = partitions_of(*configuration, own->node);
+  if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
   for (const Member& member : configuration->members) {
     if (&member == own || member.status == MemberStatus::kRemoved) continue;
-    const LinkFigures link = peers_.figures(member.address);
-    figures.others.push_back(
+    const LinkStats link = peers_.stats(member.address);
+    stats.others.push_back(
         {member.node, member.node_id, link.connected, link.queued_bytes, link.shed});
   }
   const HandoffInfo handoff = handoff_of(*configuration);
-  figures.moving_partitions = handoff.moves.size();
-  figures.draining_partitions = handoff.draining;
+  stats.moving_partitions = handoff.moves.size();
+  stats.draining_partitions = handoff.draining;
   if (const auto& certificate = shards_.front()->certificate())
-    figures.certificate_seconds_left = certificate->seconds_left();
-  figures.insecure = !insecure_.empty();
-  figures.peers = &peers_.shared().counters;
-  figures.store = store_->stats();
-  return figures;
+    stats.certificate_seconds_left = certificate->seconds_left();
+  stats.insecure = !insecure_.empty();
+  stats.peers = &peers_.shared().counters;
+  stats.store = store_->stats();
+  return stats;
 }
 
 NodeStatus NodeView::status_of(const Configuration& configuration) const {
@@ -113,8 +114,8 @@ NodeStatus NodeView::status_of(const Configuration& configuration) const {
   const Member* own = self(configuration);
   status.serving = false;
   if (configuration.epoch == 0 || !own || own->status == MemberStatus::kJoining) {
-    const bool founds = configuration.epoch == 0 && !options_.initial_members.empty();
-    status.state = founds ? "founding" : "joining";
+    const bool bootstrapping = configuration.epoch == 0 && !options_.initial_members.empty();
+    status.state = bootstrapping ? "founding" : "joining";
   } else if (own->status == MemberStatus::kRemoved) {
     status.state = "left";
   } else {
@@ -127,14 +128,15 @@ NodeStatus NodeView::status_of(const Configuration& configuration) const {
 }
 
 // Explains to the operator why the node is not serving requests.
-std::string NodeView::why_not_serving(const std::string& state, const Configuration& configuration,
-                                      const ShardFigures& figures) const {
+std::string NodeView::not_serving_reason(const std::string& state,
+                                         const Configuration& configuration,
+                                         const ShardStats& stats) const {
   if (state == "disk_stalled") {
-    return "a disk operation has been pending for " + std::to_string(figures.disk.age_us / 1000) +
+    return "a disk operation has been pending for " + std::to_string(stats.disk.age_us / 1000) +
            " ms; check the device of data_dir";
   }
   if (state == "starting") {
-    const std::string names = absl::StrJoin(names_of(configuration, figures.awaited), ", ");
+    const std::string names = absl::StrJoin(names_of(configuration, stats.awaited_members), ", ");
     return names.empty() ? "contacting the other members"
                          : "waiting for other members to acknowledge this node's startup: " + names;
   }
@@ -150,39 +152,39 @@ std::string NodeView::why_not_serving(const std::string& state, const Configurat
                ? "this node was replaced by another with the same node_id; its data is kept"
                : "this node was removed from its cluster; its data is kept";
   }
-  if (!figures.why_joining.empty()) return figures.why_joining;
+  if (!stats.joining_reason.empty()) return stats.joining_reason;
   if (configuration.epoch != 0) return "waiting to be admitted to the cluster";
   return options_.seed_nodes.empty() ? "this node is not in a cluster"
                                      : "not yet admitted by any of the seed_nodes";
 }
 
-void NodeView::status(Answer<NodeStatus> done) {
+void NodeView::status(AdminCallback<NodeStatus> done) {
   collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
     const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
     NodeStatus status = status_of(*configuration);
     uint32_t vnodes = 0;
     for (const ShardSample& sample : samples) {
-      vnodes += sample.figures.vnodes;
-      const Service service = sample.figures.service;
+      vnodes += sample.stats.vnodes;
+      const Service service = sample.stats.service;
       if (is_held(service)) status.state = "starting";
       if (service == Service::kQuarantined) status.state = "quarantined";
-      if (service == Service::kNothing) status.state = "joining";
-      if (service == Service::kCopy) status.state = "copy";
-      if (is_held(service) || is_without_vnodes(service)) status.serving = false;
+      if (service == Service::kNoData) status.state = "joining";
+      if (service == Service::kClone) status.state = "copy";
+      if (is_held(service) || has_no_vnodes(service)) status.serving = false;
     }
-    const ShardFigures& first = samples.front().figures;
+    const ShardStats& first = samples.front().stats;
     if (first.disk.stalled()) {
       status.state = "disk_stalled";
       status.serving = false;
     }
-    status.alone = status.serving && first.alone;
-    if (!status.serving) status.reason = why_not_serving(status.state, *configuration, first);
+    status.alone = status.serving && first.isolated;
+    if (!status.serving) status.reason = not_serving_reason(status.state, *configuration, first);
     status.num_vnodes = std::max(status.num_vnodes, vnodes);
     done(std::move(status));
   });
 }
 
-void NodeView::members(Answer<MembersInfo> done) {
+void NodeView::members(AdminCallback<MembersInfo> done) {
   collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
     const Configuration& configuration = *shards_.front()->configuration();
     MembersInfo all;
@@ -202,9 +204,9 @@ void NodeView::members(Answer<MembersInfo> done) {
       info.incarnation = member.admitted;
       info.partitions = partitions_of(configuration, member.node);
       const bool is_self = member.node_id == options_.node_id;
-      const LinkFigures link = peers_.figures(member.address);
+      const LinkStats link = peers_.stats(member.address);
       info.connected = is_self || link.connected;
-      info.encrypted = is_self ? peers_.shared().security.is_on() : link.encrypted;
+      info.encrypted = is_self ? peers_.shared().security.is_enabled() : link.encrypted;
       info.features = member.features;
       all.members.push_back(std::move(info));
     }
@@ -212,11 +214,11 @@ void NodeView::members(Answer<MembersInfo> done) {
   });
 }
 
-void NodeView::ring(Answer<RingInfo> done) {
+void NodeView::ring(AdminCallback<RingInfo> done) {
   with_configuration([this, done = std::move(done)](const Configuration& configuration) {
     RingInfo ring;
     ring.version = configuration.epoch;
-    ring.features = configuration.features_on;
+    ring.features = configuration.enabled_features;
     const Member* own = self(configuration);
     if (own) ring.partitions_owned = partitions_of(configuration, own->node);
     for (const Partition& partition : configuration.partitions) {
@@ -234,7 +236,7 @@ HandoffInfo NodeView::handoff_of(const Configuration& configuration) const {
   for (size_t p = 0; p < configuration.partitions.size(); ++p) {
     const Partition& partition = configuration.partitions[p];
     info.draining += partition.draining.empty() ? 0 : 1;
-    info.draining_here += own && holds(partition.draining, own->node) ? 1 : 0;
+    info.draining_here += own && contains_node(partition.draining, own->node) ? 1 : 0;
     if (partition.move == 0) continue;
     info.moves.push_back({uint32_t(p), partition.move, names_of(configuration, partition.owners),
                           names_of(configuration, partition.next)});
@@ -242,62 +244,63 @@ HandoffInfo NodeView::handoff_of(const Configuration& configuration) const {
   return info;
 }
 
-void NodeView::handoff(Answer<HandoffInfo> done) {
+void NodeView::handoff(AdminCallback<HandoffInfo> done) {
   collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
     const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
     HandoffInfo info = handoff_of(*configuration);
     info.waits_for = names_of(
-        *configuration, cluster::holding_up(*configuration, samples.front().figures.suspected));
+        *configuration, cluster::blocking_members(*configuration, samples.front().stats.suspected));
     for (const Member& member : configuration->members) {
       if (member.status == MemberStatus::kJoining) info.joining.push_back(member.node_id);
     }
-    const Service service = samples.front().figures.service;
-    if (configuration->epoch == 0 || service == Service::kReading || service == Service::kNothing)
+    const Service service = samples.front().stats.service;
+    if (configuration->epoch == 0 || service == Service::kReadOnly || service == Service::kNoData)
       info.joining.push_back(options_.node_id);
-    info.figures = handoff_figures(sum_of(samples));
+    info.stats = handoff_stats(sum_of(samples));
     done(std::move(info));
   });
 }
 
-void NodeView::repair(Answer<RepairInfo> done) {
+void NodeView::repair(AdminCallback<RepairInfo> done) {
   collector_->gather([done = std::move(done)](std::vector<ShardSample> samples) {
-    done({repair_figures(sum_of(samples))});
+    done({repair_stats(sum_of(samples))});
   });
 }
 
-void NodeView::plan(PlanQuestion question, Answer<PlanInfo> done) {
+void NodeView::plan(PlanRequest request, AdminCallback<PlanInfo> done) {
   with_configuration(
-      [question = std::move(question), done = std::move(done)](const Configuration& configuration) {
-        done(plan_change(configuration, question));
+      [request = std::move(request), done = std::move(done)](const Configuration& configuration) {
+        done(plan_change(configuration, request));
       });
 }
 
 // ---- admin commands
 
-void NodeView::change(ClusterChange change, Answer<AdminOutcome> done) {
+void NodeView::change(ClusterChange change, AdminCallback<AdminOutcome> done) {
   if (change.kind == ClusterChange::Kind::kJoin)
     return join_through(std::move(change), std::move(done));
   if (change.kind == ClusterChange::Kind::kUser) {
-    done = [this, tell = std::move(done)](AdminOutcome outcome) {
-      if (outcome.error) return tell(std::move(outcome));
-      with_configuration([this, tell](const Configuration& configuration) {
+    done = [this, respond = std::move(done)](AdminOutcome outcome) {
+      if (outcome.error) return respond(std::move(outcome));
+      with_configuration([this, respond](const Configuration& configuration) {
         await_members(configuration.epoch, steady_us() + kConfirmationUs,
-                      [tell, users = configuration.users](AdminOutcome confirmed) {
+                      [respond, users = configuration.users](AdminOutcome confirmed) {
                         confirmed.users = users;
-                        tell(std::move(confirmed));
+                        respond(std::move(confirmed));
                       });
       });
     };
   }
   if (change.node.empty()) change.node = options_.node_id;
   shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
-    change_now(std::move(change), std::move(done));
+    submit_change(std::move(change), std::move(done));
   });
 }
 
-void NodeView::await_members(uint64_t epoch, uint64_t until_us, const Answer<AdminOutcome>& done) {
+void NodeView::await_members(uint64_t epoch, uint64_t until_us,
+                             const AdminCallback<AdminOutcome>& done) {
   ShardLoop& first = *shards_.front();
-  std::map<NodeNumber, PeerFigures> peers = first.figures().peers;
+  std::map<NodeNumber, PeerStats> peers = first.stats().peers;
   std::vector<std::string> unconfirmed;
   for (const Member& member : first.configuration()->members) {
     if (member.node == first.node() || member.status == MemberStatus::kRemoved) continue;
@@ -310,56 +313,56 @@ void NodeView::await_members(uint64_t epoch, uint64_t until_us, const Answer<Adm
   });
 }
 
-void NodeView::join_through(ClusterChange change, Answer<AdminOutcome> done) {
+void NodeView::join_through(ClusterChange change, AdminCallback<AdminOutcome> done) {
   const std::optional<Seed> seed = parse_seed(change.node);
-  if (!seed) return done({unreachable(change.node, "invalid address")});
+  if (!seed) return done({unreachable_error(change.node, "invalid address")});
   const std::string name = seed->name;
   const std::string address = seed->address;
   PeerLink* const link = peers_.link(address);
-  if (!link) return done({unreachable(address, "this node is stopping")});
-  link->meet([this, change = std::move(change), done = std::move(done), name, address](
-                 const pb::PeerHello* peer, const std::string& why) mutable {
-    if (!peer) return done({unreachable(address, why)});
+  if (!link) return done({unreachable_error(address, "this node is stopping")});
+  link->ensure_connected([this, change = std::move(change), done = std::move(done), name, address](
+                             const pb::PeerHello* peer, const std::string& reason) mutable {
+    if (!peer) return done({unreachable_error(address, reason)});
     if (!name.empty() && peer->node_id() != name) {
       return done({ClientError{ErrorCode::kConflict, Outcome::kRejected,
                                "the node at " + address + " does not have node_id " + name, ""}});
     }
     shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
-      change_now(std::move(change), std::move(done));
+      submit_change(std::move(change), std::move(done));
     });
   });
 }
 
-void NodeView::change_now(ClusterChange change, Answer<AdminOutcome> done) {
+void NodeView::submit_change(ClusterChange change, AdminCallback<AdminOutcome> done) {
   change.request = ++last_request_;
-  Waiting waiting;
-  waiting.done = std::move(done);
+  PendingCommand pending;
+  pending.done = std::move(done);
   if (change.kind != ClusterChange::Kind::kLeave) {
-    waiting.deadline = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
-    waiting.deadline->expires_after(kPatience);
-    waiting.deadline->async_wait([this, request = change.request](boost::system::error_code error) {
-      if (!error) answer_operator({request, late()});
+    pending.deadline = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
+    pending.deadline->expires_after(kChangeTimeout);
+    pending.deadline->async_wait([this, request = change.request](boost::system::error_code error) {
+      if (!error) complete_command({request, change_timeout_error()});
     });
   }
-  waiting_.emplace(change.request, std::move(waiting));
+  pending_.emplace(change.request, std::move(pending));
   shards_.front()->change_cluster(change);
 }
 
-void NodeView::answer_operator(ClusterChangeReply reply) {
-  const auto found = waiting_.find(reply.request);
-  if (found == waiting_.end()) return;  // already timed out
-  const Answer<AdminOutcome> done = std::move(found->second.done);
-  waiting_.erase(found);
+void NodeView::complete_command(ClusterChangeReply reply) {
+  const auto found = pending_.find(reply.request);
+  if (found == pending_.end()) return;  // already timed out
+  const AdminCallback<AdminOutcome> done = std::move(found->second.done);
+  pending_.erase(found);
   done({std::move(reply.error)});
 }
 
-void NodeView::full_sync(Answer<AdminOutcome> done) {
+void NodeView::full_sync(AdminCallback<AdminOutcome> done) {
   for (ShardLoop* shard : shards_) {
     shard->post([shard] { shard->full_sync(); });
   }
   done({});
 }
 
-void NodeView::metrics(Answer<std::string> done) { collector_->scrape(std::move(done)); }
+void NodeView::metrics(AdminCallback<std::string> done) { collector_->scrape(std::move(done)); }
 
 }  // namespace vordb::io

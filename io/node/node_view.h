@@ -29,45 +29,45 @@ class NodeView final : public NodeAdmin {
   void attach(std::vector<ShardLoop*> shards, const RocksStore& store);
 
   // Drops pending commands without a response. Call it before the shards are destroyed.
-  void detach() { waiting_.clear(); }
+  void detach() { pending_.clear(); }
 
   // Completes a pending command with the reply from Network::reply_to_operator(). Runs on shard 0's
   // thread.
-  void answer_operator(ClusterChangeReply reply);
+  void complete_command(ClusterChangeReply reply);
 
-  void status(Answer<NodeStatus> done) override;
-  void members(Answer<MembersInfo> done) override;
-  void ring(Answer<RingInfo> done) override;
-  void handoff(Answer<HandoffInfo> done) override;
-  void repair(Answer<RepairInfo> done) override;
-  void plan(PlanQuestion question, Answer<PlanInfo> done) override;
-  void change(ClusterChange change, Answer<AdminOutcome> done) override;
-  void full_sync(Answer<AdminOutcome> done) override;
-  void metrics(Answer<std::string> done) override;
+  void status(AdminCallback<NodeStatus> done) override;
+  void members(AdminCallback<MembersInfo> done) override;
+  void ring(AdminCallback<RingInfo> done) override;
+  void handoff(AdminCallback<HandoffInfo> done) override;
+  void repair(AdminCallback<RepairInfo> done) override;
+  void plan(PlanRequest request, AdminCallback<PlanInfo> done) override;
+  void change(ClusterChange change, AdminCallback<AdminOutcome> done) override;
+  void full_sync(AdminCallback<AdminOutcome> done) override;
+  void metrics(AdminCallback<std::string> done) override;
 
  private:
   // A command that is waiting for the membership actor's reply.
-  struct Waiting {
-    Answer<AdminOutcome> done;
+  struct PendingCommand {
+    AdminCallback<AdminOutcome> done;
     std::unique_ptr<boost::asio::steady_timer> deadline;  // null if there is no timeout
   };
-  using Figures = std::vector<std::pair<std::string, uint64_t>>;
+  using NamedStats = std::vector<std::pair<std::string, uint64_t>>;
 
   // On shard 0's thread.
-  void change_now(ClusterChange change, Answer<AdminOutcome> done);
+  void submit_change(ClusterChange change, AdminCallback<AdminOutcome> done);
   // Calls `done` once every member is known to use `epoch` or a later one, or at `until_us` with
   // the members that have not confirmed it.
-  void await_members(uint64_t epoch, uint64_t until_us, const Answer<AdminOutcome>& done);
+  void await_members(uint64_t epoch, uint64_t until_us, const AdminCallback<AdminOutcome>& done);
   // Rejects the join early if the seed is unreachable or does not have the expected node ID.
-  void join_through(ClusterChange change, Answer<AdminOutcome> done);
+  void join_through(ClusterChange change, AdminCallback<AdminOutcome> done);
 
   // Calls `task` on shard 0's thread.
-  void with_configuration(std::function<void(const Configuration&)> use);
+  void with_configuration(std::function<void(const Configuration&)> task);
   const Member* self(const Configuration& configuration) const;
-  NodeFigures figures();
+  NodeStats stats();
   NodeStatus status_of(const Configuration& configuration) const;
-  std::string why_not_serving(const std::string& state, const Configuration& configuration,
-                              const ShardFigures& figures) const;
+  std::string not_serving_reason(const std::string& state, const Configuration& configuration,
+                                 const ShardStats& stats) const;
   HandoffInfo handoff_of(const Configuration& configuration) const;
 
   NodeOptions options_;
@@ -77,7 +77,7 @@ class NodeView final : public NodeAdmin {
   const RocksStore* store_ = nullptr;
   std::unique_ptr<MetricsCollector> collector_;
   // On shard 0's thread.
-  std::map<uint64_t, Waiting> waiting_;
+  std::map<uint64_t, PendingCommand> pending_;
   uint64_t last_request_ = 0;
 };
 

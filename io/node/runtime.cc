@@ -18,13 +18,15 @@
 namespace vordb::io {
 namespace {
 
-uint32_t share(uint64_t whole, uint16_t shards) { return uint32_t((whole + shards - 1) / shards); }
+uint32_t per_shard(uint64_t total, uint16_t shards) {
+  return uint32_t((total + shards - 1) / shards);
+}
 
 PeerOptions peer_options(const RuntimeOptions& options) {
   PeerOptions peers;
   // A delta or a snapshot page may hold several values of the maximum size.
   peers.max_message_bytes = 4 * uint64_t{options.max_frame_bytes};
-  peers.max_connections = share(options.descriptors.peer_connections, options.node.shards);
+  peers.max_connections = per_shard(options.descriptors.peer_connections, options.node.shards);
   peers.queue_bytes = std::max(peers.queue_bytes, peers.max_message_bytes);
   peers.features = options.node.features;
   peers.accept_plaintext = options.accept_plaintext;
@@ -34,26 +36,26 @@ PeerOptions peer_options(const RuntimeOptions& options) {
 ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
   const uint16_t shards = options.node.shards;
   ShardLoop::Options loop{index, options.node, {}, {}, {}};
-  loop.frames.max_connections = share(options.descriptors.tcp_connections, shards);
+  loop.frames.max_connections = per_shard(options.descriptors.tcp_connections, shards);
   loop.frames.max_frame_bytes = options.max_frame_bytes;
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
   loop.frames.max_held_bytes = options.max_held_bytes / shards;
-  loop.http.max_connections = share(options.descriptors.http_connections, shards);
+  loop.http.max_connections = per_shard(options.descriptors.http_connections, shards);
   loop.http.idle_timeout_ms = options.idle_timeout_ms;
   loop.http.metrics_enabled = options.metrics_enabled;
   loop.http.names = options.names;
   loop.tls.accept_plaintext = options.accept_plaintext;
   // A plaintext client may connect long before it sends its first request.
   if (options.accept_plaintext)
-    loop.tls.silence = std::chrono::milliseconds(options.idle_timeout_ms);
+    loop.tls.first_byte_timeout = std::chrono::milliseconds(options.idle_timeout_ms);
   return loop;
 }
 
 }  // namespace
 
 struct Runtime::Impl {
-  Impl(RuntimeOptions given, std::shared_ptr<spdlog::logger> log)
-      : options(std::move(given)),
+  Impl(RuntimeOptions runtime_options, std::shared_ptr<spdlog::logger> log)
+      : options(std::move(runtime_options)),
         logger(std::move(log)),
         peer_shared(
             std::make_shared<PeerShared>(peer_options(options), options.node.node_id, logger)),
@@ -95,9 +97,9 @@ struct Runtime::Impl {
 
 void Runtime::Impl::use_cluster_secrets() {
   if (files.secrets().cluster.empty()) return;
-  peer_shared->security.use(files.secrets().cluster);
+  peer_shared->security.set_secrets(files.secrets().cluster);
   logger->info("accepted cluster secrets: {}", peer_shared->security.known_keys());
-  peers.end_revoked();
+  peers.reconnect_revoked();
 }
 
 absl::Status Runtime::Impl::open_store() {
@@ -114,8 +116,8 @@ absl::Status Runtime::Impl::open_store() {
   store_options.accept_log_loss = options.accept_log_loss;
   store_options.log = [log = logger](std::string_view text) { log->warn("store: {}", text); };
   absl::StatusOr<std::unique_ptr<RocksStore>> opened =
-      RocksStore::open(store_options, [log = logger](std::string_view why) {
-        log->critical("exiting after a disk failure: {}", why);
+      RocksStore::open(store_options, [log = logger](std::string_view reason) {
+        log->critical("exiting after a disk failure: {}", reason);
         finish_logging();
       });
   if (!opened.ok()) return opened.status();
@@ -131,13 +133,15 @@ void Runtime::Impl::make_shards() {
   routes.peers_to_shard = [this](uint16_t shard, std::vector<ReceivedMessage> messages) {
     shards[shard]->deliver_peers(std::move(messages));
   };
-  routes.to_operator = [this](ClusterChangeReply reply) { view.answer_operator(std::move(reply)); };
+  routes.to_operator = [this](ClusterChangeReply reply) {
+    view.complete_command(std::move(reply));
+  };
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
     shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store, view, peers,
                                                  peer_shared, routes, logger, audit));
-    shards.back()->use(files.secrets());
+    shards.back()->set_secrets(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
   }
@@ -194,7 +198,7 @@ void Runtime::reread_secrets() {
   const auto in_use = std::make_shared<std::latch>(impl_->shards.size());
   for (const auto& shard : impl_->shards) {
     shard->post([loop = shard.get(), secrets = impl_->files.secrets(), in_use] {
-      loop->use(secrets);
+      loop->set_secrets(secrets);
       in_use->count_down();
     });
   }
@@ -208,10 +212,10 @@ bool Runtime::drain(uint64_t timeout_ms) {
   struct Progress {
     std::mutex mutex;
     std::condition_variable changed;
-    size_t left = 0;
+    size_t remaining = 0;
   };
   const auto progress = std::make_shared<Progress>();
-  progress->left = impl_->shards.size();
+  progress->remaining = impl_->shards.size();
   impl_->shards.front()->post([this] {
     impl_->http_listener->stop();
     impl_->frame_listener->stop();
@@ -220,13 +224,13 @@ bool Runtime::drain(uint64_t timeout_ms) {
   for (const auto& shard : impl_->shards) {
     shard->drain([progress] {
       const std::lock_guard<std::mutex> lock(progress->mutex);
-      --progress->left;
+      --progress->remaining;
       progress->changed.notify_one();
     });
   }
   std::unique_lock<std::mutex> lock(progress->mutex);
   return progress->changed.wait_for(lock, std::chrono::milliseconds(timeout_ms),
-                                    [&] { return progress->left == 0; });
+                                    [&] { return progress->remaining == 0; });
 }
 
 }  // namespace vordb::io

@@ -6,7 +6,7 @@ namespace vordb::io {
 namespace {
 
 // If a shard's initial writes take longer than this, the disk is considered unresponsive.
-constexpr std::chrono::seconds kStartPatience{60};
+constexpr std::chrono::seconds kShardStartTimeout{60};
 // The limit on peer messages queued for this shard's thread.
 constexpr uint64_t kPeerMessagesWaitingMax = 100000;
 
@@ -45,10 +45,10 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
 ShardLoop::~ShardLoop() { join(); }
 
 absl::Status ShardLoop::start() {
-  if (absl::Status status = shard_.start(at_this_moment()); !status.ok()) return status;
+  if (absl::Status status = shard_.start(refreshed_env()); !status.ok()) return status;
   end_turn();
-  const auto deadline = std::chrono::steady_clock::now() + kStartPatience;
-  while (!shard_.idle()) {
+  const auto deadline = std::chrono::steady_clock::now() + kShardStartTimeout;
+  while (!shard_.is_idle()) {
     if (loop_.run_one_until(deadline) == 0) {
       return absl::DeadlineExceededError(
           "shard " + std::to_string(options_.index) +
@@ -72,7 +72,7 @@ void ShardLoop::post(std::function<void()> task) { boost::asio::post(loop_, std:
 
 void ShardLoop::deliver(std::vector<Envelope> messages) {
   boost::asio::post(loop_, [this, messages = std::move(messages)]() mutable {
-    Env& env = at_this_moment();
+    Env& env = refreshed_env();
     for (Envelope& envelope : messages) shard_.on_message(std::move(envelope), env);
     open_turn();
   });
@@ -81,21 +81,22 @@ void ShardLoop::deliver(std::vector<Envelope> messages) {
 void ShardLoop::deliver_peers(std::vector<ReceivedMessage> messages) {
   // Shed load if the shard has fallen behind. Peers retransmit.
   if (peer_messages_waiting_ > kPeerMessagesWaitingMax) {
-    peer_shared_->counters.dropped_arrived += messages.size();
+    peer_shared_->counters.dropped_inbound += messages.size();
     return;
   }
   peer_messages_waiting_ += messages.size();
   boost::asio::post(loop_, [this, messages = std::move(messages)] {
     peer_messages_waiting_ -= messages.size();
-    Env& env = at_this_moment();
-    for (const ReceivedMessage& one : messages) shard_.on_peer_message(one.by, *one.message, env);
+    Env& env = refreshed_env();
+    for (const ReceivedMessage& received : messages)
+      shard_.on_peer_message(received.delivery, *received.message, env);
     open_turn();
   });
 }
 
 void ShardLoop::on_peer_message(uint16_t shard, ReceivedMessage& received) {
   if (shard == options_.index)
-    return shard_.on_peer_message(received.by, *received.message, at_this_moment());
+    return shard_.on_peer_message(received.delivery, *received.message, refreshed_env());
   peer_outboxes_[shard].push_back(std::move(received));
 }
 
@@ -107,32 +108,32 @@ void ShardLoop::end_peer_batch() {
   open_turn();
 }
 
-void ShardLoop::use(const NodeSecrets& secrets) {
-  access_.tls.use(secrets.tls);
+void ShardLoop::set_secrets(const NodeSecrets& secrets) {
+  access_.tls.set_context(secrets.tls);
   certificate_ = secrets.certificate;
-  access_.users.use_admin_secrets(secrets.admin);
-  receiver_->end_revoked();
-  end_revoked_clients();
+  access_.users.set_admin_secrets(secrets.admin);
+  receiver_->close_revoked();
+  close_revoked_clients();
 }
 
-void ShardLoop::end_revoked_clients() {
+void ShardLoop::close_revoked_clients() {
   frames_->end_revoked();
   http_->end_revoked();
 }
 
 void ShardLoop::change_cluster(const ClusterChange& change) {
-  shard_.change_cluster(change, at_this_moment());
+  shard_.change_cluster(change, refreshed_env());
   open_turn();
 }
 
 void ShardLoop::full_sync() {
-  shard_.full_sync(at_this_moment());
+  shard_.full_sync(refreshed_env());
   open_turn();
 }
 
 void ShardLoop::post_disk_events(std::vector<DiskEvent> events) {
   boost::asio::post(loop_, [this, events = std::move(events)]() mutable {
-    Env& env = at_this_moment();
+    Env& env = refreshed_env();
     for (DiskEvent& event : events) shard_.on_disk(std::move(event), env);
     open_turn();
   });
@@ -148,7 +149,7 @@ void ShardLoop::drain(std::function<void()> drained) {
 }
 
 void ShardLoop::submit(ClientRequest&& request) {
-  shard_.submit(std::move(request), at_this_moment());
+  shard_.submit(std::move(request), refreshed_env());
   // A read that was served from memory does not need a turn.
   if (shard_.turn_has_work() || network_.has_messages() || drained_) open_turn();
 }
@@ -170,9 +171,9 @@ void ShardLoop::open_turn() {
 
 void ShardLoop::end_turn() {
   turn_open_ = false;
-  shard_.end_turn(at_this_moment());
+  shard_.end_turn(refreshed_env());
   // Must precede the flush, which notifies the other shards of a new configuration.
-  if (access_.users.use(shard_.configuration())) end_revoked_clients();
+  if (access_.users.set_configuration(shard_.configuration())) close_revoked_clients();
   network_.flush();
   if (drained_ && is_drained()) std::exchange(drained_, nullptr)();
 }
@@ -181,14 +182,14 @@ void ShardLoop::schedule_tick() {
   ticker_.expires_after(std::chrono::milliseconds(kTickMs));
   ticker_.async_wait([this](boost::system::error_code error) {
     if (error) return;
-    shard_.tick(at_this_moment());
+    shard_.tick(refreshed_env());
     open_turn();
     schedule_tick();
   });
 }
 
 bool ShardLoop::is_drained() const {
-  return shard_.idle() && frames_->connections() == 0 && http_->connections() == 0;
+  return shard_.is_idle() && frames_->connections() == 0 && http_->connections() == 0;
 }
 
 }  // namespace vordb::io

@@ -74,13 +74,15 @@ class ShardLoop final : public Backend {
 
   // On the loop's thread only.
   void submit(ClientRequest&& request) override;
-  bool saturated() const override { return shard_.saturated(); }
-  void violated(std::string_view constraint) override { telemetry_.violated(constraint); }
+  bool saturated() const override { return shard_.is_saturated(); }
+  void on_schema_violation(std::string_view constraint) override {
+    telemetry_.violated(constraint);
+  }
   FrameServer& frames() { return *frames_; }
   HttpServer& http() { return *http_; }
   PeerReceiver& peers() { return *receiver_; }
   // Also closes the connections that were authenticated with a secret that is now revoked.
-  void use(const NodeSecrets& secrets);
+  void set_secrets(const NodeSecrets& secrets);
   const std::optional<CertificateInfo>& certificate() const { return certificate_; }
   // Shard 0 only. The reply is delivered through Routes::to_operator.
   void change_cluster(const ClusterChange& change);
@@ -88,7 +90,7 @@ class ShardLoop final : public Backend {
   std::shared_ptr<const Configuration> configuration() const { return shard_.configuration(); }
   NodeNumber node() const { return shard_.node(); }
   const ShardMetrics& metrics() const { return metrics_; }
-  ShardFigures figures() { return shard_.figures(at_this_moment().clock.wall_ms()); }
+  ShardStats stats() { return shard_.stats(refreshed_env().clock.wall_ms()); }
   const TelemetryCounts& telemetry() const { return telemetry_.counts(); }
 
  private:
@@ -97,11 +99,11 @@ class ShardLoop final : public Backend {
   void on_reply(ClientId client, ClientReply&& reply);
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
   void end_peer_batch();
-  Env& at_this_moment() {
-    clock_.look();
+  Env& refreshed_env() {
+    clock_.refresh();
     return env_;
   }
-  void end_revoked_clients();
+  void close_revoked_clients();
   void open_turn();
   void end_turn();
   void schedule_tick();

@@ -10,9 +10,9 @@ namespace vordb::io {
 namespace {
 
 // A peer's buffer is flushed before the end of the turn once it reaches this size.
-constexpr size_t kHandOverBytes = 256u << 10;
+constexpr size_t kPeerFlushBytes = 256u << 10;
 // The limit on cached non-member addresses.
-constexpr size_t kStrangersMax = 64;
+constexpr size_t kNonMembersMax = 64;
 
 }  // namespace
 
@@ -35,13 +35,13 @@ void ShardNetwork::send_all(std::span<const NodeNumber> to, const pb::PeerMessag
 
 void ShardNetwork::send_to(std::string_view address, const pb::PeerMessage& message) {
   if (!routes_.peers) return;
-  auto found = strangers_.find(address);
-  if (found == strangers_.end()) {
-    if (strangers_.size() >= kStrangersMax) {
+  auto found = non_members_.find(address);
+  if (found == non_members_.end()) {
+    if (non_members_.size() >= kNonMembersMax) {
       flush();
-      strangers_.clear();
+      non_members_.clear();
     }
-    found = strangers_.emplace(std::string(address), Peer{}).first;
+    found = non_members_.emplace(std::string(address), Peer{}).first;
     found->second.address = std::string(address);
   }
   encode(message);
@@ -49,7 +49,7 @@ void ShardNetwork::send_to(std::string_view address, const pb::PeerMessage& mess
 }
 
 void ShardNetwork::encode(const pb::PeerMessage& message) {
-  if (encoded_.capacity() > kHandOverBytes) std::string().swap(encoded_);
+  if (encoded_.capacity() > kPeerFlushBytes) std::string().swap(encoded_);
   encoded_.clear();
   append_message(message, &encoded_, routes_.peers->shared().options.max_message_bytes);
 }
@@ -65,13 +65,13 @@ void ShardNetwork::append_encoded(Peer& peer) {
   if (peer.messages == 0) unsent_.push_back(&peer);
   peer.payload += encoded_;
   ++peer.messages;
-  if (peer.payload.size() >= kHandOverBytes) {
-    hand_over(peer);
+  if (peer.payload.size() >= kPeerFlushBytes) {
+    flush_peer(peer);
     std::erase(unsent_, &peer);
   }
 }
 
-void ShardNetwork::hand_over(Peer& peer) {
+void ShardNetwork::flush_peer(Peer& peer) {
   peer.link->send(peer.node, std::exchange(peer.payload, {}), std::exchange(peer.messages, 0));
 }
 
@@ -88,13 +88,13 @@ void ShardNetwork::set_peers(const Peers& peers) {
   identity.epoch = peers.epoch;
   identity.node = peers.self;
   identity.incarnation = peers.incarnation;
-  identity.life = peers.life;
+  identity.start_id = peers.start_id;
   routes_.peers->shared().set_identity(std::move(identity));
 }
 
 void ShardNetwork::send_local(Envelope&& envelope) {
   outboxes_[envelope.to.shard].push_back(std::move(envelope));
-  sent_ = true;
+  has_local_messages_ = true;
 }
 
 void ShardNetwork::reply(ClientId client, ClientReply&& reply) {
@@ -106,10 +106,10 @@ void ShardNetwork::reply_to_operator(ClusterChangeReply&& reply) {
 }
 
 void ShardNetwork::flush() {
-  for (Peer* peer : unsent_) hand_over(*peer);
+  for (Peer* peer : unsent_) flush_peer(*peer);
   unsent_.clear();
-  if (!sent_) return;
-  sent_ = false;
+  if (!has_local_messages_) return;
+  has_local_messages_ = false;
   for (size_t shard = 0; shard < outboxes_.size(); ++shard) {
     if (!outboxes_[shard].empty())
       routes_.to_shard(uint16_t(shard), std::exchange(outboxes_[shard], {}));

@@ -42,7 +42,7 @@ class ShardNetwork final : public Network {
   void reply(ClientId client, ClientReply&& reply) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
-  bool has_messages() const { return sent_ || !unsent_.empty(); }
+  bool has_messages() const { return has_local_messages_ || !unsent_.empty(); }
   // Sends the buffered messages to other shards and nodes. Called at the end of a turn.
   void flush();
 
@@ -58,13 +58,13 @@ class ShardNetwork final : public Network {
 
   void encode(const pb::PeerMessage& message);
   void append_encoded(Peer& peer);
-  void hand_over(Peer& peer);
+  void flush_peer(Peer& peer);
 
   Routes routes_;
   std::vector<std::vector<Envelope>> outboxes_;  // by shard
-  bool sent_ = false;
+  bool has_local_messages_ = false;
   std::map<NodeNumber, Peer> members_;
-  std::map<std::string, Peer, std::less<>> strangers_;  // keyed by address
+  std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address
   std::vector<Peer*> unsent_;
   std::string encoded_;  // the current message, length-prefixed; empty if it is too large
 };

@@ -11,10 +11,10 @@ namespace vordb::io {
 
 class SystemClock final : public Clock {
  public:
-  SystemClock() { look(); }
+  SystemClock() { refresh(); }
 
   // Samples the system clocks. The getters return these values until the next call.
-  void look() {
+  void refresh() {
     wall_ms_ = uint64_t(std::chrono::duration_cast<std::chrono::milliseconds>(
                             std::chrono::system_clock::now().time_since_epoch())
                             .count());

@@ -14,21 +14,21 @@ namespace vordb::io {
 class SystemRandom final : public Random {
  public:
   uint64_t next() override {
-    if (at_ == words_.size()) refill();
-    return words_[at_++];
+    if (index_ == words_.size()) refill();
+    return words_[index_++];
   }
 
  private:
   // Once the entropy pool is initialized, getrandom() always returns requests of up to 256 bytes in
   // full.
   void refill() {
-    const ssize_t got = getrandom(words_.data(), sizeof words_, 0);
-    VORDB_ASSERT(got == ssize_t(sizeof words_), "getrandom() failed or returned too few bytes");
-    at_ = 0;
+    const ssize_t bytes = getrandom(words_.data(), sizeof words_, 0);
+    VORDB_ASSERT(bytes == ssize_t(sizeof words_), "getrandom() failed or returned too few bytes");
+    index_ = 0;
   }
 
   std::array<uint64_t, 32> words_{};
-  size_t at_ = words_.size();
+  size_t index_ = words_.size();
 };
 
 }  // namespace vordb::io

@@ -55,8 +55,8 @@ struct Fixture {
   std::string connect_error(const std::string& to) {
     const auto error = std::make_shared<std::promise<std::string>>();
     auto result = error->get_future();
-    sender->links->link(to)->meet(
-        [error](const pb::PeerHello*, const std::string& why) { error->set_value(why); });
+    sender->links->link(to)->ensure_connected(
+        [error](const pb::PeerHello*, const std::string& reason) { error->set_value(reason); });
     return result.get();
   }
 

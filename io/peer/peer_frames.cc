@@ -62,28 +62,28 @@ std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& mes
 std::string empty_batch() { return header(0, 0, XXH3_64bits_withSeed(nullptr, 0, 0)); }
 
 PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
-                     size_t* wanted, const char** problem) {
-  *wanted = 0;
+                     size_t* batch_bytes, const char** problem) {
+  *batch_bytes = 0;
   // Check the magic number byte by byte, to reject other protocols as early as possible.
   for (size_t i = 0; i < bytes.size() && i < sizeof kMagic; ++i) {
     if (uint8_t(bytes[i]) == uint8_t(kMagic >> (24 - 8 * i))) continue;
     *problem = "the data is not in the VorDB cluster protocol";
-    return PeerParse::kGarbage;
+    return PeerParse::kInvalid;
   }
-  if (bytes.size() < kPeerHeaderBytes) return PeerParse::kMore;
+  if (bytes.size() < kPeerHeaderBytes) return PeerParse::kIncomplete;
   const uint32_t length = read_big_endian<uint32_t>(bytes.substr(4));
   if (length > max_payload_bytes) {
     *problem = "batch exceeds the size limit";
-    return PeerParse::kGarbage;
+    return PeerParse::kInvalid;
   }
-  *wanted = kPeerHeaderBytes + length;
-  if (bytes.size() < *wanted) return PeerParse::kMore;
+  *batch_bytes = kPeerHeaderBytes + length;
+  if (bytes.size() < *batch_bytes) return PeerParse::kIncomplete;
   batch->to = read_big_endian<uint32_t>(bytes.substr(8));
   batch->payload = bytes.substr(kPeerHeaderBytes, length);
   const uint64_t hash = XXH3_64bits_withSeed(batch->payload.data(), length, batch->to);
   if (hash == read_big_endian<uint64_t>(bytes.substr(12))) return PeerParse::kBatch;
   *problem = "batch checksum mismatch";
-  return PeerParse::kGarbage;
+  return PeerParse::kInvalid;
 }
 
 bool next_message(std::string_view* payload, std::string_view* message) {

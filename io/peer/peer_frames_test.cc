@@ -12,10 +12,10 @@ namespace vordb::io::peer_frames_test {
 namespace {
 
 pb::PeerMessage message(uint32_t partition, size_t bytes) {
-  pb::PeerMessage made;
-  made.set_partition(partition);
-  made.mutable_cluster_message()->mutable_join()->set_node_id(std::string(bytes, 'n'));
-  return made;
+  pb::PeerMessage result;
+  result.set_partition(partition);
+  result.mutable_cluster_message()->mutable_join()->set_node_id(std::string(bytes, 'n'));
+  return result;
 }
 
 std::string batch_of(NodeNumber to, const std::vector<std::string>& chunks) {
@@ -25,11 +25,11 @@ std::string batch_of(NodeNumber to, const std::vector<std::string>& chunks) {
 }
 
 PeerParse parse(std::string_view bytes, PeerBatch* batch, size_t max = 1u << 20) {
-  size_t wanted = 0;
+  size_t batch_bytes = 0;
   const char* problem = nullptr;
-  const PeerParse parsed = read_batch(bytes, max, batch, &wanted, &problem);
-  if (parsed == PeerParse::kBatch) CHECK(wanted == kPeerHeaderBytes + batch->payload.size());
-  if (parsed == PeerParse::kGarbage) CHECK(problem != nullptr);
+  const PeerParse parsed = read_batch(bytes, max, batch, &batch_bytes, &problem);
+  if (parsed == PeerParse::kBatch) CHECK(batch_bytes == kPeerHeaderBytes + batch->payload.size());
+  if (parsed == PeerParse::kInvalid) CHECK(problem != nullptr);
   return parsed;
 }
 
@@ -50,7 +50,7 @@ TEST_CASE("peer frames: messages from several chunks round-trip through one batc
 }
 
 // Fills the stack with words that resemble an XXH3 state with this seed and no external secret.
-[[gnu::noinline]] void litter_stack(uint64_t seed, size_t phase) {
+[[gnu::noinline]] void poison_stack(uint64_t seed, size_t phase) {
   volatile uint64_t words[512];
   for (size_t i = 0; i < std::size(words); ++i) words[i] = i % 4 == phase ? seed : 0;
 }
@@ -59,7 +59,7 @@ TEST_CASE("peer frames: stale stack contents do not affect a batch's checksum") 
   std::string chunk;
   append_message(message(1, 3000), &chunk);
   for (size_t phase = 0; phase < 4; ++phase) {
-    litter_stack(7, phase);
+    poison_stack(7, phase);
     PeerBatch batch;
     CHECK(parse(batch_of(7, {chunk}), &batch) == PeerParse::kBatch);
   }
@@ -69,7 +69,7 @@ TEST_CASE("peer frames: every prefix of a batch is incomplete, not invalid") {
   const std::string bytes = single_batch(3, message(1, 300));
   PeerBatch batch;
   for (size_t length = 0; length < bytes.size(); ++length)
-    REQUIRE(parse(std::string_view(bytes).substr(0, length), &batch) == PeerParse::kMore);
+    REQUIRE(parse(std::string_view(bytes).substr(0, length), &batch) == PeerParse::kIncomplete);
   CHECK(parse(bytes, &batch) == PeerParse::kBatch);
   CHECK(parse(empty_batch(), &batch) == PeerParse::kBatch);
   CHECK(batch.payload.empty());
@@ -78,21 +78,21 @@ TEST_CASE("peer frames: every prefix of a batch is incomplete, not invalid") {
 TEST_CASE("peer frames: any bit flip is detected") {
   const std::string bytes = single_batch(3, message(1, 40));
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
-    std::string damaged = bytes;
-    damaged[bit / 8] = char(damaged[bit / 8] ^ (1 << bit % 8));
+    std::string corrupt = bytes;
+    corrupt[bit / 8] = char(corrupt[bit / 8] ^ (1 << bit % 8));
     PeerBatch batch;
     // A flip that increases the length makes the batch incomplete instead of invalid.
-    CHECK(parse(damaged, &batch) != PeerParse::kBatch);
+    CHECK(parse(corrupt, &batch) != PeerParse::kBatch);
   }
 }
 
 TEST_CASE("peer frames: other protocols and oversized lengths are rejected immediately") {
   PeerBatch batch;
-  CHECK(parse("G", &batch) == PeerParse::kGarbage);
-  CHECK(parse("GET / HTTP/1.1\r\n", &batch) == PeerParse::kGarbage);
-  CHECK(parse(std::string(kPeerHeaderBytes, '\0'), &batch) == PeerParse::kGarbage);
+  CHECK(parse("G", &batch) == PeerParse::kInvalid);
+  CHECK(parse("GET / HTTP/1.1\r\n", &batch) == PeerParse::kInvalid);
+  CHECK(parse(std::string(kPeerHeaderBytes, '\0'), &batch) == PeerParse::kInvalid);
   const std::string bytes = single_batch(3, message(1, 300));
-  CHECK(parse(bytes.substr(0, kPeerHeaderBytes), &batch, 100) == PeerParse::kGarbage);
+  CHECK(parse(bytes.substr(0, kPeerHeaderBytes), &batch, 100) == PeerParse::kInvalid);
 }
 
 TEST_CASE("peer frames: a truncated message or malformed length prefix is rejected") {

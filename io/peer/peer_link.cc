@@ -21,7 +21,7 @@ namespace {
 constexpr size_t kWriteBytes = 1u << 20;
 constexpr size_t kWriteChunks = 64;
 // A peer responds only with handshakes and pings, which are small.
-constexpr size_t kAnswerBytesMax = 64u << 10;
+constexpr size_t kPeerResponseBytesMax = 64u << 10;
 
 // Returns a random value in [ms / 2, ms], so that nodes that lost the same peer do not retry in
 // lockstep.
@@ -61,24 +61,24 @@ void PeerLink::send(NodeNumber to, std::string payload, uint32_t messages) {
 void PeerLink::enqueue(Chunk chunk) {
   // Messages to an address instead of a member are periodic, and the node may have just started.
   // They skip the backoff.
-  const bool is_call = chunk.to == 0;
+  const bool to_any_node = chunk.to == 0;
   queue_.push_back(std::move(chunk));
   if (state_ == State::kStopped) return drop_queue();
-  if (state_ == State::kIdle || (state_ == State::kPausing && is_call)) connect();
+  if (state_ == State::kIdle || (state_ == State::kBackoff && to_any_node)) connect();
   if (state_ == State::kOpen) write();
 }
 
-void PeerLink::meet(Greeted done) {
+void PeerLink::ensure_connected(ConnectCallback done) {
   boost::asio::dispatch(loop_, [self = shared_from_this(), done = std::move(done)]() mutable {
     if (self->state_ == State::kOpen) return done(&self->peer_, "");
     if (self->state_ == State::kStopped) return done(nullptr, "stopping");
-    self->greeted_.push_back(std::move(done));
+    self->waiters_.push_back(std::move(done));
     // Skip the backoff, since a caller is waiting for the result.
-    if (self->state_ == State::kIdle || self->state_ == State::kPausing) self->connect();
+    if (self->state_ == State::kIdle || self->state_ == State::kBackoff) self->connect();
   });
 }
 
-void PeerLink::end_if_revoked() {
+void PeerLink::reconnect_if_revoked() {
   boost::asio::dispatch(loop_, [self = shared_from_this()] {
     if (!self->shared_->security.is_revoked(self->socket_)) return;
     self->shared_->logger->info("peer at {}: reconnecting because cluster secret {} was revoked",
@@ -88,8 +88,8 @@ void PeerLink::end_if_revoked() {
   });
 }
 
-void PeerLink::tell_greeted(const pb::PeerHello* peer, const std::string& why) {
-  for (const Greeted& done : std::exchange(greeted_, {})) done(peer, why);
+void PeerLink::notify_waiters(const pb::PeerHello* peer, const std::string& reason) {
+  for (const ConnectCallback& done : std::exchange(waiters_, {})) done(peer, reason);
 }
 
 void PeerLink::stop() {
@@ -178,39 +178,39 @@ void PeerLink::connect_address(size_t index) {
       {addresses_[(first_address_ + index) % addresses_.size()], target_->port},
       [self = shared_from_this(), attempt = attempt_, index](Error error) {
         if (attempt != self->attempt_) return;
-        if (!error) return self->greet();
+        if (!error) return self->start_handshake();
         if (index + 1 == self->addresses_.size()) return self->fail(error.message());
         self->connect_address(index + 1);
       });
 }
 
-void PeerLink::greet() {
-  state_ = State::kGreeting;
+void PeerLink::start_handshake() {
+  state_ = State::kHandshaking;
   Error ignored;
   socket_.transport().set_option(tcp::no_delay(true), ignored);
-  if (!std::exchange(plain_next_, false)) shared_->security.encrypt(socket_, TlsRole::kClient);
+  if (!std::exchange(try_plaintext_, false)) shared_->security.encrypt(socket_, TlsRole::kClient);
   pb::PeerHello hello;
-  shared_->say_hello(&hello);
+  shared_->fill_hello(&hello);
   header_ = single_batch(0, hello);
   in_.release();
   boost::asio::async_write(socket_, boost::asio::buffer(header_),
                            [self = shared_from_this(), attempt = attempt_](Error error, size_t) {
                              if (attempt != self->attempt_) return;
-                             if (error) return self->greeting_failed(error);
+                             if (error) return self->on_handshake_error(error);
                              self->read();
                            });
 }
 
-void PeerLink::greeting_failed(Error error) {
+void PeerLink::on_handshake_error(Error error) {
   if (!socket_.is_encrypted()) return fail("connection lost: " + error.message());
   if (socket_.tls().has_received()) {
     return fail(absl::StrCat(
         "the peer does not accept cluster secret ", socket_.tls().key_name(),
         ", which this node offered; the peer's log lists the secrets that it accepts (",
-        socket_.reason(error), ")"));
+        socket_.error_text(error), ")"));
   }
   // A peer that uses TLS responds before it closes, even if it rejects the handshake.
-  plain_next_ = shared_->options.accept_plaintext;
+  try_plaintext_ = shared_->options.accept_plaintext;
   fail("no response to the TLS handshake; check that cluster_secret_file is set on the peer");
 }
 
@@ -219,37 +219,38 @@ void PeerLink::greeting_failed(Error error) {
 void PeerLink::read() {
   in_.prepare(0);
   socket_.async_read_some(
-      boost::asio::buffer(in_.room(), in_.room_bytes()),
+      boost::asio::buffer(in_.write_ptr(), in_.writable_bytes()),
       [self = shared_from_this(), attempt = attempt_](Error error, size_t bytes) {
         if (attempt != self->attempt_) return;
-        if (error && self->state_ == State::kGreeting) return self->greeting_failed(error);
-        if (error) return self->fail("connection lost: " + self->socket_.reason(error));
+        if (error && self->state_ == State::kHandshaking) return self->on_handshake_error(error);
+        if (error) return self->fail("connection lost: " + self->socket_.error_text(error));
         self->on_read(bytes);
       });
 }
 
 void PeerLink::on_read(size_t bytes) {
-  in_.received(bytes);
+  in_.commit(bytes);
   const uint64_t attempt = attempt_;
   for (;;) {
     PeerBatch batch;
-    size_t wanted = 0;
+    size_t batch_bytes = 0;
     const char* problem = "";
-    const PeerParse parsed = read_batch(in_.unused(), kAnswerBytesMax, &batch, &wanted, &problem);
-    if (parsed == PeerParse::kMore) break;
-    if (parsed == PeerParse::kGarbage || !take(batch.payload)) {
-      ++shared_->counters.garbage;
+    const PeerParse parsed =
+        read_batch(in_.unread(), kPeerResponseBytesMax, &batch, &batch_bytes, &problem);
+    if (parsed == PeerParse::kIncomplete) break;
+    if (parsed == PeerParse::kInvalid || !handle_batch(batch.payload)) {
+      ++shared_->counters.protocol_errors;
       return fail(*problem ? problem : "invalid response from the peer");
     }
     if (attempt != attempt_) return;
-    in_.use(wanted);
+    in_.consume(batch_bytes);
   }
   read();
 }
 
 // Returns false if the payload is invalid. May also fail the connection attempt and return true.
-bool PeerLink::take(std::string_view payload) {
-  heard_us_ = steady_us();
+bool PeerLink::handle_batch(std::string_view payload) {
+  last_received_us_ = steady_us();
   if (state_ == State::kOpen) return payload.empty();
   std::string_view message;
   pb::PeerWelcome welcome;
@@ -257,20 +258,20 @@ bool PeerLink::take(std::string_view payload) {
       !welcome.ParseFromArray(message.data(), int(message.size())))
     return false;
   if (welcome.version() == 0) {
-    ++shared_->counters.connections_refused;
+    ++shared_->counters.connections_rejected;
     retry_ms_ = shared_->options.retry_ms_max;
-    fail("the peer rejected the connection: " + welcome.refusal().substr(0, 200));
+    fail("the peer rejected the connection: " + welcome.reject_reason().substr(0, 200));
     return true;
   }
   if (welcome.version() < kPeerVersionMin || welcome.version() > kPeerVersionMax) return false;
-  const pb::PeerHello& answerer = welcome.answerer();
-  if (shared_->security.is_on() && answerer.encrypts() && !socket_.is_encrypted()) {
+  const pb::PeerHello& responder = welcome.responder();
+  if (shared_->security.is_enabled() && responder.accepts_tls() && !socket_.is_encrypted()) {
     fail("not connecting in plaintext, because the peer has a cluster secret");
     return true;
   }
   const PeerIdentity self = shared_->identity();
-  reflected_ =
-      socket_.is_encrypted() && answerer.node_id() == self.node_id && answerer.life() == self.life;
+  is_self_ = socket_.is_encrypted() && responder.node_id() == self.node_id &&
+             responder.start_id() == self.start_id;
   state_ = State::kOpen;
   connected_ = true;
   encrypted_ = socket_.is_encrypted();
@@ -278,13 +279,13 @@ bool PeerLink::take(std::string_view payload) {
   retry_ms_ = shared_->options.retry_ms;
   last_failure_.clear();
   slow_lookup_logged_ = false;
-  used_us_ = heard_us_;
+  last_used_us_ = last_received_us_;
   ++shared_->counters.connections_made;
-  peer_ = std::move(*welcome.mutable_answerer());
+  peer_ = std::move(*welcome.mutable_responder());
   shared_->logger->info("connected to peer {} at {}", peer_name(peer_), address_);
-  watch();
+  schedule_keepalive();
   write();
-  tell_greeted(&peer_, "");
+  notify_waiters(&peer_, "");
   return true;
 }
 
@@ -293,7 +294,7 @@ bool PeerLink::take(std::string_view payload) {
 // An attacker without the secret can still reflect a connection back to the node that opened it
 // (RFC 9257, section 4.1). Such a link therefore carries only messages without a destination
 // member, which a node needs to find itself among its seeds.
-void PeerLink::drop_all_but_calls() {
+void PeerLink::drop_member_messages() {
   std::erase_if(queue_, [this](const Chunk& chunk) {
     if (chunk.to != 0) count_dropped(chunk);
     return chunk.to != 0;
@@ -301,7 +302,7 @@ void PeerLink::drop_all_but_calls() {
 }
 
 void PeerLink::write() {
-  if (reflected_) drop_all_but_calls();
+  if (is_self_) drop_member_messages();
   if (write_active_ || (queue_.empty() && !ping_due_)) return;
   std::vector<boost::asio::const_buffer> buffers;
   writing_.clear();
@@ -318,7 +319,7 @@ void PeerLink::write() {
     header_ = batch_header(to, writing_);
     buffers.push_back(boost::asio::buffer(header_));
     for (const std::string& chunk : writing_) buffers.push_back(boost::asio::buffer(chunk));
-    used_us_ = steady_us();
+    last_used_us_ = steady_us();
   }
   if (std::exchange(ping_due_, false)) {
     ping_ = empty_batch();
@@ -348,19 +349,19 @@ void PeerLink::on_written(Error error) {
 
 // ---- keepalive
 
-void PeerLink::watch() {
+void PeerLink::schedule_keepalive() {
   timer_.expires_after(std::chrono::milliseconds(shared_->options.ping_interval_ms));
   timer_.async_wait([self = shared_from_this(), attempt = attempt_](Error error) {
-    if (!error && attempt == self->attempt_) self->check_time();
+    if (!error && attempt == self->attempt_) self->on_keepalive_timer();
   });
 }
 
-void PeerLink::check_time() {
+void PeerLink::on_keepalive_timer() {
   const uint64_t now_us = steady_us();
   const PeerOptions& options = shared_->options;
-  if (now_us > heard_us_ + options.silence_ms * 1000)
+  if (now_us > last_received_us_ + options.receive_timeout_ms * 1000)
     return fail("no response to pings; closing the connection");
-  if (queue_.empty() && !write_active_ && now_us > used_us_ + options.unused_ms * 1000) {
+  if (queue_.empty() && !write_active_ && now_us > last_used_us_ + options.idle_timeout_ms * 1000) {
     close_socket();
     state_ = State::kIdle;
     return;
@@ -368,30 +369,30 @@ void PeerLink::check_time() {
   if (lookup_failed_) start_lookup();
   ping_due_ = true;
   write();
-  watch();
+  schedule_keepalive();
 }
 
 // ---- closing
 
 // Queued messages are dropped. Their senders retry or use other replicas.
-void PeerLink::fail(const std::string& why) {
+void PeerLink::fail(const std::string& reason) {
   if (connected()) ++shared_->counters.connections_lost;
-  if (why != last_failure_) {
-    shared_->logger->warn("peer at {}: {}", address_, why);
-    last_failure_ = why;
+  if (reason != last_failure_) {
+    shared_->logger->warn("peer at {}: {}", address_, reason);
+    last_failure_ = reason;
   }
   close_socket();
   drop_queue();
-  state_ = State::kPausing;
-  const uint64_t pause_ms = jittered(retry_ms_);
+  state_ = State::kBackoff;
+  const uint64_t backoff_ms = jittered(retry_ms_);
   retry_ms_ = std::min(retry_ms_ * 2, shared_->options.retry_ms_max);
-  timer_.expires_after(std::chrono::milliseconds(pause_ms));
+  timer_.expires_after(std::chrono::milliseconds(backoff_ms));
   timer_.async_wait([self = shared_from_this(), attempt = attempt_](Error error) {
     if (error || attempt != self->attempt_) return;
     self->state_ = State::kIdle;
     if (!self->queue_.empty()) self->connect();
   });
-  tell_greeted(nullptr, why);
+  notify_waiters(nullptr, reason);
 }
 
 void PeerLink::close_socket() {

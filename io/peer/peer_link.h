@@ -47,10 +47,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   uint64_t shed() const { return shed_.load(std::memory_order_relaxed); }
   // Connects if necessary. Calls `done` once, on the loop's thread, with the peer's identity, or
   // with null and the reason why the connection failed or was rejected.
-  using Greeted = std::function<void(const pb::PeerHello* peer, const std::string& why)>;
-  void meet(Greeted done);
+  using ConnectCallback = std::function<void(const pb::PeerHello* peer, const std::string& reason)>;
+  void ensure_connected(ConnectCallback done);
   // Reconnects if the connection was authenticated with a secret that has been revoked.
-  void end_if_revoked();
+  void reconnect_if_revoked();
 
   // Closes the link permanently. Call it on the loop's thread, or while the loop is not running.
   void stop();
@@ -60,9 +60,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     kIdle,
     kResolving,
     kConnecting,
-    kGreeting,
+    kHandshaking,
     kOpen,
-    kPausing,
+    kBackoff,
     kStopped
   };
   struct Chunk {
@@ -79,21 +79,21 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void on_lookup_done();
   void open_socket();
   void connect_address(size_t index);
-  void greet();
-  void greeting_failed(Error error);
+  void start_handshake();
+  void on_handshake_error(Error error);
   void read();
   void on_read(size_t bytes);
-  bool take(std::string_view payload);
-  void drop_all_but_calls();
+  bool handle_batch(std::string_view payload);
+  void drop_member_messages();
   void write();
   void on_written(Error error);
-  void fail(const std::string& why);
-  void tell_greeted(const pb::PeerHello* peer, const std::string& why);
+  void fail(const std::string& reason);
+  void notify_waiters(const pb::PeerHello* peer, const std::string& reason);
   void close_socket();
   void count_dropped(const Chunk& chunk);
   void drop_queue();
-  void watch();
-  void check_time();
+  void schedule_keepalive();
+  void on_keepalive_timer();
 
   boost::asio::io_context& loop_;
   const std::string address_;
@@ -116,10 +116,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   boost::asio::steady_timer timer_;
   uint64_t attempt_ = 0;  // incremented to invalidate pending handlers
   uint64_t retry_ms_ = 0;
-  bool plain_next_ = false;  // the peer appears not to use TLS
-  bool reflected_ = false;   // the peer is this node
+  bool try_plaintext_ = false;  // the peer appears not to use TLS
+  bool is_self_ = false;        // the peer is this node
   pb::PeerHello peer_;
-  std::vector<Greeted> greeted_;
+  std::vector<ConnectCallback> waiters_;
   std::string last_failure_;
   std::deque<Chunk> queue_;
   std::vector<std::string> writing_;
@@ -130,8 +130,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool write_active_ = false;
   bool ping_due_ = false;
   FrameBuffer in_;
-  uint64_t heard_us_ = 0;
-  uint64_t used_us_ = 0;
+  uint64_t last_received_us_ = 0;
+  uint64_t last_used_us_ = 0;
 };
 
 }  // namespace vordb::io

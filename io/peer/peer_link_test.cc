@@ -16,13 +16,13 @@ using namespace vordb::io::testing;
 
 namespace {
 
-PeerOptions quick() {
+PeerOptions fast_options() {
   PeerOptions options;
   options.retry_ms = 5;
   options.retry_ms_max = 20;
   options.connect_timeout_ms = 300;
   options.ping_interval_ms = 20;
-  options.silence_ms = 400;
+  options.receive_timeout_ms = 400;
   return options;
 }
 
@@ -40,7 +40,7 @@ class RawListener {
   boost::asio::ip::tcp::acceptor acceptor_;
 };
 
-void read_greeting(boost::asio::ip::tcp::socket& socket) {
+void read_hello(boost::asio::ip::tcp::socket& socket) {
   std::string bytes(kPeerHeaderBytes, '\0');
   boost::asio::read(socket, boost::asio::buffer(bytes));
   bytes.resize(read_big_endian<uint32_t>(std::string_view(bytes).substr(4)));
@@ -50,7 +50,7 @@ void read_greeting(boost::asio::ip::tcp::socket& socket) {
 void write_welcome(boost::asio::ip::tcp::socket& socket, uint32_t version) {
   pb::PeerWelcome welcome;
   welcome.set_version(version);
-  welcome.set_refusal("no");
+  welcome.set_reject_reason("no");
   boost::asio::write(socket, boost::asio::buffer(single_batch(0, welcome)));
 }
 
@@ -91,7 +91,7 @@ TEST_CASE("peer link: a large message is delivered between small ones") {
 }
 
 TEST_CASE("peer link: the link reconnects to a restarted peer and counts the lost messages") {
-  SendingSide sending(quick());
+  SendingSide sending(fast_options());
   uint16_t port = 0;
   {
     ReceivingSide receiving;
@@ -104,24 +104,24 @@ TEST_CASE("peer link: the link reconnects to a restarted peer and counts the los
   sending.send(address, 2, announcement(2));
   CHECK(
       ReceivingSide::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
-  ReceivingSide again({}, port);
+  ReceivingSide restarted({}, port);
   CHECK(ReceivingSide::wait_until([&] {
     sending.send(address, 2, announcement(3));
-    return again.count() > 0;
+    return restarted.count() > 0;
   }));
   CHECK(sending.shared->counters.connections_lost == 1);
   CHECK(sending.shared->counters.connections_made == 2);
 }
 
 TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then is disconnected") {
-  PeerOptions options = quick();
+  PeerOptions options = fast_options();
   options.queue_bytes = 1u << 20;
   SendingSide sending(options);
   RawListener hanging;
   PeerLink* const link = sending.links->link(hanging.address());
   sending.send(hanging.address(), 2, announcement(1));
   boost::asio::ip::tcp::socket socket = hanging.accept();
-  read_greeting(socket);
+  read_hello(socket);
   write_welcome(socket, 1);
   REQUIRE(ReceivingSide::wait_until([&] { return link->connected(); }));
   // The kernel's socket buffers fill first. After that, the queue fills and stays full.
@@ -145,42 +145,42 @@ TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then i
 }
 
 TEST_CASE("peer link: a connection times out if the peer never completes the handshake") {
-  SendingSide sending(quick());
-  RawListener mute;
-  sending.send(mute.address(), 2, announcement(1));
+  SendingSide sending(fast_options());
+  RawListener silent;
+  sending.send(silent.address(), 2, announcement(1));
   CHECK(
       ReceivingSide::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
-  CHECK(!sending.links->is_connected(mute.address()));
+  CHECK(!sending.links->is_connected(silent.address()));
 }
 
 TEST_CASE("peer link: a rejection or an invalid response fails the attempt, and the link retries") {
-  SendingSide sending(quick());
+  SendingSide sending(fast_options());
   RawListener listener;
   sending.send(listener.address(), 2, announcement(1));
   {
     boost::asio::ip::tcp::socket socket = listener.accept();
-    read_greeting(socket);
+    read_hello(socket);
     write_welcome(socket, 0);
     CHECK(ReceivingSide::wait_until(
-        [&] { return sending.shared->counters.connections_refused == 1; }));
+        [&] { return sending.shared->counters.connections_rejected == 1; }));
   }
   sending.send(listener.address(), 2, announcement(1));
   {
     boost::asio::ip::tcp::socket socket = listener.accept();
-    read_greeting(socket);
+    read_hello(socket);
     boost::asio::write(socket, boost::asio::buffer(std::string("HTTP/1.1 400 Bad Request\r\n")));
-    CHECK(ReceivingSide::wait_until([&] { return sending.shared->counters.garbage == 1; }));
+    CHECK(ReceivingSide::wait_until([&] { return sending.shared->counters.protocol_errors == 1; }));
   }
   sending.send(listener.address(), 2, announcement(1));
   boost::asio::ip::tcp::socket socket = listener.accept();
-  read_greeting(socket);
+  read_hello(socket);
   write_welcome(socket, 1);
   CHECK(ReceivingSide::wait_until([&] { return sending.links->is_connected(listener.address()); }));
 }
 
 TEST_CASE("peer link: pings keep an idle connection open until the idle timeout") {
-  PeerOptions options = quick();
-  options.unused_ms = 1000;
+  PeerOptions options = fast_options();
+  options.idle_timeout_ms = 1000;
   ReceivingSide receiving(options);
   SendingSide sending(options);
   sending.send(receiving.address(), 2, announcement(1));
@@ -198,22 +198,23 @@ TEST_CASE("peer link: pings keep an idle connection open until the idle timeout"
 TEST_CASE("peer link: ensure_connected reports the peer's identity or fails immediately") {
   ReceivingSide receiving;
   SendingSide sending;
-  const auto meet = [&](const std::string& address) {
-    std::promise<std::string> met;
-    sending.links->link(address)->meet([&](const pb::PeerHello* peer, const std::string& why) {
-      met.set_value(peer ? peer->node_id() : why);
-    });
-    return met.get_future().get();
+  const auto connect_to = [&](const std::string& address) {
+    std::promise<std::string> result;
+    sending.links->link(address)->ensure_connected(
+        [&](const pb::PeerHello* peer, const std::string& reason) {
+          result.set_value(peer ? peer->node_id() : reason);
+        });
+    return result.get_future().get();
   };
   for (int times = 0; times < 2; ++times) {
-    CHECK(meet(receiving.address()) == "node2");
-    CHECK(meet("127.0.0.1:1") == "Connection refused");
+    CHECK(connect_to(receiving.address()) == "node2");
+    CHECK(connect_to("127.0.0.1:1") == "Connection refused");
   }
 }
 
 TEST_CASE("peer link: host names are resolved, and messages to invalid addresses are dropped") {
   ReceivingSide receiving;
-  SendingSide sending(quick());
+  SendingSide sending(fast_options());
   sending.send("localhost:" + std::to_string(receiving.port), 2, announcement(1));
   CHECK(receiving.wait_for(1));
   for (const char* address : {"nowhere", ":", "no.such.host.invalid:1", "127.0.0.1:0"}) {

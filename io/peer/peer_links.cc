@@ -13,7 +13,7 @@ PeerLink* PeerLinks::link(const std::string& address) {
   return link.get();
 }
 
-LinkFigures PeerLinks::figures(const std::string& address) const {
+LinkStats PeerLinks::stats(const std::string& address) const {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = links_.find(address);
   if (found == links_.end()) return {};
@@ -21,9 +21,9 @@ LinkFigures PeerLinks::figures(const std::string& address) const {
   return {link.connected(), link.encrypted(), link.queued_bytes(), link.shed()};
 }
 
-void PeerLinks::end_revoked() {
+void PeerLinks::reconnect_revoked() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  for (const auto& [address, link] : links_) link->end_if_revoked();
+  for (const auto& [address, link] : links_) link->reconnect_if_revoked();
 }
 
 void PeerLinks::stop() {

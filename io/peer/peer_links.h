@@ -13,7 +13,7 @@
 namespace vordb::io {
 
 // The statistics of a link. All are zero if the link does not exist yet.
-struct LinkFigures {
+struct LinkStats {
   bool connected = false;
   bool encrypted = false;
   uint64_t queued_bytes = 0;
@@ -34,10 +34,10 @@ class PeerLinks {
   // Returns the link to `address`, creating it if needed, or null before attach() and after stop().
   // The pointer is valid until stop(). Thread-safe.
   PeerLink* link(const std::string& address);
-  bool is_connected(const std::string& address) const { return figures(address).connected; }
-  LinkFigures figures(const std::string& address) const;
+  bool is_connected(const std::string& address) const { return stats(address).connected; }
+  LinkStats stats(const std::string& address) const;
   // Reconnects the links that use a revoked secret. Call it after the cluster secrets change.
-  void end_revoked();
+  void reconnect_revoked();
   void stop();
 
   PeerShared& shared() { return *shared_; }

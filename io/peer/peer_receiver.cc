@@ -29,7 +29,7 @@ constexpr size_t kHelloBytesMax = 4000;
 // Charged for an unfinished TLS handshake, which allows 64 of them per shard.
 constexpr size_t kPeerHandshakeBytes = UnauthenticatedPool::kBudgetBytes / 64;
 // A batch may exceed the maximum message size by this much.
-constexpr size_t kBatchBytesBeyond = 2u << 20;
+constexpr size_t kBatchSlackBytes = 2u << 20;
 constexpr size_t kArenaBytes = 4096;
 constexpr uint64_t kPeerSweepMs = 1000;
 
@@ -52,10 +52,10 @@ std::optional<uint16_t> shard_of(const pb::PeerMessage& message, uint16_t shards
 struct PeerReceiver::Impl {
   class Connection;
 
-  Impl(boost::asio::io_context& io, std::shared_ptr<PeerShared> with, Routes to)
-      : loop(io), shared(std::move(with)), routes(std::move(to)), sweep(io) {}
+  Impl(boost::asio::io_context& io, std::shared_ptr<PeerShared> shared_state, Routes shard_routes)
+      : loop(io), shared(std::move(shared_state)), routes(std::move(shard_routes)), sweep(io) {}
 
-  void sweep_later(std::shared_ptr<Impl> self);
+  void schedule_sweep(std::shared_ptr<Impl> self);
   bool make_room();
 
   boost::asio::io_context& loop;
@@ -73,31 +73,32 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       : socket_(std::move(socket)),
         address_(socket_.remote_address()),
         receiver_(std::move(receiver)),
-        heard_us_(steady_us()) {}
+        last_received_us_(steady_us()) {}
 
   void start() {
     pool_id_ = receiver_->unauthenticated.add(address_, [this] { shared_from_this()->close(); });
-    socket_.async_detect_tls([self = shared_from_this()](error_code error, bool speaks_tls) {
+    socket_.async_detect_tls([self = shared_from_this()](error_code error, bool uses_tls) {
       if (error || self->closed_) return self->close();
-      self->on_first_byte(speaks_tls);
+      self->on_first_byte(uses_tls);
     });
   }
 
   void read() {
-    if (greeted_) {
-      in_.prepare(wanted_);
+    if (handshake_done_) {
+      in_.prepare(batch_bytes_);
     } else {
       in_.prepare_minimal();
     }
-    socket_.async_read_some(boost::asio::buffer(in_.room(), in_.room_bytes()),
+    socket_.async_read_some(boost::asio::buffer(in_.write_ptr(), in_.writable_bytes()),
                             [self = this->shared_from_this()](error_code error, size_t bytes) {
                               if (self->closed_) return;
                               if (error) return self->on_error(error);
-                              self->in_.received(bytes);
+                              self->in_.commit(bytes);
                               self->receiver_->shared->counters.bytes_received += bytes;
-                              if (!self->closing_) self->take_batches();
+                              if (!self->closing_) self->process_batches();
                               // Sending the handshake slowly does not extend its deadline.
-                              if (self->greeted_ && !self->closing_) self->heard_us_ = steady_us();
+                              if (self->handshake_done_ && !self->closing_)
+                                self->last_received_us_ = steady_us();
                               if (self->closing_) self->in_.release();
                               if (!self->closed_) self->read();
                             });
@@ -112,156 +113,157 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     receiver_->connections.erase(this->shared_from_this());
   }
 
-  void check_time(uint64_t now_us) {
-    const uint64_t limit_ms = receiver_->shared->options.silence_ms;
-    if (now_us > heard_us_ + limit_ms * 1000) close();
+  void close_if_timed_out(uint64_t now_us) {
+    const uint64_t limit_ms = receiver_->shared->options.receive_timeout_ms;
+    if (now_us > last_received_us_ + limit_ms * 1000) close();
   }
 
-  void end_if_revoked() {
+  void close_if_revoked() {
     if (!receiver_->shared->security.is_revoked(socket_)) return;
-    note_refusal("its cluster secret " + socket_.tls().key_name() + " was revoked");
+    record_rejection("its cluster secret " + socket_.tls().key_name() + " was revoked");
     close();
   }
 
  private:
-  void on_first_byte(bool speaks_tls) {
+  void on_first_byte(bool uses_tls) {
     const PeerShared& shared = *receiver_->shared;
-    if (speaks_tls && !shared.security.is_on()) {
-      note_refusal("it uses TLS, but cluster_secret_file is not set on this node");
+    if (uses_tls && !shared.security.is_enabled()) {
+      record_rejection("it uses TLS, but cluster_secret_file is not set on this node");
       return close();
     }
-    if (speaks_tls) {
+    if (uses_tls) {
       shared.security.encrypt(socket_, TlsRole::kServer);
       receiver_->unauthenticated.set_memory(pool_id_, kPeerHandshakeBytes);
-    } else if (shared.security.is_on() && !shared.options.accept_plaintext) {
+    } else if (shared.security.is_enabled() && !shared.options.accept_plaintext) {
       pb::PeerWelcome welcome;
-      welcome.set_refusal("encryption is required; set cluster_secret_file");
-      refuse(welcome, "it does not use encryption, and accept_plaintext is not set on this node");
+      welcome.set_reject_reason("encryption is required; set cluster_secret_file");
+      reject(welcome, "it does not use encryption, and accept_plaintext is not set on this node");
     }
     read();
   }
 
   void on_error(error_code error) {
-    if (!greeted_ && socket_.is_encrypted()) {
-      const std::string& shown = socket_.tls().key_name();
-      note_refusal(absl::StrCat(
-          shown.empty() ? "it offered no cluster secret" : "it offered cluster secret ", shown,
+    if (!handshake_done_ && socket_.is_encrypted()) {
+      const std::string& offered = socket_.tls().key_name();
+      record_rejection(absl::StrCat(
+          offered.empty() ? "it offered no cluster secret" : "it offered cluster secret ", offered,
           "; this node accepts ", receiver_->shared->security.known_keys(), " (",
-          socket_.reason(error), ")"));
+          socket_.error_text(error), ")"));
     }
     close();
   }
 
-  void note_refusal(const std::string& why) {
+  void record_rejection(const std::string& reason) {
     PeerShared& shared = *receiver_->shared;
-    ++shared.counters.connections_refused;
-    if (shared.refusals.allows(address_, steady_us()))
-      shared.logger->warn("rejected a peer at {}: {}", address_, why);
+    ++shared.counters.connections_rejected;
+    if (shared.rejection_throttle.try_acquire(address_, steady_us()))
+      shared.logger->warn("rejected a peer at {}: {}", address_, reason);
   }
 
-  void refuse(const pb::PeerWelcome& welcome, const std::string& why) {
-    note_refusal(why);
-    answer(single_batch(0, welcome));
+  void reject(const pb::PeerWelcome& welcome, const std::string& reason) {
+    record_rejection(reason);
+    respond(single_batch(0, welcome));
     closing_ = true;
   }
 
-  void take_batches() {
+  void process_batches() {
     const PeerOptions& options = receiver_->shared->options;
     bool delivered = false;
     while (!closed_ && !closing_) {
       PeerBatch batch;
       const char* problem = "";
       const size_t limit =
-          greeted_ ? options.max_message_bytes + kBatchBytesBeyond : kHelloBytesMax;
+          handshake_done_ ? options.max_message_bytes + kBatchSlackBytes : kHelloBytesMax;
       size_t bytes = 0;
-      const PeerParse parsed = read_batch(in_.unused(), limit, &batch, &bytes, &problem);
-      wanted_ = bytes;
-      if (parsed == PeerParse::kMore) break;
-      if (parsed == PeerParse::kGarbage) {
-        refuse_bytes(problem);
+      const PeerParse parsed = read_batch(in_.unread(), limit, &batch, &bytes, &problem);
+      batch_bytes_ = bytes;
+      if (parsed == PeerParse::kIncomplete) break;
+      if (parsed == PeerParse::kInvalid) {
+        close_on_invalid_input(problem);
         break;
       }
-      if (!greeted_) {
-        greet(batch.payload);
+      if (!handshake_done_) {
+        handle_hello(batch.payload);
       } else if (batch.payload.empty()) {
-        if (out_.empty()) answer(empty_batch());  // one queued reply serves all pings
+        if (out_.empty()) respond(empty_batch());  // one queued reply serves all pings
       } else {
         deliver(batch);
         delivered = true;
       }
-      in_.use(bytes);
-      wanted_ = 0;
+      in_.consume(bytes);
+      batch_bytes_ = 0;
     }
     if (delivered) receiver_->routes.end_of_batch();
   }
 
-  void refuse_bytes(const std::string& problem) {
-    ++receiver_->shared->counters.garbage;
-    if (greeted_ || receiver_->shared->refusals.allows(address_, steady_us()))
+  void close_on_invalid_input(const std::string& problem) {
+    ++receiver_->shared->counters.protocol_errors;
+    if (handshake_done_ || receiver_->shared->rejection_throttle.try_acquire(address_, steady_us()))
       receiver_->shared->logger->warn("closed a connection from {}: {}", address_, problem);
     close();
   }
 
-  void greet(std::string_view payload) {
+  void handle_hello(std::string_view payload) {
     std::string_view message;
     pb::PeerHello hello;
     if (!next_message(&payload, &message) ||
         !hello.ParseFromArray(message.data(), int(message.size())))
-      return refuse_bytes("malformed handshake");
-    received_.by.life = hello.life();
+      return close_on_invalid_input("malformed handshake");
+    received_.delivery.start_id = hello.start_id();
     PeerShared& shared = *receiver_->shared;
     pb::PeerWelcome welcome;
-    shared.say_hello(welcome.mutable_answerer());
+    shared.fill_hello(welcome.mutable_responder());
     welcome.set_version(common_version(hello));
-    greeted_ = true;
+    handshake_done_ = true;
     if (welcome.version() == 0) {
-      welcome.set_refusal(absl::StrCat("supported protocol versions are ", kPeerVersionMin, " to ",
-                                       kPeerVersionMax));
-      return refuse(welcome, absl::StrCat(peer_name(hello), " requires protocol versions ",
+      welcome.set_reject_reason(absl::StrCat("supported protocol versions are ", kPeerVersionMin,
+                                             " to ", kPeerVersionMax));
+      return reject(welcome, absl::StrCat(peer_name(hello), " requires protocol versions ",
                                           hello.version_min(), " to ", hello.version_max(), "; ",
-                                          welcome.refusal()));
+                                          welcome.reject_reason()));
     }
     // Its handshake may have begun before the secrets changed.
-    if (shared.security.is_revoked(socket_)) return end_if_revoked();
+    if (shared.security.is_revoked(socket_)) return close_if_revoked();
     receiver_->unauthenticated.remove(pool_id_);
     counted_plain_ = !socket_.is_encrypted();
     if (counted_plain_) ++shared.counters.plain_links;
-    const uint64_t own = shared.identity().cluster;
-    if (hello.cluster() != own && hello.cluster() != 0 && own != 0) {
+    const uint64_t own_cluster = shared.identity().cluster;
+    if (hello.cluster() != own_cluster && hello.cluster() != 0 && own_cluster != 0) {
       // The peer may be trying to join. Membership decides that, and data messages are rejected
       // individually.
       shared.logger->info(
           "peer {} does not share a cluster with this node yet; accepting join messages only",
           peer_name(hello));
     }
-    answer(single_batch(0, welcome));
+    respond(single_batch(0, welcome));
   }
 
   void deliver(const PeerBatch& batch) {
     PeerShared& shared = *receiver_->shared;
-    received_.by.to = batch.to;
+    received_.delivery.to = batch.to;
     std::string_view rest = batch.payload;
     std::string_view bytes;
     while (!rest.empty()) {
-      if (!next_message(&rest, &bytes)) return refuse_bytes("malformed message in a batch");
+      if (!next_message(&rest, &bytes))
+        return close_on_invalid_input("malformed message in a batch");
       ++shared.counters.messages_received;
       // The recipient of the previous message may have taken the arena.
       if (!received_.arena) received_.arena = std::make_unique<MessageArena>(kArenaBytes);
       received_.message = received_.arena->make<pb::PeerMessage>(bytes.size());
       const absl::Status read = read_peer_message(bytes, received_.message);
-      if (!read.ok()) return refuse_bytes(std::string(read.message()));
+      if (!read.ok()) return close_on_invalid_input(std::string(read.message()));
       const bool known = received_.message->body_case() != pb::PeerMessage::BODY_NOT_SET;
       const std::optional<uint16_t> shard =
           known ? shard_of(*received_.message, receiver_->routes.shards) : std::nullopt;
       if (shard) {
         receiver_->routes.to_shard(*shard, received_);
       } else {
-        ++shared.counters.dropped_arrived;
+        ++shared.counters.dropped_inbound;
       }
     }
   }
 
-  void answer(std::string bytes) {
+  void respond(std::string bytes) {
     out_ += bytes;
     if (!write_active_) write();
   }
@@ -275,39 +277,39 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
                                if (self->closed_) return;
                                if (error) return self->close();
                                if (!self->out_.empty()) return self->write();
-                               if (self->closing_) self->end_gently();
+                               if (self->closing_) self->half_close();
                              });
   }
 
   // Half-closes the socket so that the peer receives the rejection. The peer then closes the
   // connection, or it times out.
-  void end_gently() { socket_.end_sending(); }
+  void half_close() { socket_.shutdown_send(); }
 
   Socket socket_;
   const std::string address_;
   std::shared_ptr<Impl> receiver_;
   UnauthenticatedPool::Id pool_id_ = 0;
   FrameBuffer in_;
-  size_t wanted_ = 0;
+  size_t batch_bytes_ = 0;
   ReceivedMessage received_;
   std::string out_;
   std::string writing_;
-  uint64_t heard_us_;
-  bool greeted_ = false;
+  uint64_t last_received_us_;
+  bool handshake_done_ = false;
   bool write_active_ = false;
   bool closing_ = false;  // rejected; further input is discarded
   bool counted_plain_ = false;
   bool closed_ = false;
 };
 
-void PeerReceiver::Impl::sweep_later(std::shared_ptr<Impl> self) {
+void PeerReceiver::Impl::schedule_sweep(std::shared_ptr<Impl> self) {
   sweep.expires_after(std::chrono::milliseconds(kPeerSweepMs));
   sweep.async_wait([self](error_code error) {
     if (error || self->stopped) return;
     const uint64_t now_us = steady_us();
     const auto all = self->connections;
-    for (const auto& connection : all) connection->check_time(now_us);
-    self->sweep_later(self);
+    for (const auto& connection : all) connection->close_if_timed_out(now_us);
+    self->schedule_sweep(self);
   });
 }
 
@@ -318,7 +320,7 @@ bool PeerReceiver::Impl::make_room() {
 PeerReceiver::PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<PeerShared> shared,
                            Routes routes)
     : impl_(std::make_shared<Impl>(loop, std::move(shared), std::move(routes))) {
-  impl_->sweep_later(impl_);
+  impl_->schedule_sweep(impl_);
 }
 
 PeerReceiver::~PeerReceiver() {
@@ -340,9 +342,9 @@ void PeerReceiver::adopt(tcp::socket socket) {
   connection->start();
 }
 
-void PeerReceiver::end_revoked() {
+void PeerReceiver::close_revoked() {
   const auto all = impl_->connections;
-  for (const auto& connection : all) connection->end_if_revoked();
+  for (const auto& connection : all) connection->close_if_revoked();
 }
 
 size_t PeerReceiver::connections() const { return impl_->connections.size(); }

@@ -17,7 +17,7 @@
 namespace vordb::io {
 
 struct ReceivedMessage {
-  Delivery by;
+  Addressing delivery;
   std::unique_ptr<MessageArena> arena;  // owns `message`
   pb::PeerMessage* message = nullptr;
 };
@@ -43,7 +43,7 @@ class PeerReceiver {
   void adopt(boost::asio::ip::tcp::socket socket);
 
   // Closes the connections that were authenticated with a revoked secret.
-  void end_revoked();
+  void close_revoked();
 
   size_t connections() const;
 

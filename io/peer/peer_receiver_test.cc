@@ -31,13 +31,13 @@ TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
   options.features = {"short-replicas"};
   ReceivingSide side(options);
   RawClient client(side.port);
-  for (const char byte : greeting()) client.send(std::string(1, byte));
+  for (const char byte : hello_batch()) client.send(std::string(1, byte));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 1);
-  CHECK(welcome.answerer().node_id() == "node2");
-  CHECK(welcome.answerer().node() == 2);
-  REQUIRE(welcome.answerer().features_size() == 1);
-  CHECK(welcome.answerer().features(0) == "short-replicas");
+  CHECK(welcome.responder().node_id() == "node2");
+  CHECK(welcome.responder().node() == 2);
+  REQUIRE(welcome.responder().features_size() == 1);
+  CHECK(welcome.responder().features(0) == "short-replicas");
   for (const char byte : batch(2, announcement(5, 100))) client.send(std::string(1, byte));
   REQUIRE(side.wait_for(1));
   side.thread.run([&] {
@@ -50,12 +50,12 @@ TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
 TEST_CASE("peer receiver: each message is routed to its destination shard or dropped") {
   ReceivingSide side;
   RawClient client(side.port);
-  client.send(greeting());
+  client.send(hello_batch());
   read_single<pb::PeerWelcome>(client);
-  pb::PeerMessage of_the_future;
-  of_the_future.set_partition(1);
+  pb::PeerMessage unknown_type;
+  unknown_type.set_partition(1);
   client.send(batch(2, heartbeat(1)) + batch(2, announcement(5)) + batch(2, for_coordinator(1)) +
-              batch(2, for_coordinator(3)) + batch(2, of_the_future) +
+              batch(2, for_coordinator(3)) + batch(2, unknown_type) +
               // Addressed to another member number. The shard checks that.
               batch(9, heartbeat(2)) + batch(0, announcement(4)));
   REQUIRE(side.wait_for(5));
@@ -70,29 +70,29 @@ TEST_CASE("peer receiver: each message is routed to its destination shard or dro
     CHECK(side.arrived[4].shard == 1);
     CHECK(side.arrived[4].to == 0);
   });
-  CHECK(side.shared->counters.dropped_arrived == 2);
+  CHECK(side.shared->counters.dropped_inbound == 2);
   CHECK(side.shared->counters.messages_received == 7);
 }
 
 TEST_CASE("peer receiver: invalid input closes only its own connection") {
   ReceivingSide side;
   RawClient good(side.port);
-  good.send(greeting());
+  good.send(hello_batch());
   read_single<pb::PeerWelcome>(good);
-  std::string damaged = batch(2, announcement(1, 50));
-  damaged[kPeerHeaderBytes + 10] ^= 1;
+  std::string corrupt = batch(2, announcement(1, 50));
+  corrupt[kPeerHeaderBytes + 10] ^= 1;
   pb::PeerHello hello;
-  std::string no_message = batch_header(2, {"\x05"}) + "\x05";
-  std::string no_peer_message = batch_header(2, {"\x02\xff\xff"}) + "\x02\xff\xff";
+  std::string truncated = batch_header(2, {"\x05"}) + "\x05";
+  std::string unparsable = batch_header(2, {"\x02\xff\xff"}) + "\x02\xff\xff";
   for (const std::string& bytes :
-       {std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100, '\0'), greeting() + damaged,
-        greeting() + no_message, greeting() + no_peer_message, greeting() + "garbage",
+       {std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100, '\0'), hello_batch() + corrupt,
+        hello_batch() + truncated, hello_batch() + unparsable, hello_batch() + "garbage",
         empty_batch()}) {
     RawClient bad(side.port);
     bad.try_send(bytes);
     bad.read_to_end();  // returns once the connection is closed
   }
-  CHECK(side.shared->counters.garbage == 7);
+  CHECK(side.shared->counters.protocol_errors == 7);
   good.send(batch(2, announcement(3)));
   CHECK(side.wait_for(1));
   CHECK(side.count() == 1);
@@ -103,7 +103,7 @@ TEST_CASE("peer receiver: an oversized batch is rejected from its header alone")
   options.max_message_bytes = 100000;
   ReceivingSide side(options);
   RawClient client(side.port);
-  client.send(greeting());
+  client.send(hello_batch());
   read_single<pb::PeerWelcome>(client);
   std::string header = batch(2, announcement(1));
   header.resize(kPeerHeaderBytes);
@@ -115,21 +115,21 @@ TEST_CASE("peer receiver: an oversized batch is rejected from its header alone")
 TEST_CASE("peer receiver: an unsupported version is rejected with the supported range") {
   ReceivingSide side;
   RawClient client(side.port);
-  client.send(greeting(7, 9));
+  client.send(hello_batch(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.refusal() == "supported protocol versions are 1 to 1");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 1 to 1");
   CHECK(client.read_to_end() == "");
-  CHECK(side.shared->counters.connections_refused == 1);
+  CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.
   RawClient newer(side.port);
-  newer.send(greeting(1, 5));
+  newer.send(hello_batch(1, 5));
   CHECK(read_single<pb::PeerWelcome>(newer).version() == 1);
 }
 
 TEST_CASE("peer receiver: a silent connection is closed") {
   PeerOptions options;
-  options.silence_ms = 200;
+  options.receive_timeout_ms = 200;
   ReceivingSide side(options);
   RawClient silent(side.port);
   CHECK(silent.read_to_end() == "");
@@ -139,10 +139,10 @@ TEST_CASE("peer receiver: a silent connection is closed") {
 TEST_CASE("peer receiver: replies to pings do not pile up") {
   ReceivingSide side;
   RawClient client(side.port);
-  std::string pings = greeting();
+  std::string pings = hello_batch();
   for (int i = 0; i < 10000; ++i) pings += empty_batch();
   client.send(pings);
-  client.shut_sending();
+  client.shutdown_write();
   CHECK(client.read_to_end().size() < pings.size() / 10);
 }
 
@@ -151,7 +151,7 @@ TEST_CASE("peer receiver: a flood from one address does not evict a connecting m
   RawClient member(side.port, "127.0.0.2");
   RawClient first(side.port), second(side.port), third(side.port), fourth(side.port);
   CHECK(first.read_to_end() == "");
-  member.send(greeting());
+  member.send(hello_batch());
   CHECK(read_single<pb::PeerWelcome>(member).version() == 1);
 }
 

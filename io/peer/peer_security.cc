@@ -38,17 +38,17 @@ const KeyList& keys_of(const SSL_CTX* context) {
   return *static_cast<const KeyList*>(SSL_CTX_get_ex_data(context, keys_index()));
 }
 
-SSL_SESSION* session_with(SSL* ssl, const ClusterKey& key) {
+SSL_SESSION* new_psk_session(SSL* ssl, const ClusterKey& key) {
   SSL_SESSION* const session = SSL_SESSION_new();
   const SSL_CIPHER* const suite = SSL_CIPHER_find(ssl, kSuiteId);
-  const bool made =
+  const bool ok =
       session != nullptr && suite != nullptr &&
       SSL_SESSION_set1_master_key(session, reinterpret_cast<const uint8_t*>(key.bytes.data()),
                                   key.bytes.size()) == 1 &&
       SSL_SESSION_set_cipher(session, suite) == 1 &&
       SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1 &&
       SSL_SESSION_set1_id_context(session, kContextId, sizeof kContextId) == 1;
-  VORDB_ASSERT(made, "OpenSSL rejected the pre-shared key");
+  VORDB_ASSERT(ok, "OpenSSL rejected the pre-shared key");
   return session;
 }
 
@@ -56,10 +56,10 @@ SSL_SESSION* session_with(SSL* ssl, const ClusterKey& key) {
 int offer_key(SSL* ssl, const EVP_MD*, const uint8_t** name, size_t* name_bytes,
               SSL_SESSION** session) {
   const ClusterKey& key = keys_of(SSL_get_SSL_CTX(ssl)).front();
-  TlsSession::note_key(ssl, key.name);
+  TlsSession::set_key_name(ssl, key.name);
   *name = reinterpret_cast<const uint8_t*>(key.name.data());
   *name_bytes = key.name.size();
-  *session = session_with(ssl, key);
+  *session = new_psk_session(ssl, key);
   return 1;
 }
 
@@ -68,28 +68,28 @@ int offer_key(SSL* ssl, const EVP_MD*, const uint8_t** name, size_t* name_bytes,
 int find_key(SSL* ssl, const uint8_t* name, size_t name_bytes, SSL_SESSION** session) {
   const std::string_view offered(reinterpret_cast<const char*>(name), name_bytes);
   // The name is untrusted input that will be logged, so truncate and escape it.
-  TlsSession::note_key(ssl, absl::CHexEscape(std::string(offered.substr(0, 64))));
+  TlsSession::set_key_name(ssl, absl::CHexEscape(std::string(offered.substr(0, 64))));
   *session = nullptr;
   for (const ClusterKey& key : keys_of(SSL_get_SSL_CTX(ssl))) {
-    if (key.name == offered) *session = session_with(ssl, key);
+    if (key.name == offered) *session = new_psk_session(ssl, key);
   }
   return 1;
 }
 
 // A peer without the key could present a certificate instead, so all certificates are rejected.
-int refuse_certificate(int, X509_STORE_CTX*) { return 0; }
+int reject_certificate(int, X509_STORE_CTX*) { return 0; }
 
 TlsContext make_context(const KeyList& keys) {
   TlsContext context = new_tls_context();
-  SSL_CTX* const made = context.get();
-  const bool ready = SSL_CTX_set_min_proto_version(made, TLS1_3_VERSION) == 1 &&
-                     SSL_CTX_set_ciphersuites(made, kSuite) == 1 &&
-                     SSL_CTX_set_session_id_context(made, kContextId, sizeof kContextId) == 1 &&
-                     SSL_CTX_set_ex_data(made, keys_index(), new KeyList(keys)) == 1;
+  SSL_CTX* const ctx = context.get();
+  const bool ready = SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) == 1 &&
+                     SSL_CTX_set_ciphersuites(ctx, kSuite) == 1 &&
+                     SSL_CTX_set_session_id_context(ctx, kContextId, sizeof kContextId) == 1 &&
+                     SSL_CTX_set_ex_data(ctx, keys_index(), new KeyList(keys)) == 1;
   VORDB_ASSERT(ready, "cannot configure TLS 1.3 in OpenSSL");
-  SSL_CTX_set_verify(made, SSL_VERIFY_PEER, refuse_certificate);
-  SSL_CTX_set_psk_use_session_callback(made, offer_key);
-  SSL_CTX_set_psk_find_session_callback(made, find_key);
+  SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, reject_certificate);
+  SSL_CTX_set_psk_use_session_callback(ctx, offer_key);
+  SSL_CTX_set_psk_find_session_callback(ctx, find_key);
   return context;
 }
 
@@ -98,15 +98,15 @@ TlsContext make_context(const KeyList& keys) {
 ClusterKey cluster_key(std::string_view secret) {
   constexpr std::string_view kPurpose = "vordb cluster v1";
   std::string bytes(32, '\0');
-  const uint8_t* const done =
+  const uint8_t* const digest =
       HMAC(EVP_sha256(), secret.data(), int(secret.size()),
            reinterpret_cast<const uint8_t*>(kPurpose.data()), kPurpose.size(),
            reinterpret_cast<uint8_t*>(bytes.data()), nullptr);
-  VORDB_ASSERT(done != nullptr, "OpenSSL failed to compute an HMAC");
+  VORDB_ASSERT(digest != nullptr, "OpenSSL failed to compute an HMAC");
   return {bytes, "vordb1:" + absl::BytesToHexString(sha256(bytes).substr(0, 8))};
 }
 
-void PeerSecurity::use(const std::vector<std::string>& secrets) {
+void PeerSecurity::set_secrets(const std::vector<std::string>& secrets) {
   VORDB_ASSERT(!secrets.empty(), "the list of cluster secrets is empty");
   KeyList keys;
   for (const std::string& secret : secrets) keys.push_back(cluster_key(secret));
@@ -121,19 +121,19 @@ TlsContext PeerSecurity::context() const {
 }
 
 std::string PeerSecurity::known_keys() const {
-  const auto now = context();
-  return absl::StrJoin(keys_of(now.get()), ", ",
+  const auto current = context();
+  return absl::StrJoin(keys_of(current.get()), ", ",
                        [](std::string* out, const ClusterKey& key) { out->append(key.name); });
 }
 
 void PeerSecurity::encrypt(Socket& socket, TlsRole role) const {
-  if (const auto now = context()) socket.encrypt(now, role);
+  if (const auto current = context()) socket.encrypt(current, role);
 }
 
 bool PeerSecurity::is_revoked(const Socket& socket) const {
-  const auto now = context();
-  if (!now || !socket.is_encrypted() || socket.tls().key_name().empty()) return false;
-  const KeyList& keys = keys_of(now.get());
+  const auto current = context();
+  if (!current || !socket.is_encrypted() || socket.tls().key_name().empty()) return false;
+  const KeyList& keys = keys_of(current.get());
   return std::none_of(keys.begin(), keys.end(),
                       [&](const ClusterKey& key) { return key.name == socket.tls().key_name(); });
 }

@@ -25,9 +25,9 @@ class PeerSecurity {
  public:
   // Replaces the accepted secrets. Outbound connections use the first one. Until this is called,
   // connections are not encrypted. `secrets` must not be empty.
-  void use(const std::vector<std::string>& secrets);
+  void set_secrets(const std::vector<std::string>& secrets);
 
-  bool is_on() const { return context() != nullptr; }
+  bool is_enabled() const { return context() != nullptr; }
   // Returns the names of the accepted keys, for logging. Requires is_enabled().
   std::string known_keys() const;
 

@@ -13,7 +13,7 @@ using namespace vordb::io::testing;
 
 namespace {
 
-PeerOptions quick(bool accept_plaintext = false) {
+PeerOptions fast_options(bool accept_plaintext = false) {
   PeerOptions options;
   options.retry_ms = 5;
   options.retry_ms_max = 20;
@@ -21,16 +21,17 @@ PeerOptions quick(bool accept_plaintext = false) {
   return options;
 }
 
-std::string meet(SendingSide& sending, const std::string& address) {
-  std::promise<std::string> met;
-  sending.links->link(address)->meet([&](const pb::PeerHello* peer, const std::string& why) {
-    met.set_value(peer ? peer->node_id() : why);
-  });
-  return met.get_future().get();
+std::string connect_to(SendingSide& sending, const std::string& address) {
+  std::promise<std::string> result;
+  sending.links->link(address)->ensure_connected(
+      [&](const pb::PeerHello* peer, const std::string& reason) {
+        result.set_value(peer ? peer->node_id() : reason);
+      });
+  return result.get_future().get();
 }
 
 bool is_encrypted(SendingSide& sending, const ReceivingSide& receiving) {
-  return sending.links->figures(receiving.address()).encrypted;
+  return sending.links->stats(receiving.address()).encrypted;
 }
 
 const std::string kOld = new_secret();
@@ -39,10 +40,10 @@ const std::string kNew = new_secret();
 }  // namespace
 
 TEST_CASE("peer security: with a shared secret, messages of any size arrive in order") {
-  ReceivingSide receiving(quick());
-  SendingSide sending(quick());
-  receiving.shared->security.use({kOld});
-  sending.shared->security.use({kOld});
+  ReceivingSide receiving(fast_options());
+  SendingSide sending(fast_options());
+  receiving.shared->security.set_secrets({kOld});
+  sending.shared->security.set_secrets({kOld});
   constexpr uint32_t kMessages = 3000;
   for (uint32_t i = 0; i < kMessages; ++i)
     sending.send(receiving.address(), 2, announcement(i, i % 100 == 0 ? 100000 + i : i % 300));
@@ -54,32 +55,32 @@ TEST_CASE("peer security: with a shared secret, messages of any size arrive in o
 }
 
 TEST_CASE("peer security: a wrong or missing secret is rejected with the reason") {
-  ReceivingSide receiving(quick());
-  receiving.shared->security.use({kOld});
-  SendingSide other(quick(true));
-  other.shared->security.use({kNew});
+  ReceivingSide receiving(fast_options());
+  receiving.shared->security.set_secrets({kOld});
+  SendingSide other(fast_options(true));
+  other.shared->security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times) {
-    const std::string why = meet(other, receiving.address());
-    CHECK_MESSAGE(why.find(cluster_key(kNew).name) != std::string::npos, why);
+    const std::string reason = connect_to(other, receiving.address());
+    CHECK_MESSAGE(reason.find(cluster_key(kNew).name) != std::string::npos, reason);
   }
-  SendingSide plain(quick());
-  CHECK(meet(plain, receiving.address()) ==
+  SendingSide plain(fast_options());
+  CHECK(connect_to(plain, receiving.address()) ==
         "the peer rejected the connection: encryption is required; set cluster_secret_file");
   CHECK(receiving.shared->counters.messages_received == 0);
 
-  ReceivingSide open(quick());
-  SendingSide strict(quick());
-  strict.shared->security.use({kOld});
-  CHECK(meet(strict, open.address()) ==
+  ReceivingSide open(fast_options());
+  SendingSide strict(fast_options());
+  strict.shared->security.set_secrets({kOld});
+  CHECK(connect_to(strict, open.address()) ==
         "no response to the TLS handshake; check that cluster_secret_file is set on the peer");
 }
 
 TEST_CASE("peer security: during a migration, a link is encrypted once the peer has a secret") {
-  SendingSide sending(quick(true));
-  sending.shared->security.use({kOld});
+  SendingSide sending(fast_options(true));
+  sending.shared->security.set_secrets({kOld});
   uint16_t port = 0;
   {
-    ReceivingSide before(quick());
+    ReceivingSide before(fast_options());
     port = before.port;
     sending.send(before.address(), 2, announcement(1));
     CHECK(ReceivingSide::wait_until([&] {
@@ -88,50 +89,50 @@ TEST_CASE("peer security: during a migration, a link is encrypted once the peer 
     }));
     CHECK(!is_encrypted(sending, before));
   }
-  ReceivingSide after(quick(true), port);
-  after.shared->security.use({kOld});
+  ReceivingSide after(fast_options(true), port);
+  after.shared->security.set_secrets({kOld});
   CHECK(ReceivingSide::wait_until([&] {
     sending.send(after.address(), 2, announcement(1));
     return is_encrypted(sending, after);
   }));
-  SendingSide plain(quick());
+  SendingSide plain(fast_options());
   plain.send(after.address(), 2, announcement(7));
   CHECK(ReceivingSide::wait_until([&] { return after.shared->counters.plain_links == 1; }));
 }
 
 TEST_CASE("peer security: revoking a secret on either side closes the connections that use it") {
-  ReceivingSide receiving(quick());
-  SendingSide sending(quick());
-  receiving.shared->security.use({kOld});
-  sending.shared->security.use({kOld});
+  ReceivingSide receiving(fast_options());
+  SendingSide sending(fast_options());
+  receiving.shared->security.set_secrets({kOld});
+  sending.shared->security.set_secrets({kOld});
   sending.send(receiving.address(), 2, announcement(1));
   REQUIRE(receiving.wait_for(1));
 
   // Adding a second secret does not affect open connections.
-  receiving.shared->security.use({kOld, kNew});
-  receiving.thread.run([&] { receiving.receiver->end_revoked(); });
+  receiving.shared->security.set_secrets({kOld, kNew});
+  receiving.thread.run([&] { receiving.receiver->close_revoked(); });
   CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 1);
 
-  receiving.shared->security.use({kNew});
-  receiving.thread.run([&] { receiving.receiver->end_revoked(); });
+  receiving.shared->security.set_secrets({kNew});
+  receiving.thread.run([&] { receiving.receiver->close_revoked(); });
   CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 0);
   REQUIRE(ReceivingSide::wait_until([&] { return !is_encrypted(sending, receiving); }));
-  CHECK(meet(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
+  CHECK(connect_to(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
 
-  receiving.shared->security.use({kNew, kOld});
-  CHECK(meet(sending, receiving.address()) == "node2");
-  sending.shared->security.use({kNew});
-  sending.links->end_revoked();
+  receiving.shared->security.set_secrets({kNew, kOld});
+  CHECK(connect_to(sending, receiving.address()) == "node2");
+  sending.shared->security.set_secrets({kNew});
+  sending.links->reconnect_revoked();
   CHECK(ReceivingSide::wait_until([&] {
     return sending.shared->counters.connections_made == 3 && is_encrypted(sending, receiving);
   }));
 }
 
 TEST_CASE("peer security: a link reflected to its own node carries no messages for members") {
-  SendingSide sending(quick());
-  sending.shared->security.use({kOld});
-  ReceivingSide mirror(quick());
-  mirror.shared->security.use({kOld});
+  SendingSide sending(fast_options());
+  sending.shared->security.set_secrets({kOld});
+  ReceivingSide mirror(fast_options());
+  mirror.shared->security.set_secrets({kOld});
   mirror.shared->set_identity(sending.shared->identity());
   sending.send(mirror.address(), 2, announcement(1));
   sending.send(mirror.address(), 0, announcement(7));
@@ -141,22 +142,22 @@ TEST_CASE("peer security: a link reflected to its own node carries no messages f
 
 TEST_CASE(
     "peer security: a wrong secret does not fall back to plaintext, even if both sides allow it") {
-  ReceivingSide receiving(quick(true));
-  SendingSide sending(quick(true));
-  receiving.shared->security.use({kOld});
-  sending.shared->security.use({kNew});
+  ReceivingSide receiving(fast_options(true));
+  SendingSide sending(fast_options(true));
+  receiving.shared->security.set_secrets({kOld});
+  sending.shared->security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times)
-    CHECK(
-        meet(sending, receiving.address()).starts_with("the peer does not accept cluster secret"));
+    CHECK(connect_to(sending, receiving.address())
+              .starts_with("the peer does not accept cluster secret"));
 }
 
 TEST_CASE("peer security: idle unauthenticated connections do not lock out a member") {
-  PeerOptions options = quick();
+  PeerOptions options = fast_options();
   options.max_connections = 2;
   ReceivingSide receiving(options);
   RawClient first(receiving.port), second(receiving.port);
-  SendingSide sending(quick());
-  CHECK(meet(sending, receiving.address()) == "node2");
+  SendingSide sending(fast_options());
+  CHECK(connect_to(sending, receiving.address()) == "node2");
 }
 
 // Computed with:

@@ -13,7 +13,7 @@ constexpr size_t kNameBytesMax = 64;
 
 }  // namespace
 
-void PeerShared::say_hello(pb::PeerHello* hello) const {
+void PeerShared::fill_hello(pb::PeerHello* hello) const {
   const PeerIdentity self = identity();
   hello->set_version_min(kPeerVersionMin);
   hello->set_version_max(kPeerVersionMax);
@@ -22,8 +22,8 @@ void PeerShared::say_hello(pb::PeerHello* hello) const {
   hello->set_node(self.node);
   hello->set_node_id(self.node_id);
   hello->set_incarnation(self.incarnation);
-  hello->set_life(self.life);
-  hello->set_encrypts(security.is_on());
+  hello->set_start_id(self.start_id);
+  hello->set_accepts_tls(security.is_enabled());
   hello->mutable_features()->Assign(options.features.begin(), options.features.end());
 }
 

@@ -33,9 +33,10 @@ struct PeerOptions {
   uint64_t slow_lookup_ms = 500;             // after this, the last known addresses are used
   uint64_t lookup_timeout_ms = 15000;  // without known addresses; a later result is still used
   uint64_t ping_interval_ms = 2000;
-  uint64_t silence_ms = 10000;  // a connection is closed after receiving nothing for this long
-  uint64_t unused_ms = 300000;  // a link is closed after sending no message for this long
-  uint64_t retry_ms = 50;       // initial backoff, doubled after each failure
+  uint64_t receive_timeout_ms =
+      10000;  // a connection is closed after receiving nothing for this long
+  uint64_t idle_timeout_ms = 300000;  // a link is closed after sending no message for this long
+  uint64_t retry_ms = 50;             // initial backoff, doubled after each failure
   uint64_t retry_ms_max = 2000;
   Features features = {};  // supported by this binary
   // Also allows plaintext connections with peers that have no secret, so that a running cluster can
@@ -49,7 +50,7 @@ struct PeerIdentity {
   uint64_t epoch = 0;
   NodeNumber node = 0;
   uint64_t incarnation = 0;
-  uint64_t life = 0;
+  uint64_t start_id = 0;
   std::string node_id;
 };
 
@@ -62,18 +63,18 @@ struct PeerCounters {
   std::atomic<uint64_t> batches_sent{0};
   std::atomic<uint64_t> dropped_unreachable{0};  // no address, or no connection
   std::atomic<uint64_t> dropped_full{0};         // the queue was full
-  std::atomic<uint64_t> dropped_arrived{0};      // received, but unroutable or shed under load
+  std::atomic<uint64_t> dropped_inbound{0};      // received, but unroutable or shed under load
   std::atomic<uint64_t> connections_made{0};
   std::atomic<uint64_t> connections_lost{0};
-  std::atomic<uint64_t> connections_refused{0};  // by either side
-  std::atomic<uint64_t> garbage{0};              // connections closed for invalid input
-  std::atomic<uint64_t> plain_links{0};          // currently open, in either direction
+  std::atomic<uint64_t> connections_rejected{0};  // by either side
+  std::atomic<uint64_t> protocol_errors{0};       // connections closed for invalid input
+  std::atomic<uint64_t> plain_links{0};           // currently open, in either direction
 };
 
 class PeerShared {
  public:
-  PeerShared(PeerOptions with, std::string node_id, std::shared_ptr<spdlog::logger> log)
-      : options(with), logger(std::move(log)) {
+  PeerShared(PeerOptions peer_options, std::string node_id, std::shared_ptr<spdlog::logger> log)
+      : options(peer_options), logger(std::move(log)) {
     identity_.node_id = std::move(node_id);
   }
 
@@ -82,7 +83,7 @@ class PeerShared {
   PeerCounters counters;
   PeerSecurity security;
   Resolver resolver = resolve_host;  // tests replace it before the first link is created
-  LogThrottle refusals;
+  LogThrottle rejection_throttle;
 
   PeerIdentity identity() const {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -93,7 +94,7 @@ class PeerShared {
     identity_ = std::move(identity);
   }
 
-  void say_hello(pb::PeerHello* hello) const;
+  void fill_hello(pb::PeerHello* hello) const;
 
  private:
   mutable std::mutex mutex_;

@@ -14,10 +14,10 @@ namespace vordb::io {
 namespace {
 
 // Returns the process ID recorded in a lock file, or "unknown".
-std::string holder_of(int fd) {
+std::string read_lock_holder(int fd) {
   char text[32] = {};
-  const ssize_t got = pread(fd, text, sizeof text - 1, 0);
-  std::string holder(text, size_t(got > 0 ? got : 0));
+  const ssize_t length = pread(fd, text, sizeof text - 1, 0);
+  std::string holder(text, size_t(length > 0 ? length : 0));
   while (!holder.empty() && holder.back() == '\n') holder.pop_back();
   return holder.empty() ? "unknown" : holder;
 }
@@ -55,9 +55,9 @@ absl::StatusOr<DataDir> DataDir::open(const std::string& path) {
   if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK)
       return absl::InternalError("cannot lock " + lock + ": " + std::strerror(errno));
-    return absl::FailedPreconditionError("data_dir " + path +
-                                         " is in use by another vordb (process " + holder_of(fd) +
-                                         "); stop it first, or use a different data_dir");
+    return absl::FailedPreconditionError(
+        "data_dir " + path + " is in use by another vordb (process " + read_lock_holder(fd) +
+        "); stop it first, or use a different data_dir");
   }
   // The process ID is only used in the message above, so a failure to write it (on a full disk, for
   // example) does not prevent startup.
@@ -81,9 +81,9 @@ DataDir::~DataDir() {
 
 absl::StatusOr<bool> DataDir::clear() {
   std::error_code error;
-  const bool was_there = std::filesystem::remove_all(store_path(), error) > 0;
+  const bool existed = std::filesystem::remove_all(store_path(), error) > 0;
   if (error) return absl::InternalError("cannot delete " + store_path() + ": " + error.message());
-  return was_there;
+  return existed;
 }
 
 }  // namespace vordb::io

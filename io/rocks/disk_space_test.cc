@@ -55,7 +55,7 @@ class Device {
     return bytes;
   }
 
-  std::filesystem::path a_blob_file() const {
+  std::filesystem::path any_blob_file() const {
     for (const auto& file : std::filesystem::directory_iterator(options.directory)) {
       if (file.path().extension() == ".blob") return file.path();
     }
@@ -152,7 +152,7 @@ TEST_CASE("disk space: a compaction that does not fit is aborted, and the store 
   CHECK(device.compact().IsCompactionTooLarge());
   CHECK(device.store->stats().aborted_compactions == 1);
   CHECK(device.least_free >= kMb);
-  CHECK_FALSE(device.store->damaged());
+  CHECK_FALSE(device.store->has_corruption());
   device.capacity = 1000 * kMb;
   device.fill(10'000, 10'001, kSmall);
   CHECK(device.count() == 10'001);
@@ -265,7 +265,7 @@ TEST_CASE("disk space: reclaiming stops at corruption, and writes continue") {
   flip_bit(files.at(0).db_path + files.at(0).name, files.at(0).size / 2, 0);
   device.erase(0, 3000, 2);
   device.store->reclaimer().run_round();
-  CHECK(device.store->damaged());
+  CHECK(device.store->has_corruption());
   device.erase(0, 3000);
   device.reclaim();
   uint64_t errors = 0;
@@ -276,7 +276,7 @@ TEST_CASE("disk space: reclaiming stops at corruption, and writes continue") {
 TEST_CASE("disk space: large values are written once, to blob files") {
   Device device;
   device.fill(0, 30, kLarge);
-  const std::filesystem::path blob = device.a_blob_file();
+  const std::filesystem::path blob = device.any_blob_file();
   for (int first = 30; first < 80; first += 10) device.fill(first, first + 10, kLarge);
   CHECK_FALSE(device.reclaim());
   CHECK(device.used(".blob") >= 8 * kMb);
@@ -308,7 +308,7 @@ TEST_CASE(
     Device device;
     TempDir backup;
     device.fill(0, 10, kLarge);
-    const std::filesystem::path blob = device.a_blob_file();
+    const std::filesystem::path blob = device.any_blob_file();
     if (linked) std::filesystem::create_hard_link(blob, backup.path() + "/link");
     std::ifstream open_file(blob);
     device.erase(0, 10);
@@ -322,10 +322,10 @@ TEST_CASE(
 TEST_CASE("disk space: a corrupt blob that is to be moved is reported, and writes continue") {
   Device device;
   device.fill(0, 20, kLarge);
-  flip_bit(device.a_blob_file(), kLarge / 2, 0);
+  flip_bit(device.any_blob_file(), kLarge / 2, 0);
   device.erase(1, 20);
   device.reclaim();
-  CHECK(device.store->damaged());
+  CHECK(device.store->has_corruption());
   device.erase(0, 1);
 }
 

@@ -133,18 +133,18 @@ void GroupCommit::run() {
   if (options_.buffered)
     syncer_ = std::make_unique<WalSyncer>(options_.sync_interval_ms,
                                           std::bind_front(&GroupCommit::sync, this), marker_);
-  while (wait()) {
+  while (wait_for_group()) {
     if (!group_.empty()) write(group_);
     group_.clear();
-    if (unmarked_ && steady_us() - marked_us_ >= kMarkIntervalUs) mark();
+    if (unmarked_ && steady_us() - marked_us_ >= kMarkIntervalUs) update_mark();
   }
-  mark();
+  update_mark();
   syncer_.reset();
 }
 
 // Waits for commits and moves them to group_, which stays empty if the log mark becomes due first.
 // Returns false once the thread should exit.
-bool GroupCommit::wait() {
+bool GroupCommit::wait_for_group() {
   const auto ready = [this] { return stop_ || !queue_.empty(); };
   std::unique_lock lock(mutex_);
   if (unmarked_) {
@@ -163,7 +163,7 @@ void GroupCommit::write(const std::vector<Commit>& group) {
   rocksdb::WriteOptions options;
   options.sync = !options_.buffered;
   if (syncer_) syncer_->wait_for_overdue_sync();
-  check(db_.Write(options, write_.get()), "write");
+  exit_on_error(db_.Write(options, write_.get()), "write");
   if (syncer_) {
     syncer_->schedule_sync();
   } else {
@@ -171,15 +171,18 @@ void GroupCommit::write(const std::vector<Commit>& group) {
   }
   unmarked_ = true;
   // recreate() starts with a synced write, so this group is durable before a family is dropped.
-  if (!erased.whole.empty()) check(families_.renew(erased.whole), "recreate a column family");
+  if (!erased.whole.empty())
+    exit_on_error(families_.recreate(erased.whole), "recreate a column family");
   for (const Family family : erased.partial) reclaimer_.note_range_deletion(family);
   if (write_->GetDataSize() > kKeptBufferBytes) write_ = std::make_unique<rocksdb::WriteBatch>();
 
   // Deliver once per shard. A node has few shards, so a linear search is enough.
   std::vector<std::pair<DiskChannel*, std::vector<DiskEvent>>> events;
   for (const Commit& commit : group) {
-    const auto is_its = [&](const auto& entry) { return entry.first == commit.channel.get(); };
-    auto at = std::find_if(events.begin(), events.end(), is_its);
+    const auto same_channel = [&](const auto& entry) {
+      return entry.first == commit.channel.get();
+    };
+    auto at = std::find_if(events.begin(), events.end(), same_channel);
     if (at == events.end()) {
       at = events.emplace(events.end(), commit.channel.get(), std::vector<DiskEvent>());
       at->second.reserve(group.size());
@@ -192,11 +195,11 @@ void GroupCommit::write(const std::vector<Commit>& group) {
 // Runs on the syncer's thread. Writes that arrive during the sync are not covered by it.
 void GroupCommit::sync() {
   const uint64_t covered = db_.GetLatestSequenceNumber();
-  check(db_.SyncWAL(), "sync");
+  exit_on_error(db_.SyncWAL(), "sync");
   position_.store(covered, std::memory_order_relaxed);
 }
 
-void GroupCommit::mark() {
+void GroupCommit::update_mark() {
   const std::lock_guard lock(write_now_mutex_);
   if (const std::optional<LogMark> end = marker_.current_end(); end && !write_now_failed_) {
     if (syncer_) {
@@ -212,9 +215,9 @@ void GroupCommit::mark() {
 // After a failed write or sync, the contents of the device are unknown. A retry could falsely
 // succeed, because the kernel marks the pages that it failed to write as clean. Exit and leave the
 // rest to crash recovery.
-void GroupCommit::check(const rocksdb::Status& status, std::string_view what) {
+void GroupCommit::exit_on_error(const rocksdb::Status& status, std::string_view action) {
   if (status.ok()) return;
-  if (fatal_) fatal_("the disk failed to " + std::string(what) + ": " + status.ToString());
+  if (fatal_) fatal_("the disk failed to " + std::string(action) + ": " + status.ToString());
   std::_Exit(RocksStore::kExitCode);
 }
 

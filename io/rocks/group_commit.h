@@ -61,7 +61,7 @@ class GroupCommit {
     ActorId actor;
     OpId op;
     Batch batch;
-    DiskWatchdog::Operation watched = nullptr;  // set in the last commit of a turn
+    DiskWatchdog::Operation watchdog_op = nullptr;  // set in the last commit of a turn
   };
   using Fatal = std::function<void(std::string_view)>;
 
@@ -85,11 +85,11 @@ class GroupCommit {
 
  private:
   void run();
-  bool wait();
+  bool wait_for_group();
   void write(const std::vector<Commit>& group);
   void sync();
-  void mark();
-  void check(const rocksdb::Status& status, std::string_view what);
+  void update_mark();
+  void exit_on_error(const rocksdb::Status& status, std::string_view action);
 
   rocksdb::DB& db_;
   RocksFamilies& families_;

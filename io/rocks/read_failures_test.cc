@@ -106,11 +106,12 @@ class LayeredStore {
     absl::Status status;
     for (int number = 0; number < kKeys; number += step) {
       const std::string key = key_of(number);
-      std::promise<ReadResult> late;
-      RocksDisk disk(*store_,
-                     [&](std::vector<DiskEvent> events) { late.set_value(events[0].result); });
-      const std::optional<ReadResult> now = disk.read({}, 1, {kFamily, key});
-      const ReadResult result = now ? *now : late.get_future().get();
+      std::promise<ReadResult> async_result;
+      RocksDisk disk(*store_, [&](std::vector<DiskEvent> events) {
+        async_result.set_value(events[0].result);
+      });
+      const std::optional<ReadResult> cached = disk.read({}, 1, {kFamily, key});
+      const ReadResult result = cached ? *cached : async_result.get_future().get();
       std::vector<Record> expected;
       if (result.status.ok() && model_.contains(key)) expected.push_back({key, model_.at(key)});
       REQUIRE_MESSAGE((result.records == expected), key);
@@ -272,7 +273,7 @@ TEST_CASE("rocks: blob garbage collection loses nothing, with corruption or EIO 
     store.inject(*blob, fault, kPermanent);
     rocksdb::ColumnFamilyHandle* family = store.store().family(kFamily);
     CHECK_FALSE(store.store().db().CompactRange(collect, family, nullptr, nullptr).ok());
-    CHECK(store.store().damaged() == (fault == Fault::kCorruption));
+    CHECK(store.store().has_corruption() == (fault == Fault::kCorruption));
     store.heal();
     store.reopen();
     CHECK(store.check_scan(0, kKeys).ok());

@@ -13,24 +13,25 @@
 
 namespace vordb::io {
 
-class DamageWatch : public rocksdb::EventListener {
+class CorruptionListener : public rocksdb::EventListener {
  public:
   // Tolerates corruption in the column families whose names start with `tolerated_prefix`.
-  explicit DamageWatch(std::string spared_prefix) : spared_prefix_(std::move(spared_prefix)) {}
+  explicit CorruptionListener(std::string tolerated_prefix)
+      : tolerated_prefix_(std::move(tolerated_prefix)) {}
 
   // Whether corruption was found since the last clear(). Thread-safe.
-  bool met() const { return met_.load(std::memory_order_relaxed); }
+  bool detected() const { return detected_.load(std::memory_order_relaxed); }
   // Records that the corruption is being handled. Returns true if it was already marked.
-  bool calm() { return calm_.exchange(true, std::memory_order_relaxed); }
-  void forget() { met_ = calm_ = false; }
+  bool mark_handled() { return handled_.exchange(true, std::memory_order_relaxed); }
+  void clear() { detected_ = handled_ = false; }
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
 
  private:
-  const std::string spared_prefix_;
-  std::atomic<bool> met_{false};
-  std::atomic<bool> calm_{false};
+  const std::string tolerated_prefix_;
+  std::atomic<bool> detected_{false};
+  std::atomic<bool> handled_{false};
 };
 
 }  // namespace vordb::io

@@ -38,10 +38,10 @@ rocksdb::Status find_dropped_error(rocksdb::DB& db, rocksdb::ReadOptions options
                                    rocksdb::ColumnFamilyHandle* family, std::string_view begin) {
   options.ignore_range_deletions = true;
   options.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(options, family));
-  at->Seek(slice(begin));
-  while (at->Valid()) at->Next();
-  if (!at->status().ok()) return at->status();
+  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options, family));
+  it->Seek(slice(begin));
+  while (it->Valid()) it->Next();
+  if (!it->status().ok()) return it->status();
   return rocksdb::Status::IOError("a table block could not be read during a scan");
 }
 
@@ -53,19 +53,19 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
   const rocksdb::Slice end = slice(request.end);
   options.iterate_upper_bound = &end;
   const ReadFailureDetector detector;
-  const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(options, family));
+  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options, family));
   uint64_t bytes = 0;
-  for (at->Seek(slice(request.begin)); at->Valid(); at->Next()) {
+  for (it->Seek(slice(request.begin)); it->Valid(); it->Next()) {
     if (result.records.size() >= request.limit_records || bytes >= request.limit_bytes) {
       result.more = true;
       break;
     }
-    result.records.push_back({at->key().ToString(), at->value().ToString()});
-    bytes += at->key().size() + at->value().size();
+    result.records.push_back({it->key().ToString(), it->value().ToString()});
+    bytes += it->key().size() + it->value().size();
   }
-  if (at->status().ok() && detector.failed())
+  if (it->status().ok() && detector.failed())
     return find_dropped_error(db, options, family, request.begin);
-  return at->status();
+  return it->status();
 }
 
 // Returns nullopt if the read needs device I/O and `tier` forbids it. cmake/tsan.supp refers to
@@ -114,7 +114,7 @@ void RocksDisk::end_turn() {
   if (turn_.empty()) return;
   uint64_t bytes = 0;
   for (const GroupCommit::Commit& commit : turn_) bytes += commit.batch.bytes();
-  turn_.back().watched = store_.watchdog().track(DiskWatchdog::Kind::kCommit, bytes);
+  turn_.back().watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kCommit, bytes);
   store_.group_commit().enqueue(turn_);
 }
 
@@ -128,11 +128,11 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
     if (result) return result;
   }
   // The time that a background read spends in the queue does not indicate a slow device.
-  std::optional<DiskWatchdog::Operation> watched;
-  if (!request.background) watched = store_.watchdog().track(DiskWatchdog::Kind::kRead);
+  std::optional<DiskWatchdog::Operation> watchdog_op;
+  if (!request.background) watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kRead);
   ReadPool::Read run = [&store = store_, channel = channel_, actor, op, request,
-                        view = std::move(view), watched = std::move(watched)]() mutable {
-    if (!watched) watched = store.watchdog().track(DiskWatchdog::Kind::kRead);
+                        view = std::move(view), watchdog_op = std::move(watchdog_op)]() mutable {
+    if (!watchdog_op) watchdog_op = store.watchdog().track(DiskWatchdog::Kind::kRead);
     std::vector<DiskEvent> events;
     events.push_back({DiskEvent::Kind::kRead, actor, op, read_device(store, request, view.get())});
     channel->deliver(std::move(events));
@@ -142,12 +142,12 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
 }
 
 ReadResult RocksDisk::read_at_start(const ReadRequest& request) {
-  const DiskWatchdog::Operation watched = store_.watchdog().track(DiskWatchdog::Kind::kRead);
+  const DiskWatchdog::Operation watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kRead);
   return read_device(store_, request, snapshot(request.snapshot).get());
 }
 
 absl::Status RocksDisk::commit_at_start(const Batch& batch) {
-  const DiskWatchdog::Operation watched = store_.watchdog().track(DiskWatchdog::Kind::kCommit);
+  const DiskWatchdog::Operation watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kCommit);
   return store_.group_commit().write_now(batch);
 }
 
@@ -170,7 +170,7 @@ FreeSpace RocksDisk::free_space() { return store_.free_space(); }
 
 DiskBacklog RocksDisk::backlog() { return store_.watchdog().backlog(); }
 
-bool RocksDisk::damaged() { return store_.damaged(); }
+bool RocksDisk::has_corruption() { return store_.has_corruption(); }
 
 uint64_t RocksDisk::position() { return store_.group_commit().position(); }
 

@@ -41,7 +41,7 @@ class RocksDisk : public Disk {
   void close_snapshot(SnapshotId snapshot) override;
   FreeSpace free_space() override;
   DiskBacklog backlog() override;
-  bool damaged() override;
+  bool has_corruption() override;
   uint64_t position() override;
 
  private:

@@ -164,23 +164,23 @@ TEST_CASE("rocks: commits queued during a write form one group, with one deliver
   Inbox second;
   std::mutex mutex;
   std::condition_variable changed;
-  bool inside = false;
-  bool go_on = false;
+  bool in_delivery = false;
+  bool released = false;
   std::vector<size_t> sizes;
   // The first delivery blocks the commit thread until ten more turns are queued.
   RocksDisk disk(*store, [&](std::vector<DiskEvent> events) {
     std::unique_lock lock(mutex);
     sizes.push_back(events.size());
-    inside = true;
+    in_delivery = true;
     changed.notify_all();
-    changed.wait(lock, [&] { return go_on; });
+    changed.wait(lock, [&] { return released; });
   });
   RocksDisk other(*store, second.deliver());
   disk.commit(ActorId{}, 1, put(1, "k", "v"));
   disk.end_turn();
   {
     std::unique_lock lock(mutex);
-    changed.wait(lock, [&] { return inside; });
+    changed.wait(lock, [&] { return in_delivery; });
   }
   for (OpId op = 2; op <= 11; ++op) {
     disk.commit(ActorId{}, op, put(1, "k", std::to_string(op)));
@@ -190,7 +190,7 @@ TEST_CASE("rocks: commits queued during a write form one group, with one deliver
   }
   {
     const std::lock_guard lock(mutex);
-    go_on = true;
+    released = true;
     changed.notify_all();
   }
   const auto deliveries = second.wait(1);
@@ -238,11 +238,11 @@ TEST_CASE("rocks: shards commit and read concurrently") {
 
 // Writes key ranges to three table files, where the later files delete the tail of each range and
 // partly rewrite it. Then reopens the store, caches a part of each range, and scans each in full.
-void check_ranges_whole(uint64_t seed) {
+void check_ranges_complete(uint64_t seed) {
   CAPTURE(seed);
   constexpr uint64_t kRanges = 16, kRecords = 500, kFiles = 3;
   uint64_t state = seed;
-  const auto below = [&](uint64_t bound) {
+  const auto random_below = [&](uint64_t bound) {
     state = state * 6364136223846793005u + 1442695040888963407u;
     return (state >> 33) % bound;
   };
@@ -260,11 +260,11 @@ void check_ranges_whole(uint64_t seed) {
     Batch batch;
     for (uint64_t range = 0; range < kRanges; ++range) {
       const auto write = [&](uint64_t record) {
-        batch.put(0, key(range, record), std::string(100, char('a' + below(26))));
+        batch.put(0, key(range, record), std::string(100, char('a' + random_below(26))));
         written[range].insert(key(range, record));
       };
       for (uint64_t record = 0; record < kRecords; ++record) {
-        if (below(kFiles) == file) write(record);
+        if (random_below(kFiles) == file) write(record);
       }
       const std::string begin = key(range, kRecords + 10), end = key(range, kRecords + 200);
       if (file > 0) {
@@ -272,7 +272,7 @@ void check_ranges_whole(uint64_t seed) {
         std::erase_if(written[range], [&](const auto& k) { return begin <= k && k < end; });
       }
       for (uint64_t record = kRecords; record < kRecords + 200; ++record) {
-        if (below(3) == 0) write(record);
+        if (random_below(3) == 0) write(record);
       }
     }
     REQUIRE(disk.commit_at_start(batch).ok());
@@ -293,7 +293,7 @@ void check_ranges_whole(uint64_t seed) {
     CHECK(result.status.ok());
     return result.records.size();
   };
-  for (uint64_t range = 0; range < kRanges; ++range) read(range, 1 + below(kRecords));
+  for (uint64_t range = 0; range < kRanges; ++range) read(range, 1 + random_below(kRecords));
   for (uint64_t range = 0; range < kRanges; ++range) {
     CHECK(read(range, 2 * kRecords) == written[range].size());
   }
@@ -302,7 +302,7 @@ void check_ranges_whole(uint64_t seed) {
 // Regression test: with a range deletion in one of several files, a cache-only RocksDB iterator can
 // stop early and still report success.
 TEST_CASE("rocks: a range read is complete, regardless of the cache contents") {
-  for (const uint64_t seed : {13, 28, 53}) check_ranges_whole(seed);
+  for (const uint64_t seed : {13, 28, 53}) check_ranges_complete(seed);
 }
 
 TEST_CASE("rocks: a waiting background read neither delays clients nor counts as disk backlog") {
@@ -328,24 +328,24 @@ TEST_CASE("rocks: a destroyed disk receives no events, but its commits are writt
   TempDir temp;
   {
     const auto store = open_store(small_store(temp.path(), 1));
-    std::atomic<bool> gone = false;
-    std::atomic<bool> heard_after = false;
+    std::atomic<bool> destroyed = false;
+    std::atomic<bool> late_delivery = false;
     auto disk = std::make_unique<RocksDisk>(*store, [&](std::vector<DiskEvent>) {
-      if (gone) heard_after = true;
+      if (destroyed) late_delivery = true;
     });
     for (OpId op = 1; op <= 50; ++op) {
       disk->commit(ActorId{}, op, put(1, std::to_string(op), "v"));
       if (op < 50) disk->end_turn();
     }
     disk.reset();
-    gone = true;
+    destroyed = true;
     // One thread delivers events in order, so any earlier event would arrive before this one.
     Inbox inbox;
     RocksDisk after(*store, inbox.deliver());
     after.commit(ActorId{}, 1, put(1, "x", "y"));
     after.end_turn();
     inbox.wait(1);
-    CHECK_FALSE(heard_after);
+    CHECK_FALSE(late_delivery);
   }
   const auto store = open_store(small_store(temp.path(), 1));
   RocksDisk disk(*store, [](std::vector<DiskEvent>) {});
@@ -354,13 +354,13 @@ TEST_CASE("rocks: a destroyed disk receives no events, but its commits are writt
 
 TEST_CASE("rocks: a failed write is reported once and terminates the process") {
   TempDir temp;
-  int ends[2];
-  REQUIRE(::pipe(ends) == 0);
+  int pipe_fds[2];
+  REQUIRE(::pipe(pipe_fds) == 0);
   const int pid = ::fork();
   REQUIRE(pid >= 0);
   if (pid == 0) {
     auto store = RocksStore::open(small_store(temp.path(), 1), [&](std::string_view text) {
-      if (::write(ends[1], text.data(), text.size()) < 0) ::_exit(1);
+      if (::write(pipe_fds[1], text.data(), text.size()) < 0) ::_exit(1);
     });
     if (!store.ok()) ::_exit(2);
     // Dropping the family without the store's knowledge makes RocksDB reject the write.
@@ -372,10 +372,10 @@ TEST_CASE("rocks: a failed write is reported once and terminates the process") {
     inbox.wait(1);
     ::_exit(4);
   }
-  ::close(ends[1]);
+  ::close(pipe_fds[1]);
   char text[512];
-  const ssize_t size = ::read(ends[0], text, sizeof text);
-  ::close(ends[0]);
+  const ssize_t size = ::read(pipe_fds[0], text, sizeof text);
+  ::close(pipe_fds[0]);
   int status = 0;
   ::waitpid(pid, &status, 0);
   REQUIRE(WIFEXITED(status));

@@ -18,18 +18,18 @@ namespace vordb::io {
 namespace {
 
 // This key exists while families are being recreated.
-constexpr char kRenewingKey[] = "renewing";
+constexpr char kRecreatingKey[] = "renewing";
 
 std::string family_name(Family family) {
-  return family == kMetaFamily ? "meta" : absl::StrCat(kDataFamilies, family);
+  return family == kMetaFamily ? "meta" : absl::StrCat(kDataFamilyPrefix, family);
 }
 
 std::optional<Family> family_of(const std::string& name) {
   if (name == family_name(kMetaFamily)) return kMetaFamily;
-  const size_t prefix = std::string_view(kDataFamilies).size();
+  const size_t prefix = std::string_view(kDataFamilyPrefix).size();
   uint32_t number = 0;
   const bool is_data =
-      name.starts_with(kDataFamilies) && absl::SimpleAtoi(name.substr(prefix), &number);
+      name.starts_with(kDataFamilyPrefix) && absl::SimpleAtoi(name.substr(prefix), &number);
   if (!is_data || number == 0 || number > UINT16_MAX) return std::nullopt;
   return Family(number);
 }
@@ -44,19 +44,19 @@ rocksdb::WriteOptions synced() {
 
 RocksFamilies::RocksFamilies(rocksdb::DB& db, const std::vector<Handle*>& handles,
                              uint16_t data_families, const rocksdb::ColumnFamilyOptions& options,
-                             std::shared_ptr<DamageWatch> damage)
+                             std::shared_ptr<CorruptionListener> listener)
     : db_(db),
-      damage_(std::move(damage)),
+      listener_(std::move(listener)),
       options_(std::make_unique<const rocksdb::ColumnFamilyOptions>(options)) {
   expect(data_families);
   for (Handle* handle : handles) {
     if (handle->GetName() == rocksdb::kDefaultColumnFamilyName) {
-      own_ = handle;
+      default_family_ = handle;
       continue;
     }
     const std::optional<Family> family = family_of(handle->GetName());
     if (!family) {
-      strange_ = true;
+      has_unknown_family_ = true;
       replaced_.push_back(handle);
       continue;
     }
@@ -71,27 +71,27 @@ RocksFamilies::~RocksFamilies() {
   };
   for (const std::atomic<Handle*>& handle : handles_) close(handle);
   for (Handle* handle : replaced_) close(handle);
-  close(own_);
+  close(default_family_);
 }
 
 void RocksFamilies::expect(uint16_t data_families) {
   while (size() <= data_families) handles_.emplace_back(nullptr);
 }
 
-bool RocksFamilies::whole() const {
+bool RocksFamilies::is_complete() const {
   return std::all_of(handles_.begin(), handles_.end(),
                      [](const std::atomic<Handle*>& handle) { return handle != nullptr; });
 }
 
-rocksdb::Status RocksFamilies::make_missing() {
-  for (Family at = 0; at < size(); ++at) {
-    if (handles_[at]) continue;
-    Handle* made = nullptr;
-    const rocksdb::Status status = db_.CreateColumnFamily(*options_, family_name(at), &made);
+rocksdb::Status RocksFamilies::create_missing() {
+  for (Family family = 0; family < size(); ++family) {
+    if (handles_[family]) continue;
+    Handle* created = nullptr;
+    const rocksdb::Status status = db_.CreateColumnFamily(*options_, family_name(family), &created);
     if (!status.ok()) return status;
-    handles_[at] = made;
+    handles_[family] = created;
   }
-  return db_.Delete(synced(), own_, kRenewingKey);
+  return db_.Delete(synced(), default_family_, kRecreatingKey);
 }
 
 RocksFamilies::Handle* RocksFamilies::at(Family family) const {
@@ -99,29 +99,29 @@ RocksFamilies::Handle* RocksFamilies::at(Family family) const {
   return handles_[family].load(std::memory_order_acquire);
 }
 
-rocksdb::Status RocksFamilies::renew(const std::vector<Family>& families) {
-  rocksdb::Status status = db_.Put(synced(), own_, kRenewingKey, "");
+rocksdb::Status RocksFamilies::recreate(const std::vector<Family>& families) {
+  rocksdb::Status status = db_.Put(synced(), default_family_, kRecreatingKey, "");
   for (const Family family : families) {
     Handle* const old = at(family);
-    Handle* made = nullptr;
+    Handle* created = nullptr;
     if (status.ok()) status = db_.DropColumnFamily(old);
-    if (status.ok()) status = db_.CreateColumnFamily(*options_, family_name(family), &made);
+    if (status.ok()) status = db_.CreateColumnFamily(*options_, family_name(family), &created);
     if (!status.ok()) return status;
-    handles_[family].store(made, std::memory_order_release);
+    handles_[family].store(created, std::memory_order_release);
     replaced_.push_back(old);
   }
-  damage_->forget();
-  return db_.Delete(synced(), own_, kRenewingKey);
+  listener_->clear();
+  return db_.Delete(synced(), default_family_, kRecreatingKey);
 }
 
-bool RocksFamilies::was_renewing() const {
+bool RocksFamilies::was_recreating() const {
   std::string value;
-  return db_.Get({}, own_, kRenewingKey, &value).ok();
+  return db_.Get({}, default_family_, kRecreatingKey, &value).ok();
 }
 
-bool RocksFamilies::damaged() {
-  if (!damage_->met()) return false;
-  if (damage_->calm()) return true;
+bool RocksFamilies::has_corruption() {
+  if (!listener_->detected()) return false;
+  if (listener_->mark_handled()) return true;
   for (Family family = kMetaFamily + 1; family < size(); ++family)
     db_.SetOptions(at(family), {{"disable_auto_compactions", "true"}}).PermitUncheckedError();
   return true;

@@ -22,10 +22,10 @@ struct ColumnFamilyOptions;
 
 namespace vordb::io {
 
-class DamageWatch;
+class CorruptionListener;
 
 // The name prefix of the data families.
-inline constexpr char kDataFamilies[] = "data";
+inline constexpr char kDataFamilyPrefix[] = "data";
 
 class RocksFamilies {
  public:
@@ -34,22 +34,23 @@ class RocksFamilies {
   // Takes ownership of the handles that `db` was opened with. The store is expected to have at
   // least `data_families` data families.
   RocksFamilies(rocksdb::DB& db, const std::vector<Handle*>& handles, uint16_t data_families,
-                const rocksdb::ColumnFamilyOptions& options, std::shared_ptr<DamageWatch> damage);
+                const rocksdb::ColumnFamilyOptions& options,
+                std::shared_ptr<CorruptionListener> listener);
   // Must run before the database is closed.
   ~RocksFamilies();
   RocksFamilies(const RocksFamilies&) = delete;
   RocksFamilies& operator=(const RocksFamilies&) = delete;
 
   // Whether the database has a column family that no VorDB store would have.
-  bool strange() const { return strange_; }
+  bool has_unknown_family() const { return has_unknown_family_; }
   // RocksDB's default family, which holds the store's own metadata and has no Family number.
-  Handle* own() const { return own_; }
+  Handle* default_family() const { return default_family_; }
   size_t size() const { return handles_.size(); }
   // Raises the expected number of data families to at least `data_families`.
   void expect(uint16_t data_families);
   // Whether all expected families exist.
-  bool whole() const;
-  rocksdb::Status make_missing();
+  bool is_complete() const;
+  rocksdb::Status create_missing();
 
   // Thread-safe.
   Handle* at(Family family) const;
@@ -57,21 +58,21 @@ class RocksFamilies {
   // Replaces each family with an empty one. Must not run concurrently with itself or with writes to
   // these families. A failure or crash can leave families missing, in which case was_recreating()
   // returns true.
-  rocksdb::Status renew(const std::vector<Family>& families);
-  bool was_renewing() const;
+  rocksdb::Status recreate(const std::vector<Family>& families);
+  bool was_recreating() const;
 
   // Whether a compaction has found corruption in a data family since the last recreate(). The first
   // call that returns true disables automatic compactions of the data families. They would fail
   // repeatedly and eventually stop all writes, which the node needs to hand off its intact data.
   // Thread-safe.
-  bool damaged();
+  bool has_corruption();
 
  private:
   rocksdb::DB& db_;
-  const std::shared_ptr<DamageWatch> damage_;
+  const std::shared_ptr<CorruptionListener> listener_;
   const std::unique_ptr<const rocksdb::ColumnFamilyOptions> options_;
-  Handle* own_ = nullptr;
-  bool strange_ = false;
+  Handle* default_family_ = nullptr;
+  bool has_unknown_family_ = false;
   std::deque<std::atomic<Handle*>> handles_;
   std::vector<Handle*> replaced_;
 };

@@ -19,7 +19,7 @@
 namespace vordb::io::rocks_families_test {
 namespace {
 
-constexpr Family kDamaged = 1, kSound = 2;
+constexpr Family kCorrupt = 1, kIntact = 2;
 
 void commit(RocksStore& store, Batch batch) {
   std::promise<void> durable;
@@ -52,7 +52,7 @@ rocksdb::Status compact(RocksStore& store, Family family) {
   return store.db().CompactRange(options, store.family(family), nullptr, nullptr);
 }
 
-void damage(RocksStore& store, Family family) {
+void corrupt_tables(RocksStore& store, Family family) {
   std::vector<rocksdb::LiveFileMetaData> files;
   store.db().GetLiveFilesMetaData(&files);
   for (const rocksdb::LiveFileMetaData& file : files) {
@@ -68,56 +68,56 @@ TEST_CASE(
   TempDir temp;
   {
     const auto store = open_store(small_store(temp.path()));
-    fill(*store, kDamaged);
-    fill(*store, kSound);
-    damage(*store, kDamaged);
-    CHECK_FALSE(store->damaged());
-    CHECK(compact(*store, kDamaged).IsCorruption());
-    CHECK(store->damaged());
-    fill(*store, kSound);
-    CHECK(records(*store, kSound) == 1000);
+    fill(*store, kCorrupt);
+    fill(*store, kIntact);
+    corrupt_tables(*store, kCorrupt);
+    CHECK_FALSE(store->has_corruption());
+    CHECK(compact(*store, kCorrupt).IsCorruption());
+    CHECK(store->has_corruption());
+    fill(*store, kIntact);
+    CHECK(records(*store, kIntact) == 1000);
 
     Batch erases;
-    erases.erase_family(kDamaged);
+    erases.erase_family(kCorrupt);
     commit(*store, std::move(erases));
-    CHECK_FALSE(store->damaged());
-    CHECK(records(*store, kDamaged) == 0);
-    fill(*store, kDamaged);
-    CHECK(compact(*store, kDamaged).ok());
-    CHECK(records(*store, kDamaged) == 1000);
+    CHECK_FALSE(store->has_corruption());
+    CHECK(records(*store, kCorrupt) == 0);
+    fill(*store, kCorrupt);
+    CHECK(compact(*store, kCorrupt).ok());
+    CHECK(records(*store, kCorrupt) == 1000);
   }
   const auto store = open_store(small_store(temp.path()));
-  CHECK(records(*store, kDamaged) == 1000);
-  CHECK(records(*store, kSound) == 1000);
+  CHECK(records(*store, kCorrupt) == 1000);
+  CHECK(records(*store, kIntact) == 1000);
 }
 
 TEST_CASE("rocks: corruption in the meta family stops writes") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path()));
   fill(*store, kMetaFamily);
-  damage(*store, kMetaFamily);
+  corrupt_tables(*store, kMetaFamily);
   CHECK(compact(*store, kMetaFamily).IsCorruption());
-  CHECK_FALSE(store->damaged());
-  CHECK(store->db().Put({}, store->family(kSound), "k", "v").IsCorruption());
+  CHECK_FALSE(store->has_corruption());
+  CHECK(store->db().Put({}, store->family(kIntact), "k", "v").IsCorruption());
 }
 
 TEST_CASE("rocks: a family whose recreation was interrupted by a crash is created at startup") {
   TempDir temp;
-  for (const bool noted : {true, false}) {
-    CAPTURE(noted);
+  for (const bool has_marker : {true, false}) {
+    CAPTURE(has_marker);
     {
       const auto store = open_store(small_store(temp.path()));
-      fill(*store, kSound);
-      if (noted) {
-        rocksdb::ColumnFamilyHandle* own = store->db().DefaultColumnFamily();
-        REQUIRE(store->db().Put({}, own, "renewing", "").ok());
+      fill(*store, kIntact);
+      if (has_marker) {
+        rocksdb::ColumnFamilyHandle* default_family = store->db().DefaultColumnFamily();
+        REQUIRE(store->db().Put({}, default_family, "renewing", "").ok());
       }
-      REQUIRE(store->db().DropColumnFamily(store->family(kDamaged)).ok());
+      REQUIRE(store->db().DropColumnFamily(store->family(kCorrupt)).ok());
     }
-    const auto again = RocksStore::open(small_store(temp.path()), nullptr);
-    CHECK(again.ok() == noted);
-    if (again.ok()) CHECK(records(**again, kDamaged) == 0);
-    if (again.ok()) CHECK(records(**again, kSound) == 1000);
+    const auto reopened = RocksStore::open(small_store(temp.path()), nullptr);
+    CHECK(reopened.ok() == has_marker);
+    if (reopened.ok()) CHECK(records(**reopened, kCorrupt) == 0);
+    if (reopened.ok()) CHECK(records(**reopened, kIntact) == 1000);
   }
 }
 
@@ -125,11 +125,11 @@ TEST_CASE("rocks: indexes and filters use no memory outside the block cache") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path()));
   Batch batch;
-  for (int key = 0; key < 50'000; ++key) batch.put(kSound, std::to_string(key), "v");
+  for (int key = 0; key < 50'000; ++key) batch.put(kIntact, std::to_string(key), "v");
   commit(*store, std::move(batch));
-  REQUIRE(store->db().Flush({}, store->family(kSound)).ok());
+  REQUIRE(store->db().Flush({}, store->family(kIntact)).ok());
   uint64_t bytes = 0;
-  REQUIRE(store->db().GetIntProperty(store->family(kSound),
+  REQUIRE(store->db().GetIntProperty(store->family(kIntact),
                                      rocksdb::DB::Properties::kEstimateTableReadersMem, &bytes));
   CHECK(bytes < 10'000);  // the filter alone has 62,500
 }
@@ -138,7 +138,7 @@ TEST_CASE("rocks: all families of a new store share one block cache") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path()));
   std::set<const rocksdb::Cache*> caches;
-  for (Family family = kMetaFamily; family <= kSound; ++family) {
+  for (Family family = kMetaFamily; family <= kIntact; ++family) {
     const auto& factory = store->db().GetOptions(store->family(family)).table_factory;
     caches.insert(factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache.get());
   }

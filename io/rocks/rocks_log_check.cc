@@ -35,7 +35,7 @@ class NoReplay : public rocksdb::WalFilter {
 
 using Logs = std::map<uint64_t, std::filesystem::path>;
 
-Logs logs_in(const std::string& directory, uint64_t oldest) {
+Logs list_logs(const std::string& directory, uint64_t oldest) {
   Logs logs;
   for (const auto& entry : std::filesystem::directory_iterator(directory)) {
     uint64_t number = 0;
@@ -46,50 +46,52 @@ Logs logs_in(const std::string& directory, uint64_t oldest) {
   return logs;
 }
 
-struct Damage {
+struct WalCorruption {
   uint64_t log = 0;
   uint64_t offset = 0;
-  std::string what;
+  std::string reason;
 };
 
 // Receives the WAL records in RocksDB's replay order, and finds the first corruption or sequence
 // gap.
-class Walk {
+class WalChecker {
  public:
   void record(uint64_t log, const LogRecord& record) {
     const bool begins_log = std::exchange(log_, log) != log;
     // Not corruption: an earlier recovery discarded a torn tail and continued in this file.
-    if (damage_ && begins_log && behind_ == 0 && record.sequence == next_) damage_.reset();
-    if (!damage_ && next_ != 0 && record.sequence != next_) {
-      damage(log, record.offset,
-             absl::StrCat("it has sequence number ", record.sequence, ", expected ", next_));
+    if (corruption_ && begins_log && records_after_ == 0 && record.sequence == next_sequence_)
+      corruption_.reset();
+    if (!corruption_ && next_sequence_ != 0 && record.sequence != next_sequence_) {
+      corruption(
+          log, record.offset,
+          absl::StrCat("it has sequence number ", record.sequence, ", expected ", next_sequence_));
     }
-    if (damage_) {
-      ++behind_;
-      last_behind_ = record.sequence + record.writes - 1;
+    if (corruption_) {
+      ++records_after_;
+      last_sequence_after_ = record.sequence + record.writes - 1;
     } else {
-      next_ = record.sequence + record.writes;
+      next_sequence_ = record.sequence + record.writes;
     }
   }
-  void damage(uint64_t log, uint64_t offset, std::string what) {
-    if (!damage_) damage_ = Damage{log, offset, std::move(what)};
+  void corruption(uint64_t log, uint64_t offset, std::string reason) {
+    if (!corruption_) corruption_ = WalCorruption{log, offset, std::move(reason)};
   }
 
-  const std::optional<Damage>& damage() const { return damage_; }
-  uint64_t next() const { return next_; }      // sequence after the last valid record
-  uint64_t behind() const { return behind_; }  // intact records after the corruption
-  uint64_t last_behind() const { return last_behind_; }
+  const std::optional<WalCorruption>& corruption() const { return corruption_; }
+  uint64_t next_sequence() const { return next_sequence_; }  // sequence after the last valid record
+  uint64_t records_after() const { return records_after_; }  // intact records after the corruption
+  uint64_t last_sequence_after() const { return last_sequence_after_; }
 
  private:
-  std::optional<Damage> damage_;
+  std::optional<WalCorruption> corruption_;
   uint64_t log_ = 0;
-  uint64_t next_ = 0;  // 0: unknown
-  uint64_t behind_ = 0;
-  uint64_t last_behind_ = 0;
+  uint64_t next_sequence_ = 0;  // 0: unknown
+  uint64_t records_after_ = 0;
+  uint64_t last_sequence_after_ = 0;
 };
 
-absl::Status walk_log(uint64_t number, const std::filesystem::path& path,
-                      const std::optional<LogMark>& mark, Walk& walk) {
+absl::Status check_log_file(uint64_t number, const std::filesystem::path& path,
+                            const std::optional<LogMark>& mark, WalChecker& checker) {
   std::error_code error;
   const uint64_t size = std::filesystem::file_size(path, error);
   std::string log(error ? 0 : size, '\0');
@@ -97,29 +99,29 @@ absl::Status walk_log(uint64_t number, const std::filesystem::path& path,
   if (error || !in.read(log.data(), std::streamsize(log.size())))
     return absl::UnavailableError(absl::StrCat("cannot read ", path.string()));
   LogVisitor visitor;
-  visitor.record = [&](const LogRecord& record) { walk.record(number, record); };
-  visitor.damage = [&](uint64_t offset, std::string_view what) {
-    walk.damage(number, offset, std::string(what));
+  visitor.on_record = [&](const LogRecord& record) { checker.record(number, record); };
+  visitor.on_corruption = [&](uint64_t offset, std::string_view reason) {
+    checker.corruption(number, offset, std::string(reason));
   };
   scan_log(log, number, visitor);
   if (mark && mark->log == number && log.size() < mark->bytes)
-    walk.damage(number, log.size(),
-                absl::StrCat("the file is truncated: ", mark->bytes, " bytes were synced"));
+    checker.corruption(number, log.size(),
+                       absl::StrCat("the file is truncated: ", mark->bytes, " bytes were synced"));
   return absl::OkStatus();
 }
 
-std::string sequences(uint64_t from, uint64_t to) {
+std::string describe_sequences(uint64_t from, uint64_t to) {
   if (from == 0) return absl::StrCat("sequence numbers up to ", to);
   return absl::StrCat("sequence numbers ", from, " to ", std::max(from, to));
 }
 
 // Returns the number of bytes from the corruption to the end of the last WAL file.
-uint64_t bytes_from(const Logs& logs, const Damage& damage) {
+uint64_t bytes_from(const Logs& logs, const WalCorruption& corruption) {
   uint64_t bytes = 0;
   std::error_code ignored;
-  for (auto at = logs.find(damage.log); at != logs.end(); ++at)
+  for (auto at = logs.find(corruption.log); at != logs.end(); ++at)
     bytes += std::filesystem::file_size(at->second, ignored);
-  return bytes - damage.offset;
+  return bytes - corruption.offset;
 }
 
 }  // namespace
@@ -133,12 +135,12 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
   probe.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
   // Disabling this option would modify the manifest, which a read-only open must not do.
   probe.track_and_verify_wals_in_manifest = true;
-  const std::vector<rocksdb::ColumnFamilyDescriptor> own = {
+  const std::vector<rocksdb::ColumnFamilyDescriptor> descriptors = {
       {rocksdb::kDefaultColumnFamilyName, family_options(options)}};
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* raw = nullptr;
   const rocksdb::Status opened =
-      rocksdb::DB::OpenForReadOnly(probe, options.directory, own, &handles, &raw);
+      rocksdb::DB::OpenForReadOnly(probe, options.directory, descriptors, &handles, &raw);
   if (opened.IsCorruption()) return absl::DataLossError(opened.ToString());
   if (!opened.ok()) return absl::UnavailableError(opened.ToString());
   const std::unique_ptr<rocksdb::DB> db(raw);
@@ -157,38 +159,43 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   std::optional<LogMark> mark;
   // A mark in an older WAL file is irrelevant, since that file has been flushed to tables.
   if (read.ok() && read->log >= oldest) mark = *read;
-  const Logs logs = logs_in(directory, oldest);
+  const Logs logs = list_logs(directory, oldest);
   if (mark && !logs.contains(mark->log)) {
     return absl::DataLossError(absl::StrFormat(
         "%s/%06u.log is missing: all writes in it are lost, including %u synced bytes", directory,
         mark->log, mark->bytes));
   }
-  Walk walk;
+  WalChecker checker;
   for (const auto& [number, path] : logs) {
-    if (absl::Status status = walk_log(number, path, mark, walk); !status.ok()) return status;
+    if (absl::Status status = check_log_file(number, path, mark, checker); !status.ok())
+      return status;
   }
-  if (!walk.damage()) return "";
-  const Damage& damage = *walk.damage();
-  const uint64_t bytes = bytes_from(logs, damage);
-  const std::string place = absl::StrCat(logs.at(damage.log).string(), ": the record at byte ",
-                                         damage.offset, " is corrupt (", damage.what, ")");
-  const bool was_synced =
-      mark && (damage.log < mark->log || (damage.log == mark->log && damage.offset < mark->bytes));
+  if (!checker.corruption()) return "";
+  const WalCorruption& corruption = *checker.corruption();
+  const uint64_t bytes = bytes_from(logs, corruption);
+  const std::string location =
+      absl::StrCat(logs.at(corruption.log).string(), ": the record at byte ", corruption.offset,
+                   " is corrupt (", corruption.reason, ")");
+  const bool was_synced = mark && (corruption.log < mark->log || (corruption.log == mark->log &&
+                                                                  corruption.offset < mark->bytes));
   if (was_synced) {
     return absl::DataLossError(
-        absl::StrCat(place, ": lost ", bytes, " bytes with ",
-                     sequences(walk.next(), std::max(mark->sequence, walk.last_behind())),
+        absl::StrCat(location, ": lost ", bytes, " bytes with ",
+                     describe_sequences(checker.next_sequence(),
+                                        std::max(mark->sequence, checker.last_sequence_after())),
                      "; the WAL was synced up to sequence number ", mark->sequence));
   }
-  const bool had_holes =
-      read.ok() ? read->buffered && (read->boot.empty() || read->boot != kernel_boot()) : buffered;
-  if (walk.behind() > 0 && !had_holes) {
-    return absl::DataLossError(absl::StrCat(
-        place, ": lost ", bytes, " bytes with ", sequences(walk.next(), walk.last_behind()),
-        "; intact records after the corruption: ", walk.behind()));
+  const bool may_have_holes =
+      read.ok() ? read->buffered && (read->boot_id.empty() || read->boot_id != kernel_boot_id())
+                : buffered;
+  if (checker.records_after() > 0 && !may_have_holes) {
+    return absl::DataLossError(
+        absl::StrCat(location, ": lost ", bytes, " bytes with ",
+                     describe_sequences(checker.next_sequence(), checker.last_sequence_after()),
+                     "; intact records after the corruption: ", checker.records_after()));
   }
-  return absl::StrCat(place, ": treating it as a torn write and discarding ", bytes,
-                      " bytes; intact records after the corruption: ", walk.behind());
+  return absl::StrCat(location, ": treating it as a torn write and discarding ", bytes,
+                      " bytes; intact records after the corruption: ", checker.records_after());
 }
 
 }  // namespace vordb::io

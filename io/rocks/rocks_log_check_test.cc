@@ -29,9 +29,9 @@ std::string key(int n) { return absl::StrCat("key", n); }
 
 // A store that crashed after `puts` synced writes, none of which the log mark covers. `ends` holds
 // the WAL offset after each write.
-class Crashed {
+class CrashedStore {
  public:
-  explicit Crashed(int puts, bool buffered = false) {
+  explicit CrashedStore(int puts, bool buffered = false) {
     RocksStoreOptions options = small_store(temp_.path() + "/live");
     options.buffered = buffered;
     const auto opened = RocksStore::open(options, nullptr);
@@ -60,12 +60,12 @@ class Crashed {
     fs::copy(saved(), directory());
   }
   void flip(uint64_t at, uint32_t bit) { flip_bit(log(), at, bit); }
-  void mark(uint64_t bytes, bool buffered = false, const std::string& boot = kernel_boot()) {
-    REQUIRE(write_log_mark(directory(), {number, bytes, sequence, buffered, boot}).ok());
+  void mark(uint64_t bytes, bool buffered = false, const std::string& boot_id = kernel_boot_id()) {
+    REQUIRE(write_log_mark(directory(), {number, bytes, sequence, buffered, boot_id}).ok());
   }
   absl::StatusOr<std::string> check() { return check_logs(directory(), number, false); }
   // Requires that opening the store fails with DataLoss, and returns the error message.
-  std::string refusal() {
+  std::string open_error() {
     const auto opened = RocksStore::open(small_store(directory()), nullptr);
     REQUIRE(absl::IsDataLoss(opened.status()));
     return text_of(opened.status());
@@ -99,7 +99,7 @@ class Crashed {
 };
 
 TEST_CASE("log check: after a crash, every write is present and nothing is logged") {
-  Crashed store(3);
+  CrashedStore store(3);
   CHECK(oldest_needed_log(small_store(store.directory())).value() <= store.number);
   CHECK(store.open_with(3).empty());
   CHECK(store.open_with(3).empty());
@@ -108,7 +108,7 @@ TEST_CASE("log check: after a crash, every write is present and nothing is logge
 TEST_CASE(
     "log check: a bit flip before the last record is rejected, and one in it discards that "
     "record") {
-  Crashed store(3);
+  CrashedStore store(3);
   for (uint64_t at = 0; at < store.ends[2]; ++at) {
     for (int bit = 0; bit < 8; ++bit) {
       INFO("byte " << at << ", bit " << bit);
@@ -128,10 +128,10 @@ TEST_CASE(
 TEST_CASE(
     "log check: the error names the file, offset and loss, and repeats until the loss is "
     "accepted") {
-  Crashed store(3);
+  CrashedStore store(3);
   store.flip(store.ends[0] + 20, 3);
   for (int start = 0; start < 2; ++start) {
-    const std::string text = store.refusal();
+    const std::string text = store.open_error();
     CAPTURE(text);
     CHECK(contains(text, store.log()));
     CHECK(contains(text, absl::StrCat("at byte ", store.ends[0])));
@@ -146,16 +146,16 @@ TEST_CASE(
 }
 
 TEST_CASE("log check: a missing log is rejected, even if it is the store's first") {
-  Crashed store(3);
+  CrashedStore store(3);
   fs::remove(store.log());
-  const std::string text = store.refusal();
+  const std::string text = store.open_error();
   CHECK(contains(text, store.log() + " is missing"));
   CHECK(contains(store.open_with(0, true), "acknowledged writes are lost"));
   CHECK(store.open_with(0).empty());
 }
 
 TEST_CASE("log check: a truncated, zeroed or overwritten tail is discarded and its size logged") {
-  Crashed store(3);
+  CrashedStore store(3);
   for (uint64_t size = store.ends[1]; size < store.ends[2]; ++size) {
     INFO("cut at " << size);
     store.restore();
@@ -176,7 +176,7 @@ TEST_CASE("log check: a truncated, zeroed or overwritten tail is discarded and i
 }
 
 TEST_CASE("log check: every byte that is marked as synced must be present") {
-  Crashed store(3);
+  CrashedStore store(3);
   for (uint64_t size = 0; size <= store.ends[2]; ++size) {
     INFO("cut at " << size);
     store.restore();
@@ -187,43 +187,43 @@ TEST_CASE("log check: every byte that is marked as synced must be present") {
   store.restore();
   store.mark(store.ends[2]);
   store.flip(store.ends[1] + 15, 0);
-  const std::string text = store.refusal();
+  const std::string text = store.open_error();
   CAPTURE(text);
   CHECK(contains(text, absl::StrCat("was synced up to sequence number ", store.sequence)));
 }
 
 TEST_CASE("log check: holes are tolerated in unsynced buffered records after a reboot") {
-  Crashed store(3);
+  CrashedStore store(3);
   store.mark(store.ends[0], true, "another boot");
   store.flip(store.ends[0] + 15, 0);
   CHECK(contains(store.open_with(1), "intact records after the corruption: 1"));
 
-  const auto refused = [&](bool buffered, const std::string& boot, uint64_t bytes) {
+  const auto is_rejected = [&](bool buffered, const std::string& boot_id, uint64_t bytes) {
     store.restore();
-    store.mark(bytes, buffered, boot);
+    store.mark(bytes, buffered, boot_id);
     store.flip(store.ends[0] + 15, 0);
     return absl::IsDataLoss(store.check().status());
   };
-  CHECK_FALSE(refused(true, "another boot", store.ends[0]));
-  CHECK_FALSE(refused(true, "", store.ends[0]));
-  CHECK(refused(true, kernel_boot(), store.ends[0]));
-  CHECK(refused(false, "another boot", store.ends[0]));
-  CHECK(refused(true, "another boot", store.ends[1]));
+  CHECK_FALSE(is_rejected(true, "another boot", store.ends[0]));
+  CHECK_FALSE(is_rejected(true, "", store.ends[0]));
+  CHECK(is_rejected(true, kernel_boot_id(), store.ends[0]));
+  CHECK(is_rejected(false, "another boot", store.ends[0]));
+  CHECK(is_rejected(true, "another boot", store.ends[1]));
 }
 
 TEST_CASE("log check: a store without a mark opens, but one with a corrupt mark does not") {
-  Crashed store(3);
+  CrashedStore store(3);
   const std::string mark = store.directory() + "/SYNCED";
   REQUIRE(fs::remove(mark));
   CHECK(store.open_with(3).empty());
   const std::string text = read_file(mark);
   for (size_t at = 0; at < text.size(); ++at) {
-    std::string damaged = text;
-    damaged[at] = char(damaged[at] ^ 1);
-    std::ofstream(mark, std::ios::trunc) << damaged;
+    std::string corrupt = text;
+    corrupt[at] = char(corrupt[at] ^ 1);
+    std::ofstream(mark, std::ios::trunc) << corrupt;
     CHECK(absl::IsDataLoss(read_log_mark(store.directory()).status()));
   }
-  CHECK(contains(store.refusal(), mark));
+  CHECK(contains(store.open_error(), mark));
   CHECK(contains(store.open_with(3, true), "acknowledged writes are lost"));
 }
 
@@ -243,7 +243,7 @@ TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   for (const auto& entry : fs::directory_iterator(temp.path()))
     if (entry.path().extension() == ".log") log = std::max(log, entry.path().string());
   CHECK(fs::file_size(log) == mark->bytes);
-  CHECK(mark->boot == kernel_boot());
+  CHECK(mark->boot_id == kernel_boot_id());
   fs::resize_file(log, mark->bytes - 1);
   const auto opened = RocksStore::open(small_store(temp.path()), nullptr);
   CHECK(absl::IsDataLoss(opened.status()));
@@ -351,7 +351,7 @@ TEST_CASE("log check: a fully flushed log is ignored, even if it reappears corru
 }
 
 TEST_CASE("log check: an interrupted recovery from a torn tail is not mistaken for corruption") {
-  Crashed store(3);
+  CrashedStore store(3);
   fs::resize_file(store.log(), store.ends[2] - 3);
   const std::string torn = store.directory() + "/../torn";
   fs::copy(store.log(), torn);

@@ -32,7 +32,7 @@ constexpr char kNewName[] = "/SYNCED.new";
 std::string to_text(const LogMark& mark) {
   const std::string text = absl::StrCat(
       "synced 1\nlog ", mark.log, "\nbytes ", mark.bytes, "\nsequence ", mark.sequence,
-      "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot, "\n");
+      "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot_id, "\n");
   return absl::StrCat(text, "crc32c ", absl::StrFormat("%08x", crc32c(text)), "\n");
 }
 
@@ -46,7 +46,7 @@ std::optional<LogMark> from_text(const std::string& text) {
     if (field.first == "sequence" && !absl::SimpleAtoi(field.second, &mark.sequence))
       return std::nullopt;
     if (field.first == "durability") mark.buffered = field.second == "buffered";
-    if (field.first == "boot") mark.boot = std::string(field.second);
+    if (field.first == "boot") mark.boot_id = std::string(field.second);
   }
   // Re-encoding must reproduce the input, which validates both the format and the checksum.
   return to_text(mark) == text ? std::optional(mark) : std::nullopt;
@@ -66,10 +66,10 @@ absl::Status sync_path(const std::string& path, int flags) {
 
 }  // namespace
 
-std::string kernel_boot() {
-  std::string boot;
-  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
-  return boot;
+std::string kernel_boot_id() {
+  std::string boot_id;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot_id;
+  return boot_id;
 }
 
 absl::StatusOr<LogMark> read_log_mark(const std::string& directory) {
@@ -126,7 +126,7 @@ std::optional<LogMark> LogMarker::current_end() const {
   std::unique_ptr<rocksdb::LogFile> log;
   if (!db_.GetCurrentWalFile(&log).ok() || !log) return std::nullopt;
   return LogMark{log->LogNumber(), log->SizeFileBytes(), db_.GetLatestSequenceNumber(), buffered_,
-                 boot_};
+                 boot_id_};
 }
 
 void LogMarker::write(const LogMark& mark) {

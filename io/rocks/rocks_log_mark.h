@@ -29,13 +29,13 @@ struct LogMark {
   uint64_t bytes = 0;     // synced length of that file; older files are fully synced
   uint64_t sequence = 0;  // sequence number of the last synced write
   bool buffered = false;  // records may be written before earlier ones are synced
-  std::string boot;       // kernel boot ID; empty if unknown
+  std::string boot_id;    // kernel boot ID; empty if unknown
 
   bool operator==(const LogMark&) const = default;
 };
 
 // Returns an ID that changes with every reboot, or an empty string if it is unavailable.
-std::string kernel_boot();
+std::string kernel_boot_id();
 
 // Returns NotFound if there is no mark, and DataLoss if it is corrupt.
 absl::StatusOr<LogMark> read_log_mark(const std::string& directory);
@@ -69,7 +69,7 @@ class LogMarker {
   const std::string directory_;
   const bool buffered_;
   const Log log_;
-  const std::string boot_ = kernel_boot();
+  const std::string boot_id_ = kernel_boot_id();
   bool failed_ = false;          // marker thread only
   std::optional<LogMark> last_;  // marker thread only
 

@@ -49,15 +49,15 @@ class Scanner {
       Fragment fragment;
       const char* const problem = parse(at, &fragment);
       if (!problem) {
-        take(at, fragment);
+        add_fragment(at, fragment);
         at = fragment.end;
         continue;
       }
-      visitor_.damage(open_ ? begin_ : at, problem);
-      open_ = false;
-      at = resynchronise(at);
+      visitor_.on_corruption(in_record_ ? begin_ : at, problem);
+      in_record_ = false;
+      at = resynchronize(at);
     }
-    if (open_) visitor_.damage(begin_, "missing last fragment");
+    if (in_record_) visitor_.on_corruption(begin_, "missing last fragment");
   }
 
  private:
@@ -86,29 +86,29 @@ class Scanner {
     return nullptr;
   }
 
-  void take(size_t at, const Fragment& fragment) {
+  void add_fragment(size_t at, const Fragment& fragment) {
     const bool begins = fragment.type == kFull || fragment.type == kFirst;
-    if (begins && open_) visitor_.damage(begin_, "missing last fragment");
-    if (!begins && !open_) return visitor_.damage(at, "missing first fragment");
+    if (begins && in_record_) visitor_.on_corruption(begin_, "missing last fragment");
+    if (!begins && !in_record_) return visitor_.on_corruption(at, "missing first fragment");
     if (begins) {
       begin_ = at;
       head_.clear();
     }
     head_ += fragment.bytes.substr(0, kBatchHeaderBytes - head_.size());
-    open_ = fragment.type == kFirst || fragment.type == kMiddle;
-    if (open_) return;
+    in_record_ = fragment.type == kFirst || fragment.type == kMiddle;
+    if (in_record_) return;
     if (head_.size() < kBatchHeaderBytes)
-      return visitor_.damage(begin_, "too short for a write batch");
+      return visitor_.on_corruption(begin_, "too short for a write batch");
     const LogRecord record{begin_, little_endian<uint64_t>(head_),
                            little_endian<uint32_t>(std::string_view(head_).substr(8))};
     sequence_ = record.sequence;
-    visitor_.record(record);
+    visitor_.on_record(record);
   }
 
   // Returns the next offset at which a record may start. The length field may be corrupt, so every
   // offset in the block is tried. A stored value could itself contain WAL bytes, so a candidate
   // must have a higher sequence number than the last intact record.
-  size_t resynchronise(size_t at) const {
+  size_t resynchronize(size_t at) const {
     const size_t end = std::min(block_end(at), log_.size());
     for (size_t next = at + 1; next + kHeaderBytes <= end; ++next) {
       if (log_[next + 6] == char(kNone)) continue;
@@ -127,7 +127,7 @@ class Scanner {
   const LogVisitor& visitor_;
   uint64_t sequence_ = 0;  // from the last intact record
   // The record that is being assembled from fragments.
-  bool open_ = false;
+  bool in_record_ = false;
   size_t begin_ = 0;
   std::string head_;
 };

@@ -20,10 +20,10 @@ struct LogRecord {
 };
 
 struct LogVisitor {
-  std::function<void(const LogRecord&)> record;  // called for each intact record
+  std::function<void(const LogRecord&)> on_record;  // called for each intact record
   // Called with the offset of a corrupt or incomplete record and the reason. The scan continues
   // afterwards.
-  std::function<void(uint64_t offset, std::string_view what)> damage;
+  std::function<void(uint64_t offset, std::string_view reason)> on_corruption;
 };
 
 // Visits the records in file order. `log` is the entire content of WAL file `number`.

@@ -52,17 +52,19 @@ WrittenLog write_log(const std::vector<size_t>& value_bytes, bool recyclable = f
 
 struct Scan {
   std::vector<uint64_t> sequences;
-  std::vector<uint64_t> damages;
+  std::vector<uint64_t> corruptions;
 };
 
 Scan scan(const std::string& bytes, uint64_t number) {
   Scan scan;
   LogVisitor visitor;
-  visitor.record = [&](const LogRecord& record) {
+  visitor.on_record = [&](const LogRecord& record) {
     CHECK(record.writes == 1);
     scan.sequences.push_back(record.sequence);
   };
-  visitor.damage = [&](uint64_t offset, std::string_view) { scan.damages.push_back(offset); };
+  visitor.on_corruption = [&](uint64_t offset, std::string_view) {
+    scan.corruptions.push_back(offset);
+  };
   scan_log(bytes, number, visitor);
   return scan;
 }
@@ -91,7 +93,7 @@ TEST_CASE(
       const WrittenLog log = write_log(sizes, recyclable);
       const Scan found = scan(log.bytes, log.number);
       CHECK(found.sequences == all_but(sizes.size(), sizes.size()));
-      CHECK(found.damages.empty());
+      CHECK(found.corruptions.empty());
     }
   }
 }
@@ -100,7 +102,7 @@ TEST_CASE("log scan: stale records in a recycled file are not accepted") {
   const WrittenLog log = write_log(kSmall, true);
   const Scan found = scan(log.bytes, log.number + 1);
   CHECK(found.sequences.empty());
-  CHECK_FALSE(found.damages.empty());
+  CHECK_FALSE(found.corruptions.empty());
 }
 
 TEST_CASE("log scan: any bit flip is detected and affects only its own record") {
@@ -114,8 +116,8 @@ TEST_CASE("log scan: any bit flip is detected and affects only its own record") 
         log.bytes[at] = char(log.bytes[at] ^ (1 << bit));
         const Scan found = scan(log.bytes, log.number);
         CHECK(found.sequences == all_but(kSmall.size(), record));
-        REQUIRE_FALSE(found.damages.empty());
-        CHECK(found.damages.front() == log.begin(record));
+        REQUIRE_FALSE(found.corruptions.empty());
+        CHECK(found.corruptions.front() == log.begin(record));
         log.bytes[at] = char(log.bytes[at] ^ (1 << bit));
       }
     }
@@ -132,7 +134,7 @@ TEST_CASE("log scan: a corrupt record that spans several blocks is skipped entir
     log.bytes[at] = char(log.bytes[at] ^ 0x10);
     const Scan found = scan(log.bytes, log.number);
     CHECK(found.sequences == all_but(sizes.size(), record));
-    CHECK_FALSE(found.damages.empty());
+    CHECK_FALSE(found.corruptions.empty());
     log.bytes[at] = char(log.bytes[at] ^ 0x10);
   }
 }
@@ -143,14 +145,14 @@ TEST_CASE("log scan: a truncated log yields its complete records and reports a p
     const size_t step = log.bytes.size() < 1000 ? 1 : 13;
     for (size_t size = 0; size < log.bytes.size(); size += step) {
       INFO("cut at " << size);
-      size_t whole = 0;
-      while (log.ends[whole] <= size) ++whole;
+      size_t complete = 0;
+      while (log.ends[complete] <= size) ++complete;
       const Scan found = scan(log.bytes.substr(0, size), log.number);
-      CHECK(found.sequences == all_but(whole, whole));
-      if (size == log.begin(whole)) {
-        CHECK(found.damages.empty());
+      CHECK(found.sequences == all_but(complete, complete));
+      if (size == log.begin(complete)) {
+        CHECK(found.corruptions.empty());
       } else {
-        CHECK(found.damages == std::vector<uint64_t>{log.begin(whole)});
+        CHECK(found.corruptions == std::vector<uint64_t>{log.begin(complete)});
       }
     }
   }
@@ -167,8 +169,8 @@ TEST_CASE("log scan: zeros and garbage after the last record yield no records") 
   for (const std::string& tail : {std::string(100000, '\0'), garbage}) {
     const Scan found = scan(log.bytes + tail, log.number);
     CHECK(found.sequences == all_but(kSmall.size(), kSmall.size()));
-    REQUIRE_FALSE(found.damages.empty());
-    CHECK(found.damages.front() == log.bytes.size());
+    REQUIRE_FALSE(found.corruptions.empty());
+    CHECK(found.corruptions.front() == log.bytes.size());
   }
 }
 
@@ -179,7 +181,7 @@ TEST_CASE("log scan: a log embedded in a truncated value is not mistaken for lat
   head[4] = '\xff';  // a length beyond the end of the file
   const Scan found = scan(outer.bytes + head + std::string(1, '\x01') + inner.bytes, outer.number);
   CHECK(found.sequences == all_but(8, 8));
-  CHECK(found.damages == std::vector<uint64_t>{outer.bytes.size()});
+  CHECK(found.corruptions == std::vector<uint64_t>{outer.bytes.size()});
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ class WalFailureListener : public rocksdb::EventListener {
 
 // Whether RocksDB's lock on `directory` is already held. This distinguishes a lock conflict from
 // other I/O errors without parsing error messages.
-bool locked(const std::string& directory) {
+bool is_store_locked(const std::string& directory) {
   rocksdb::Env* env = rocksdb::Env::Default();
   rocksdb::FileLock* lock = nullptr;
   if (!env->FileExists(directory + "/LOCK").ok()) return false;
@@ -84,7 +84,7 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
   std::unique_ptr<RocksStore> store(new RocksStore(options, std::move(fatal)));
   const DiskWatchdog::Operation opening = store->watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   if (absl::Status status = store->open_database(); !status.ok()) return status;
-  if (absl::Status status = store->complete_families(); !status.ok()) return status;
+  if (absl::Status status = store->create_missing_families(); !status.ok()) return status;
   store->reclaimer_ = std::make_unique<SpaceReclaimer>(
       *store->db_, *store->families_, *store->space_guard_,
       SpaceReclaimer::Options{options.reclaim_interval_ms, options.min_free_mb << 20});
@@ -131,7 +131,7 @@ rocksdb::ColumnFamilyHandle* RocksStore::family(Family family) const {
 
 uint16_t RocksStore::column_families() const { return uint16_t(families_->size() - 1); }
 
-bool RocksStore::damaged() { return families_->damaged(); }
+bool RocksStore::has_corruption() { return families_->has_corruption(); }
 
 StoreStats RocksStore::stats() const {
   return {monitor_->stalled_us(), monitor_->debt_bytes(), space_guard_->aborted_compactions()};
@@ -159,12 +159,12 @@ absl::Status RocksStore::open_database() {
   std::vector<std::string> names;
   const rocksdb::Status listed =
       rocksdb::DB::ListColumnFamilies(database_options(options_), options_.directory, &names);
-  if (!listed.ok()) return explain(listed);
+  if (!listed.ok()) return open_error(listed);
   return open_families(std::move(names));
 }
 
 // Returns the result of check_logs() for the WAL files that the store still needs.
-absl::StatusOr<std::string> RocksStore::look_at_logs() const {
+absl::StatusOr<std::string> RocksStore::check_wal() const {
   const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
   if (oldest.ok()) return check_logs(options_.directory, *oldest, options_.buffered);
   return absl::Status(
@@ -175,20 +175,20 @@ absl::StatusOr<std::string> RocksStore::look_at_logs() const {
 // Must run before RocksDB recovers the WAL, because recovery discards records permanently.
 absl::Status RocksStore::check_database() {
   // A WAL that another process is writing to would appear torn.
-  if (locked(options_.directory)) return in_use();
-  const absl::StatusOr<std::string> cut = look_at_logs();
-  const std::string text(cut.ok() ? *cut : cut.status().message());
-  if (absl::IsDataLoss(cut.status()) && !options_.accept_log_loss) {
+  if (is_store_locked(options_.directory)) return in_use_error();
+  const absl::StatusOr<std::string> discarded = check_wal();
+  const std::string text(discarded.ok() ? *discarded : discarded.status().message());
+  if (absl::IsDataLoss(discarded.status()) && !options_.accept_log_loss) {
     return absl::DataLossError(absl::StrCat(text,
                                             ". Restore the missing or corrupt file. In a cluster, "
                                             "replace this node (vordb-cli cluster replace) "
                                             "and start it with --fresh_start. To continue without "
                                             "the lost writes, start once with --accept-log-loss"));
   }
-  if (!cut.ok() && !absl::IsDataLoss(cut.status())) return cut.status();
+  if (!discarded.ok() && !absl::IsDataLoss(discarded.status())) return discarded.status();
   if (text.empty() || !options_.log) return absl::OkStatus();
   options_.log(
-      cut.ok()
+      discarded.ok()
           ? text
           : absl::StrCat("acknowledged writes are lost; continuing because of --accept-log-loss: ",
                          text));
@@ -201,51 +201,52 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   for (const std::string& name : names) descriptors.emplace_back(name, family);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
-  const auto damage = std::make_shared<DamageWatch>(kDataFamilies);
+  const auto listener = std::make_shared<CorruptionListener>(kDataFamilyPrefix);
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
-  database.listeners = {damage, watchdog_.new_progress_listener(), space_guard_->new_listener(),
+  database.listeners = {listener, watchdog_.new_progress_listener(), space_guard_->new_listener(),
                         monitor_, std::make_shared<WalFailureListener>(has_committed_, fatal_)};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
-  if (!opened.ok()) return explain(opened);
+  if (!opened.ok()) return open_error(opened);
   db_.reset(db);
   monitor_->update_debt(*db);
   families_ =
-      std::make_unique<RocksFamilies>(*db, handles, options_.column_families, family, damage);
-  if (!families_->strange()) return absl::OkStatus();
+      std::make_unique<RocksFamilies>(*db, handles, options_.column_families, family, listener);
+  if (!families_->has_unknown_family()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(options_.directory, " holds a RocksDB database that is not a VorDB store"));
 }
 
 // Creates the families of a new store, and those whose recreation was interrupted. If this is
 // interrupted by a crash, the next startup completes it.
-absl::Status RocksStore::complete_families() {
+absl::Status RocksStore::create_missing_families() {
   std::string format;
-  rocksdb::Status status = db_->Get({}, families_->own(), kFormatKey, &format);
-  if (!status.ok() && !status.IsNotFound()) return explain(status);
+  rocksdb::Status status = db_->Get({}, families_->default_family(), kFormatKey, &format);
+  if (!status.ok() && !status.IsNotFound()) return open_error(status);
   const bool is_new = status.IsNotFound();
   if (!is_new) {
-    if (absl::Status known = check_format(format); !known.ok()) return known;
-    if (families_->whole()) return absl::OkStatus();
-    if (!families_->was_renewing())
+    if (absl::Status checked = check_format(format); !checked.ok()) return checked;
+    if (families_->is_complete()) return absl::OkStatus();
+    if (!families_->was_recreating())
       return absl::DataLossError(
           absl::StrCat(options_.directory, " is missing some of its column families"));
   }
-  if (status = families_->make_missing(); !status.ok()) return explain(status);
+  if (status = families_->create_missing(); !status.ok()) return open_error(status);
   if (!is_new) return absl::OkStatus();
   rocksdb::WriteBatch batch;
   rocksdb::WriteOptions synced;
   synced.sync = true;
-  batch.Put(families_->own(), kFormatKey, absl::StrCat(kFormat));
-  batch.Put(families_->own(), kFamiliesKey, absl::StrCat(families_->size() - 1));
+  batch.Put(families_->default_family(), kFormatKey, absl::StrCat(kFormat));
+  batch.Put(families_->default_family(), kFamiliesKey, absl::StrCat(families_->size() - 1));
   status = db_->Write(synced, &batch);
-  return status.ok() ? absl::OkStatus() : explain(status);
+  return status.ok() ? absl::OkStatus() : open_error(status);
 }
 
 absl::Status RocksStore::check_format(const std::string& format) {
   std::string count_text;
-  const rocksdb::Status status = db_->Get({}, families_->own(), kFamiliesKey, &count_text);
+  const rocksdb::Status status =
+      db_->Get({}, families_->default_family(), kFamiliesKey, &count_text);
   uint32_t found_format = 0, count = 0;
   if (!status.ok() || !absl::SimpleAtoi(format, &found_format) ||
       !absl::SimpleAtoi(count_text, &count)) {
@@ -267,7 +268,7 @@ absl::Status RocksStore::check_format(const std::string& format) {
 }
 
 // Converts the RocksDB status of a failed open into an error for the operator.
-absl::Status RocksStore::explain(const rocksdb::Status& status) const {
+absl::Status RocksStore::open_error(const rocksdb::Status& status) const {
   const std::string text =
       absl::StrCat("the data directory ", options_.directory, ": ", status.ToString());
   if (status.IsCorruption()) {
@@ -276,11 +277,11 @@ absl::Status RocksStore::explain(const rocksdb::Status& status) const {
         ". In a cluster, start this node once with --fresh-start and seed_nodes: it discards its "
         "data and copies the other replicas. Otherwise restore a backup");
   }
-  if (!db_ && locked(options_.directory)) return in_use();
+  if (!db_ && is_store_locked(options_.directory)) return in_use_error();
   return absl::UnavailableError(text);
 }
 
-absl::Status RocksStore::in_use() const {
+absl::Status RocksStore::in_use_error() const {
   return absl::FailedPreconditionError(
       absl::StrCat("the data directory ", options_.directory, " is in use by another process"));
 }
@@ -289,19 +290,19 @@ FreeSpace RocksStore::free_space() {
   const uint64_t reserve = options_.min_free_mb << 20;
   const uint64_t now_us = steady_us();
   const uint64_t checked_us = space_checked_us_.load(std::memory_order_relaxed);
-  const uint64_t committed = committed_since_look_.load(std::memory_order_relaxed);
+  const uint64_t committed = committed_since_check_.load(std::memory_order_relaxed);
   if (checked_us != 0 && now_us - checked_us < kSpaceCheckUs && committed <= reserve / 16) {
     return free_space_.load(std::memory_order_relaxed);
   }
   space_checked_us_.store(now_us, std::memory_order_relaxed);
-  committed_since_look_.store(0, std::memory_order_relaxed);
+  committed_since_check_.store(0, std::memory_order_relaxed);
   struct statvfs stats;
   // If statvfs() fails, the file system is treated as full.
-  const bool answers = ::statvfs(options_.directory.c_str(), &stats) == 0;
-  const uint64_t free = answers ? uint64_t(stats.f_bavail) * stats.f_frsize : 0;
-  const FreeSpace space = answers && free >= reserve       ? FreeSpace::kEnough
-                          : answers && free >= reserve / 2 ? FreeSpace::kLow
-                                                           : FreeSpace::kLittle;
+  const bool has_stats = ::statvfs(options_.directory.c_str(), &stats) == 0;
+  const uint64_t free = has_stats ? uint64_t(stats.f_bavail) * stats.f_frsize : 0;
+  const FreeSpace space = has_stats && free >= reserve       ? FreeSpace::kEnough
+                          : has_stats && free >= reserve / 2 ? FreeSpace::kLow
+                                                             : FreeSpace::kCritical;
   free_space_.store(space, std::memory_order_relaxed);
   return space;
 }

@@ -91,13 +91,13 @@ class RocksStore {
   // The number of data families, which is at least the number requested in open().
   uint16_t column_families() const;
   // Implements Disk::has_corruption().
-  bool damaged();
+  bool has_corruption();
   // Compares the file system's free space with min_free_mb. The result is cached for 100 ms, or
   // until a sixteenth of min_free_mb has been committed. Thread-safe.
   FreeSpace free_space();
   void note_committed(uint64_t bytes) {
     has_committed_.store(true, std::memory_order_relaxed);
-    committed_since_look_.fetch_add(bytes, std::memory_order_relaxed);
+    committed_since_check_.fetch_add(bytes, std::memory_order_relaxed);
   }
 
   // Never waits for the device. Any thread.
@@ -113,13 +113,13 @@ class RocksStore {
  private:
   RocksStore(RocksStoreOptions options, Fatal fatal);
   absl::Status open_database();
-  absl::StatusOr<std::string> look_at_logs() const;
+  absl::StatusOr<std::string> check_wal() const;
   absl::Status check_database();
   absl::Status open_families(const std::vector<std::string>& names);
-  absl::Status complete_families();
+  absl::Status create_missing_families();
   absl::Status check_format(const std::string& format);
-  absl::Status explain(const rocksdb::Status& status) const;
-  absl::Status in_use() const;
+  absl::Status open_error(const rocksdb::Status& status) const;
+  absl::Status in_use_error() const;
 
   RocksStoreOptions options_;
   Fatal fatal_;
@@ -131,7 +131,7 @@ class RocksStore {
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilies> families_;
   std::atomic<uint64_t> space_checked_us_{0};
-  std::atomic<uint64_t> committed_since_look_{0};  // bytes
+  std::atomic<uint64_t> committed_since_check_{0};  // bytes
   std::atomic<FreeSpace> free_space_{FreeSpace::kEnough};
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReadPool> read_pool_;

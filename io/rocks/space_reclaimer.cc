@@ -100,7 +100,7 @@ void SpaceReclaimer::run_round() {
   bool reclaimed = false;
   for (Family family = kMetaFamily + 1; family < states_.size(); ++family) {
     // After corruption, compactions would fail until the node has erased its data.
-    if (stop_ || families_.damaged()) return;
+    if (stop_ || families_.has_corruption()) return;
     FamilyState& state = states_[family];
     const uint64_t start_us = steady_us();
     const bool paused = interval_us > 0 && start_us < state.paused_until_us;
@@ -121,7 +121,7 @@ void SpaceReclaimer::run_round() {
   // The write-ahead logs hold the deleted data too, until every family in them is flushed.
   rocksdb::FlushOptions flush;
   flush.allow_write_stall = true;
-  db_.Flush(flush, {families_.own(), families_.at(kMetaFamily)}).PermitUncheckedError();
+  db_.Flush(flush, {families_.default_family(), families_.at(kMetaFamily)}).PermitUncheckedError();
 }
 
 // A changed family is due once it has been idle for an interval, or at its deadline.

@@ -43,25 +43,25 @@ absl::Status FrameClient::flush() { return stream_->send(std::exchange(out_, {})
 
 absl::Status FrameClient::receive(pb::Response* response) {
   for (;;) {
-    const size_t have = in_.size() - taken_;
+    const size_t available = in_.size() - consumed_;
     uint32_t size = 0;
-    if (have >= sizeof size) {
-      std::memcpy(&size, in_.data() + taken_, sizeof size);
+    if (available >= sizeof size) {
+      std::memcpy(&size, in_.data() + consumed_, sizeof size);
       size = ntohl(size);
       if (size > kFrameBytesMax)
         return absl::DataLossError(
             "invalid frame length in the response; check that this is the node's TCP client port");
     }
-    if (have >= sizeof size && have - sizeof size >= size) {
-      const bool parsed = response->ParseFromArray(in_.data() + taken_ + sizeof size, int(size));
-      taken_ += sizeof size + size;
-      if (taken_ == in_.size()) in_.clear(), taken_ = 0;
+    if (available >= sizeof size && available - sizeof size >= size) {
+      const bool parsed = response->ParseFromArray(in_.data() + consumed_ + sizeof size, int(size));
+      consumed_ += sizeof size + size;
+      if (consumed_ == in_.size()) in_.clear(), consumed_ = 0;
       if (!parsed)
         return absl::DataLossError(
             "cannot decode the response; check that this is the node's TCP client port");
       return absl::OkStatus();
     }
-    in_.erase(0, std::exchange(taken_, 0));
+    in_.erase(0, std::exchange(consumed_, 0));
     if (absl::Status status = stream_->receive(&in_); !status.ok()) return status;
   }
 }

@@ -48,7 +48,7 @@ class FrameClient {
   std::unique_ptr<ClientStream> stream_;
   std::string out_;
   std::string in_;
-  size_t taken_ = 0;
+  size_t consumed_ = 0;
 };
 
 }  // namespace vordb::io

@@ -12,7 +12,7 @@ namespace vordb::io {
 namespace {
 
 // The response bytes that one connection may buffer. Beyond this, large read results are rejected.
-constexpr uint64_t kAnswerBytesHeld = 32u << 20;
+constexpr uint64_t kHeldResponseBytesMax = 32u << 20;
 // Under memory pressure, only requests and responses above this size are rejected.
 constexpr uint64_t kLargeBytes = 64u << 10;
 
@@ -22,7 +22,7 @@ uint64_t bytes_of(const ClientReply& reply) {
   return bytes;
 }
 
-ClientError short_of_memory(std::string message, std::string hint) {
+ClientError memory_limit_error(std::string message, std::string hint) {
   return {.code = ErrorCode::kUnavailable,
           .outcome = Outcome::kRejected,
           .message = std::move(message),
@@ -35,15 +35,15 @@ ClientError short_of_memory(std::string message, std::string hint) {
 
 bool FrameConnection::prepare_read() {
   size_t wanted = 0;
-  if (in_.unused().size() >= kFrameHeaderBytes) {
-    wanted = kFrameHeaderBytes + read_big_endian<uint32_t>(in_.unused());
+  if (in_.unread().size() >= kFrameHeaderBytes) {
+    wanted = kFrameHeaderBytes + read_big_endian<uint32_t>(in_.unread());
   }
   reserve_input(wanted);
-  const uint64_t over_small = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
-  hold(int64_t(over_small) - int64_t(buffer_held_));
-  buffer_held_ = over_small;
-  if (buffer_held_ == 0 || frames_.held_bytes <= frames_.options.max_held_bytes) return true;
-  refuse_and_close(ErrorCode::kUnavailable, "the memory limit for incomplete frames is exceeded",
+  const uint64_t excess_bytes = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
+  adjust_held_bytes(int64_t(excess_bytes) - int64_t(buffer_held_bytes_));
+  buffer_held_bytes_ = excess_bytes;
+  if (buffer_held_bytes_ == 0 || frames_.held_bytes <= frames_.options.max_held_bytes) return true;
+  reject_and_close(ErrorCode::kUnavailable, "the memory limit for incomplete frames is exceeded",
                    "try again later");
   return false;
 }
@@ -54,7 +54,7 @@ uint32_t FrameConnection::frame_bytes_max() const {
 }
 
 bool FrameConnection::has_frame() const {
-  const std::string_view bytes = in_.unused();
+  const std::string_view bytes = in_.unread();
   if (bytes.size() < kFrameHeaderBytes) return false;
   const uint32_t length = read_big_endian<uint32_t>(bytes);
   return length > frame_bytes_max() || bytes.size() - kFrameHeaderBytes >= length;
@@ -62,23 +62,23 @@ bool FrameConnection::has_frame() const {
 
 void FrameConnection::handle_input() {
   while (!closed_ && !close_after_ && !paused() && has_frame()) {
-    const std::string_view bytes = in_.unused();
+    const std::string_view bytes = in_.unread();
     const uint32_t length = read_big_endian<uint32_t>(bytes);
     if (length > frame_bytes_max()) {
-      refuse_long_frame();
+      reject_oversized_frame();
       break;
     }
-    in_.use(kFrameHeaderBytes + length);
+    in_.consume(kFrameHeaderBytes + length);
     handle_frame(bytes.substr(kFrameHeaderBytes, length));
   }
 }
 
-void FrameConnection::refuse_long_frame() {
+void FrameConnection::reject_oversized_frame() {
   if (!login_.allows_large_requests()) {
-    const ClientError error = login_.refuse_stranger("request");
-    return refuse_and_close(error.code, error.message, error.hint);
+    const ClientError error = login_.reject_unauthenticated("request");
+    return reject_and_close(error.code, error.message, error.hint);
   }
-  refuse_and_close(ErrorCode::kTooLarge, "the frame is too large",
+  reject_and_close(ErrorCode::kTooLarge, "the frame is too large",
                    "the limit is " + std::to_string(frames_.options.max_frame_bytes) + " bytes");
 }
 
@@ -88,7 +88,7 @@ bool FrameConnection::log_in(uint32_t request_id, const Credentials& credentials
   if (!error) return true;
   shared_->metrics.login_failed(Protocol::kTcp);
   if (login_.has_failed_too_often()) close_after_ = true;
-  refuse(request_id, *std::move(error), 0, Operation::kPing, false);
+  reject(request_id, *std::move(error), 0, Operation::kPing, false);
   return false;
 }
 
@@ -99,57 +99,59 @@ void FrameConnection::handle_frame(std::string_view frame) {
   auto error = shared_->codec.decode(frame, &request_id, &request, &credentials);
   if (credentials && !log_in(request_id, *credentials)) return;
   if (error) {
-    const bool known =
+    const bool is_known_operation =
         error->code != ErrorCode::kUndecodable && request.operation != Operation::kPing;
-    return refuse(request_id, std::move(*error), uint32_t(frame.size()), request.operation, known);
+    return reject(request_id, std::move(*error), uint32_t(frame.size()), request.operation,
+                  is_known_operation);
   }
   request.user = login_.user();
   if (request.user == kNoUser && row_of(request.operation).right != Right::kNone) {
-    return refuse(request_id, login_.refuse_stranger(to_string(request.operation)),
+    return reject(request_id, login_.reject_unauthenticated(to_string(request.operation)),
                   uint32_t(frame.size()), request.operation, true);
   }
   if (frame.size() > kLargeBytes && frames_.held_bytes > frames_.options.max_held_bytes) {
-    return refuse(
+    return reject(
         request_id,
-        short_of_memory("the memory limit for large requests is exceeded", "try again later"),
+        memory_limit_error("the memory limit for large requests is exceeded", "try again later"),
         uint32_t(frame.size()), request.operation, true);
   }
   const uint32_t number = ring_.push();
-  FrameRequest& waiting = ring_.at(number);
-  waiting.request_id = request_id;
-  waiting.operation = request.operation;
-  waiting.by_bucket_type = request.by_bucket_type;
-  waiting.bytes = uint32_t(frame.size());
-  waiting.start_us = last_active_us_;
-  waiting.key.assign(mutates(request.operation) ? std::string_view()
+  FrameRequest& pending = ring_.at(number);
+  pending.request_id = request_id;
+  pending.operation = request.operation;
+  pending.by_bucket_type = request.by_bucket_type;
+  pending.bytes = uint32_t(frame.size());
+  pending.start_us = last_active_us_;
+  pending.key.assign(mutates(request.operation) ? std::string_view()
                                                 : std::string_view(request.key));
-  waiting.user = request.user;
-  if (shared_->access.users.is_on()) waiting.bucket.assign(coordinator::bucket_named(request));
-  requests_bytes_ += waiting.bytes;
-  hold(waiting.bytes);
+  pending.user = request.user;
+  if (shared_->access.users.is_enabled())
+    pending.bucket.assign(coordinator::target_bucket_name(request));
+  requests_bytes_ += pending.bytes;
+  adjust_held_bytes(pending.bytes);
   submit(number, std::move(request));
 }
 
-void FrameConnection::refuse(uint32_t request_id, ClientError error, uint32_t bytes,
+void FrameConnection::reject(uint32_t request_id, ClientError error, uint32_t bytes,
                              Operation operation, bool counted) {
   const uint32_t number = ring_.push();
-  FrameRequest& waiting = ring_.at(number);
-  waiting.request_id = request_id;
-  waiting.operation = operation;
-  waiting.by_bucket_type = false;
-  waiting.counted = counted;
-  waiting.bytes = bytes;
-  waiting.start_us = last_active_us_;
-  waiting.user = kNoUser;
-  waiting.key.clear();
+  FrameRequest& pending = ring_.at(number);
+  pending.request_id = request_id;
+  pending.operation = operation;
+  pending.by_bucket_type = false;
+  pending.counted = counted;
+  pending.bytes = bytes;
+  pending.start_us = last_active_us_;
+  pending.user = kNoUser;
+  pending.key.clear();
   requests_bytes_ += bytes;
-  hold(bytes);
+  adjust_held_bytes(bytes);
   complete(number, ClientReply::failed(std::move(error)));
 }
 
-void FrameConnection::refuse_and_close(ErrorCode code, std::string message, std::string hint) {
+void FrameConnection::reject_and_close(ErrorCode code, std::string message, std::string hint) {
   close_after_ = true;
-  refuse(0,
+  reject(0,
          {.code = code,
           .outcome = Outcome::kRejected,
           .message = std::move(message),
@@ -159,36 +161,37 @@ void FrameConnection::refuse_and_close(ErrorCode code, std::string message, std:
 
 // ---- output ----
 
-bool FrameConnection::too_much_for_now(const ClientReply& reply) const {
+bool FrameConnection::exceeds_memory_budget(const ClientReply& reply) const {
   const uint64_t held = unsent_bytes() + ring_.held_bytes();
-  if (held < kAnswerBytesHeld && frames_.held_bytes < frames_.options.max_held_bytes) return false;
+  if (held < kHeldResponseBytesMax && frames_.held_bytes < frames_.options.max_held_bytes)
+    return false;
   return bytes_of(reply) > kLargeBytes;
 }
 
-void FrameConnection::write_answer(const FrameRequest& waiting, ClientReply&& reply,
-                                   std::string* out) {
-  login_.review(waiting.user, waiting.operation, waiting.bucket, &reply);
-  if (waiting.counted) {
-    shared_->metrics.count(counted_operation(waiting.operation, waiting.by_bucket_type, reply),
-                           Protocol::kTcp, status_of(reply), steady_us() - waiting.start_us);
+void FrameConnection::write_response(const FrameRequest& pending, ClientReply&& reply,
+                                     std::string* out) {
+  login_.audit_reply(pending.user, pending.operation, pending.bucket, &reply);
+  if (pending.counted) {
+    shared_->metrics.count(counted_operation(pending.operation, pending.by_bucket_type, reply),
+                           Protocol::kTcp, status_of(reply), steady_us() - pending.start_us);
   }
-  requests_bytes_ -= waiting.bytes;
-  hold(-int64_t(waiting.bytes));
+  requests_bytes_ -= pending.bytes;
+  adjust_held_bytes(-int64_t(pending.bytes));
   if (closed_) return;
-  if (!mutates(waiting.operation) && too_much_for_now(reply)) {
+  if (!mutates(pending.operation) && exceeds_memory_budget(reply)) {
     reply = ClientReply::failed(
-        short_of_memory("too many large responses are buffered",
-                        "read the pending responses before sending more requests"));
+        memory_limit_error("too many large responses are buffered",
+                           "read the pending responses before sending more requests"));
   }
   const size_t before = out->size();
-  shared_->codec.encode(waiting.request_id, waiting.key, std::move(reply), out);
-  hold(int64_t(out->size() - before));
+  shared_->codec.encode(pending.request_id, pending.key, std::move(reply), out);
+  adjust_held_bytes(int64_t(out->size() - before));
 }
 
 bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
-  if (!ring_.waits(number)) return false;
-  ring_.answer(number, &out_, [&](const FrameRequest& waiting, std::string* out) {
-    write_answer(waiting, std::move(reply), out);
+  if (!ring_.is_pending(number)) return false;
+  ring_.respond(number, &out_, [&](const FrameRequest& pending, std::string* out) {
+    write_response(pending, std::move(reply), out);
   });
   after_complete();
   return true;
@@ -205,10 +208,10 @@ void FrameConnection::finish() {
 
 void FrameConnection::on_closed() {
   // Requests in flight stay charged until their replies arrive and are discarded.
-  hold(int64_t(requests_bytes_) - int64_t(held_bytes_));
+  adjust_held_bytes(int64_t(requests_bytes_) - int64_t(held_bytes_));
 }
 
-void FrameConnection::hold(int64_t bytes) {
+void FrameConnection::adjust_held_bytes(int64_t bytes) {
   held_bytes_ += uint64_t(bytes);
   const uint64_t charge = login_.is_restricted() ? 0 : held_bytes_;
   frames_.held_bytes += charge - std::exchange(charged_bytes_, charge);

@@ -14,15 +14,18 @@
 namespace vordb::io {
 
 struct FrameShared : ServerShared {
-  FrameShared(boost::asio::io_context& io, Backend& to, ShardMetrics& counts, ClientAccess& checks,
-              const ConnectionLimits& bounds, FrameServerOptions with)
-      : ServerShared(io, to, counts, checks, Protocol::kTcp, bounds), options(with) {}
+  FrameShared(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
+              ClientAccess& client_access, const ConnectionLimits& connection_limits,
+              FrameServerOptions server_options)
+      : ServerShared(io, node_backend, shard_metrics, client_access, Protocol::kTcp,
+                     connection_limits),
+        options(server_options) {}
 
   const FrameServerOptions options;
   uint64_t held_bytes = 0;  // total of all connections, limited by options.max_held_bytes
 };
 
-struct FrameRequest : WaitingRequest {
+struct FrameRequest : PendingRequest {
   uint32_t request_id = 0;
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;
@@ -33,11 +36,11 @@ struct FrameRequest : WaitingRequest {
   std::string key;     // echoed in the response
   std::string bucket;  // for the audit log
 
-  void forget() {
-    answered = false;
+  void reset() {
+    completed = false;
     counted = true;
     clear_for_reuse(key);
-    clear_for_reuse(answer);
+    clear_for_reuse(encoded_response);
   }
 };
 
@@ -52,25 +55,25 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
  private:
   void handle_input() override;
   bool prepare_read() override;
-  void on_sent(size_t bytes) override { hold(-int64_t(bytes)); }
+  void on_sent(size_t bytes) override { adjust_held_bytes(-int64_t(bytes)); }
   void on_closed() override;
 
   bool has_frame() const;
   uint32_t frame_bytes_max() const;
-  void refuse_long_frame();
+  void reject_oversized_frame();
   bool log_in(uint32_t request_id, const Credentials& credentials);
   void handle_frame(std::string_view frame);
-  void refuse(uint32_t request_id, ClientError error, uint32_t bytes, Operation operation,
+  void reject(uint32_t request_id, ClientError error, uint32_t bytes, Operation operation,
               bool counted);
-  void refuse_and_close(ErrorCode code, std::string message, std::string hint);
-  void write_answer(const FrameRequest& waiting, ClientReply&& reply, std::string* out);
-  bool too_much_for_now(const ClientReply& reply) const;
-  void hold(int64_t bytes);
+  void reject_and_close(ErrorCode code, std::string message, std::string hint);
+  void write_response(const FrameRequest& pending, ClientReply&& reply, std::string* out);
+  bool exceeds_memory_budget(const ClientReply& reply) const;
+  void adjust_held_bytes(int64_t bytes);
 
   FrameShared& frames_;  // *shared_
   uint64_t held_bytes_ = 0;
   uint64_t charged_bytes_ = 0;  // the part of held_bytes_ counted in FrameShared
-  uint64_t buffer_held_ = 0;
+  uint64_t buffer_held_bytes_ = 0;
 };
 
 }  // namespace vordb::io

@@ -28,8 +28,8 @@ TEST_CASE("frame limits: a schema violation is reported to the backend") {
   CHECK(read_response(client).error().code() == "BAD_REQUEST");
   fixture.thread.run([&] {
     CHECK(fixture.backend.seen.empty());
-    REQUIRE(fixture.backend.broken.size() == 1);
-    CHECK(fixture.backend.broken[0].find("PutRequest.key") == 0);
+    REQUIRE(fixture.backend.violated_constraints.size() == 1);
+    CHECK(fixture.backend.violated_constraints[0].find("PutRequest.key") == 0);
   });
 }
 
@@ -43,7 +43,7 @@ TEST_CASE("frame limits: a very large frame is transferred intact") {
 }
 
 TEST_CASE("frame limits: reading pauses while too many requests are in flight") {
-  FrameFixture fixture({.max_unanswered = 10});
+  FrameFixture fixture({.max_in_flight = 10});
   fixture.backend.hold = true;
   size_t window = 10;
   SUBCASE("up to max_in_flight") {}
@@ -56,11 +56,11 @@ TEST_CASE("frame limits: reading pauses while too many requests are in flight") 
   for (uint32_t id = 0; id < 100; ++id) stream += put_frame(id, "k", "v");
   client.send(stream);
   fixture.wait_for_requests(window);
-  for (size_t answered = 0; answered < 100; ++answered) {
-    fixture.wait_for_requests(answered + 1);
+  for (size_t completed = 0; completed < 100; ++completed) {
+    fixture.wait_for_requests(completed + 1);
     fixture.thread.run([&] {
-      CHECK(fixture.backend.seen.size() <= answered + window);
-      CHECK(fixture.backend.answer_held(answered));
+      CHECK(fixture.backend.seen.size() <= completed + window);
+      CHECK(fixture.backend.respond_to_held(completed));
     });
   }
   for (uint32_t id = 0; id < 100; ++id) CHECK(read_response(client).request_id() == id);
@@ -68,13 +68,13 @@ TEST_CASE("frame limits: reading pauses while too many requests are in flight") 
 
 TEST_CASE("frame limits: a client that does not read gets backpressure, and others are served") {
   FrameFixture fixture;
-  RawClient deaf(fixture.port);
+  RawClient non_reader(fixture.port);
   const std::string value(100000, 'x');
-  deaf.send(put_frame(0, "k", value));
-  CHECK(read_response(deaf).has_ok());
+  non_reader.send(put_frame(0, "k", value));
+  CHECK(read_response(non_reader).has_ok());
   std::string stream;
   for (uint32_t id = 1; id <= 2000; ++id) stream += get_frame(id, "k");
-  deaf.send(stream);
+  non_reader.send(stream);
   RawClient other(fixture.port);
   for (uint32_t id = 0; id < 50; ++id) {
     other.send(get_frame(id, "k"));
@@ -82,7 +82,7 @@ TEST_CASE("frame limits: a client that does not read gets backpressure, and othe
   }
   // 2,000 responses are 200 MB, far more than the socket buffers plus the limit.
   CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) < 500);
-  for (uint32_t id = 1; id <= 2000; ++id) CHECK(read_response(deaf).request_id() == id);
+  for (uint32_t id = 1; id <= 2000; ++id) CHECK(read_response(non_reader).request_id() == id);
 }
 
 TEST_CASE("frame limits: the request window stays small until responses prove to be small") {
@@ -94,15 +94,15 @@ TEST_CASE("frame limits: the request window stays small until responses prove to
   client.send(stream);
   fixture.wait_for_requests(16);
   CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) == 16);
-  size_t most = 0;
-  for (size_t answered = 0; answered < 1000; ++answered) {
-    fixture.wait_for_requests(answered + 1);
+  size_t max_in_flight = 0;
+  for (size_t completed = 0; completed < 1000; ++completed) {
+    fixture.wait_for_requests(completed + 1);
     fixture.thread.run([&] {
-      most = std::max(most, fixture.backend.seen.size() - answered);
-      CHECK(fixture.backend.answer_held(answered));
+      max_in_flight = std::max(max_in_flight, fixture.backend.seen.size() - completed);
+      CHECK(fixture.backend.respond_to_held(completed));
     });
   }
-  CHECK(most > 500);
+  CHECK(max_in_flight > 500);
   for (uint32_t id = 0; id < 1000; ++id) CHECK(read_response(client).request_id() == id);
 }
 
@@ -117,18 +117,18 @@ TEST_CASE("frame limits: large responses beyond the memory limit are rejected, n
   fixture.thread.run([&] {
     fixture.backend.values["k"] = std::string(1u << 20, 'x');
     // The first request completes last, so the other responses must be buffered.
-    for (size_t index = 10; index-- > 0;) fixture.backend.answer_held(index);
+    for (size_t index = 10; index-- > 0;) fixture.backend.respond_to_held(index);
   });
-  size_t values = 0, refused = 0;
+  size_t values = 0, rejected = 0;
   for (uint32_t id = 0; id < 10; ++id) {
     const pb::Response response = read_response(client);
     CHECK(response.request_id() == id);
     values += response.has_value();
-    refused += response.has_error() && response.error().outcome() == pb::REJECTED;
+    rejected += response.has_error() && response.error().outcome() == pb::REJECTED;
   }
   CHECK(values >= 3);
   CHECK(values <= 5);
-  CHECK(values + refused == 10);
+  CHECK(values + rejected == 10);
 }
 
 TEST_CASE("frame limits: the total memory for incomplete frames is bounded") {
@@ -159,7 +159,7 @@ TEST_CASE("frame limits: connections over the limit get an error response") {
   fourth.send(put_frame(1, "k", "v"));
   CHECK(read_response(fourth).has_ok());
   CHECK(fixture.thread.get<uint64_t>(
-            [&] { return fixture.metrics.connections(Protocol::kTcp).refused; }) == 1);
+            [&] { return fixture.metrics.connections(Protocol::kTcp).rejected; }) == 1);
 }
 
 TEST_CASE("frame limits: idle connections are closed unless they await a response") {
@@ -170,7 +170,7 @@ TEST_CASE("frame limits: idle connections are closed unless they await a respons
   fixture.wait_for_requests(1);
   RawClient idle(fixture.port);
   CHECK(idle.read_to_end() == "");  // by now, the other connection would have timed out
-  fixture.thread.run([&] { CHECK(fixture.backend.answer_held(0)); });
+  fixture.thread.run([&] { CHECK(fixture.backend.respond_to_held(0)); });
   CHECK(read_response(waiting).has_ok());
 }
 

@@ -13,7 +13,7 @@ ConnectionLimits frame_limits(const FrameServerOptions& options) {
           .max_frame_bytes = options.max_frame_bytes,
           .idle_timeout_ms = options.idle_timeout_ms,
           .kept_buffer_bytes = 256u << 10,
-          .max_unanswered = options.max_unanswered,
+          .max_in_flight = options.max_in_flight,
           .max_request_bytes = 16u << 20,
           .max_response_bytes = 8u << 20,
           .max_unsent_bytes = options.max_unsent_bytes};

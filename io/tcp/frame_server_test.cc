@@ -57,8 +57,8 @@ TEST_CASE("frames: responses are sent in request order, whatever the completion 
     for (uint32_t id = 0; id < 10; ++id)
       CHECK(fixture.backend.seen[id].key == "k" + std::to_string(id));
     for (const size_t index : {7, 9, 1, 0, 8, 3, 2, 6, 5, 4})
-      CHECK(fixture.backend.answer_held(index));
-    CHECK(!fixture.backend.answer_held(4));  // already completed
+      CHECK(fixture.backend.respond_to_held(index));
+    CHECK(!fixture.backend.respond_to_held(4));  // already completed
   });
   for (uint32_t id = 0; id < 10; ++id) CHECK(read_response(client).request_id() == id);
 }
@@ -124,8 +124,8 @@ TEST_CASE("frames: a rejection is sent after the responses to earlier requests")
               std::string("\xff\xff\xff\xff", 4));
   fixture.wait_for_requests(2);
   fixture.thread.run([&] {
-    fixture.backend.answer_held(1);
-    fixture.backend.answer_held(0);
+    fixture.backend.respond_to_held(1);
+    fixture.backend.respond_to_held(0);
   });
   CHECK(read_response(client).request_id() == 1);
   CHECK(read_response(client).error().code() == "INVALID_REQUEST");
@@ -141,11 +141,11 @@ TEST_CASE("frames: a half-closed client receives its responses, and a partial fr
   const std::string truncated = put_frame(3, "k", "v");
   client.send(put_frame(1, "k", "v") + put_frame(2, "k", "v") +
               truncated.substr(0, truncated.size() - 1));
-  client.shut_sending();
+  client.shutdown_write();
   fixture.wait_for_requests(2);
   fixture.thread.run([&] {
-    fixture.backend.answer_held(1);
-    fixture.backend.answer_held(0);
+    fixture.backend.respond_to_held(1);
+    fixture.backend.respond_to_held(0);
   });
   CHECK(read_response(client).request_id() == 1);
   CHECK(read_response(client).request_id() == 2);
@@ -166,9 +166,9 @@ TEST_CASE("frames: replies for a disconnected client are discarded") {
   other.send(put_frame(3, "other", "v"));
   fixture.wait_for_requests(3);
   fixture.thread.run([&] {
-    CHECK(fixture.backend.answer_held(2));
-    fixture.backend.answer_held(1);
-    fixture.backend.answer_held(0);
+    CHECK(fixture.backend.respond_to_held(2));
+    fixture.backend.respond_to_held(1);
+    fixture.backend.respond_to_held(0);
   });
   CHECK(read_response(other).request_id() == 3);
   fixture.wait_for([&] { return fixture.server->connections() == 1; });
@@ -176,7 +176,7 @@ TEST_CASE("frames: replies for a disconnected client are discarded") {
   RawClient next(fixture.port);
   next.send(put_frame(4, "next", "v"));
   fixture.wait_for_requests(4);
-  fixture.thread.run([&] { CHECK(!fixture.backend.answer_held(0)); });
+  fixture.thread.run([&] { CHECK(!fixture.backend.respond_to_held(0)); });
 }
 
 TEST_CASE("frames: stop completes the requests in flight and then closes") {
@@ -188,7 +188,7 @@ TEST_CASE("frames: stop completes the requests in flight and then closes") {
   fixture.wait_for([&] { return fixture.server->connections() == 2; });
   fixture.thread.run([&] { fixture.server->stop(); });
   CHECK(idle.read_to_end() == "");
-  fixture.thread.run([&] { fixture.backend.answer_held(0); });
+  fixture.thread.run([&] { fixture.backend.respond_to_held(0); });
   CHECK(read_response(busy).request_id() == 1);
   CHECK(busy.read_to_end() == "");
   fixture.wait_for([&] { return fixture.server->connections() == 0; });

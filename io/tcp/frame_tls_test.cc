@@ -17,7 +17,7 @@ struct TlsFixture : FrameFixture {
       : FrameFixture(options, tls) {
     const CertifiedKey pair = issue_certificate(new_authority(), {"node1"}, 1).value();
     trust.fingerprint = parse_certificate(pair.certificate)->fingerprint;
-    thread.run([&] { access.tls.use(server_context(pair).value()); });
+    thread.run([&] { access.tls.set_context(server_context(pair).value()); });
   }
   absl::StatusOr<FrameClient> connect(int timeout_ms = 20000) {
     return FrameClient::connect("127.0.0.1", port, timeout_ms, {.tls = trust});
@@ -61,7 +61,7 @@ TEST_CASE("tls: a stopping server completes the requests in flight") {
   f.thread.run([&] { f.server->stop(); });
   pb::Response response;
   CHECK(!f.connect().value().call(get, &response).ok());
-  f.thread.run([&] { f.backend.answer_held(0); });
+  f.thread.run([&] { f.backend.respond_to_held(0); });
   CHECK((client.receive(&response).ok() && response.has_not_found()));
   CHECK(absl::IsUnavailable(client.receive(&response)));
 }
@@ -81,7 +81,7 @@ TEST_CASE(
 }
 
 TEST_CASE("tls: a client that sends nothing or stalls in its handshake is disconnected") {
-  TlsFixture f({.silence = 500ms, .timeout = 50ms});
+  TlsFixture f({.first_byte_timeout = 500ms, .handshake_timeout = 50ms});
   RawClient silent(f.port), stalled(f.port);
   stalled.send(kStartOfHello);
   CHECK(stalled.read_to_end() == "");
@@ -90,18 +90,19 @@ TEST_CASE("tls: a client that sends nothing or stalls in its handshake is discon
 }
 
 TEST_CASE("tls: a client waits for a handshake slot and preempts a stalled handshake") {
-  for (const bool gives_way : {false, true}) {
-    TlsFixture f({.handshakes_max = 1, .timeout = 1h, .slow = gives_way ? 50ms : 1h});
+  for (const bool preempts : {false, true}) {
+    TlsFixture f(
+        {.handshakes_max = 1, .handshake_timeout = 1h, .slow_threshold = preempts ? 50ms : 1h});
     RawClient stalled(f.port);
     stalled.send(kStartOfHello);
-    CHECK(f.connect(gives_way ? 20000 : 200).ok() == gives_way);
+    CHECK(f.connect(preempts ? 20000 : 200).ok() == preempts);
     stalled.close();
     CHECK(f.connect().ok());
   }
 }
 
 TEST_CASE("tls: at the connection limit, a client without a completed handshake is evicted") {
-  TlsFixture f({.silence = 1h, .timeout = 1h}, {.max_connections = 1});
+  TlsFixture f({.first_byte_timeout = 1h, .handshake_timeout = 1h}, {.max_connections = 1});
   RawClient attacker(f.port);
   SUBCASE("silent") {}
   SUBCASE("stalled") { attacker.send(kStartOfHello); }
@@ -113,7 +114,7 @@ TEST_CASE("tls: at the connection limit, a client without a completed handshake 
 }
 
 TEST_CASE("tls: the next handshake goes to the address with the fewest connections") {
-  TlsFixture f({.handshakes_max = 1, .timeout = 1h, .slow = 1h});
+  TlsFixture f({.handshakes_max = 1, .handshake_timeout = 1h, .slow_threshold = 1h});
   const auto send_and_sync = [&](RawClient& client, const std::string& bytes) {
     client.send(bytes);
     RawClient plain(f.port);

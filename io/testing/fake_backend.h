@@ -21,19 +21,21 @@ class FakeBackend : public Backend {
 
   void submit(ClientRequest&& request) override {
     seen.push_back(request);
-    if (!hold) deliver(request.client, answer(request));
+    if (!hold) deliver(request.client, execute(request));
   }
 
   bool is_saturated = false;
   bool saturated() const override { return is_saturated; }
 
-  void violated(std::string_view constraint) override { broken.emplace_back(constraint); }
-  std::vector<std::string> broken;
+  void on_schema_violation(std::string_view constraint) override {
+    violated_constraints.emplace_back(constraint);
+  }
+  std::vector<std::string> violated_constraints;
 
   // Responds to the held request `seen[index]`.
-  bool answer_held(size_t index) { return deliver(seen[index].client, answer(seen[index])); }
+  bool respond_to_held(size_t index) { return deliver(seen[index].client, execute(seen[index])); }
 
-  ClientReply answer(const ClientRequest& request) {
+  ClientReply execute(const ClientRequest& request) {
     ClientReply reply;
     reply.operation = request.operation;
     reply.timestamp_ms = 1000 + seen.size();

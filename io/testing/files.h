@@ -41,18 +41,18 @@ inline std::string read_file(const std::string& path) {
 
 // Flips bit `bit` of the byte at `offset`. Returns false if the file does not exist, for example
 // because a running node has just compacted it.
-inline bool try_flip_bit(const std::string& path, uint64_t at, uint32_t bit) {
+inline bool try_flip_bit(const std::string& path, uint64_t offset, uint32_t bit) {
   std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(std::streamoff(at));
+  file.seekg(std::streamoff(offset));
   const char byte = char(uint8_t(file.get()) ^ uint8_t(1u << bit));
-  file.seekp(std::streamoff(at));
+  file.seekp(std::streamoff(offset));
   file.put(byte);
   return file.good();
 }
 
 // Like try_flip_bit(), but fails the test if the file does not exist.
-inline void flip_bit(const std::string& path, uint64_t at, uint32_t bit) {
-  REQUIRE(try_flip_bit(path, at, bit));
+inline void flip_bit(const std::string& path, uint64_t offset, uint32_t bit) {
+  REQUIRE(try_flip_bit(path, offset, bit));
 }
 
 }  // namespace vordb::io

@@ -44,55 +44,55 @@ struct SocketPair {
     int ends[2];
     const int failed = socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends);
     VORDB_ASSERT(failed == 0, "socketpair() failed, probably because descriptors are leaked");
-    stranger = ends[0];
+    client = ends[0];
     node.assign(tcp::v4(), ends[1]);
   }
-  ~SocketPair() { close(stranger); }
+  ~SocketPair() { close(client); }
 
   std::string received() const {
     char bytes[65536];
-    return {bytes, size_t(std::max<ssize_t>(recv(stranger, bytes, sizeof bytes, 0), 0))};
+    return {bytes, size_t(std::max<ssize_t>(recv(client, bytes, sizeof bytes, 0), 0))};
   }
 
-  int stranger = -1;
+  int client = -1;
   tcp::socket node{loop};
 };
 
 template <typename Server>
-void converse(Server& server, const std::vector<std::string>& parts) {
+void send_input(Server& server, const std::vector<std::string>& parts) {
   SocketPair pair;
-  const auto settle = [&] {
+  const auto drain = [&] {
     do loop.restart();
     while (loop.poll() > 0 || !pair.received().empty());
   };
   server.adopt(std::move(pair.node));
   for (const std::string& part : parts) {
-    send(pair.stranger, part.data(), part.size(), MSG_NOSIGNAL);
-    settle();
+    send(pair.client, part.data(), part.size(), MSG_NOSIGNAL);
+    drain();
   }
-  shutdown(pair.stranger, SHUT_WR);
-  settle();
+  shutdown(pair.client, SHUT_WR);
+  drain();
   VORDB_ASSERT(server.connections() == 0, "a connection must close when its client disconnects");
 }
 
 struct ClientPorts {
   ClientPorts() {
-    access.users.use_admin_secrets({new_secret()});
+    access.users.set_admin_secrets({new_secret()});
     backend.deliver = [this](ClientId client, ClientReply reply) {
       return is_http(client) ? http.deliver(client, std::move(reply))
                              : frames.deliver(client, std::move(reply));
     };
   }
 
-  void run(uint8_t setup, const std::vector<std::string>& parts) {
+  void run(uint8_t mode, const std::vector<std::string>& parts) {
     const auto configuration = std::make_shared<Configuration>();
     configuration->epoch = kAnonymousId;
-    if (setup & kWithAnonymous) configuration->users = {{kAnonymousId, "anonymous", {}, {}}};
-    access.users.use(configuration);
-    access.tls.use(setup & kWithTls ? certificate : nullptr);
+    if (mode & kWithAnonymous) configuration->users = {{kAnonymousId, "anonymous", {}, {}}};
+    access.users.set_configuration(configuration);
+    access.tls.set_context(mode & kWithTls ? certificate : nullptr);
     node.last_change.request = 1;
-    if (port_name == "--http") converse(http, parts);
-    if (port_name == "--frames") converse(frames, parts);
+    if (port_name == "--http") send_input(http, parts);
+    if (port_name == "--frames") send_input(frames, parts);
     VORDB_ASSERT(node.last_change.request == 1,
                  "an unauthenticated client must not run admin commands");
     for (const ClientRequest& request : std::exchange(backend.seen, {})) {
@@ -101,7 +101,7 @@ struct ClientPorts {
                    "an unauthenticated client must not act as a user");
     }
     backend.values.clear();
-    backend.broken.clear();
+    backend.violated_constraints.clear();
   }
 
   const TlsContext certificate = *server_context(*issue_certificate(new_authority(), {"n"}, 1));
@@ -116,10 +116,10 @@ struct ClientPorts {
 
 struct PeerPort {
   explicit PeerPort(bool with_secret) {
-    if (with_secret) shared->security.use({new_secret()});
+    if (with_secret) shared->security.set_secrets({new_secret()});
   }
   void on_message() const {
-    VORDB_ASSERT(!shared->security.is_on(),
+    VORDB_ASSERT(!shared->security.is_enabled(),
                  "a secured node must not accept messages from a non-member");
   }
 
@@ -128,15 +128,15 @@ struct PeerPort {
       loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
 };
 
-void run_input(uint8_t setup, std::vector<std::string> parts) {
+void run_input(uint8_t mode, std::vector<std::string> parts) {
   // Never destroyed, because OpenSSL is cleaned up at exit before the loop releases its references.
   static ClientPorts& clients = *new ClientPorts;
   static PeerPort &open = *new PeerPort(false), &secured = *new PeerPort(true);
-  if (port_name != "--peer") return clients.run(setup, parts);
-  if (setup & kInBatches) {
+  if (port_name != "--peer") return clients.run(mode, parts);
+  if (mode & kInBatches) {
     for (std::string& part : parts) part.insert(0, batch_header(1, std::vector{part}));
   }
-  converse((setup & kWithTls ? secured : open).receiver, parts);
+  send_input((mode & kWithTls ? secured : open).receiver, parts);
 }
 
 // Returns the TLS ClientHello of a node with a different cluster secret.
@@ -144,7 +144,7 @@ std::string client_hello() {
   SocketPair pair;
   Socket socket(std::move(pair.node));
   PeerSecurity security;
-  security.use({new_secret()});
+  security.set_secrets({new_secret()});
   security.encrypt(socket, TlsRole::kClient);
   socket.async_handshake([](Socket::Error, size_t) {});
   socket.close();
@@ -158,7 +158,7 @@ std::vector<std::pair<std::string, std::string>> seeds() {
   login.mutable_auth()->set_user("admin");
   login.mutable_auth()->set_secret("guess");
   pb::PeerHello hello;
-  PeerShared({}, "m", kSilentLog).say_hello(&hello);
+  PeerShared({}, "m", kSilentLog).fill_hello(&hello);
   pb::PeerMessage message;
   message.mutable_cluster_message()->mutable_heartbeat()->set_boot(1);
   const size_t header = empty_batch().size();
@@ -185,9 +185,9 @@ extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   }
   int number = 0;
   for (const auto& [first, second] : seeds()) {
-    for (char setup = 0; setup < 8; ++setup) {
+    for (char mode = 0; mode < 8; ++mode) {
       std::ofstream(std::string((*argv)[2]) + "/seed" + std::to_string(++number))
-          << setup << char(first.size()) << first << second;
+          << mode << char(first.size()) << first << second;
     }
   }
   return 0;

@@ -26,8 +26,8 @@ class FakeNode : public NodeAdmin {
   AdminOutcome outcome;
   ClusterChange last_change;
 
-  void status(Answer<NodeStatus> done) override { done(state); }
-  void members(Answer<MembersInfo> done) override {
+  void status(AdminCallback<NodeStatus> done) override { done(state); }
+  void members(AdminCallback<MembersInfo> done) override {
     MemberInfo member;
     member.node_id = "node1";
     member.address = "127.0.0.1:7001";
@@ -37,23 +37,23 @@ class FakeNode : public NodeAdmin {
     member.features = {"short-replicas"};
     done({{member}});
   }
-  void ring(Answer<RingInfo> done) override {
+  void ring(AdminCallback<RingInfo> done) override {
     done({4, 2, {"short-replicas"}, {{4, {"node1"}, {}}, {4, {"node1"}, {"node2"}}}});
   }
-  void handoff(Answer<HandoffInfo> done) override { done({}); }
-  void repair(Answer<RepairInfo> done) override { done({}); }
-  void plan(PlanQuestion question, Answer<PlanInfo> done) override {
+  void handoff(AdminCallback<HandoffInfo> done) override { done({}); }
+  void repair(AdminCallback<RepairInfo> done) override { done({}); }
+  void plan(PlanRequest query, AdminCallback<PlanInfo> done) override {
     PlanInfo plan;
-    plan.node_id = question.node_id;
+    plan.node_id = query.node_id;
     done(plan);
   }
-  void change(ClusterChange change, Answer<AdminOutcome> done) override {
+  void change(ClusterChange change, AdminCallback<AdminOutcome> done) override {
     last_change = std::move(change);
     done(outcome);
   }
-  void full_sync(Answer<AdminOutcome> done) override { done(outcome); }
+  void full_sync(AdminCallback<AdminOutcome> done) override { done(outcome); }
   // Responds from another thread, as a real scrape of several shards does.
-  void metrics(Answer<std::string> done) override {
+  void metrics(AdminCallback<std::string> done) override {
     std::thread([done = std::move(done)] { done("# HELP x y\n# TYPE x counter\nx 1\n"); }).join();
   }
 };
@@ -107,28 +107,28 @@ class HttpFixture {
   uint16_t port = 0;
 };
 
-struct HttpAnswerText {
+struct RawHttpResponse {
   int status = 0;
   std::string head;  // status line and headers, without the final blank line
   std::string body;
 
-  bool has(const std::string& header_line) const {
+  bool has_header(const std::string& header_line) const {
     return head.find("\r\n" + header_line) != std::string::npos;
   }
 };
 
 // Reads one response. Pass `with_body` = false for the response to a HEAD request.
-inline HttpAnswerText read_answer(RawClient& client, bool with_body = true) {
-  HttpAnswerText answer;
-  answer.head = client.read_through("\r\n\r\n");
-  answer.head.resize(answer.head.size() - 4);
-  REQUIRE(answer.head.rfind("HTTP/1.1 ", 0) == 0);
-  answer.status = std::stoi(answer.head.substr(9, 3));
-  const size_t length = answer.head.find("\r\nContent-Length: ");
+inline RawHttpResponse read_http_response(RawClient& client, bool with_body = true) {
+  RawHttpResponse response;
+  response.head = client.read_through("\r\n\r\n");
+  response.head.resize(response.head.size() - 4);
+  REQUIRE(response.head.rfind("HTTP/1.1 ", 0) == 0);
+  response.status = std::stoi(response.head.substr(9, 3));
+  const size_t length = response.head.find("\r\nContent-Length: ");
   if (length != std::string::npos && with_body) {
-    answer.body = client.read(size_t(std::stoul(answer.head.substr(length + 18))));
+    response.body = client.read(size_t(std::stoul(response.head.substr(length + 18))));
   }
-  return answer;
+  return response;
 }
 
 inline std::string request(const std::string& method, const std::string& target,

@@ -61,9 +61,9 @@ class RawClient {
     if (source != nullptr) socket_.bind({boost::asio::ip::make_address(source), 0});
     socket_.connect({boost::asio::ip::make_address("127.0.0.1"), port});
     socket_.set_option(boost::asio::ip::tcp::no_delay(true));
-    const timeval fuse{20, 0};
-    setsockopt(socket_.native_handle(), SOL_SOCKET, SO_RCVTIMEO, &fuse, sizeof fuse);
-    setsockopt(socket_.native_handle(), SOL_SOCKET, SO_SNDTIMEO, &fuse, sizeof fuse);
+    const timeval timeout{20, 0};
+    setsockopt(socket_.native_handle(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    setsockopt(socket_.native_handle(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   }
 
   void send(std::string_view bytes) { boost::asio::write(socket_, boost::asio::buffer(bytes)); }
@@ -86,7 +86,7 @@ class RawClient {
     }
   }
 
-  void shut_sending() { socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_send); }
+  void shutdown_write() { socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_send); }
   void close() { socket_.close(); }
 
   // Reads exactly `count` bytes. Throws if the connection closes first.

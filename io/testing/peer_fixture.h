@@ -52,7 +52,7 @@ class ReceivingSide {
         PeerReceiver::Routes{
             3,
             [this](uint16_t shard, ReceivedMessage& received) {
-              arrived.push_back({shard, received.by.to, std::move(*received.message)});
+              arrived.push_back({shard, received.delivery.to, std::move(*received.message)});
             },
             [this] { ++batches; }});
     thread.run([&] {
@@ -138,7 +138,7 @@ inline pb::PeerMessage heartbeat(uint64_t wall_ms) {
   return message;
 }
 
-inline std::string greeting(uint32_t version_min = 1, uint32_t version_max = 1) {
+inline std::string hello_batch(uint32_t version_min = 1, uint32_t version_max = 1) {
   pb::PeerHello hello;
   hello.set_version_min(version_min);
   hello.set_version_max(version_max);
@@ -155,10 +155,10 @@ Message read_single(RawClient& client) {
   size_t wanted = 0;
   const char* problem = "";
   REQUIRE(read_batch(bytes, 1u << 20, &batch, &wanted, &problem) == PeerParse::kBatch);
-  std::string_view one;
+  std::string_view encoded;
   Message message;
-  REQUIRE(next_message(&batch.payload, &one));
-  REQUIRE(message.ParseFromArray(one.data(), int(one.size())));
+  REQUIRE(next_message(&batch.payload, &encoded));
+  REQUIRE(message.ParseFromArray(encoded.data(), int(encoded.size())));
   return message;
 }
 

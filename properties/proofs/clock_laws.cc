@@ -35,7 +35,7 @@ HlcClock any_clock(const Instant& now) {
   return clock;
 }
 
-bool tick_is_above_all_before() {
+bool tick_exceeds_earlier_timestamps() {
   const Instant then = any_instant();
   HlcClock clock = any_clock(then);
   const Hlc last = clock.last();
@@ -61,16 +61,16 @@ bool tick_is_not_behind_wall_clock() {
 bool lead_does_not_grow() {
   const Instant then{Any::up_to(Hlc::kMsMax), Number(any_number(60))};
   const HlcClock clock = any_clock(then);
-  const Number passed_ms(any_number(40));  // less than 35 years
-  const Instant now{then.wall_ms + passed_ms, then.monotonic_us + passed_ms * 1000};
+  const Number elapsed_ms(any_number(40));  // less than 35 years
+  const Instant now{then.wall_ms + elapsed_ms, then.monotonic_us + elapsed_ms * 1000};
   const Hlc last = clock.last();
   const Hlc time = clock.at(now);
-  show("elapsed, ms", passed_ms);
+  show("elapsed, ms", elapsed_ms);
   show("time", time.word);
-  return time <= Hlc::from_ms(now.wall_ms) || time.ms() <= last.ms() + passed_ms;
+  return time <= Hlc::from_ms(now.wall_ms) || time.ms() <= last.ms() + elapsed_ms;
 }
 
-bool time_flows_one_way() {
+bool time_is_monotonic() {
   const Instant then = any_instant();
   HlcClock clock = any_clock(then);
   const Instant first = later_than(then);
@@ -79,17 +79,17 @@ bool time_flows_one_way() {
 }
 
 // The HLC advances at 7/8 of the monotonic clock's rate or more, apart from rounding.
-bool time_never_stands_still() {
+bool time_always_advances() {
   const Instant then = any_instant();
   HlcClock clock{Hlc{Any::up_to(Hlc::kWordMax)}};
   clock.observe({}, then);
-  const Number passed_ms(any_number(40));
+  const Number elapsed_ms(any_number(40));
   const Hlc start = clock.last();
-  const Hlc time = clock.at({0, then.monotonic_us + passed_ms * 1000});
+  const Hlc time = clock.at({0, then.monotonic_us + elapsed_ms * 1000});
   show("start", start.word);
-  show("elapsed, ms", passed_ms);
+  show("elapsed, ms", elapsed_ms);
   show("time", time.word);
-  return time.word == Hlc::kWordMax || time.ms() + 1 >= start.ms() + passed_ms / 8 * 7;
+  return time.word == Hlc::kWordMax || time.ms() + 1 >= start.ms() + elapsed_ms / 8 * 7;
 }
 
 // Merging two concurrent register values keeps the same winner in either order, and the winner
@@ -118,12 +118,12 @@ Number any_counter() {
 }
 
 // A vnode clock for one replica, with its model: a base and `count` arbitrary dots.
-struct Seen {
+struct ModeledClock {
   Number base = Any::up_to(crdt::kDotCounterMax);
   std::vector<Number> dots;
   VnodeClock clock;
 
-  explicit Seen(size_t count) {
+  explicit ModeledClock(size_t count) {
     show("base", base);
     clock.raise_base(kReplica, base);
     while (dots.size() < count) {
@@ -137,16 +137,16 @@ struct Seen {
   }
 };
 
-bool clock_holds_what_was_added() {
-  const Seen seen(2);
+bool clock_contains_added_dots() {
+  const ModeledClock seen(2);
   const Number other = any_counter();
   show("queried counter", other);
   return seen.clock.contains({kReplica, other}) == seen.has(other);
 }
 
-bool joined_clock_holds_both() {
-  const Seen a(2);
-  const Seen b(1);
+bool clock_join_is_union() {
+  const ModeledClock a(2);
+  const ModeledClock b(1);
   VnodeClock both = a.clock;
   both.join(b.clock);
   const Number other = any_counter();
@@ -161,24 +161,24 @@ std::vector<Law> clock_laws() {
   return {
       {"clock-tick-above-all", "timestamps_rise",
        "a tick is greater than every timestamp issued or observed before", observed,
-       tick_is_above_all_before},
+       tick_exceeds_earlier_timestamps},
       {"clock-not-behind", "timestamps_bounded", "a tick is not behind the wall clock", observed,
        tick_is_not_behind_wall_clock},
       {"clock-lead-does-not-grow", "timestamps_bounded",
        "the HLC's lead over the wall clock does not grow on its own", observed, lead_does_not_grow},
       {"clock-flows-one-way", "timestamps_rise", "the HLC never decreases", observed,
-       time_flows_one_way},
+       time_is_monotonic},
       {"clock-never-stands-still", "timestamps_bounded",
        "without a wall clock, the HLC advances at 7/8 of the monotonic clock's rate",
-       "a clock with any initial value", time_never_stands_still},
+       "a clock with any initial value", time_always_advances},
       {"register-order-total", "converged", "of two values of a register, the same one always wins",
        "3 values", values_are_ordered},
       {"seen-holds-what-was-added", "converged",
        "a vnode clock contains exactly the dots that were added", "a base and 2 dots",
-       clock_holds_what_was_added},
+       clock_contains_added_dots},
       {"seen-joined-holds-both", "converged",
        "the join of two vnode clocks contains exactly the dots of either",
-       "2 clocks, each with a base, and with 2 dots and 1 dot", joined_clock_holds_both},
+       "2 clocks, each with a base, and with 2 dots and 1 dot", clock_join_is_union},
   };
 }
 

@@ -35,10 +35,10 @@ inline Number any() { return Number(any_number(64)); }
 
 // The `Draw` policy that gives a Universe (properties/crdt_states.h) symbolic numbers.
 struct Any {
-  static bool coin() { return any_answer(); }
+  static bool coin() { return any_bool(); }
   static size_t index(size_t end) {
     size_t index = 0;
-    while (index + 1 < end && any_answer()) ++index;
+    while (index + 1 < end && any_bool()) ++index;
     return index;
   }
   static Number above(const Number& low) {
@@ -62,14 +62,14 @@ using Universe = properties::Universe<Any>;
 
 // Merges two entries whose contexts cover all merged mutations.
 inline crdt::Entry merged(crdt::EntryKind kind, const crdt::Entry& a, const crdt::Entry& b) {
-  static const crdt::VersionVector kNothing;
-  return crdt::merge(kind, {a, kNothing}, {b, kNothing});
+  static const crdt::VersionVector kEmptyBase;
+  return crdt::merge(kind, {a, kEmptyBase}, {b, kEmptyBase});
 }
 
 // Adds a named value to the counterexample, if one is being reported.
 template <typename Value>
 void show(const char* name, const Value& value) {
-  if (!telling()) return;
+  if (!is_reporting()) return;
   std::ostringstream text;
   text << "  " << name << ": ";
   if constexpr (requires { showValue(value, text); }) {
@@ -78,7 +78,7 @@ void show(const char* name, const Value& value) {
     text << value;
   }
   text << "\n";
-  tell(text.str());
+  report(text.str());
 }
 
 }  // namespace vordb::proofs

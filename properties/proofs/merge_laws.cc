@@ -12,7 +12,7 @@ struct Size {
   size_t mutations;  // per replica
 };
 
-std::string text(EntryKind kind, const Size& size) {
+std::string describe_bounds(EntryKind kind, const Size& size) {
   const std::string mutations =
       std::to_string(size.mutations) + (size.mutations == 1 ? " mutation" : " mutations");
   if (kind == EntryKind::kCounter) return mutations;
@@ -58,14 +58,14 @@ bool is_idempotent(EntryKind kind, const Size& size) {
 }
 
 // Splitting the context between the vnode clock's base and the entry does not change the result.
-bool is_split_anyhow(EntryKind kind, const Size& size) {
+bool is_split_invariant(EntryKind kind, const Size& size) {
   const Universe universe(kind, size.replicas, size.mutations);
   const properties::State a = universe.state();
   const properties::State b = universe.state();
-  const Entry joined = meaning(join(kind, a, b));
-  const Entry whole = merged(kind, meaning(a), meaning(b));
-  show("a", meaning(a));
-  show("b", meaning(b));
+  const Entry joined = canonical(join(kind, a, b));
+  const Entry whole = merged(kind, canonical(a), canonical(b));
+  show("a", canonical(a));
+  show("b", canonical(b));
   show("joined", joined);
   show("merged with full contexts", whole);
   return joined == whole;
@@ -80,8 +80,8 @@ std::vector<Law> merge_laws() {
     Size commutative;
     Size associative;
     // Larger bounds, mostly for the slow laws.
-    Size more_commutative;
-    Size more_associative;
+    Size large_commutative;
+    Size large_associative;
   };
   const Kind kinds[] = {
       {EntryKind::kRegister, "register", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
@@ -90,21 +90,22 @@ std::vector<Law> merge_laws() {
       {EntryKind::kCounter, "counter", {1, 2}, {1, 2}, {1, 3}, {1, 3}},
   };
   std::vector<Law> laws;
-  for (const Kind& of : kinds) {
-    const auto add = [&](const std::string& name, const std::string& says, const Size& size,
+  for (const Kind& spec : kinds) {
+    const auto add = [&](const std::string& name, const std::string& statement, const Size& size,
                          bool (*holds)(EntryKind, const Size&), bool slow = false) {
-      laws.push_back({of.name + "-" + name, "converged", says, text(of.kind, size),
-                      [kind = of.kind, size, holds] { return holds(kind, size); }, slow});
+      laws.push_back({spec.name + "-" + name, "converged", statement,
+                      describe_bounds(spec.kind, size),
+                      [kind = spec.kind, size, holds] { return holds(kind, size); }, slow});
     };
     const char* const commutative = "merge(a, b) == merge(b, a)";
     const char* const associative = "merge(merge(a, b), c) == merge(a, merge(b, c))";
-    add("commutative", commutative, of.commutative, is_commutative);
-    add("associative", associative, of.associative, is_associative);
+    add("commutative", commutative, spec.commutative, is_commutative);
+    add("associative", associative, spec.associative, is_associative);
     add("split", "merge does not depend on how the context is split between clock and entry",
-        of.kind == EntryKind::kCounter ? of.commutative : Size{1, 1}, is_split_anyhow);
-    add("idempotent", "merge(a, a) == a", of.more_commutative, is_idempotent);
-    add("commutative-more", commutative, of.more_commutative, is_commutative, true);
-    add("associative-more", associative, of.more_associative, is_associative, true);
+        spec.kind == EntryKind::kCounter ? spec.commutative : Size{1, 1}, is_split_invariant);
+    add("idempotent", "merge(a, a) == a", spec.large_commutative, is_idempotent);
+    add("commutative-more", commutative, spec.large_commutative, is_commutative, true);
+    add("associative-more", associative, spec.large_associative, is_associative, true);
   }
   return laws;
 }

@@ -30,17 +30,17 @@ void list(const std::vector<Law>& laws) {
 
 // Proves each law, prints the results, and returns the number of violated laws.
 size_t prove_all(const std::vector<Law>& laws) {
-  size_t broken = 0;
+  size_t violated = 0;
   for (const Law& law : laws) {
     const Verdict verdict = prove(law.holds);
     std::printf("%s  %-32s%s (%s; %llu cases)\n%s", verdict.holds ? "proved" : "BROKEN",
                 law.name.c_str(), law.text.c_str(), law.bounds.c_str(),
                 static_cast<unsigned long long>(verdict.runs), verdict.counterexample.c_str());
     std::fflush(stdout);
-    broken += !verdict.holds;
+    violated += !verdict.holds;
   }
-  std::printf("%zu laws hold for all values, %zu are violated\n", laws.size() - broken, broken);
-  return broken;
+  std::printf("%zu laws hold for all values, %zu are violated\n", laws.size() - violated, violated);
+  return violated;
 }
 
 nlohmann::json json_of(const Law& law, const Verdict& verdict) {
@@ -64,8 +64,8 @@ size_t prove_as_json(const std::vector<Law>& laws) {
 
 int run(int argc, char** argv) {
   std::vector<std::string> names;
-  bool listed = false;
-  bool slow = false;
+  bool list_only = false;
+  bool include_slow = false;
   bool as_json = false;
   CLI::App app(
       "Prove laws about CRDT merges, reads and clocks for all numeric values, by symbolic "
@@ -74,8 +74,8 @@ int run(int argc, char** argv) {
       "vordb-proofs");
   app.set_version_flag("--version", std::string("vordb-proofs ") + vordb::server::version());
   app.add_option("LAW", names, "Prove only these laws (default: all except the slow ones)");
-  app.add_flag("--list", listed, "List the laws without proving them");
-  app.add_flag("--all", slow, "Prove the slow laws too");
+  app.add_flag("--list", list_only, "List the laws without proving them");
+  app.add_flag("--all", include_slow, "Prove the slow laws too");
   app.add_flag("--json", as_json, "Print the results as JSON")->excludes("--list");
   try {
     app.parse(argc, argv);
@@ -95,9 +95,9 @@ int run(int argc, char** argv) {
   std::vector<Law> chosen;
   for (const Law& law : laws) {
     const bool named = std::find(names.begin(), names.end(), law.name) != names.end();
-    if (named || (names.empty() && (slow || listed || !law.slow))) chosen.push_back(law);
+    if (named || (names.empty() && (include_slow || list_only || !law.slow))) chosen.push_back(law);
   }
-  if (listed) {
+  if (list_only) {
     list(chosen);
     return 0;
   }

@@ -13,8 +13,8 @@ namespace vordb::proofs {
 
 namespace {
 
-struct RunLeftOut {};  // an assumption does not hold
-struct NoResult {};    // overflow or division by zero
+struct AssumptionFailed {};  // an assumption does not hold
+struct ArithmeticError {};   // overflow or division by zero
 
 std::string digits(Wide value) {
   std::string text;
@@ -34,28 +34,28 @@ class Search {
 
   Verdict prove(const std::function<bool()>& law) {
     for (;;) {
-      if (!run(law)) return broken(law);
-      while (!answers_.empty() && !answers_.back().alternative) {
-        answers_.pop_back();
+      if (!run(law)) return build_counterexample(law);
+      while (!decisions_.empty() && !decisions_.back().has_alternative) {
+        decisions_.pop_back();
         solver_.pop();
       }
-      if (answers_.empty()) {
+      if (decisions_.empty()) {
         verdict_.holds = true;
         return verdict_;
       }
-      turn_last_answer();
+      flip_last_decision();
     }
   }
 
   Term any(int bits) {
     const std::string name = "n" + std::to_string(drawn_++);
     const z3::expr number = context_.int_const(name.c_str());
-    require(number >= 0 && number <= most(bits));
+    require(number >= 0 && number <= max_value(bits));
     numbers_.push_back(number);
     return add(number);
   }
 
-  bool any_answer() {
+  bool any_bool() {
     return decide(context_.bool_const(("choice" + std::to_string(drawn_++)).c_str()));
   }
 
@@ -63,13 +63,13 @@ class Search {
     const z3::expr x = expression(a);
     const z3::expr y = expression(b);
     if (operation == Operation::kDivide) {
-      if (!decide(y != 0)) throw NoResult{};
+      if (!decide(y != 0)) throw ArithmeticError{};
       return add(x / y);
     }
     const z3::expr result = operation == Operation::kAdd        ? x + y
                             : operation == Operation::kSubtract ? x - y
                                                                 : x * y;
-    if (!decide(result >= 0 && result <= most(bits))) throw NoResult{};
+    if (!decide(result >= 0 && result <= max_value(bits))) throw ArithmeticError{};
     return add(result);
   }
 
@@ -83,17 +83,18 @@ class Search {
   void require_at_most(const Term& a, const Term& b) { require(expression(a) <= expression(b)); }
 
   std::string value(const Term& term) {
-    return term.known() ? digits(term.value) : model_->eval(expression(term), true).to_string();
+    return term.is_concrete() ? digits(term.value)
+                              : model_->eval(expression(term), true).to_string();
   }
 
-  bool telling() const { return telling_; }
-  void tell(const std::string& text) { verdict_.counterexample += text; }
+  bool is_reporting() const { return reporting_; }
+  void report(const std::string& text) { verdict_.counterexample += text; }
 
  private:
-  struct Answer {
-    z3::expr question;
-    bool yes;
-    bool alternative;  // the opposite outcome is feasible and unexplored
+  struct Decision {
+    z3::expr condition;
+    bool outcome;
+    bool has_alternative;  // the opposite outcome is feasible and unexplored
   };
 
   // Returns false if the law is violated on this path.
@@ -101,91 +102,92 @@ class Search {
     next_ = drawn_ = 0;
     numbers_.clear();
     terms_.clear();
-    known_.clear();
-    for (const Answer& answer : answers_) known_.emplace(answer.question.id(), answer.yes);
+    decided_.clear();
+    for (const Decision& decision : decisions_)
+      decided_.emplace(decision.condition.id(), decision.outcome);
     try {
       if (!law()) return false;
       ++verdict_.runs;
-    } catch (const RunLeftOut&) {
-    } catch (const NoResult&) {
-      if (telling_) tell("  integer overflow or division by zero\n");
+    } catch (const AssumptionFailed&) {
+    } catch (const ArithmeticError&) {
+      if (reporting_) report("  integer overflow or division by zero\n");
       return false;
     }
     return true;
   }
 
   // Replays the failing path to collect the counterexample, preferring small values.
-  Verdict broken(const std::function<bool()>& law) {
+  Verdict build_counterexample(const std::function<bool()>& law) {
     for (const z3::expr& number : numbers_) {
       for (const int high : {1, 3, 9}) {
-        if (!possible(number <= high)) continue;
+        if (!is_feasible(number <= high)) continue;
         solver_.add(number <= high);
         break;
       }
     }
     model_.reset();
     find_model();
-    telling_ = true;
+    reporting_ = true;
     run(law);
     return verdict_;
   }
 
-  bool decide(const z3::expr& question) {
-    const unsigned id = question.id();
-    if (next_ < answers_.size() && answers_[next_].question.id() == id)
-      return answers_[next_++].yes;
-    if (const auto known = known_.find(id); known != known_.end()) return known->second;
+  bool decide(const z3::expr& condition) {
+    const unsigned id = condition.id();
+    if (next_ < decisions_.size() && decisions_[next_].condition.id() == id)
+      return decisions_[next_++].outcome;
+    if (const auto decided = decided_.find(id); decided != decided_.end()) return decided->second;
     // The current model proves one outcome feasible, so only the other needs a solver query.
     find_model();
-    const bool yes = model_->eval(question, true).is_true();
-    const bool alternative = possible(yes ? !question : question);
-    answer(question, yes, alternative);
-    return yes;
+    const bool outcome = model_->eval(condition, true).is_true();
+    const bool has_alternative = is_feasible(outcome ? !condition : condition);
+    push_decision(condition, outcome, has_alternative);
+    return outcome;
   }
 
   void require(const z3::expr& condition) {
     const unsigned id = condition.id();
-    if (next_ < answers_.size() && answers_[next_].question.id() == id) {
+    if (next_ < decisions_.size() && decisions_[next_].condition.id() == id) {
       ++next_;
       return;
     }
-    if (known_.contains(id)) return;
+    if (decided_.contains(id)) return;
     find_model();
     if (!model_->eval(condition, true).is_true()) {
-      if (!possible(condition)) throw RunLeftOut{};
+      if (!is_feasible(condition)) throw AssumptionFailed{};
       model_.reset();
     }
-    answer(condition, true, false);
+    push_decision(condition, true, false);
   }
 
-  void answer(const z3::expr& question, bool yes, bool alternative) {
+  void push_decision(const z3::expr& condition, bool outcome, bool has_alternative) {
     solver_.push();
-    solver_.add(yes ? question : !question);
-    answers_.push_back({question, yes, alternative});
+    solver_.add(outcome ? condition : !condition);
+    decisions_.push_back({condition, outcome, has_alternative});
     ++next_;
-    known_.emplace(question.id(), yes);
+    decided_.emplace(condition.id(), outcome);
   }
 
-  void turn_last_answer() {
-    Answer& last = answers_.back();
-    last.yes = !last.yes;
-    last.alternative = false;
+  void flip_last_decision() {
+    Decision& last = decisions_.back();
+    last.outcome = !last.outcome;
+    last.has_alternative = false;
     solver_.pop();
     solver_.push();
-    solver_.add(last.yes ? last.question : !last.question);
+    solver_.add(last.outcome ? last.condition : !last.condition);
     model_.reset();
   }
 
-  bool possible(const z3::expr& condition) {
+  bool is_feasible(const z3::expr& condition) {
     solver_.push();
     solver_.add(condition);
-    const bool possible = check();
+    const bool feasible = check();
     solver_.pop();
-    return possible;
+    return feasible;
   }
 
   bool check() {
-    ++verdict_.questions;
+    ++verdict_.solver_queries;
     const z3::check_result result = solver_.check();
     if (result == z3::unknown) {
       std::fprintf(stderr, "vordb-proofs: Z3 could not decide a query: %s\n",
@@ -202,26 +204,29 @@ class Search {
   }
 
   z3::expr expression(const Term& term) {
-    return term.known() ? context_.int_val(digits(term.value).c_str()) : terms_[size_t(term.index)];
+    return term.is_concrete() ? context_.int_val(digits(term.value).c_str())
+                              : terms_[size_t(term.index)];
   }
   Term add(const z3::expr& expression) {
     terms_.push_back(expression);
     return {0, int32_t(terms_.size()) - 1};
   }
-  z3::expr most(int bits) { return context_.int_val(digits(~Wide{0} >> (128 - bits)).c_str()); }
+  z3::expr max_value(int bits) {
+    return context_.int_val(digits(~Wide{0} >> (128 - bits)).c_str());
+  }
 
   z3::context context_;
   z3::solver solver_;
   std::optional<z3::model> model_;  // cached model of the path condition
-  std::vector<Answer> answers_;
+  std::vector<Decision> decisions_;
   Verdict verdict_;
-  bool telling_ = false;
+  bool reporting_ = false;
 
   // State of the current run.
   std::vector<z3::expr> numbers_;  // drawn so far
   std::vector<z3::expr> terms_;
-  std::map<unsigned, bool> known_;  // decided conditions, by Z3 expression ID
-  size_t next_ = 0;                 // index into decisions_
+  std::map<unsigned, bool> decided_;  // decided conditions, by Z3 expression ID
+  size_t next_ = 0;                   // index into decisions_
   size_t drawn_ = 0;
 };
 
@@ -230,30 +235,30 @@ Search* search = nullptr;
 }  // namespace
 
 Verdict prove(const std::function<bool()>& law) {
-  Search own;
-  search = &own;
-  return own.prove(law);
+  Search current;
+  search = &current;
+  return current.prove(law);
 }
 
 Term any_number(int bits) { return search->any(bits); }
-bool any_answer() { return search->any_answer(); }
+bool any_bool() { return search->any_bool(); }
 void assume(bool condition) {
-  if (!condition) throw RunLeftOut{};
+  if (!condition) throw AssumptionFailed{};
 }
 void assume_less(const Term& a, const Term& b) { search->require_less(a, b); }
 void assume_at_most(const Term& a, const Term& b) { search->require_at_most(a, b); }
 
-bool telling() { return search->telling(); }
-void tell(const std::string& text) { search->tell(text); }
+bool is_reporting() { return search->is_reporting(); }
+void report(const std::string& text) { search->report(text); }
 std::string value_in_counterexample(const Term& term) { return search->value(term); }
 
-Term calculate_unknown(Operation operation, const Term& a, const Term& b, int bits) {
+Term calculate_symbolic(Operation operation, const Term& a, const Term& b, int bits) {
   return search->calculate(operation, a, b, bits);
 }
-bool is_unknown_less(const Term& a, const Term& b) { return search->less(a, b); }
-bool is_unknown_equal(const Term& a, const Term& b) { return search->equal(a, b); }
+bool is_symbolic_less(const Term& a, const Term& b) { return search->less(a, b); }
+bool is_symbolic_equal(const Term& a, const Term& b) { return search->equal(a, b); }
 
-void refuse_unknown() {
+void abort_on_symbolic() {
   std::fprintf(stderr, "vordb-proofs: this operation does not support symbolic numbers\n");
   std::abort();
 }

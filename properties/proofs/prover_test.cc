@@ -14,15 +14,15 @@ namespace vordb::properties::prover_test {
 namespace {
 
 using proofs::Verdict;
-using Number = proofs::Unknown<64>;
+using Number = proofs::Symbolic<64>;
 
 Number any() { return Number(proofs::any_number(64)); }
 
 void show(const Number& number) {
-  if (!proofs::telling()) return;
+  if (!proofs::is_reporting()) return;
   std::ostringstream text;
   text << number << "\n";
-  proofs::tell(text.str());
+  proofs::report(text.str());
 }
 
 }  // namespace
@@ -64,7 +64,7 @@ TEST_CASE("prover: standard algorithms work on symbolic numbers") {
 }
 
 TEST_CASE("prover: a 64-bit overflow violates the law, also with concrete operands") {
-  const std::function<bool()> broken[] = {
+  const std::function<bool()> overflowing[] = {
       [] { return any() + 1 > 0; },
       [] { return any() - 1 >= 0; },
       [] { return any() * 2 >= 0; },
@@ -73,7 +73,7 @@ TEST_CASE("prover: a 64-bit overflow violates the law, also with concrete operan
       [] { return Number(1) - 2 >= 0; },
       [] { return (Number(1) << 64) >= 0; },
   };
-  for (const std::function<bool()>& law : broken) {
+  for (const std::function<bool()>& law : overflowing) {
     const Verdict verdict = proofs::prove(law);
     CHECK_FALSE(verdict.holds);
     CHECK(verdict.counterexample == "  integer overflow or division by zero\n");
@@ -96,20 +96,20 @@ TEST_CASE("prover: paths that contradict an assumption are discarded") {
   });
   CHECK(verdict.holds);
   CHECK(verdict.runs == 1);
-  const Verdict nothing = proofs::prove([] {
+  const Verdict vacuous = proofs::prove([] {
     const Number a = any();
     proofs::assume_less(a.term(), a.term());
     return false;
   });
-  CHECK(nothing.holds);
-  CHECK(nothing.runs == 0);
+  CHECK(vacuous.holds);
+  CHECK(vacuous.runs == 0);
 }
 
 TEST_CASE("prover: both values of a nondeterministic bool are explored") {
   int yes = 0;
   int no = 0;
   CHECK(proofs::prove([&] {
-          ++(proofs::any_answer() ? yes : no);
+          ++(proofs::any_bool() ? yes : no);
           return true;
         }).holds);
   CHECK(yes == 1);

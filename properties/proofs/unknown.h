@@ -13,15 +13,15 @@
 namespace vordb::proofs {
 
 template <int kBits>
-class Unknown {
+class Symbolic {
  public:
-  constexpr Unknown() = default;
+  constexpr Symbolic() = default;
   template <std::integral Integer>
-  constexpr Unknown(Integer known) : term_{Wide(known)} {}
-  constexpr Unknown(Wide known) : term_{known} {}
-  constexpr explicit Unknown(const Term& term) : term_(term) {}
+  constexpr Symbolic(Integer value) : term_{Wide(value)} {}
+  constexpr Symbolic(Wide value) : term_{value} {}
+  constexpr explicit Symbolic(const Term& term) : term_(term) {}
   template <int kFewerBits>
-  requires(kFewerBits < kBits) constexpr Unknown(const Unknown<kFewerBits>& number)
+  requires(kFewerBits < kBits) constexpr Symbolic(const Symbolic<kFewerBits>& number)
       : term_(number.term()) {}
 
   constexpr const Term& term() const { return term_; }
@@ -29,58 +29,58 @@ class Unknown {
   // Aborts unless the number is concrete.
   template <typename Integer>
   explicit operator Integer() const {
-    return Integer(known_value(term_));
+    return Integer(concrete_value(term_));
   }
 
-  friend constexpr bool operator==(const Unknown& a, const Unknown& b) {
+  friend constexpr bool operator==(const Symbolic& a, const Symbolic& b) {
     return is_equal(a.term_, b.term_);
   }
-  friend constexpr bool operator<(const Unknown& a, const Unknown& b) {
+  friend constexpr bool operator<(const Symbolic& a, const Symbolic& b) {
     return is_less(a.term_, b.term_);
   }
-  friend constexpr bool operator>(const Unknown& a, const Unknown& b) { return b < a; }
-  friend constexpr bool operator<=(const Unknown& a, const Unknown& b) { return !(b < a); }
-  friend constexpr bool operator>=(const Unknown& a, const Unknown& b) { return !(a < b); }
-  friend constexpr std::strong_ordering operator<=>(const Unknown& a, const Unknown& b) {
+  friend constexpr bool operator>(const Symbolic& a, const Symbolic& b) { return b < a; }
+  friend constexpr bool operator<=(const Symbolic& a, const Symbolic& b) { return !(b < a); }
+  friend constexpr bool operator>=(const Symbolic& a, const Symbolic& b) { return !(a < b); }
+  friend constexpr std::strong_ordering operator<=>(const Symbolic& a, const Symbolic& b) {
     if (a < b) return std::strong_ordering::less;
     return a == b ? std::strong_ordering::equal : std::strong_ordering::greater;
   }
 
-  friend constexpr Unknown operator+(const Unknown& a, const Unknown& b) {
-    return Unknown(calculate(Operation::kAdd, a.term_, b.term_, kBits));
+  friend constexpr Symbolic operator+(const Symbolic& a, const Symbolic& b) {
+    return Symbolic(calculate(Operation::kAdd, a.term_, b.term_, kBits));
   }
-  friend constexpr Unknown operator-(const Unknown& a, const Unknown& b) {
-    return Unknown(calculate(Operation::kSubtract, a.term_, b.term_, kBits));
+  friend constexpr Symbolic operator-(const Symbolic& a, const Symbolic& b) {
+    return Symbolic(calculate(Operation::kSubtract, a.term_, b.term_, kBits));
   }
-  friend constexpr Unknown operator*(const Unknown& a, const Unknown& b) {
-    return Unknown(calculate(Operation::kMultiply, a.term_, b.term_, kBits));
+  friend constexpr Symbolic operator*(const Symbolic& a, const Symbolic& b) {
+    return Symbolic(calculate(Operation::kMultiply, a.term_, b.term_, kBits));
   }
-  friend constexpr Unknown operator/(const Unknown& a, const Unknown& b) {
-    return Unknown(calculate(Operation::kDivide, a.term_, b.term_, kBits));
+  friend constexpr Symbolic operator/(const Symbolic& a, const Symbolic& b) {
+    return Symbolic(calculate(Operation::kDivide, a.term_, b.term_, kBits));
   }
-  friend constexpr Unknown operator<<(const Unknown& a, int bits) {
-    return a * Unknown(Wide{1} << bits);
+  friend constexpr Symbolic operator<<(const Symbolic& a, int bits) {
+    return a * Symbolic(Wide{1} << bits);
   }
-  friend constexpr Unknown operator>>(const Unknown& a, int bits) {
-    return a / Unknown(Wide{1} << bits);
+  friend constexpr Symbolic operator>>(const Symbolic& a, int bits) {
+    return a / Symbolic(Wide{1} << bits);
   }
   // Bitwise operations abort unless both operands are concrete.
-  friend constexpr Unknown operator&(const Unknown& a, const Unknown& b) {
-    return Unknown(known_value(a.term_) & known_value(b.term_));
+  friend constexpr Symbolic operator&(const Symbolic& a, const Symbolic& b) {
+    return Symbolic(concrete_value(a.term_) & concrete_value(b.term_));
   }
-  friend constexpr Unknown operator|(const Unknown& a, const Unknown& b) {
-    return Unknown(known_value(a.term_) | known_value(b.term_));
+  friend constexpr Symbolic operator|(const Symbolic& a, const Symbolic& b) {
+    return Symbolic(concrete_value(a.term_) | concrete_value(b.term_));
   }
 
-  constexpr Unknown& operator+=(const Unknown& other) { return *this = *this + other; }
-  constexpr Unknown& operator-=(const Unknown& other) { return *this = *this - other; }
-  constexpr Unknown& operator++() { return *this += 1; }
+  constexpr Symbolic& operator+=(const Symbolic& other) { return *this = *this + other; }
+  constexpr Symbolic& operator-=(const Symbolic& other) { return *this = *this - other; }
+  constexpr Symbolic& operator++() { return *this += 1; }
 
   // Prints the number's value in the counterexample that is being reported.
-  friend std::ostream& operator<<(std::ostream& out, const Unknown& number) {
+  friend std::ostream& operator<<(std::ostream& out, const Symbolic& number) {
     return out << value_in_counterexample(number.term_);
   }
-  friend const Unknown& shown(const Unknown& number) { return number; }
+  friend const Symbolic& printable(const Symbolic& number) { return number; }
 
  private:
   Term term_;

@@ -47,15 +47,16 @@ struct Write {
   }
 };
 
-bool later_write_is_shown() {
+bool later_write_wins() {
   const Universe universe(EntryKind::kRegister, 2, 1);
   const Write a(universe, 0, "a");
   const Write b(universe, 1, "b");
   const Write& later = std::pair(a.hlc, a.dot) < std::pair(b.hlc, b.dot) ? b : a;
   const Entry both = merged(EntryKind::kRegister, a.after, b.after);
   show("merged", both);
-  const crdt::Payload* shown = crdt::register_read(both, any());
-  return later.deletes ? shown == nullptr : shown != nullptr && shown->value == later.value;
+  const crdt::Payload* read_value = crdt::register_read(both, any());
+  return later.deletes ? read_value == nullptr
+                       : read_value != nullptr && read_value->value == later.value;
 }
 
 bool expired_value_is_hidden() {
@@ -94,7 +95,7 @@ bool seen_addition_is_removed() {
   return !crdt::element_present(merged(EntryKind::kElement, other, removed));
 }
 
-bool removal_takes_what_was_read() {
+bool removal_deletes_observed_dots() {
   const Universe universe(EntryKind::kElement, 1, 2);
   const Entry before = universe.entry();
   crdt::CausalPast read;
@@ -114,14 +115,14 @@ bool deadline_is_never_shortened() {
   const Universe universe(EntryKind::kMeta, 2, 1);
   const Entry before = universe.entry_of(0);
   const Dot dot = universe.next_dot(0);
-  const Number wanted = any();
+  const Number requested = any();
   const Entry renewed =
-      applied(EntryKind::kMeta, before, crdt::meta_renew(before, dot, wanted), dot);
+      applied(EntryKind::kMeta, before, crdt::meta_renew(before, dot, requested), dot);
   const Number deadline = crdt::meta_deadline(renewed);
   show("before", before);
-  show("requested", wanted);
+  show("requested", requested);
   show("deadline", deadline);
-  return deadline == std::max(wanted, crdt::meta_deadline(before));
+  return deadline == std::max(requested, crdt::meta_deadline(before));
 }
 
 // An increment by (p, n) on the replica that owns the counter entry.
@@ -140,16 +141,16 @@ struct Increment {
   }
 };
 
-bool increment_counts() {
+bool increment_is_counted_once() {
   const Universe universe(EntryKind::kCounter, 1, 2);
   const Entry before = universe.entry_of(0);
   const Increment increment(universe, before);
-  const crdt::CounterShare was = crdt::counter_share(before);
-  const crdt::CounterShare is = crdt::counter_share(increment.after);
-  return is.p == was.p + increment.p && is.n == was.n + increment.n;
+  const crdt::CounterShare old_share = crdt::counter_share(before);
+  const crdt::CounterShare new_share = crdt::counter_share(increment.after);
+  return new_share.p == old_share.p + increment.p && new_share.n == old_share.n + increment.n;
 }
 
-bool reset_takes_what_it_saw() {
+bool reset_clears_observed_increments() {
   const Universe universe(EntryKind::kCounter, 1, 2);
   const Entry before = universe.entry_of(0);
   const Increment increment(universe, before);
@@ -158,8 +159,8 @@ bool reset_takes_what_it_saw() {
   show("after the reset", reset);
   const Entry both = merged(EntryKind::kCounter, increment.after, reset);
   show("merged", both);
-  const crdt::CounterShare left = crdt::counter_share(both);
-  return left.p == increment.p && left.n == increment.n;
+  const crdt::CounterShare remaining = crdt::counter_share(both);
+  return remaining.p == increment.p && remaining.n == increment.n;
 }
 
 // Mutations are inflationary: merging a delayed copy of the previous state has no effect.
@@ -169,12 +170,12 @@ bool includes(EntryKind kind, const Entry& after, const Entry& before) {
   return merged(kind, after, before) == after && merged(kind, before, after) == after;
 }
 
-bool write_includes_what_was() {
+bool write_is_inflationary() {
   const Write write(Universe(EntryKind::kRegister, 2, 1), 0, "a");
   return includes(EntryKind::kRegister, write.after, write.before);
 }
 
-bool addition_includes_what_was() {
+bool set_update_is_inflationary() {
   const Universe universe(EntryKind::kElement, 2, 1);
   const Entry before = universe.entry_of(0);
   if (Any::coin()) {
@@ -187,7 +188,7 @@ bool addition_includes_what_was() {
                   before);
 }
 
-bool increment_includes_what_was() {
+bool counter_update_is_inflationary() {
   const Universe universe(EntryKind::kCounter, 1, 2);
   const Entry before = universe.entry_of(0);
   if (Any::coin()) {
@@ -204,7 +205,7 @@ std::vector<Law> value_laws() {
   return {
       {"register-later-shown", "register_not_stale",
        "a read returns the result of the later of two puts or deletions", one_each + "2 writes",
-       later_write_is_shown},
+       later_write_wins},
       {"register-expired-hidden", "register_expired_hidden",
        "a value is readable before its deadline and not afterwards", "1 mutation and a put",
        expired_value_is_hidden},
@@ -216,22 +217,22 @@ std::vector<Law> value_laws() {
        seen_addition_is_removed},
       {"set-removal-takes-what-was-read", "set_context_removes",
        "a client's removal deletes exactly the additions that it has read",
-       "1 replica with 2 mutations, and a removal", removal_takes_what_was_read},
+       "1 replica with 2 mutations, and a removal", removal_deletes_observed_dots},
       {"set-deadline-never-shortened", "set_add_not_lost",
        "a renewal keeps the later of the two deadlines", one_each + "a renewal",
        deadline_is_never_shortened},
       {"counter-increment-counted", "counter_explained",
        "a counter includes each increment exactly once", "2 mutations and an increment",
-       increment_counts},
+       increment_is_counted_once},
       {"counter-reset-takes-what-it-saw", "counter_reset_stays",
        "only increments that a reset did not observe survive it",
-       "2 mutations, an increment and a reset", reset_takes_what_it_saw},
+       "2 mutations, an increment and a reset", reset_clears_observed_increments},
       {"register-includes-past", "converged", "merging an older state of a register has no effect",
-       one_each + "a put or deletion", write_includes_what_was},
+       one_each + "a put or deletion", write_is_inflationary},
       {"set-includes-past", "converged", "merging an older state of a set element has no effect",
-       one_each + "an addition or removal", addition_includes_what_was},
+       one_each + "an addition or removal", set_update_is_inflationary},
       {"counter-includes-past", "converged", "merging an older state of a counter has no effect",
-       "2 mutations, and an increment or reset", increment_includes_what_was},
+       "2 mutations, and an increment or reset", counter_update_is_inflationary},
   };
 }
 

@@ -35,11 +35,11 @@ namespace vordb {
 namespace {
 
 // The number of requests per turn. Their mutations share a commit.
-constexpr uint32_t kGroup = 32;
+constexpr uint32_t kRequestsPerTurn = 32;
 constexpr uint32_t kKeys = 1000;
 constexpr size_t kValueBytes = 100;
 // Simulated time for the nodes to bootstrap the cluster and exchange their initial state.
-constexpr uint64_t kRestMs = 60'000;
+constexpr uint64_t kWarmUpMs = 60'000;
 
 class Cluster;
 
@@ -61,15 +61,15 @@ class Node : Clock, Network, Random, Telemetry {
     const auto error = codec_.decode(bytes, &request_id, &request);
     VORDB_ASSERT(!error, "a generated request must decode");
     request.client = ++submitted_;
-    request.connection = 1 + submitted_ % kGroup;
+    request.connection = 1 + submitted_ % kRequestsPerTurn;
     shard_.submit(std::move(request), env_);
   }
 
-  void take(const Delivery& by, const std::string& bytes) {
+  void receive(const Addressing& delivery, const std::string& bytes) {
     auto* message = arena_.make<pb::PeerMessage>(bytes.size());
     const absl::Status read = read_peer_message(bytes, message);
     VORDB_ASSERT(read.ok(), "a peer message must decode");
-    shard_.on_peer_message(by, *message, env_);
+    shard_.on_peer_message(delivery, *message, env_);
   }
 
   // Returns false if the node is idle until the next message or request.
@@ -87,7 +87,7 @@ class Node : Clock, Network, Random, Telemetry {
 
   void tick() { shard_.tick(env_); }
   const std::string& address() const { return options_.address; }
-  uint64_t answered() const { return answered_; }
+  uint64_t responses() const { return responses_; }
   bool has_all_members(size_t count) const {
     const auto configuration = shard_.configuration();
     return configuration->members.size() == count && shard_.service() == Service::kFull;
@@ -103,7 +103,7 @@ class Node : Clock, Network, Random, Telemetry {
         reply.kind != ClientReply::Kind::kError && reply.kind != ClientReply::Kind::kNotFound,
         "every request must succeed");
     codec_.encode(uint32_t(client), "key-0000", std::move(reply), &out_);
-    ++answered_;
+    ++responses_;
   }
   void reply_to_operator(ClusterChangeReply&&) override {}
   void send(NodeNumber to, const pb::PeerMessage& message) override { send_all({&to, 1}, message); }
@@ -131,7 +131,7 @@ class Node : Clock, Network, Random, Telemetry {
   std::string out_;
   uint64_t random_;  // seeded differently on each node
   uint64_t submitted_ = 0;
-  uint64_t answered_ = 0;
+  uint64_t responses_ = 0;
 };
 
 // Nodes connected by a network without latency. Clients send their requests to the first node.
@@ -140,7 +140,7 @@ class Cluster {
   Cluster(uint32_t nodes, uint8_t write_quorum) {
     NodeOptions options;
     options.default_write_quorum = write_quorum;
-    options.features = program_features();
+    options.features = supported_features();
     std::vector<std::string> members;
     for (uint32_t i = 1; i <= nodes; ++i) {
       members.push_back("node" + std::to_string(i) + "=127.0.0.1:" + std::to_string(7000 + i));
@@ -151,8 +151,8 @@ class Cluster {
       options.address = "127.0.0.1:" + std::to_string(7000 + i);
       nodes_.push_back(std::make_unique<Node>(*this, options));
     }
-    settle();
-    if (nodes > 1) pass_time(kRestMs);
+    run_until_idle();
+    if (nodes > 1) advance_time(kWarmUpMs);
     for (const auto& node : nodes_)
       VORDB_ASSERT(node->has_all_members(nodes), "the cluster must be fully serving after warm-up");
   }
@@ -160,30 +160,30 @@ class Cluster {
   void serve(const std::vector<std::string>& requests, uint32_t count) {
     for (uint32_t i = 0; i < count; ++i) {
       run(*nodes_.front(), [&](Node& node) { node.submit(requests[i % requests.size()]); });
-      if (i % kGroup == kGroup - 1) {
-        settle();
-        pass_time(1);
+      if (i % kRequestsPerTurn == kRequestsPerTurn - 1) {
+        run_until_idle();
+        advance_time(1);
       }
     }
-    settle();
+    run_until_idle();
   }
 
   // Makes all later work of the nodes visible to the profiler.
   void begin_measurement() { measured_ = true; }
-  uint64_t answered() const { return nodes_.front()->answered(); }
+  uint64_t responses() const { return nodes_.front()->responses(); }
   uint64_t now_us() const { return now_us_; }
 
-  void send(std::string_view address, const Delivery& by, std::string bytes) {
-    const auto is_there = [&](const auto& node) { return node->address() == address; };
-    const auto found = std::find_if(nodes_.begin(), nodes_.end(), is_there);
+  void send(std::string_view address, const Addressing& delivery, std::string bytes) {
+    const auto has_address = [&](const auto& node) { return node->address() == address; };
+    const auto found = std::find_if(nodes_.begin(), nodes_.end(), has_address);
     if (found == nodes_.end()) return;  // not started yet
-    messages_.push_back({found->get(), by, std::move(bytes)});
+    messages_.push_back({found->get(), delivery, std::move(bytes)});
   }
 
  private:
   struct Sent {
     Node* to;
-    Delivery by;
+    Addressing delivery;
     std::string bytes;
   };
 
@@ -200,28 +200,28 @@ class Cluster {
 
   // Runs until no work remains. The messages of one turn are delivered together, as over a
   // connection.
-  void settle() {
-    bool moved = true;
-    while (moved) {
-      moved = !messages_.empty();
+  void run_until_idle() {
+    bool progressed = true;
+    while (progressed) {
+      progressed = !messages_.empty();
       for (Sent& sent : std::exchange(messages_, {})) {
-        run(*sent.to, [&](Node& node) { node.take(sent.by, sent.bytes); });
+        run(*sent.to, [&](Node& node) { node.receive(sent.delivery, sent.bytes); });
       }
       for (const auto& node : nodes_) {
-        run(*node, [&](Node& at) {
-          while (at.step()) moved = true;
+        run(*node, [&](Node& target) {
+          while (target.step()) progressed = true;
         });
       }
-      moved = moved || !messages_.empty();
+      progressed = progressed || !messages_.empty();
     }
   }
 
-  void pass_time(uint64_t ms) {
+  void advance_time(uint64_t ms) {
     for (; ms > 0; --ms) {
       now_us_ += 1000;
       if (nodes_.size() == 1 || now_us_ / 1000 % kTickMs != 0) continue;
-      for (const auto& node : nodes_) run(*node, [](Node& at) { at.tick(); });
-      settle();
+      for (const auto& node : nodes_) run(*node, [](Node& target) { target.tick(); });
+      run_until_idle();
     }
   }
 
@@ -236,13 +236,13 @@ uint64_t Node::monotonic_us() { return cluster_.now_us(); }
 void Node::send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) {
   const std::string bytes = message.SerializeAsString();
   for (const NodeNumber node : to)
-    cluster_.send(peers_.addresses.at(node), {node, peers_.life}, bytes);
+    cluster_.send(peers_.addresses.at(node), {node, peers_.start_id}, bytes);
 }
 void Node::send_to(std::string_view address, const pb::PeerMessage& message) {
-  cluster_.send(address, {0, peers_.life}, message.SerializeAsString());
+  cluster_.send(address, {0, peers_.start_id}, message.SerializeAsString());
 }
 
-std::string encoded(std::string_view operation, uint32_t number) {
+std::string encode_request(std::string_view operation, uint32_t number) {
   const std::string key = "key-" + std::to_string(10000 + number);
   pb::Request request;
   request.set_request_id(number);
@@ -263,7 +263,7 @@ std::string encoded(std::string_view operation, uint32_t number) {
 std::vector<std::string> requests_of(std::string_view operation) {
   std::vector<std::string> requests;
   for (uint32_t number = 0; number < kKeys; ++number)
-    requests.push_back(encoded(operation, number));
+    requests.push_back(encode_request(operation, number));
   return requests;
 }
 
@@ -288,5 +288,5 @@ int main(int count, char** arguments) {
   cluster.serve(vordb::requests_of(operation == "get" ? "put" : operation), 2 * vordb::kKeys);
   cluster.begin_measurement();
   cluster.serve(requests, vordb::kMeasuredRequests);
-  std::printf("%llu requests served\n", static_cast<unsigned long long>(cluster.answered()));
+  std::printf("%llu requests served\n", static_cast<unsigned long long>(cluster.responses()));
 }

@@ -26,10 +26,10 @@ constexpr bool kIsRecorded = false;
 #endif
 
 // Returns the instructions per request that vordb-request-cost executes inside `function`.
-double instructions_of(const std::string& arguments, const std::string& where) {
-  const io::TempDir folder;
-  const std::string profile = folder.path() + "/profile";
-  output_of("valgrind --tool=callgrind --toggle-collect=" + where + " --callgrind-out-file='" +
+double instructions_per_request(const std::string& arguments, const std::string& function) {
+  const io::TempDir directory;
+  const std::string profile = directory.path() + "/profile";
+  output_of("valgrind --tool=callgrind --toggle-collect=" + function + " --callgrind-out-file='" +
             profile + "' '" VORDB_BIN_DIR "/vordb-request-cost' " + arguments + " 2>&1");
   std::smatch found;
   const std::string text = io::read_file(profile);
@@ -43,16 +43,17 @@ double instructions_of(const std::string& arguments, const std::string& where) {
 TEST_CASE("request cost: no request exceeds its recorded instruction count by more than 3%" *
           doctest::skip(!kIsRecorded)) {
   std::istringstream recorded(read_checkout("properties/request_cost/recorded.txt"));
-  double most = 0;
-  std::string where, arguments;
+  double baseline = 0;
+  std::string function, arguments;
   int compared = 0;
-  while (recorded >> most >> where && std::getline(recorded >> std::ws, arguments)) {
-    const double now = instructions_of(arguments, where);
-    const std::string what = arguments + " (" + where + ")";
-    CHECK_MESSAGE(now <= most * kTolerance, what << " takes " << now << " instructions, but "
-                                                 << most << " are recorded in "
-                                                 << "properties/request_cost/recorded.txt");
-    MESSAGE(what << " " << uint64_t(now));
+  while (recorded >> baseline >> function && std::getline(recorded >> std::ws, arguments)) {
+    const double measured = instructions_per_request(arguments, function);
+    const std::string label = arguments + " (" + function + ")";
+    CHECK_MESSAGE(measured <= baseline * kTolerance,
+                  label << " takes " << measured << " instructions, but " << baseline
+                        << " are recorded in "
+                        << "properties/request_cost/recorded.txt");
+    MESSAGE(label << " " << uint64_t(measured));
     ++compared;
   }
   CHECK(compared == 8);

@@ -23,13 +23,14 @@ OperationSource::OperationSource(const LoadSpec& spec, uint32_t index)
     : spec_(spec),
       random_(spec.seed * 1000003 + index),
       step_(index),
-      left_(spec.operations == 0 ? UINT64_MAX
-                                 : (spec.operations + spec.threads - 1 - index) / spec.threads) {
+      remaining_(spec.operations == 0
+                     ? UINT64_MAX
+                     : (spec.operations + spec.threads - 1 - index) / spec.threads) {
   for (uint32_t i = 0; i < spec.value_bytes; ++i) value_ += char('a' + random_.next() % 26);
 }
 
 bool OperationSource::append_next(RequestWriter& writer, std::string& out, bool* is_read) {
-  if (left_ == 0) return false;
+  if (remaining_ == 0) return false;
   BenchRequest request;
   *is_read = false;
   if (spec_.in_order) {
@@ -41,16 +42,16 @@ bool OperationSource::append_next(RequestWriter& writer, std::string& out, bool*
   request.key = key_;
   if (request.operation == Operation::kPut) request.value = value_;
   writer.append(out, request);
-  --left_;
+  --remaining_;
   return true;
 }
 
 bool OperationSource::next_in_order(BenchRequest& request) {
   const bool sets = spec_.type == BucketType::kOrswot;
-  const uint64_t steps_a_key = sets ? (spec_.elements + spec_.batch - 1) / spec_.batch : 1;
-  const uint64_t key = step_ / steps_a_key;
+  const uint64_t steps_per_key = sets ? (spec_.elements + spec_.batch - 1) / spec_.batch : 1;
+  const uint64_t key = step_ / steps_per_key;
   if (key >= spec_.keys) return false;
-  const uint64_t first = (step_ % steps_a_key) * spec_.batch;
+  const uint64_t first = (step_ % steps_per_key) * spec_.batch;
   request.operation = row_of(spec_.type).write;
   request.first_element = spec_.first_element + first;
   request.elements =
@@ -102,7 +103,7 @@ absl::Status BenchClient::flush() {
   size_t sent = 0;
   while (sent < out_.size()) {
     const auto progress = stream_->write_some(std::string_view(out_).substr(sent));
-    if (progress.error) return stream_->broken(progress.error);
+    if (progress.error) return stream_->to_status(progress.error);
     if (progress.bytes == 0) break;
     sent += progress.bytes;
   }
@@ -113,12 +114,12 @@ absl::Status BenchClient::flush() {
 absl::Status BenchClient::receive() {
   for (;;) {
     const auto progress = stream_->read_some(&in_);
-    if (progress.error) return stream_->broken(progress.error);
-    if (progress.bytes < io::ClientStream::kReadBytes) return take_replies();
+    if (progress.error) return stream_->to_status(progress.error);
+    if (progress.bytes < io::ClientStream::kReadBytes) return process_replies();
   }
 }
 
-absl::Status BenchClient::take_replies() {
+absl::Status BenchClient::process_replies() {
   const uint64_t now = now_ns();
   std::string_view rest = in_;
   while (!rest.empty()) {

@@ -35,7 +35,7 @@ class OperationSource {
   std::string key_;
   BenchRandom random_;
   uint64_t step_;
-  uint64_t left_;
+  uint64_t remaining_;
 };
 
 // One non-blocking connection. Methods return Unavailable if it cannot be opened or has failed.
@@ -67,7 +67,7 @@ class BenchClient {
     bool is_read = false;
   };
 
-  absl::Status take_replies();
+  absl::Status process_replies();
 
   const LoadSpec& spec_;
   LoadResult& result_;

@@ -21,7 +21,7 @@ constexpr std::string_view kLineEnd = "\r\n";
 constexpr std::string_view kHeadEnd = "\r\n\r\n";
 
 // Returns the HTTP path prefix of the operation's default bucket.
-const char* legacy_path(Operation operation) {
+const char* default_bucket_path(Operation operation) {
   switch (operation) {
     case Operation::kPut:
     case Operation::kGet:
@@ -264,7 +264,8 @@ void RequestWriter::append_redis(std::string& out, const BenchRequest& request) 
 }
 
 std::string RequestWriter::path_of(const BenchRequest& request) const {
-  std::string path = bucket_.empty() ? legacy_path(request.operation) : "/bucket/" + bucket_ + "/";
+  std::string path =
+      bucket_.empty() ? default_bucket_path(request.operation) : "/bucket/" + bucket_ + "/";
   path += request.key;
   return path;
 }

@@ -16,7 +16,7 @@ constexpr uint64_t kJoinKeys = 6'000'000'000;
 
 // Returns a cluster address to use as the seed.
 absl::StatusOr<std::string> peer_address(const BenchNode& node) {
-  const absl::StatusOr<std::string> body = ask_node(node, "GET", "/admin/members");
+  const absl::StatusOr<std::string> body = bench_http_call(node, "GET", "/admin/members");
   if (!body.ok()) return body.status();
   const json members = json::parse(*body, nullptr, false);
   const json::json_pointer first("/members/0/address");
@@ -32,11 +32,12 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
     return absl::InvalidArgumentError("a running, empty node is required; pass it with --joiner");
   const std::vector<BenchNode>& nodes = options.nodes;
   const std::vector<BenchNode> joiner = {*options.joiner};
-  if (absl::Status status = await_rest(nodes); !status.ok()) return status;
+  if (absl::Status status = await_handoffs(nodes); !status.ok()) return status;
   const absl::StatusOr<std::string> seed = peer_address(nodes[0]);
   if (!seed.ok()) return seed.status();
-  if (auto filled = write_each(nodes[0], kJoinKeys, options.spec.keys); !filled.ok()) return filled;
-  if (absl::Status status = settle(nodes); !status.ok()) return status;
+  if (auto filled = preload_registers(nodes[0], kJoinKeys, options.spec.keys); !filled.ok())
+    return filled;
+  if (absl::Status status = await_replication(nodes); !status.ok()) return status;
 
   LoadSpec spec = options.spec;
   spec.nodes = {nodes[0]};
@@ -44,39 +45,41 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   const absl::StatusOr<LoadResult> before = without_errors(run_load(spec));
   if (!before.ok()) return before.status();
 
-  const uint64_t began_ns = now_ns();
+  const uint64_t start_ns = now_ns();
   const std::string request = json{{"seed_node", *seed}}.dump();
-  if (auto joined = ask_node(joiner[0], "POST", "/admin/join", request); !joined.ok())
+  if (auto joined = bench_http_call(joiner[0], "POST", "/admin/join", request); !joined.ok())
     return joined.status();
   // Run the load in short intervals until the handoff is complete.
   LoadResult during;
   spec.seconds = 0.5;
-  for (double left = 1; left > 0;) {
-    const absl::StatusOr<LoadResult> piece =
+  for (double remaining = 1; remaining > 0;) {
+    const absl::StatusOr<LoadResult> interval =
         options.quiet_join ? LoadResult{} : without_errors(run_load(spec));
-    if (!piece.ok()) return piece.status();
-    during.merge(*piece);
+    if (!interval.ok()) return interval.status();
+    during.merge(*interval);
     if (options.quiet_join) sleep_ms(50);
-    const absl::StatusOr<std::vector<std::string>> metrics = metrics_of(joiner);
+    const absl::StatusOr<std::vector<std::string>> metrics = fetch_metrics(joiner);
     if (!metrics.ok()) return metrics.status();
-    left = unsettled_partitions(metrics->front());
+    remaining = unsettled_partitions(metrics->front());
   }
-  const double seconds = seconds_since(began_ns);
-  const absl::StatusOr<double> entries = metric(joiner, "vordb_handoff_received_entries_total");
+  const double seconds = seconds_since(start_ns);
+  const absl::StatusOr<double> entries =
+      fetch_metric_sum(joiner, "vordb_handoff_received_entries_total");
   if (!entries.ok()) return entries.status();
 
-  const auto tell = [&](std::string figure, double value, std::string unit, std::string goal) {
-    report.figure({std::move(figure), value, std::move(unit), std::move(goal)});
+  const auto report_stat = [&](std::string name, double value, std::string unit,
+                               std::string target) {
+    report.stat({std::move(name), value, std::move(unit), std::move(target)});
   };
-  tell("join duration", seconds, "s", "");
-  tell("entries handed off", *entries, "", "");
-  tell(options.quiet_join ? "handoff rate without load" : "handoff rate under load",
-       *entries / seconds, "/s", options.quiet_join ? "> 50000" : "> 20000");
+  report_stat("join duration", seconds, "s", "");
+  report_stat("entries handed off", *entries, "", "");
+  report_stat(options.quiet_join ? "handoff rate without load" : "handoff rate under load",
+              *entries / seconds, "/s", options.quiet_join ? "> 50000" : "> 20000");
   if (options.quiet_join) return absl::OkStatus();
   const double p99 = double(before->latency_ns.quantile(0.99)) / 1000;
   const double p99_during = double(during.latency_ns.quantile(0.99)) / 1000;
-  tell("latency before the join, p99", p99, "us", "");
-  tell("latency during the join, p99", p99_during, "us", fmt::format("< {:.0f}", 5 * p99));
+  report_stat("latency before the join, p99", p99, "us", "");
+  report_stat("latency during the join, p99", p99_during, "us", fmt::format("< {:.0f}", 5 * p99));
   return absl::OkStatus();
 }
 

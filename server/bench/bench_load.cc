@@ -197,8 +197,8 @@ void LoadResult::merge(const LoadResult& other) {
   seconds = std::max(seconds, other.seconds);
 }
 
-absl::StatusOr<LoadResult> run_load(const LoadSpec& asked) {
-  LoadSpec spec = asked;
+absl::StatusOr<LoadResult> run_load(const LoadSpec& requested) {
+  LoadSpec spec = requested;
   spec.threads = std::clamp<uint32_t>(spec.threads, 1, spec.clients);
   std::vector<std::unique_ptr<LoadThread>> loads;
   for (uint32_t i = 0; i < spec.threads; ++i) {

@@ -16,7 +16,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr auto kRestAtMost = std::chrono::seconds(600);
+constexpr auto kAwaitTimeout = std::chrono::seconds(600);
 constexpr uint32_t kValueBytes = 100;
 
 }  // namespace
@@ -34,20 +34,21 @@ absl::StatusOr<BenchNode> parse_bench_node(std::string_view text) {
 
 void sleep_ms(int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); }
 
-double seconds_since(uint64_t began_ns) { return double(now_ns() - began_ns) / 1e9; }
+double seconds_since(uint64_t start_ns) { return double(now_ns() - start_ns) / 1e9; }
 
-absl::StatusOr<std::string> ask_node(const BenchNode& node, const std::string& method,
-                                     const std::string& target, const std::string& body) {
-  absl::StatusOr<io::HttpAnswer> answer =
+absl::StatusOr<std::string> bench_http_call(const BenchNode& node, const std::string& method,
+                                            const std::string& target, const std::string& body) {
+  absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(node.host, node.http_port, method, target, body, kBenchTimeoutMs, node.client);
-  if (!answer.ok()) return answer.status();
-  if (answer->status / 100 == 2) return std::move(answer->body);
+  if (!response.ok()) return response.status();
+  if (response->status / 100 == 2) return std::move(response->body);
   return absl::InternalError(fmt::format("{} {} on {}:{} returned status {}: {}", method, target,
-                                         node.host, node.http_port, answer->status, answer->body));
+                                         node.host, node.http_port, response->status,
+                                         response->body));
 }
 
-absl::StatusOr<uint64_t> repair_figure(const BenchNode& node, const char* name) {
-  const absl::StatusOr<std::string> body = ask_node(node, "GET", "/admin/repair");
+absl::StatusOr<uint64_t> repair_stat(const BenchNode& node, const char* name) {
+  const absl::StatusOr<std::string> body = bench_http_call(node, "GET", "/admin/repair");
   if (!body.ok()) return body.status();
   const nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
   const auto found = repair.is_object() ? repair.find(name) : repair.end();
@@ -56,10 +57,10 @@ absl::StatusOr<uint64_t> repair_figure(const BenchNode& node, const char* name) 
   return found->get<uint64_t>();
 }
 
-absl::StatusOr<std::vector<std::string>> metrics_of(const std::vector<BenchNode>& nodes) {
+absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes) {
   std::vector<std::string> texts;
   for (const BenchNode& node : nodes) {
-    absl::StatusOr<std::string> text = ask_node(node, "GET", "/metrics");
+    absl::StatusOr<std::string> text = bench_http_call(node, "GET", "/metrics");
     if (!text.ok()) return text.status();
     texts.push_back(*std::move(text));
   }
@@ -80,8 +81,8 @@ double metric_sum(std::string_view metrics, std::string_view name) {
   return sum;
 }
 
-absl::StatusOr<double> metric(const std::vector<BenchNode>& nodes, const char* name) {
-  const absl::StatusOr<std::vector<std::string>> texts = metrics_of(nodes);
+absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, const char* name) {
+  const absl::StatusOr<std::vector<std::string>> texts = fetch_metrics(nodes);
   if (!texts.ok()) return texts.status();
   double sum = 0;
   for (const std::string& text : *texts) sum += metric_sum(text, name);
@@ -93,10 +94,10 @@ double unsettled_partitions(std::string_view metrics) {
          metric_sum(metrics, "vordb_draining_partitions");
 }
 
-absl::Status await_rest(const std::vector<BenchNode>& nodes) {
-  const auto until = std::chrono::steady_clock::now() + kRestAtMost;
+absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
+  const auto deadline = std::chrono::steady_clock::now() + kAwaitTimeout;
   for (;;) {
-    const absl::StatusOr<std::vector<std::string>> texts = metrics_of(nodes);
+    const absl::StatusOr<std::vector<std::string>> texts = fetch_metrics(nodes);
     if (!texts.ok()) return texts.status();
     double moving = 0;
     for (size_t i = 0; i < nodes.size(); ++i) {
@@ -109,20 +110,20 @@ absl::Status await_rest(const std::vector<BenchNode>& nodes) {
             nodes[i].host, nodes[i].http_port, others, nodes.size()));
     }
     if (moving == 0) return absl::OkStatus();
-    if (std::chrono::steady_clock::now() > until)
+    if (std::chrono::steady_clock::now() > deadline)
       return absl::DeadlineExceededError("timed out waiting for partition handoffs");
     sleep_ms(100);
   }
 }
 
-absl::Status settle(const std::vector<BenchNode>& nodes) {
-  const auto until = std::chrono::steady_clock::now() + kRestAtMost;
+absl::Status await_replication(const std::vector<BenchNode>& nodes) {
+  const auto deadline = std::chrono::steady_clock::now() + kAwaitTimeout;
   for (const BenchNode& node : nodes) {
     for (;;) {
-      const absl::StatusOr<uint64_t> dots = repair_figure(node, "unacknowledged_dots");
+      const absl::StatusOr<uint64_t> dots = repair_stat(node, "unacknowledged_dots");
       if (!dots.ok()) return dots.status();
       if (*dots == 0) break;
-      if (std::chrono::steady_clock::now() > until)
+      if (std::chrono::steady_clock::now() > deadline)
         return absl::DeadlineExceededError(
             fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes",
                         node.host, node.http_port, *dots));
@@ -144,7 +145,7 @@ absl::Status preload(LoadSpec spec) {
   return absl::InternalError("the load phase failed: " + result->first_error);
 }
 
-absl::Status write_each(const BenchNode& node, uint64_t first_key, uint64_t keys) {
+absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64_t keys) {
   return preload(
       {.nodes = {node}, .first_key = first_key, .keys = keys, .value_bytes = kValueBytes});
 }

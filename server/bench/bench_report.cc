@@ -11,14 +11,15 @@ namespace {
 
 using nlohmann::ordered_json;
 
-std::string micros(const Histogram& histogram, double share) {
-  return histogram.count() == 0 ? ""
-                                : fmt::format("{:.0f}", double(histogram.quantile(share)) / 1000);
+std::string micros(const Histogram& histogram, double fraction) {
+  return histogram.count() == 0
+             ? ""
+             : fmt::format("{:.0f}", double(histogram.quantile(fraction)) / 1000);
 }
 
 ordered_json latency_json(const Histogram& histogram) {
   if (histogram.count() == 0) return nullptr;
-  const auto us = [&](double share) { return double(histogram.quantile(share)) / 1000; };
+  const auto us = [&](double fraction) { return double(histogram.quantile(fraction)) / 1000; };
   return {{"count", histogram.count()},
           {"mean", histogram.mean() / 1000},
           {"p50", us(0.5)},
@@ -52,8 +53,8 @@ std::string bench_table(const std::vector<BenchRow>& rows) {
   return table.to_string();
 }
 
-std::string quantile_ms(const Histogram& ns, double share) {
-  const double ms = double(ns.quantile(share)) / 1e6;
+std::string quantile_ms(const Histogram& ns, double fraction) {
+  const double ms = double(ns.quantile(fraction)) / 1e6;
   return ns.count() == 0 ? "" : fmt::format("{:.{}f}", ms, ms < 10 ? 2 : ms < 100 ? 1 : 0);
 }
 
@@ -70,8 +71,8 @@ std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult&
     const double percent = count == 0 ? 0 : 100 * double(count) / double(offered);
     cells.push_back(count > 0 && percent < 0.1 ? "<0.1%" : fmt::format("{:.3g}%", percent));
   }
-  for (const double share : {0.5, 0.99, 0.999, 1.0})
-    cells.push_back(quantile_ms(result.latency_ns, share));
+  for (const double fraction : {0.5, 0.99, 0.999, 1.0})
+    cells.push_back(quantile_ms(result.latency_ns, fraction));
   return cells;
 }
 
@@ -89,17 +90,17 @@ std::string open_loop_table(const std::vector<BenchRow>& rows) {
 
 std::string balance_table(const BalanceRow& row) {
   TextTable table({">keys", ">partitions", ">min", ">mean", ">max", ">stddev"});
-  table.add({std::to_string(row.keys), std::to_string(row.partitions), std::to_string(row.least),
-             fmt::format("{:.1f}", row.mean), std::to_string(row.most),
-             fmt::format("{:.1f}", row.deviation)});
+  table.add({std::to_string(row.keys), std::to_string(row.partitions), std::to_string(row.min),
+             fmt::format("{:.1f}", row.mean), std::to_string(row.max),
+             fmt::format("{:.1f}", row.stddev)});
   return table.to_string();
 }
 
-std::string figure_table(const std::vector<FigureRow>& rows) {
+std::string stat_table(const std::vector<StatRow>& rows) {
   TextTable table({"measurement", ">value", "unit", "target"});
-  for (const FigureRow& row : rows)
-    table.add({row.figure, fmt::format("{:.{}f}", row.value, row.value < 100 ? 2 : 0), row.unit,
-               row.goal});
+  for (const StatRow& row : rows)
+    table.add({row.name, fmt::format("{:.{}f}", row.value, row.value < 100 ? 2 : 0), row.unit,
+               row.target});
   return table.to_string();
 }
 
@@ -140,19 +141,19 @@ std::string balance_json(const BalanceRow& row) {
   return ordered_json({{"run", "balance"},
                        {"keys", row.keys},
                        {"partitions", row.partitions},
-                       {"least", row.least},
+                       {"least", row.min},
                        {"mean", row.mean},
-                       {"most", row.most},
-                       {"deviation", row.deviation}})
+                       {"most", row.max},
+                       {"deviation", row.stddev}})
       .dump();
 }
 
-std::string figure_json(const FigureRow& row) {
+std::string stat_json(const StatRow& row) {
   return ordered_json({{"run", "cluster"},
-                       {"figure", row.figure},
+                       {"figure", row.name},
                        {"value", row.value},
                        {"unit", row.unit},
-                       {"goal", row.goal}})
+                       {"goal", row.target}})
       .dump();
 }
 

@@ -12,18 +12,18 @@ namespace vordb::server {
 std::string bench_table(const std::vector<BenchRow>& rows);
 std::string open_loop_table(const std::vector<BenchRow>& rows);
 std::string balance_table(const BalanceRow& row);
-std::string figure_table(const std::vector<FigureRow>& rows);
+std::string stat_table(const std::vector<StatRow>& rows);
 
 // Column titles for TextTable, and their cells, of one open-loop measurement. `rejected`, `unknown`
 // and `unsent` are shares of the offered load.
 std::vector<std::string> open_loop_titles();
 std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult& result);
 // A quantile in milliseconds; "" for an empty histogram.
-std::string quantile_ms(const Histogram& ns, double share);
+std::string quantile_ms(const Histogram& ns, double fraction);
 
 // These return one line without a newline.
 std::string bench_json(const BenchRow& row);
 std::string balance_json(const BalanceRow& row);
-std::string figure_json(const FigureRow& row);
+std::string stat_json(const StatRow& row);
 
 }  // namespace vordb::server

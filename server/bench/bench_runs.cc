@@ -25,11 +25,11 @@ LoadSpec with_protocol(const BenchOptions& options, Protocol protocol) {
 }
 
 // Also waits for replication, so that reads through the other nodes find the keys.
-absl::Status fill(const BenchOptions& options, LoadSpec spec) {
+absl::Status fill_body(const BenchOptions& options, LoadSpec spec) {
   if (options.no_fill) return absl::OkStatus();
   spec.protocol = options.protocols.front();
   if (absl::Status status = preload(spec); !status.ok()) return status;
-  return spec.nodes.size() > 1 ? settle(spec.nodes) : absl::OkStatus();
+  return spec.nodes.size() > 1 ? await_replication(spec.nodes) : absl::OkStatus();
 }
 
 absl::Status measure(const std::string& run, const LoadSpec& spec, const BenchReport& report) {
@@ -40,7 +40,7 @@ absl::Status measure(const std::string& run, const LoadSpec& spec, const BenchRe
 }
 
 absl::Status run_load_once(const BenchOptions& options, const BenchReport& report) {
-  if (absl::Status status = fill(options, options.spec); !status.ok()) return status;
+  if (absl::Status status = fill_body(options, options.spec); !status.ok()) return status;
   for (const Protocol protocol : options.protocols) {
     if (absl::Status status = measure("load", with_protocol(options, protocol), report);
         !status.ok())
@@ -58,7 +58,7 @@ absl::Status run_crdt(const BenchOptions& options, const BenchReport& report) {
     typed.spec.keys =
         std::min<uint64_t>(options.spec.keys, row.type == BucketType::kOrswot ? 1000 : 10000);
     typed.spec.read_percent = 50;
-    if (absl::Status status = fill(typed, typed.spec); !status.ok()) return status;
+    if (absl::Status status = fill_body(typed, typed.spec); !status.ok()) return status;
     for (const Protocol protocol : options.protocols) {
       if (absl::Status status = measure("crdt", with_protocol(typed, protocol), report);
           !status.ok())
@@ -79,7 +79,7 @@ absl::Status run_sets(const BenchOptions& options, const BenchReport& report) {
       spec.keys = 1;
       spec.elements = size;
       spec.first_element = 0;
-      if (absl::Status status = fill(options, spec); !status.ok()) return status;
+      if (absl::Status status = fill_body(options, spec); !status.ok()) return status;
       // Add only new elements: a tenth of the set size, between 10 and 2,000.
       spec.in_order = true;
       spec.clients = spec.depth = spec.threads = spec.batch = 1;
@@ -109,17 +109,18 @@ absl::Status run_sizes(const BenchOptions& options, const BenchReport& report) {
       spec.first_key = first_key;
       spec.keys = std::clamp<uint64_t>((64u << 20) / bytes, 64, 10'000);
       first_key += spec.keys;
-      if (absl::Status status = fill(options, spec); !status.ok()) return status;
+      if (absl::Status status = fill_body(options, spec); !status.ok()) return status;
       if (absl::Status status = measure("sizes", spec, report); !status.ok()) return status;
     }
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<uint32_t> asked_ring_size(const BenchOptions& options) {
-  const absl::StatusOr<std::string> answer = ask_node(options.spec.nodes[0], "GET", "/admin/ring");
-  if (!answer.ok()) return answer.status();
-  const nlohmann::json ring = nlohmann::json::parse(*answer, nullptr, false);
+absl::StatusOr<uint32_t> query_ring_size(const BenchOptions& options) {
+  const absl::StatusOr<std::string> body =
+      bench_http_call(options.spec.nodes[0], "GET", "/admin/ring");
+  if (!body.ok()) return body.status();
+  const nlohmann::json ring = nlohmann::json::parse(*body, nullptr, false);
   const auto size = ring.is_object() ? ring.find("ring_size") : ring.end();
   if (size == ring.end() || !size->is_number_unsigned() || *size == 0) {
     return absl::InternalError("the response to GET /admin/ring lacks ring_size; pass --ring-size");
@@ -132,9 +133,9 @@ absl::Status run_balance(const BenchOptions& options, const BenchReport& report)
   if (options.protocols.front() == Protocol::kRedis) return absl::OkStatus();
   uint32_t partitions = options.ring_size;
   if (partitions == 0) {
-    const absl::StatusOr<uint32_t> asked = asked_ring_size(options);
-    if (!asked.ok()) return asked.status();
-    partitions = *asked;
+    const absl::StatusOr<uint32_t> queried = query_ring_size(options);
+    if (!queried.ok()) return queried.status();
+    partitions = *queried;
   }
   report.balance(key_balance(options.spec.keys, partitions));
   return absl::OkStatus();
@@ -148,12 +149,12 @@ BalanceRow key_balance(uint64_t keys, uint32_t partitions) {
     ++counts[cluster::partition_of(cluster::ring_hash(kDefaultLww, bench_key(i)), partitions)];
   }
   BalanceRow row{keys, partitions, 0, 0, double(keys) / partitions, 0};
-  row.least = *std::min_element(counts.begin(), counts.end());
-  row.most = *std::max_element(counts.begin(), counts.end());
+  row.min = *std::min_element(counts.begin(), counts.end());
+  row.max = *std::max_element(counts.begin(), counts.end());
   double squares = 0;
   for (const uint64_t count : counts)
     squares += (double(count) - row.mean) * (double(count) - row.mean);
-  row.deviation = std::sqrt(squares / partitions);
+  row.stddev = std::sqrt(squares / partitions);
   return row;
 }
 

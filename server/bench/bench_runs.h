@@ -41,30 +41,30 @@ struct BenchRow {
 struct BalanceRow {
   uint64_t keys = 0;
   uint32_t partitions = 0;
-  uint64_t least = 0;
-  uint64_t most = 0;
+  uint64_t min = 0;
+  uint64_t max = 0;
   double mean = 0;
-  double deviation = 0;
+  double stddev = 0;
 };
 
 // One measurement of a cluster. The target is empty if there is none.
-struct FigureRow {
-  std::string figure;
+struct StatRow {
+  std::string name;
   double value = 0;
   std::string unit;
-  std::string goal;
+  std::string target;
 };
 
 struct BenchReport {
   std::function<void(const BenchRow&)> row;
   std::function<void(const BalanceRow&)> balance;
-  std::function<void(const FigureRow&)> figure;
+  std::function<void(const StatRow&)> stat;
   std::function<void(const std::string&)> text;  // output that the run has formatted itself
 };
 
 struct BenchRun {
   const char* name;
-  const char* meaning;
+  const char* description;
   absl::Status (*run)(const BenchOptions& options, const BenchReport& report);
   bool in_all = true;
   double seconds = 5;  // the default of --seconds

@@ -87,14 +87,14 @@ class Soak {
       for (uint64_t number = 0; number < key_count(row.type); ++number)
         preload_.insert(preload_.end(), writes, {row.type, number});
     }
-    const uint64_t began_ns = now_ns();
+    const uint64_t start_ns = now_ns();
     start_clients(&Soak::preload_client);
     for (std::jthread& client : clients_) client.join();
     if (!preload_.empty()) return absl::InternalError("the load phase failed: " + last_error_);
-    if (absl::Status status = settle(cluster_.nodes()); !status.ok()) return status;
+    if (absl::Status status = await_replication(cluster_.nodes()); !status.ok()) return status;
     print("preloaded {} registers of {} bytes, {} sets and {} counters in {:.0f} s; caches {} MiB",
           registers_, SoakModel::kValueBytes, key_count(BucketType::kOrswot),
-          key_count(BucketType::kPnCounter), seconds_since(began_ns), options_.cache_mb);
+          key_count(BucketType::kPnCounter), seconds_since(start_ns), options_.cache_mb);
 
     totals_ = {};
     start_clients(&Soak::mixed_client);
@@ -154,8 +154,8 @@ class Soak {
   }
 
   void preload_client(const std::stop_token&, SoakConnection& connection, BenchRandom&) {
-    const uint64_t began_ns = now_ns();
-    while (seconds_since(began_ns) < kPreloadSecondsMax) {
+    const uint64_t start_ns = now_ns();
+    while (seconds_since(start_ns) < kPreloadSecondsMax) {
       std::vector<Step> steps;
       for (const std::lock_guard lock(mutex_); steps.size() < kSoakDepth && !preload_.empty();
            preload_.pop_back())
@@ -193,10 +193,10 @@ class Soak {
                                        : SoakModel::read_request(step.key));
     }
     lock.unlock();
-    const uint64_t began_ns = now_ns();
+    const uint64_t start_ns = now_ns();
     const std::vector<pb::Response> responses = connection.call(requests);
     lock.lock();
-    totals_.batch_ns.record(now_ns() - began_ns);
+    totals_.batch_ns.record(now_ns() - start_ns);
     std::vector<SoakKey> failed;
     for (size_t i = 0; i < steps.size(); ++i) {
       if (writes[i]) model_.end_write(*writes[i], responses[i]);
@@ -215,7 +215,7 @@ class Soak {
 
   // Node 1 is never killed, so that one process can show a leak over the whole run.
   absl::Status run_interval(size_t index, double seconds) {
-    const uint64_t began_ns = now_ns();
+    const uint64_t start_ns = now_ns();
     const bool kills = index % 2 == 0;
     const size_t node = kills ? 1 + index / 2 % 2 : index / 2 % kSoakNodes;
     sleep_ms(int(seconds * 1000 / 12));
@@ -225,14 +225,15 @@ class Soak {
     if (!kills) cluster_.signal(node, SIGCONT);
     if (absl::Status status = kills ? cluster_.restart(node) : absl::OkStatus(); !status.ok())
       return status;
-    sleep_ms(int((seconds - seconds_since(began_ns)) * 1000));
+    sleep_ms(int((seconds - seconds_since(start_ns)) * 1000));
     if (absl::Status status = sample_memory(); !status.ok()) return status;
 
-    const absl::StatusOr<double> backlog = metric(cluster_.nodes(), "vordb_unacknowledged_dots");
+    const absl::StatusOr<double> backlog =
+        fetch_metric_sum(cluster_.nodes(), "vordb_unacknowledged_dots");
     if (!backlog.ok()) return backlog.status();
     const std::lock_guard lock(mutex_);
     const Totals totals = std::exchange(totals_, {});
-    goodput_.push_back(double(totals.succeeded) / seconds_since(began_ns));
+    goodput_.push_back(double(totals.succeeded) / seconds_since(start_ns));
     print(
         "{:5.0f} s: {} node{}, {:.0f} requests/s, p99 {} ms, {} rejected, {} unknown, "
         "{:.0f} unacknowledged dots, peak RSS {:.0f}/{:.0f}/{:.0f} MiB",
@@ -255,20 +256,20 @@ class Soak {
 
   // Every node owns every key, so a read with R = 1 shows its own replica.
   absl::Status check_data() {
-    if (absl::Status status = settle(cluster_.nodes()); !status.ok()) return status;
+    if (absl::Status status = await_replication(cluster_.nodes()); !status.ok()) return status;
     std::vector<SoakConnection> replicas(cluster_.nodes().begin(), cluster_.nodes().end());
     for (const BucketTypeRow& row : kBucketTypes) {
       for (uint64_t first = 0; first < key_count(row.type); first += 64) {
         std::vector<pb::Request> reads;
         for (uint64_t number = first; number < std::min(first + 64, key_count(row.type)); ++number)
           reads.push_back(SoakModel::read_request({row.type, number}));
-        std::vector<pb::Response> of_node1;
+        std::vector<pb::Response> node1_responses;
         for (size_t node = 0; node < kSoakNodes; ++node) {
           const std::vector<pb::Response> responses = replicas[node].call(reads);
-          if (node == 0) of_node1 = responses;
+          if (node == 0) node1_responses = responses;
           for (size_t i = 0; i < reads.size(); ++i) {
             std::string violation = model_.check({row.type, first + i}, responses[i]);
-            if (violation.empty() && !same_value(responses[i], of_node1[i]))
+            if (violation.empty() && !same_value(responses[i], node1_responses[i]))
               violation = "differs from node1";
             if (!violation.empty())
               return absl::DataLossError(fmt::format("{} {} on node{} {}", row.name,

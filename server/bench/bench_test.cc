@@ -67,9 +67,9 @@ TEST_CASE("a node address is parsed as host:tcp_port:http_port") {
   CHECK(node->host == "::1");
   CHECK(node->tcp_port == 5002);
   CHECK(node->http_port == 4002);
-  for (const char* wrong : {"", "h", "h:1", ":1:2", "h:0:1", "h:1:65536", "h:1:2:", "::1:2:3"}) {
-    CAPTURE(wrong);
-    CHECK(absl::IsInvalidArgument(parse_bench_node(wrong).status()));
+  for (const char* invalid : {"", "h", "h:1", ":1:2", "h:0:1", "h:1:65536", "h:1:2:", "::1:2:3"}) {
+    CAPTURE(invalid);
+    CHECK(absl::IsInvalidArgument(parse_bench_node(invalid).status()));
   }
 }
 
@@ -177,19 +177,19 @@ TEST_CASE("bench: Zipfian keys have YCSB's skew and a long tail") {
 TEST_CASE("the key balance counts each key once") {
   const BalanceRow row = key_balance(100000, 64);
   CHECK(row.mean == doctest::Approx(100000.0 / 64));
-  CHECK(row.least > row.mean * 0.85);
-  CHECK(row.most < row.mean * 1.15);
-  CHECK(row.deviation > 0);
+  CHECK(row.min > row.mean * 0.85);
+  CHECK(row.max < row.mean * 1.15);
+  CHECK(row.stddev > 0);
   const BalanceRow one = key_balance(1000, 1);
-  CHECK(one.least == 1000);
-  CHECK(one.most == 1000);
-  CHECK(one.deviation == 0);
+  CHECK(one.min == 1000);
+  CHECK(one.max == 1000);
+  CHECK(one.stddev == 0);
 }
 
 TEST_CASE("all named runs measure a real node without an error") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data", {"--durability", "buffered", "--write_quorum_timeout_ms",
-                                          std::to_string(5000 * kSlower)});
+                                          std::to_string(5000 * kTimeoutScale)});
   node.start();
   const ProgramResult result = run_program(
       "vordb-bench", {"all", "load", "--json", "--protocol", "both", "--seconds", "0.05", "--keys",
@@ -252,7 +252,7 @@ TEST_CASE("an ordered load writes every key and every element once") {
   }
 }
 
-std::string argument_of(const NodeProcess& node) {
+std::string node_argument(const NodeProcess& node) {
   return node.host() + ":" + std::to_string(node.tcp_port()) + ":" +
          std::to_string(node.http_port());
 }
@@ -279,16 +279,16 @@ TEST_CASE("bench: a YCSB workload at a fixed rate is spread over all nodes") {
   Cluster cluster(2);
   const ProgramResult result =
       run_program("vordb-bench", {"--json", "--workload", "c", "--rate", "1000", "--seconds", "0.2",
-                                  "--keys", "100", "--node", argument_of(cluster.node(1)), "--node",
-                                  argument_of(cluster.node(2))});
+                                  "--keys", "100", "--node", node_argument(cluster.node(1)),
+                                  "--node", node_argument(cluster.node(2))});
   REQUIRE_MESSAGE(result.exit_status == 0, result.err);
   const nlohmann::json row = nlohmann::json::parse(result.out);
   CHECK(row["zipfian"] == true);
   CHECK(row["read_us"]["count"] == 200);
   CHECK(row["not_found"] == 0);
   cluster.node(2).kill_hard();
-  CHECK(run_program("vordb-bench", {"--no-fill", "--node", argument_of(cluster.node(1)), "--node",
-                                    argument_of(cluster.node(2))})
+  CHECK(run_program("vordb-bench", {"--no-fill", "--node", node_argument(cluster.node(1)), "--node",
+                                    node_argument(cluster.node(2))})
             .exit_status == 1);
 }
 
@@ -299,63 +299,63 @@ TEST_CASE("bench: TLS and credentials follow the rules of vordb-cli") {
                                           tls + "/node.key", "--admin_secret_file", secret});
   REQUIRE(node.cli({"cert", "create", tls, "127.0.0.1"}).exit_status == 0);
   REQUIRE(node.cli({"secret", secret}).exit_status == 0);
-  node.connect_with({.tls = io::Trust{.ca_file = tls + "/ca.crt"},
-                     .credentials = Credentials{"admin", io::read_secrets(secret)->front()}});
+  node.set_client_options({.tls = io::Trust{.ca_file = tls + "/ca.crt"},
+                           .credentials = Credentials{"admin", io::read_secrets(secret)->front()}});
   node.start();
   const auto bench = [&](std::vector<std::string> flags) {
     flags.insert(flags.end(),
                  {"--protocol", "both", "--seconds", "0.1", "--keys", "10", "--clients", "2",
-                  "--depth", "4", "--value-bytes", "200000", "--node", argument_of(node)});
+                  "--depth", "4", "--value-bytes", "200000", "--node", node_argument(node)});
     return run_program("vordb-bench", flags);
   };
   const ProgramResult good = bench({"--ca-file", tls + "/ca.crt", "--secret-file", secret});
   CHECK_MESSAGE(good.exit_status == 0, good.err);
-  CHECK(has(bench({"--ca-file", tls + "/ca.crt", "--no-fill", "--reads", "100"}).err,
-            "UNAUTHENTICATED"));
-  CHECK(has(bench({"--tls", "--secret-file", secret}).err,
-            "cannot be verified against the system trust store"));
+  CHECK(has_substring(bench({"--ca-file", tls + "/ca.crt", "--no-fill", "--reads", "100"}).err,
+                      "UNAUTHENTICATED"));
+  CHECK(has_substring(bench({"--tls", "--secret-file", secret}).err,
+                      "cannot be verified against the system trust store"));
   const ProgramResult remote =
       run_program("vordb-bench", {"--host", "192.0.2.1", "--secret-file", secret});
   CHECK(remote.exit_status == 2);
-  CHECK(has(remote.err, "--allow-plaintext"));
+  CHECK(has_substring(remote.err, "--allow-plaintext"));
 }
 
 // Runs vordb-bench on the first three nodes and returns its measurements by name.
-std::map<std::string, double> figures_of(Cluster& cluster, std::vector<std::string> arguments) {
+std::map<std::string, double> run_stats(Cluster& cluster, std::vector<std::string> arguments) {
   for (size_t number = 1; number <= 3; ++number)
-    arguments.insert(arguments.end(), {"--node", argument_of(cluster.node(number))});
+    arguments.insert(arguments.end(), {"--node", node_argument(cluster.node(number))});
   const ProgramResult result = run_program("vordb-bench", arguments);
   CHECK_MESSAGE(result.exit_status == 0, result.err);
   std::istringstream lines(result.out);
-  std::map<std::string, double> figures;
+  std::map<std::string, double> stats;
   for (std::string line; std::getline(lines, line);) {
     const auto row = nlohmann::json::parse(line);
-    figures[row["figure"]] = row["value"];
+    stats[row["figure"]] = row["value"];
   }
-  return figures;
+  return stats;
 }
 
 TEST_CASE("the cluster run reports its measurements, including catch-up") {
   Cluster cluster(3);
-  auto figures = figures_of(cluster, {"cluster", "--json", "--seconds", "0.5", "--away-writes",
-                                      "500", "--away-pid", std::to_string(cluster.node(3).pid())});
-  CHECK(figures.size() == 12);
-  CHECK(figures["replication lag, p50"] > 0);
-  CHECK(figures["throughput ratio, W=2 to W=1"] > 0);
-  CHECK(figures["peer traffic per 100 B write and replica"] > 100);
-  CHECK(figures["traffic ratio, catch-up to normal replication"] > 0.5);
+  auto stats = run_stats(cluster, {"cluster", "--json", "--seconds", "0.5", "--away-writes", "500",
+                                   "--away-pid", std::to_string(cluster.node(3).pid())});
+  CHECK(stats.size() == 12);
+  CHECK(stats["replication lag, p50"] > 0);
+  CHECK(stats["throughput ratio, W=2 to W=1"] > 0);
+  CHECK(stats["peer traffic per 100 B write and replica"] > 100);
+  CHECK(stats["traffic ratio, catch-up to normal replication"] > 0.5);
 }
 
 TEST_CASE("the join run reports its measurements under load") {
   Cluster cluster(3);
   const NodeProcess& joiner = cluster.add_node();
   cluster.start(4);
-  auto figures = figures_of(cluster, {"join", "--json", "--seconds", "0.5", "--keys", "3000",
-                                      "--clients", "4", "--joiner", argument_of(joiner)});
-  CHECK(figures.size() == 5);
-  CHECK(figures["join duration"] > 0);
-  CHECK(figures["entries handed off"] > 0);
-  CHECK(figures["latency during the join, p99"] > 0);
+  auto stats = run_stats(cluster, {"join", "--json", "--seconds", "0.5", "--keys", "3000",
+                                   "--clients", "4", "--joiner", node_argument(joiner)});
+  CHECK(stats.size() == 5);
+  CHECK(stats["join duration"] > 0);
+  CHECK(stats["entries handed off"] > 0);
+  CHECK(stats["latency during the join, p99"] > 0);
 }
 
 TEST_CASE("bench: the report has tables and a chart for one and for three nodes") {
@@ -363,13 +363,13 @@ TEST_CASE("bench: the report has tables and a chart for one and for three nodes"
       run_program("vordb-bench", {"report", "--seconds", "0.02", "--keys", "100", "--clients", "3"},
                   {{"VORDB_RING_SIZE", "16"}, {"VORDB_SYNC_INTERVAL_MS", "20"}});
   REQUIRE_MESSAGE(result.exit_status == 0, result.err);
-  CHECK(has(result.out, "`VORDB_RING_SIZE=16`"));
+  CHECK(has_substring(result.out, "`VORDB_RING_SIZE=16`"));
   const size_t three = result.out.find("### Three nodes");
   REQUIRE(three != std::string::npos);
   for (const std::string& section : {result.out.substr(0, three), result.out.substr(three)}) {
     for (const char* part :
          {"| A | 50% |", "| B | 95% |", "| C | 100% |", "| offered/s |", "xychart-beta"})
-      CHECK_MESSAGE(has(section, part), section);
+      CHECK_MESSAGE(has_substring(section, part), section);
   }
 }
 
@@ -380,10 +380,10 @@ TEST_CASE("bench: temporary nodes are removed, unless they fail") {
                        {{"TMPDIR", dir.path()}});
   };
   CHECK(bench(VORDB_BIN_DIR "/vordb").exit_status == 0);
-  CHECK(has(bench("/missing").err, "cannot run /missing"));
+  CHECK(has_substring(bench("/missing").err, "cannot run /missing"));
   CHECK(std::filesystem::is_empty(dir.path()));
-  CHECK(
-      has(bench("/bin/false").err, "node1 exited with status 1; the nodes' logs and data are in"));
+  CHECK(has_substring(bench("/bin/false").err,
+                      "node1 exited with status 1; the nodes' logs and data are in"));
   CHECK_FALSE(std::filesystem::is_empty(dir.path()));
 }
 
@@ -398,7 +398,7 @@ TEST_CASE("bench: a short soak loses no write over kills and pauses") {
   // The other two checks depend on the machine and the build.
   for (const char* part :
        {"killed node3", "paused node1", "data: passed", "memory: ", "throughput: "})
-    CHECK_MESSAGE(has(result.out, part), result.out, result.err);
+    CHECK_MESSAGE(has_substring(result.out, part), result.out, result.err);
 }
 
 TEST_CASE("an unreachable server and invalid arguments are reported") {
@@ -407,7 +407,8 @@ TEST_CASE("an unreachable server and invalid arguments are reported") {
   CHECK(result.exit_status == 1);
   CHECK(result.err.find("Is a node running there?") != std::string::npos);
   CHECK(run_program("vordb-bench", {"--clients", "0"}).exit_status == 2);
-  CHECK(has(run_program("vordb-bench", {"sets", "--rate", "5"}).err, "--rate does not apply"));
+  CHECK(has_substring(run_program("vordb-bench", {"sets", "--rate", "5"}).err,
+                      "--rate does not apply"));
 }
 
 }  // namespace

@@ -44,7 +44,7 @@ std::string markdown_header(std::vector<std::string> titles) {
 
 // Waits for replication first, so that no measurement inherits the backlog of the previous one.
 absl::StatusOr<LoadResult> measure_settled(const LoadSpec& spec) {
-  if (absl::Status status = settle(spec.nodes); !status.ok()) return status;
+  if (absl::Status status = await_replication(spec.nodes); !status.ok()) return status;
   return run_load(spec);
 }
 

@@ -13,7 +13,7 @@ namespace vordb::server {
 class Histogram {
  public:
   void record(uint64_t value, uint64_t times = 1) {
-    cells_[cell_of(value)] += times;
+    bins_[bin_of(value)] += times;
     count_ += times;
     sum_ += double(value) * double(times);
     min_ = std::min(min_, value);
@@ -21,7 +21,7 @@ class Histogram {
   }
 
   void merge(const Histogram& other) {
-    for (size_t i = 0; i < cells_.size(); ++i) cells_[i] += other.cells_[i];
+    for (size_t i = 0; i < bins_.size(); ++i) bins_[i] += other.bins_[i];
     count_ += other.count_;
     sum_ += other.sum_;
     min_ = std::min(min_, other.min_);
@@ -35,36 +35,36 @@ class Histogram {
 
   // Returns the quantile for `fraction` (0 to 1), rounded up to the end of its bin and clamped to
   // the recorded range. Returns 0 if the histogram is empty.
-  uint64_t quantile(double share) const {
-    const double wanted = std::clamp(share, 0.0, 1.0) * double(count_);
+  uint64_t quantile(double fraction) const {
+    const double rank = std::clamp(fraction, 0.0, 1.0) * double(count_);
     uint64_t seen = 0;
-    for (size_t i = 0; i < cells_.size(); ++i) {
-      seen += cells_[i];
-      if (seen != 0 && double(seen) >= wanted) return std::clamp(end_of(i), min_, max_);
+    for (size_t i = 0; i < bins_.size(); ++i) {
+      seen += bins_[i];
+      if (seen != 0 && double(seen) >= rank) return std::clamp(bin_max(i), min_, max_);
     }
     return max_;
   }
 
  private:
-  static constexpr int kCellBits = 6;
-  static constexpr uint64_t kCells = 1 << kCellBits;
+  static constexpr int kBinBits = 6;
+  static constexpr uint64_t kBins = 1 << kBinBits;
 
   // Values below 64 have one bin each. Larger values are binned by their 7 most significant bits.
-  static size_t cell_of(uint64_t value) {
-    if (value < kCells) return value;
-    const int shift = std::bit_width(value) - 1 - kCellBits;
-    return (uint64_t(shift) << kCellBits) + (value >> shift);
+  static size_t bin_of(uint64_t value) {
+    if (value < kBins) return value;
+    const int shift = std::bit_width(value) - 1 - kBinBits;
+    return (uint64_t(shift) << kBinBits) + (value >> shift);
   }
 
   // Returns the largest value in a bin.
-  static uint64_t end_of(size_t cell) {
-    if (cell < kCells) return cell;
-    const int shift = int(cell >> kCellBits) - 1;
-    const uint64_t top = (cell & (kCells - 1)) + kCells;
+  static uint64_t bin_max(size_t bin) {
+    if (bin < kBins) return bin;
+    const int shift = int(bin >> kBinBits) - 1;
+    const uint64_t top = (bin & (kBins - 1)) + kBins;
     return (top << shift) + ((uint64_t{1} << shift) - 1);
   }
 
-  std::array<uint64_t, (64 - kCellBits + 1) * kCells> cells_{};
+  std::array<uint64_t, (64 - kBinBits + 1) * kBins> bins_{};
   uint64_t count_ = 0;
   double sum_ = 0;
   uint64_t min_ = UINT64_MAX;

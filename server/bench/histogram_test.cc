@@ -8,19 +8,19 @@ namespace vordb::server::histogram_test {
 namespace {
 
 // Returns the exact quantile.
-uint64_t exact(std::vector<uint64_t> values, double share) {
+uint64_t exact_quantile(std::vector<uint64_t> values, double fraction) {
   std::sort(values.begin(), values.end());
   size_t index = 0;
-  while (index + 1 < values.size() && double(index + 1) < share * double(values.size())) ++index;
+  while (index + 1 < values.size() && double(index + 1) < fraction * double(values.size())) ++index;
   return values[index];
 }
 
 void check_close(const Histogram& histogram, const std::vector<uint64_t>& values) {
-  for (const double share : {0.0, 0.01, 0.25, 0.5, 0.9, 0.99, 0.999, 1.0}) {
-    const uint64_t right = exact(values, share);
-    CAPTURE(share);
-    CHECK(histogram.quantile(share) >= right);
-    CHECK(histogram.quantile(share) - right <= right / 64);
+  for (const double fraction : {0.0, 0.01, 0.25, 0.5, 0.9, 0.99, 0.999, 1.0}) {
+    const uint64_t expected = exact_quantile(values, fraction);
+    CAPTURE(fraction);
+    CHECK(histogram.quantile(fraction) >= expected);
+    CHECK(histogram.quantile(fraction) - expected <= expected / 64);
   }
 }
 

@@ -73,7 +73,7 @@ absl::Status LocalCluster::start(size_t count) {
   absl::Status status;
   for (size_t i = 0; i < count && status.ok(); ++i) status = launch(i);
   for (size_t i = 0; i < count && status.ok(); ++i) status = await_ready(i);
-  return status.ok() ? await_rest(nodes_) : status;
+  return status.ok() ? await_handoffs(nodes_) : status;
 }
 
 absl::Status LocalCluster::restart(size_t index) {
@@ -83,16 +83,16 @@ absl::Status LocalCluster::restart(size_t index) {
 
 absl::Status LocalCluster::launch(size_t index) {
   const std::string name = fmt::format("node{}", index + 1), log = name + ".log";
-  std::vector<std::string> words = {std::filesystem::absolute(server_).string(),
-                                    "--node-id=" + name,
-                                    "--data-dir=" + name,
-                                    "--host=127.0.0.1",
-                                    fmt::format("--tcp-port={}", nodes_[index].tcp_port),
-                                    fmt::format("--http-port={}", nodes_[index].http_port),
-                                    fmt::format("--cluster-port={}", cluster_ports_[index])};
-  words.insert(words.end(), flags_.begin(), flags_.end());
+  std::vector<std::string> arguments = {std::filesystem::absolute(server_).string(),
+                                        "--node-id=" + name,
+                                        "--data-dir=" + name,
+                                        "--host=127.0.0.1",
+                                        fmt::format("--tcp-port={}", nodes_[index].tcp_port),
+                                        fmt::format("--http-port={}", nodes_[index].http_port),
+                                        fmt::format("--cluster-port={}", cluster_ports_[index])};
+  arguments.insert(arguments.end(), flags_.begin(), flags_.end());
   std::vector<char*> argv;
-  for (std::string& word : words) argv.push_back(word.data());
+  for (std::string& argument : arguments) argv.push_back(argument.data());
   argv.push_back(nullptr);
   const pid_t pid = fork();
   if (pid < 0) return absl::InternalError(fmt::format("fork failed: {}", std::strerror(errno)));
@@ -109,10 +109,10 @@ absl::Status LocalCluster::launch(size_t index) {
 
 absl::Status LocalCluster::await_ready(size_t index) {
   const std::vector<BenchNode> node = {nodes_[index]};
-  for (const uint64_t began_ns = now_ns(); seconds_since(began_ns) < 60; sleep_ms(50)) {
+  for (const uint64_t start_ns = now_ns(); seconds_since(start_ns) < 60; sleep_ms(50)) {
     if (absl::Status status = check_running(); !status.ok()) return status;
-    if (ask_node(node[0], "GET", "/readyz").ok() &&
-        metric(node, "vordb_cluster_connected").value_or(0) + 1 >= double(nodes_.size()))
+    if (bench_http_call(node[0], "GET", "/readyz").ok() &&
+        fetch_metric_sum(node, "vordb_cluster_connected").value_or(0) + 1 >= double(nodes_.size()))
       return absl::OkStatus();
   }
   return absl::DeadlineExceededError(fmt::format("node{} is not ready after 60 s", index + 1));
@@ -129,12 +129,12 @@ void LocalCluster::signal(size_t index, int number) const {
 
 absl::Status LocalCluster::check_running() {
   for (size_t i = 0; i < pids_.size(); ++i) {
-    int end = 0;
-    if (pids_[i] == 0 || waitpid(pids_[i], &end, WNOHANG) == 0) continue;
+    int wait_status = 0;
+    if (pids_[i] == 0 || waitpid(pids_[i], &wait_status, WNOHANG) == 0) continue;
     pids_[i] = 0;
-    return absl::InternalError(fmt::format("node{} exited with {} {}", i + 1,
-                                           WIFSIGNALED(end) ? "signal" : "status",
-                                           WIFSIGNALED(end) ? WTERMSIG(end) : WEXITSTATUS(end)));
+    return absl::InternalError(fmt::format(
+        "node{} exited with {} {}", i + 1, WIFSIGNALED(wait_status) ? "signal" : "status",
+        WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status)));
   }
   return absl::OkStatus();
 }

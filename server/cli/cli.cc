@@ -28,7 +28,7 @@ constexpr const char* kFooter =
     "3 rejected (not applied), 4 unknown outcome (may have been applied), 5 connection failed.\n"
     "See docs/cli.md for details.";
 
-int not_connected(Cli& cli, const absl::Status& status) {
+int report_connect_error(Cli& cli, const absl::Status& status) {
   if (absl::IsFailedPrecondition(status)) return tls_failed(cli, status);
   if (absl::IsPermissionDenied(status)) return secret_withheld(cli, status);
   if (absl::IsUnauthenticated(status)) {
@@ -36,11 +36,11 @@ int not_connected(Cli& cli, const absl::Status& status) {
                 fmt::format("Check --user {} and --secret-file (VORDB_USER, VORDB_SECRET_FILE).",
                             cli.client->credentials->user),
                 "rejected");
-    return kCliRefused;
+    return kCliRejected;
   }
   if (absl::IsAborted(status)) {
     print_error(cli, "UNAVAILABLE", std::string(status.message()), "", "rejected");
-    return kCliRefused;
+    return kCliRejected;
   }
   const std::string hint = fmt::format(
       "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), "
@@ -50,30 +50,30 @@ int not_connected(Cli& cli, const absl::Status& status) {
   return kCliUnreachable;
 }
 
-int refused(Cli& cli, const pb::ErrorResponse& error) {
+int report_error_response(Cli& cli, const pb::ErrorResponse& error) {
   const bool rejected = error.outcome() == pb::REJECTED;
   print_error(cli, error.code(), error.message(), error.hint(), rejected ? "rejected" : "unknown");
-  return rejected ? kCliRefused : kCliUnknown;
+  return rejected ? kCliRejected : kCliUnknown;
 }
 
 // CLI11 treats an argument in brackets as a list and splits it. Appending a NUL byte, which no
 // process argument can contain, prevents that. Each option strips the byte again.
-constexpr char kWhole = '\0';
+constexpr char kNoSplitMarker = '\0';
 
-std::string keep_whole(std::string text) {
-  if (text.starts_with('[') && text.ends_with(']')) text += kWhole;
+std::string add_no_split_marker(std::string text) {
+  if (text.starts_with('[') && text.ends_with(']')) text += kNoSplitMarker;
   return text;
 }
 
-void restore_whole(CLI::App& app) {
-  const CLI::Validator restore(
+void strip_no_split_markers(CLI::App& app) {
+  const CLI::Validator strip(
       [](std::string& text) {
-        if (text.ends_with(kWhole)) text.pop_back();
+        if (text.ends_with(kNoSplitMarker)) text.pop_back();
         return std::string();
       },
       "");
-  for (CLI::Option* option : app.get_options()) option->transform(restore);
-  for (CLI::App* command : app.get_subcommands({})) restore_whole(*command);
+  for (CLI::Option* option : app.get_options()) option->transform(strip);
+  for (CLI::App* command : app.get_subcommands({})) strip_no_split_markers(*command);
 }
 
 // Returns the variable's name, or an empty one if it holds a service link instead of a port.
@@ -83,13 +83,13 @@ std::string port_variable(const char* name) {
 }
 
 // Scans the arguments directly, because a parse error occurs before any flag is set.
-bool asks_for_json(const std::vector<std::string>& arguments) {
+bool has_json_flag(const std::vector<std::string>& arguments) {
   const auto end = std::find(arguments.begin(), arguments.end(), "--");
   return std::find(arguments.begin(), end, "--json") != end;
 }
 
-int wrong_usage(Cli& cli, const CLI::App& app, const CLI::ParseError& parsed) {
-  const std::string unknown = unknown_command(app);
+int report_parse_error(Cli& cli, const CLI::App& app, const CLI::ParseError& parsed) {
+  const std::string unknown = unknown_command_error(app);
   const CLI::ParseError error =
       unknown.empty() ? parsed : CLI::ParseError(unknown, CLI::ExitCodes::RequiredError);
   if (!cli.json) {
@@ -115,17 +115,17 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
   if (!hint.empty()) cli.err << "  hint: " << printable(hint) << '\n';
 }
 
-std::string refuse_empty(const std::string& text) {
+std::string reject_empty(const std::string& text) {
   return text.empty() ? "must not be empty" : "";
 }
 
-int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint) {
-  print_error(cli, "BAD_USAGE", std::string(why.message()), hint, "rejected");
+int bad_usage(Cli& cli, const absl::Status& status, const std::string& hint) {
+  print_error(cli, "BAD_USAGE", std::string(status.message()), hint, "rejected");
   return kCliUsage;
 }
 
-int tls_failed(Cli& cli, const absl::Status& why) {
-  print_error(cli, "TLS_FAILED", std::string(why.message()),
+int tls_failed(Cli& cli, const absl::Status& status) {
+  print_error(cli, "TLS_FAILED", std::string(status.message()),
               "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` prints the node's "
               "certificate. A node reloads its certificate on SIGHUP and every 30 s.",
               "rejected");
@@ -136,21 +136,21 @@ int cli_call(Cli& cli, const pb::Request& request, pb::Response* response) {
   if (const int status = prepare_connection(cli); status != kCliOk) return status;
   absl::StatusOr<io::FrameClient> client =
       io::FrameClient::connect(cli.host, cli.tcp_port, cli.timeout_ms, *cli.client);
-  if (!client.ok()) return not_connected(cli, client.status());
+  if (!client.ok()) return report_connect_error(cli, client.status());
   if (const absl::Status status = client->call(request, response); !status.ok()) {
     print_error(cli, "NO_ANSWER", std::string(status.message()), "", "unknown");
     return kCliUnknown;
   }
-  return response->has_error() ? refused(cli, response->error()) : kCliOk;
+  return response->has_error() ? report_error_response(cli, response->error()) : kCliOk;
 }
 
 std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text) {
   if (text != "-") return text;
   std::string bytes;
-  char part[1 << 16];
+  char buffer[1 << 16];
   do {
-    cli.in.read(part, sizeof part);
-    bytes.append(part, size_t(cli.in.gcount()));
+    cli.in.read(buffer, sizeof buffer);
+    bytes.append(buffer, size_t(cli.in.gcount()));
   } while (cli.in);
   if (!cli.in.bad()) return bytes;
   print_error(cli, "BAD_USAGE", "cannot read from standard input",
@@ -183,15 +183,15 @@ void declare_connection_options(CLI::App& app, Cli& cli) {
       ->capture_default_str();
   app.add_option("--ca-file", cli.ca_file, "Use TLS and trust the CA certificates in this file")
       ->envname("VORDB_CA_FILE")
-      ->check(refuse_empty);
+      ->check(reject_empty);
   app.add_flag("--tls", cli.tls, "Use TLS and trust the system's CA certificates")
       ->envname("VORDB_TLS");
   app.add_option("--user", cli.user, "Authenticate as this user; default with a secret: admin")
       ->envname("VORDB_USER")
-      ->check(refuse_empty);
+      ->check(reject_empty);
   app.add_option("--secret-file", cli.secret_file, "Read the user's secret from this file")
       ->envname("VORDB_SECRET_FILE")
-      ->check(refuse_empty);
+      ->check(reject_empty);
   app.add_flag("--allow-plaintext", cli.allow_plaintext,
                "Allow sending the secret without TLS to a non-loopback address")
       ->envname("VORDB_ALLOW_PLAINTEXT");
@@ -218,17 +218,17 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.add_flag("--json", cli.json, "Print results and errors as JSON");
   app.add_flag("--raw", cli.raw, "Print the value of get unescaped and without a newline");
   declare_commands(app, cli);
-  read_decimal(app);
-  restore_whole(app);
+  require_decimal(app);
+  strip_no_split_markers(app);
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());
-  for (std::string& argument : reversed) argument = keep_whole(std::move(argument));
+  for (std::string& argument : reversed) argument = add_no_split_marker(std::move(argument));
   try {
     app.parse(reversed);
   } catch (const CLI::Success& success) {
     return app.exit(success, cli.out, cli.err);
   } catch (const CLI::ParseError& error) {
-    cli.json = asks_for_json(arguments);
-    return wrong_usage(cli, app, error);
+    cli.json = has_json_flag(arguments);
+    return report_parse_error(cli, app, error);
   }
   cli.given = {app.count("--host") > 0, app.count("--tcp-port") > 0, app.count("--http-port") > 0};
   try {

@@ -26,9 +26,9 @@ namespace vordb::server {
 // Exit statuses, documented in docs/cli.md.
 enum CliExit : int {
   kCliOk = 0,
-  kCliNo = 1,           // not found, or `contains` is false
+  kCliNotFound = 1,     // not found, or `contains` is false
   kCliUsage = 2,        // invalid arguments
-  kCliRefused = 3,      // rejected by the node: nothing was applied
+  kCliRejected = 3,     // rejected by the node: nothing was applied
   kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
   kCliUnreachable = 5,  // connection failed: nothing was sent
 };
@@ -86,12 +86,12 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
 
 // A CLI11 validator that rejects an empty value, so that an unset shell variable is not mistaken
 // for an omitted option.
-std::string refuse_empty(const std::string& text);
+std::string reject_empty(const std::string& text);
 
 // These print an error and return its exit status.
-int bad_usage(Cli& cli, const absl::Status& why, const std::string& hint = "");
-int secret_withheld(Cli& cli, const absl::Status& why);
-int tls_failed(Cli& cli, const absl::Status& why);
+int bad_usage(Cli& cli, const absl::Status& status, const std::string& hint = "");
+int secret_withheld(Cli& cli, const absl::Status& status);
+int tls_failed(Cli& cli, const absl::Status& status);
 
 // Sets `cli.client` from the flags, or else from the settings of a node on this machine. Fails if
 // the flags are incomplete or a certificate or secret cannot be read.

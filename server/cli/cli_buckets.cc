@@ -26,9 +26,9 @@ Json to_json(const pb::BucketConfig& config) {
   return json;
 }
 
-int print_buckets(Cli& cli, const pb::BucketsResponse& answer) {
+int print_buckets(Cli& cli, const pb::BucketsResponse& response) {
   TextTable table({"name", "type", ">ttl (s)", ">replicas", ">write quorum", ">read quorum"});
-  for (const pb::BucketConfig& config : answer.buckets()) {
+  for (const pb::BucketConfig& config : response.buckets()) {
     table.add({config.name(), config.type(),
                config.ttl_seconds() == 0 ? "-" : std::to_string(config.ttl_seconds()),
                std::to_string(config.replication_n()), std::to_string(config.write_quorum()),
@@ -57,7 +57,7 @@ int show_bucket(Cli& cli, const std::string& name) {
   if (const int status = cli_call(cli, request, &response); status != kCliOk) return status;
   if (response.buckets().buckets().empty()) {
     print_error(cli, "NOT_FOUND", "bucket not found", "", "rejected");
-    return kCliNo;
+    return kCliNotFound;
   }
   return cli.json ? print_json(cli, to_json(response.buckets().buckets(0)))
                   : print_buckets(cli, response.buckets());

@@ -23,7 +23,7 @@ namespace {
 
 // `leave` blocks until all data has been handed off.
 constexpr int kLeaveTimeoutMs = 24 * 3600 * 1000;
-constexpr auto kWatchPause = std::chrono::milliseconds(300);
+constexpr auto kWatchInterval = std::chrono::milliseconds(300);
 
 std::string cell_text(const Json& value) {
   if (value.is_string()) return value.get<std::string>();
@@ -51,16 +51,16 @@ bool is_rows(const Json& value) {
          std::all_of(value.begin(), value.end(), [](const Json& item) { return item.is_object(); });
 }
 
-void print_answer(Cli& cli, const Json& answer) {
-  if (is_rows(answer)) {
-    cli.out << rows_table(answer);
+void print_response(Cli& cli, const Json& response) {
+  if (is_rows(response)) {
+    cli.out << rows_table(response);
     return;
   }
-  if (!answer.is_object()) {
-    print_line(cli, cell_text(answer));
+  if (!response.is_object()) {
+    print_line(cli, cell_text(response));
     return;
   }
-  for (const auto& [field, value] : answer.items()) {
+  for (const auto& [field, value] : response.items()) {
     const std::string name = printable(field);
     if (is_rows(value)) {
       cli.out << name << ":\n" << rows_table(value);
@@ -74,95 +74,95 @@ void print_answer(Cli& cli, const Json& answer) {
   }
 }
 
-std::string text_or(const Json& body, const char* name, const std::string& otherwise) {
-  if (!body.is_object()) return otherwise;
+std::string text_or(const Json& body, const char* name, const std::string& fallback) {
+  if (!body.is_object()) return fallback;
   const auto found = body.find(name);
-  return found != body.end() && found->is_string() ? found->get<std::string>() : otherwise;
+  return found != body.end() && found->is_string() ? found->get<std::string>() : fallback;
 }
 
 // Prints an error response. The outcome is "rejected" for 4xx, and for 5xx if the body states so.
-int failure(Cli& cli, const io::HttpAnswer& answer, const Json& body) {
-  const bool rejected = answer.status < 500 || text_or(body, "outcome", "") == "rejected";
-  print_error(cli, text_or(body, "error", fmt::format("HTTP_{}", answer.status)),
-              text_or(body, "message", answer.body), text_or(body, "hint", ""),
+int report_http_error(Cli& cli, const io::HttpClientResponse& response, const Json& body) {
+  const bool rejected = response.status < 500 || text_or(body, "outcome", "") == "rejected";
+  print_error(cli, text_or(body, "error", fmt::format("HTTP_{}", response.status)),
+              text_or(body, "message", response.body), text_or(body, "hint", ""),
               rejected ? "rejected" : "unknown");
-  return rejected ? kCliRefused : kCliUnknown;
+  return rejected ? kCliRejected : kCliUnknown;
 }
 
-using Printer = void (*)(Cli& cli, const Json& answer);
+using Printer = void (*)(Cli& cli, const Json& response);
 
-int show(Cli& cli, const std::string& method, const std::string& target, const std::string& body,
-         int timeout_ms, Printer print = print_answer) {
+int call_and_print(Cli& cli, const std::string& method, const std::string& target,
+                   const std::string& body, int timeout_ms, Printer print = print_response) {
   Json json;
-  const int status = ask_node(cli, method, target, body, timeout_ms, &json);
+  const int status = cli_http_call(cli, method, target, body, timeout_ms, &json);
   if (status != kCliOk) return status;
   if (cli.json) return print_json(cli, json);
   print(cli, json);
   return kCliOk;
 }
 
-void print_members(Cli& cli, const Json& answer) {
+void print_members(Cli& cli, const Json& response) {
   TextTable table({"node", "address", "status", "zone", ">partitions", "connected", "encrypted"});
-  for (const Json& member : answer.value("members", Json::array())) {
+  for (const Json& member : response.value("members", Json::array())) {
     table.add({member.value("node_id", ""), member.value("address", ""), member.value("status", ""),
                member.value("zone", ""), std::to_string(member.value("partitions", 0)),
                member.value("connected", false) ? "yes" : "no",
                member.value("encrypted", false) ? "yes" : "no"});
   }
   cli.out << table.to_string();
-  if (!answer.contains("plain_links")) return;
-  const int links = answer.value("plain_links", 0), clients = answer.value("plain_clients", 0);
+  if (!response.contains("plain_links")) return;
+  const int links = response.value("plain_links", 0), clients = response.value("plain_clients", 0);
   cli.out << "unencrypted connections on this node: "
           << (links + clients == 0 ? "none" : fmt::format("{} peer, {} client", links, clients))
           << '\n';
 }
 
-std::string joined(const Json& names) {
+std::string join_names(const Json& names) {
   std::string text;
   for (const Json& name : names) text += (text.empty() ? "" : ", ") + cell_text(name);
   return text;
 }
 
 // Prints the number of partitions that each node owns.
-void print_ring(Cli& cli, const Json& answer) {
-  std::map<std::string, std::pair<int, int>> held;  // as any owner, as the first owner
-  for (const Json& owners : answer.value("owners", Json::array())) {
+void print_ring(Cli& cli, const Json& response) {
+  std::map<std::string, std::pair<int, int>> owned;  // as any owner, as the first owner
+  for (const Json& owners : response.value("owners", Json::array())) {
     for (size_t i = 0; i < owners.size(); ++i) {
-      auto& [all, first] = held[cell_text(owners[i])];
+      auto& [all, first] = owned[cell_text(owners[i])];
       ++all;
       first += i == 0;
     }
   }
   TextTable table({"node", ">partitions", ">as first owner"});
-  for (const auto& [node, counts] : held)
+  for (const auto& [node, counts] : owned)
     table.add({node, std::to_string(counts.first), std::to_string(counts.second)});
   cli.out << fmt::format("ring of {} partitions, version {}, {} moving\n",
-                         answer.value("ring_size", 0), answer.value("version", uint64_t{0}),
-                         answer.value("moves", Json::array()).size())
+                         response.value("ring_size", 0), response.value("version", uint64_t{0}),
+                         response.value("moves", Json::array()).size())
           << table.to_string();
 }
 
-void print_partitions(Cli& cli, const Json& answer) {
+void print_partitions(Cli& cli, const Json& response) {
   std::map<size_t, std::string> moves;
-  for (const Json& move : answer.value("moves", Json::array()))
-    moves[move.value("partition", size_t{0})] = joined(move.value("next", Json::array()));
+  for (const Json& move : response.value("moves", Json::array()))
+    moves[move.value("partition", size_t{0})] = join_names(move.value("next", Json::array()));
   TextTable table({">partition", "owners", "pending owners", ">version"});
-  const Json owners = answer.value("owners", Json::array());
-  const Json versions = answer.value("partition_versions", Json::array());
+  const Json owners = response.value("owners", Json::array());
+  const Json versions = response.value("partition_versions", Json::array());
   for (size_t p = 0; p < owners.size(); ++p) {
-    table.add({std::to_string(p), joined(owners[p]), moves[p],
+    table.add({std::to_string(p), join_names(owners[p]), moves[p],
                p < versions.size() ? cell_text(versions[p]) : ""});
   }
   cli.out << table.to_string();
 }
 
-void print_plan(Cli& cli, const Json& answer) {
-  cli.out << fmt::format("{} {}: {} partitions would change owners, {} replicas would move\n",
-                         printable(answer.value("change", "")),
-                         printable(answer.value("node_id", "")),
-                         answer.value("partitions_moved", 0), answer.value("replicas_moved", 0));
+void print_plan(Cli& cli, const Json& response) {
+  cli.out << fmt::format(
+      "{} {}: {} partitions would change owners, {} replicas would move\n",
+      printable(response.value("change", "")), printable(response.value("node_id", "")),
+      response.value("partitions_moved", 0), response.value("replicas_moved", 0));
   TextTable table({"node", ">partitions before", ">partitions after"});
-  for (const Json& load : answer.value("members", Json::array())) {
+  for (const Json& load : response.value("members", Json::array())) {
     table.add({load.value("node_id", ""), std::to_string(load.value("before", 0)),
                std::to_string(load.value("after", 0))});
   }
@@ -183,33 +183,34 @@ int watch_handoff(Cli& cli) {
   std::string shown;
   for (;;) {
     Json json;
-    const int status = ask_node(cli, "GET", "/admin/handoff", "", cli.timeout_ms, &json);
+    const int status = cli_http_call(cli, "GET", "/admin/handoff", "", cli.timeout_ms, &json);
     if (status != kCliOk) return status;
-    const size_t left = json.value("moving", size_t{0}) + json.value("draining", size_t{0});
-    total = std::max(total, left);
+    const size_t remaining = json.value("moving", size_t{0}) + json.value("draining", size_t{0});
+    total = std::max(total, remaining);
     const auto joining = json.value("joining", std::vector<std::string>{});
-    std::string bar = total == 0 ? "no handoff in progress" : progress_bar(total - left, total);
-    if (left == 0 && !joining.empty())
+    std::string bar =
+        total == 0 ? "no handoff in progress" : progress_bar(total - remaining, total);
+    if (remaining == 0 && !joining.empty())
       bar = fmt::format("waiting for {} to join the cluster", fmt::join(joining, ", "));
-    const auto silent = json.value("waits_for", std::vector<std::string>{});
-    if (!silent.empty())
-      bar += fmt::format(", blocked by unresponsive nodes: {}", fmt::join(silent, ", "));
+    const auto unresponsive = json.value("waits_for", std::vector<std::string>{});
+    if (!unresponsive.empty())
+      bar += fmt::format(", blocked by unresponsive nodes: {}", fmt::join(unresponsive, ", "));
     if (cli.out_is_terminal)
       cli.out << fmt::format("\r{:<{}}", printable(bar), shown.size()) << std::flush;
     if (!cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
     shown = bar;
-    if (left == 0 && joining.empty()) break;
-    std::this_thread::sleep_for(kWatchPause);
+    if (remaining == 0 && joining.empty()) break;
+    std::this_thread::sleep_for(kWatchInterval);
   }
   if (cli.out_is_terminal) cli.out << '\n';
   return kCliOk;
 }
 
-void add_show(CLI::App& app, Cli& cli, const char* name, const char* meaning, const char* method,
-              const char* target, Printer print = print_answer) {
-  app.add_subcommand(name, meaning)->callback([&cli, method, target, print] {
+void add_show(CLI::App& app, Cli& cli, const char* name, const char* description,
+              const char* method, const char* target, Printer print = print_response) {
+  app.add_subcommand(name, description)->callback([&cli, method, target, print] {
     cli.action = [&cli, method, target, print] {
-      return show(cli, method, target, "", cli.timeout_ms, print);
+      return call_and_print(cli, method, target, "", cli.timeout_ms, print);
     };
   });
 }
@@ -220,8 +221,8 @@ void add_ring(CLI::App& app, Cli& cli) {
   ring->add_flag("--partitions", *all, "List every partition with its owners");
   ring->callback([&cli, all] {
     cli.action = [&cli, all] {
-      return show(cli, "GET", "/admin/ring", "", cli.timeout_ms,
-                  *all ? print_partitions : print_ring);
+      return call_and_print(cli, "GET", "/admin/ring", "", cli.timeout_ms,
+                            *all ? print_partitions : print_ring);
     };
   });
 }
@@ -233,7 +234,7 @@ void add_handoff(CLI::App& app, Cli& cli) {
   handoff->callback([&cli, watch] {
     cli.action = [&cli, watch] {
       if (*watch && !cli.json) return watch_handoff(cli);
-      return show(cli, "GET", "/admin/handoff", "", cli.timeout_ms);
+      return call_and_print(cli, "GET", "/admin/handoff", "", cli.timeout_ms);
     };
   });
 }
@@ -248,16 +249,16 @@ struct ChangeArguments {
 
 // Returns whether the user accepts the possible loss of acknowledged writes, either with --yes or
 // at a prompt. Without a terminal, --yes is required.
-bool may_lose(Cli& cli, bool yes, const std::string& loss) {
+bool confirm_data_loss(Cli& cli, bool yes, const std::string& warning) {
   if (yes) return true;
   if (!cli.in_is_terminal) {
-    print_error(cli, "BAD_USAGE", loss, "Pass --yes to confirm.", "rejected");
+    print_error(cli, "BAD_USAGE", warning, "Pass --yes to confirm.", "rejected");
     return false;
   }
-  cli.err << loss << "\nContinue? [y/N] " << std::flush;
-  std::string answer;
-  std::getline(cli.in, answer);
-  if (answer == "y" || answer == "yes") return true;
+  cli.err << warning << "\nContinue? [y/N] " << std::flush;
+  std::string input;
+  std::getline(cli.in, input);
+  if (input == "y" || input == "yes") return true;
   cli.err << "Aborted.\n";
   return false;
 }
@@ -275,7 +276,7 @@ void add_plan(CLI::App& app, Cli& cli) {
     cli.action = [&cli, arguments] {
       Json body = {{"change", arguments->change}, {"node_id", arguments->node}};
       if (!arguments->zone.empty()) body["zone"] = arguments->zone;
-      return show(cli, "POST", "/admin/plan", body.dump(), cli.timeout_ms, print_plan);
+      return call_and_print(cli, "POST", "/admin/plan", body.dump(), cli.timeout_ms, print_plan);
     };
   });
 }
@@ -287,8 +288,8 @@ void add_join(CLI::App& app, Cli& cli) {
       ->required();
   join->callback([&cli, seed] {
     cli.action = [&cli, seed] {
-      return show(cli, "POST", "/admin/join", Json({{"seed_node", *seed}}).dump(),
-                  std::max(cli.timeout_ms, kChangeTimeoutMs));
+      return call_and_print(cli, "POST", "/admin/join", Json({{"seed_node", *seed}}).dump(),
+                            std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
@@ -297,7 +298,8 @@ void add_leave(CLI::App& app, Cli& cli) {
   app.add_subcommand("leave", "Hand off all data and remove this node from the cluster")
       ->callback([&cli] {
         cli.action = [&cli] {
-          return show(cli, "POST", "/admin/leave", "", std::max(cli.timeout_ms, kLeaveTimeoutMs));
+          return call_and_print(cli, "POST", "/admin/leave", "",
+                                std::max(cli.timeout_ms, kLeaveTimeoutMs));
         };
       });
 }
@@ -308,16 +310,16 @@ void add_down(CLI::App& app, Cli& cli) {
   down->add_option("node", *node, "Name of the member")->required();
   down->callback([&cli, node] {
     cli.action = [&cli, node] {
-      return show(cli, "POST", "/admin/down", Json({{"node_id", *node}}).dump(),
-                  std::max(cli.timeout_ms, kChangeTimeoutMs));
+      return call_and_print(cli, "POST", "/admin/down", Json({{"node_id", *node}}).dump(),
+                            std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
 
 // Declares `remove` or `replace`, which remove another member whose disk is lost.
-void add_removal(CLI::App& app, Cli& cli, const char* name, const char* meaning) {
+void add_removal(CLI::App& app, Cli& cli, const char* name, const char* description) {
   const auto arguments = std::make_shared<ChangeArguments>();
-  CLI::App* change = app.add_subcommand(name, meaning);
+  CLI::App* change = app.add_subcommand(name, description);
   change->add_option("node", arguments->node, "Name of the member")->required();
   change->add_flag("--accept-loss", arguments->accept_loss,
                    "Proceed even if acknowledged writes may be lost");
@@ -328,12 +330,13 @@ void add_removal(CLI::App& app, Cli& cli, const char* name, const char* meaning)
       Json body = {{"node_id", arguments->node}};
       if (arguments->accept_loss) {
         body["accept_loss"] = true;
-        const std::string loss =
+        const std::string warning =
             "Writes stored only on " + arguments->node +
             " or on other members removed with --accept-loss will be lost permanently.";
-        if (!may_lose(cli, arguments->yes, loss)) return int(kCliUsage);
+        if (!confirm_data_loss(cli, arguments->yes, warning)) return int(kCliUsage);
       }
-      return show(cli, "POST", target, body.dump(), std::max(cli.timeout_ms, kChangeTimeoutMs));
+      return call_and_print(cli, "POST", target, body.dump(),
+                            std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
@@ -345,17 +348,17 @@ void add_force(CLI::App& app, Cli& cli) {
   force->add_flag("--yes", *yes, "Do not prompt for confirmation");
   force->callback([&cli, yes] {
     cli.action = [&cli, yes] {
-      const std::string loss =
+      const std::string warning =
           "This node will become a single-node cluster. All other members will be removed, and "
           "data stored only on them will be lost permanently.";
-      if (!may_lose(cli, *yes, loss)) return int(kCliUsage);
-      return show(cli, "POST", "/admin/force", Json({{"accept_loss", true}}).dump(),
-                  std::max(cli.timeout_ms, kChangeTimeoutMs));
+      if (!confirm_data_loss(cli, *yes, warning)) return int(kCliUsage);
+      return call_and_print(cli, "POST", "/admin/force", Json({{"accept_loss", true}}).dump(),
+                            std::max(cli.timeout_ms, kChangeTimeoutMs));
     };
   });
 }
 
-void declare_on(CLI::App& app, Cli& cli) {
+void declare_cluster_operations(CLI::App& app, Cli& cli) {
   add_ring(app, cli);
   add_handoff(app, cli);
   add_plan(app, cli);
@@ -372,26 +375,27 @@ void declare_on(CLI::App& app, Cli& cli) {
 
 }  // namespace
 
-int ask_node(Cli& cli, const std::string& method, const std::string& target,
-             const std::string& body, int timeout_ms, Json* json) {
+int cli_http_call(Cli& cli, const std::string& method, const std::string& target,
+                  const std::string& body, int timeout_ms, Json* json) {
   if (const int status = prepare_connection(cli); status != kCliOk) return status;
-  const absl::StatusOr<io::HttpAnswer> answer =
+  const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
-  if (absl::IsFailedPrecondition(answer.status())) return tls_failed(cli, answer.status());
-  if (absl::IsPermissionDenied(answer.status())) return secret_withheld(cli, answer.status());
-  if (!answer.ok()) {
-    const bool sent = absl::IsDeadlineExceeded(answer.status()) || absl::IsAborted(answer.status());
+  if (absl::IsFailedPrecondition(response.status())) return tls_failed(cli, response.status());
+  if (absl::IsPermissionDenied(response.status())) return secret_withheld(cli, response.status());
+  if (!response.ok()) {
+    const bool sent =
+        absl::IsDeadlineExceeded(response.status()) || absl::IsAborted(response.status());
     const bool unknown = sent && method != "GET";
     const std::string hint = fmt::format(
         "Is a node running there? Check --host {} and --http-port {} (VORDB_HOST, "
         "VORDB_HTTP_PORT).",
         cli.host, cli.http_port);
-    print_error(cli, unknown ? "NO_ANSWER" : "UNREACHABLE", std::string(answer.status().message()),
-                hint, unknown ? "unknown" : "rejected");
+    print_error(cli, unknown ? "NO_ANSWER" : "UNREACHABLE",
+                std::string(response.status().message()), hint, unknown ? "unknown" : "rejected");
     return unknown ? kCliUnknown : kCliUnreachable;
   }
-  *json = Json::parse(answer->body, nullptr, false);
-  if (answer->status != 200) return failure(cli, *answer, *json);
+  *json = Json::parse(response->body, nullptr, false);
+  if (response->status != 200) return report_http_error(cli, *response, *json);
   if (json->is_discarded()) {
     print_error(cli, "NO_ANSWER", "the response is not valid JSON",
                 "Check that --http-port is the HTTP port of a VorDB node.", "unknown");
@@ -405,9 +409,9 @@ void declare_cluster_commands(CLI::App& app, Cli& cli) {
   CLI::App* cluster = app.add_subcommand("cluster", "Manage cluster membership");
   cluster->require_subcommand(1);
   cluster->fallthrough();
-  declare_on(*cluster, cli);
+  declare_cluster_operations(*cluster, cli);
   // The commands so far also have top-level aliases, which an empty group hides from --help.
-  declare_on(app, cli);
+  declare_cluster_operations(app, cli);
   for (const CLI::App* command : cluster->get_subcommands({}))
     app.get_subcommand(command->get_name())->group("");
   // These two have no aliases: at the top level, their names are set commands.

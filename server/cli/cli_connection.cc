@@ -11,7 +11,7 @@ namespace {
 
 // Returns the local node's settings if it has security files and the target host is this machine.
 // Its admin secret is never sent to another host.
-std::optional<Settings> local_node(const Cli& cli) {
+std::optional<Settings> local_node_settings(const Cli& cli) {
   Environment environment = process_environment();
   environment.erase("VORDB_HOST");  // here it names the target node, which may be remote
   const Config config = load_config({}, environment);
@@ -19,9 +19,9 @@ std::optional<Settings> local_node(const Cli& cli) {
   const Settings& settings = config.settings;
   if (settings.admin_secret_file.empty() && settings.tls_cert_file.empty()) return std::nullopt;
   const std::string_view host = without_brackets(cli.host);
-  const bool is_here = host == settings.host || host == "127.0.0.1" || host == "::1" ||
-                       host == "localhost" || is_every_address(host);
-  return is_here ? std::optional(settings) : std::nullopt;
+  const bool is_local = host == settings.host || host == "127.0.0.1" || host == "::1" ||
+                        host == "localhost" || is_wildcard_address(host);
+  return is_local ? std::optional(settings) : std::nullopt;
 }
 
 absl::Status choose_trust(const Cli& cli, const Settings& local, io::ClientOptions* options) {
@@ -29,9 +29,9 @@ absl::Status choose_trust(const Cli& cli, const Settings& local, io::ClientOptio
     options->tls = io::Trust{.ca_file = cli.ca_file};
   } else if (!local.tls_cert_file.empty()) {
     const absl::StatusOr<std::string> text = io::read_small_file(local.tls_cert_file);
-    const auto own = text.ok() ? io::parse_certificate(*text) : text.status();
-    if (!own.ok()) return own.status();
-    options->tls = io::Trust{.fingerprint = own->fingerprint};
+    const auto certificate = text.ok() ? io::parse_certificate(*text) : text.status();
+    if (!certificate.ok()) return certificate.status();
+    options->tls = io::Trust{.fingerprint = certificate->fingerprint};
   }
   return absl::OkStatus();
 }
@@ -39,14 +39,14 @@ absl::Status choose_trust(const Cli& cli, const Settings& local, io::ClientOptio
 absl::Status choose_user(const Cli& cli, const Settings& local, io::ClientOptions* options) {
   const std::string user = cli.user.empty() ? std::string(kAdminName) : cli.user;
   if (user == kAnonymousName) return absl::OkStatus();
-  const bool by_local = cli.secret_file.empty() && user == kAdminName;
-  const std::string& path = by_local ? local.admin_secret_file : cli.secret_file;
+  const bool uses_local_secret = cli.secret_file.empty() && user == kAdminName;
+  const std::string& path = uses_local_secret ? local.admin_secret_file : cli.secret_file;
   if (path.empty() && cli.user.empty()) return absl::OkStatus();
   if (path.empty())
     return absl::InvalidArgumentError("--user requires --secret-file (VORDB_SECRET_FILE)");
   const absl::StatusOr<std::vector<std::string>> secrets = io::read_secrets(path);
   if (secrets.ok()) options->credentials = Credentials{user, secrets->front()};
-  if (by_local) {
+  if (uses_local_secret) {
     options->destination = io::Destination::kThisMachine;
   } else if (!options->tls && !cli.allow_plaintext) {
     options->destination = io::Destination::kLoopback;
@@ -56,9 +56,9 @@ absl::Status choose_user(const Cli& cli, const Settings& local, io::ClientOption
 
 }  // namespace
 
-int secret_withheld(Cli& cli, const absl::Status& why) {
+int secret_withheld(Cli& cli, const absl::Status& status) {
   print_error(
-      cli, "BAD_USAGE", "the secret was not sent: " + std::string(why.message()),
+      cli, "BAD_USAGE", "the secret was not sent: " + std::string(status.message()),
       cli.client->destination == io::Destination::kLoopback
           ? "Use TLS (--ca-file or --tls), or pass --allow-plaintext to send it unencrypted."
           : "A node's admin_secret_file is used only on its own machine; pass --secret-file.",
@@ -67,16 +67,16 @@ int secret_withheld(Cli& cli, const absl::Status& why) {
 }
 
 absl::Status resolve_connection(Cli& cli) {
-  const std::optional<Settings> local = local_node(cli);
-  if (local && !cli.given.host && !is_every_address(local->host)) cli.host = local->host;
+  const std::optional<Settings> local = local_node_settings(cli);
+  if (local && !cli.given.host && !is_wildcard_address(local->host)) cli.host = local->host;
   if (local && !cli.given.tcp_port) cli.tcp_port = uint16_t(local->tcp_port);
   if (local && !cli.given.http_port) cli.http_port = uint16_t(local->http_port);
   const Settings files = local.value_or(Settings{});
   io::ClientOptions options;
-  absl::Status chosen = choose_trust(cli, files, &options);
-  if (chosen.ok()) chosen = choose_user(cli, files, &options);
-  if (chosen.ok()) cli.client = std::move(options);
-  return chosen;
+  absl::Status status = choose_trust(cli, files, &options);
+  if (status.ok()) status = choose_user(cli, files, &options);
+  if (status.ok()) cli.client = std::move(options);
+  return status;
 }
 
 int prepare_connection(Cli& cli) {

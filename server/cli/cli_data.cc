@@ -103,7 +103,7 @@ void declare_fields(CLI::App* command, KeyArguments& arguments, const Body* body
 
 // Copies the arguments into `body`. Returns false if stdin is needed and unreadable.
 template <typename Body>
-bool fill(Cli& cli, const KeyArguments& arguments, Body* body) {
+bool fill_body(Cli& cli, const KeyArguments& arguments, Body* body) {
   body->set_key(arguments.key);
   body->set_bucket(arguments.bucket);
   from_base64(arguments.context, body->mutable_context());
@@ -148,69 +148,69 @@ int print_not_found(Cli& cli, const pb::Response& response) {
   } else {
     cli.err << "not found\n";
   }
-  return kCliNo;
+  return kCliNotFound;
 }
 
-int print_value(Cli& cli, const pb::ValueResponse& answer) {
+int print_value(Cli& cli, const pb::ValueResponse& response) {
   if (cli.json) {
     Json json;
-    set_bytes(json, "key", answer.key());
-    set_bytes(json, "value", answer.value());
-    set_context(json, answer.context());
+    set_bytes(json, "key", response.key());
+    set_bytes(json, "value", response.value());
+    set_context(json, response.context());
     return print_json(cli, json);
   }
   if (cli.raw) {
-    cli.out << answer.value();
+    cli.out << response.value();
   } else {
-    print_line(cli, answer.value());
+    print_line(cli, response.value());
   }
   return kCliOk;
 }
 
-int print_members(Cli& cli, const pb::SetMembersResponse& answer) {
+int print_members(Cli& cli, const pb::SetMembersResponse& response) {
   if (cli.json) {
     Json json, members = Json::array();
-    for (const std::string& member : answer.members()) members.push_back(member);
-    set_bytes(json, "key", answer.key());
+    for (const std::string& member : response.members()) members.push_back(member);
+    set_bytes(json, "key", response.key());
     json["members"] = members;
-    if (answer.has_next()) set_bytes(json, "next", answer.next());
-    set_context(json, answer.context());
+    if (response.has_next()) set_bytes(json, "next", response.next());
+    set_context(json, response.context());
     return print_json(cli, json);
   }
-  for (const std::string& member : answer.members()) print_line(cli, member);
-  if (answer.has_next())
-    cli.err << "more elements available; continue with --after '" << printable(answer.next())
+  for (const std::string& member : response.members()) print_line(cli, member);
+  if (response.has_next())
+    cli.err << "more elements available; continue with --after '" << printable(response.next())
             << "'\n";
   return kCliOk;
 }
 
-int print_counter(Cli& cli, const pb::CounterValueResponse& answer) {
+int print_counter(Cli& cli, const pb::CounterValueResponse& response) {
   if (cli.json) {
     Json json;
-    set_bytes(json, "key", answer.key());
-    json["value"] = answer.value();
-    if (answer.saturated()) json["saturated"] = true;
-    set_context(json, answer.context());
+    set_bytes(json, "key", response.key());
+    json["value"] = response.value();
+    if (response.saturated()) json["saturated"] = true;
+    set_context(json, response.context());
     return print_json(cli, json);
   }
-  cli.out << answer.value()
-          << (answer.saturated() ? " (saturated: the exact value exceeds 64 bits)" : "") << '\n';
+  cli.out << response.value()
+          << (response.saturated() ? " (saturated: the exact value exceeds 64 bits)" : "") << '\n';
   return kCliOk;
 }
 
-int print_contains(Cli& cli, const pb::SetContainsResponse& answer) {
+int print_contains(Cli& cli, const pb::SetContainsResponse& response) {
   if (cli.json) {
-    Json json = {{"contains", answer.contains()}};
-    set_context(json, answer.context());
+    Json json = {{"contains", response.contains()}};
+    set_context(json, response.context());
     print_json(cli, json);
   } else {
-    cli.out << (answer.contains() ? "yes\n" : "no\n");
+    cli.out << (response.contains() ? "yes\n" : "no\n");
   }
-  return answer.contains() ? kCliOk : kCliNo;
+  return response.contains() ? kCliOk : kCliNotFound;
 }
 
 // Sends the request, prints the response and returns the exit status.
-int ask(Cli& cli, const pb::Request& request) {
+int execute_request(Cli& cli, const pb::Request& request) {
   pb::Response response;
   if (const int status = cli_call(cli, request, &response); status != kCliOk) return status;
   switch (response.body_case()) {
@@ -232,7 +232,7 @@ int ask(Cli& cli, const pb::Request& request) {
 // Declares the command for a single-key operation.
 void declare_operation(CLI::App& app, Cli& cli, const OperationRow& row) {
   const auto arguments = std::make_shared<KeyArguments>();
-  CLI::App* command = app.add_subcommand(row.command, row.meaning);
+  CLI::App* command = app.add_subcommand(row.command, row.help);
   pb::Request empty;
   with_body(row.operation, &empty, [&](const auto* body) {
     if constexpr (requires { body->key(); }) declare_fields(command, *arguments, body);
@@ -241,10 +241,10 @@ void declare_operation(CLI::App& app, Cli& cli, const OperationRow& row) {
     cli.action = [&cli, arguments, operation] {
       pb::Request request;
       const bool filled = with_body(operation, &request, [&](auto* body) {
-        if constexpr (requires { body->key(); }) return fill(cli, *arguments, body);
+        if constexpr (requires { body->key(); }) return fill_body(cli, *arguments, body);
         return false;
       });
-      return filled ? ask(cli, request) : int{kCliUsage};
+      return filled ? execute_request(cli, request) : int{kCliUsage};
     };
   });
 }

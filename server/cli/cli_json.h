@@ -34,7 +34,7 @@ inline int print_json(Cli& cli, const Json& json) {
 
 // Sends one HTTP request. Returns kCliOk with the response in `json`, or prints the error and
 // returns its exit status.
-int ask_node(Cli& cli, const std::string& method, const std::string& target,
-             const std::string& body, int timeout_ms, Json* json);
+int cli_http_call(Cli& cli, const std::string& method, const std::string& target,
+                  const std::string& body, int timeout_ms, Json* json);
 
 }  // namespace vordb::server

@@ -18,17 +18,17 @@ namespace vordb::server {
 namespace {
 
 struct CertArguments {
-  std::string place;  // a directory, a file or host:port
+  std::string location;  // a directory, a file or host:port
   std::vector<std::string> names;
   int days = 5 * 365;
 };
 
-bool is_there(const std::string& path) {
+bool path_exists(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::exists(path, ignored);
 }
 
-int make_secret(Cli& cli, const std::string& path) {
+int generate_secret(Cli& cli, const std::string& path) {
   const std::string secret = io::new_secret();
   if (path.empty()) {
     if (cli.json) return print_json(cli, {{"secret", secret}});
@@ -61,23 +61,23 @@ int print_certificate(Cli& cli, const io::CertificateInfo& info) {
 
 // Replaces the file atomically, so that a running node never reads a partial one.
 absl::Status replace_file(const std::string& path, const std::string& text, mode_t mode) {
-  const std::string next = path + ".new";
+  const std::string temp_path = path + ".new";
   std::error_code error;
-  std::filesystem::remove(next, error);
-  if (absl::Status created = io::create_file(next, text, mode); !created.ok()) return created;
-  std::filesystem::rename(next, path, error);
+  std::filesystem::remove(temp_path, error);
+  if (absl::Status created = io::create_file(temp_path, text, mode); !created.ok()) return created;
+  std::filesystem::rename(temp_path, path, error);
   return error ? absl::InternalError(path + ": " + error.message()) : absl::OkStatus();
 }
 
 // Loads the CA certificate and key from the directory, creating them if neither exists.
-absl::StatusOr<io::CertifiedKey> authority_in(const std::string& folder) {
-  const std::string certificate_path = folder + "/ca.crt", key_path = folder + "/ca.key";
-  if (!is_there(certificate_path) && !is_there(key_path)) {
+absl::StatusOr<io::CertifiedKey> load_or_create_ca(const std::string& directory) {
+  const std::string certificate_path = directory + "/ca.crt", key_path = directory + "/ca.key";
+  if (!path_exists(certificate_path) && !path_exists(key_path)) {
     std::error_code ignored;
-    std::filesystem::create_directories(folder, ignored);
-    const io::CertifiedKey made = io::new_authority();
-    absl::Status written = io::create_file(key_path, made.key, 0400);
-    if (written.ok()) written = io::create_file(certificate_path, made.certificate, 0644);
+    std::filesystem::create_directories(directory, ignored);
+    const io::CertifiedKey generated = io::new_authority();
+    absl::Status written = io::create_file(key_path, generated.key, 0400);
+    if (written.ok()) written = io::create_file(certificate_path, generated.certificate, 0644);
     if (!written.ok()) return written;
   }
   const absl::StatusOr<std::string> certificate = io::read_small_file(certificate_path);
@@ -88,34 +88,36 @@ absl::StatusOr<io::CertifiedKey> authority_in(const std::string& folder) {
 }
 
 int create_certificate(Cli& cli, const CertArguments& arguments) {
-  const std::string& folder = arguments.place;
-  if (folder.empty())
+  const std::string& directory = arguments.location;
+  if (directory.empty())
     return bad_usage(cli, absl::InvalidArgumentError("the directory name is empty"));
-  const absl::StatusOr<io::CertifiedKey> authority = authority_in(folder);
+  const absl::StatusOr<io::CertifiedKey> authority = load_or_create_ca(directory);
   if (!authority.ok()) return bad_usage(cli, authority.status());
   const absl::StatusOr<io::CertifiedKey> pair =
       io::issue_certificate(*authority, arguments.names, arguments.days);
   if (!pair.ok()) return bad_usage(cli, pair.status());
-  absl::Status written = replace_file(folder + "/node.key", pair->key, 0600);
-  if (written.ok()) written = replace_file(folder + "/node.crt", pair->certificate, 0644);
+  absl::Status written = replace_file(directory + "/node.key", pair->key, 0600);
+  if (written.ok()) written = replace_file(directory + "/node.crt", pair->certificate, 0644);
   if (!written.ok()) return bad_usage(cli, written);
   if (!cli.json) {
     cli.out << fmt::format(
         "Install {0}/node.crt and {0}/node.key on the nodes, and {0}/ca.crt on the clients. Do not "
         "copy {0}/ca.key to the nodes.\n",
-        folder);
+        directory);
   }
   return print_certificate(cli, *io::parse_certificate(pair->certificate));
 }
 
-int show_certificate(Cli& cli, const std::string& place) {
-  if (const std::optional<HostPort> server = parse_address(place); server && !is_there(place)) {
-    const auto shown = io::ClientStream::certificate_of(server->host, server->port, cli.timeout_ms);
-    if (shown.ok()) return print_certificate(cli, *shown);
-    print_error(cli, "UNREACHABLE", std::string(shown.status().message()), "", "rejected");
+int show_certificate(Cli& cli, const std::string& location) {
+  if (const std::optional<HostPort> server = parse_address(location);
+      server && !path_exists(location)) {
+    const auto certificate =
+        io::ClientStream::fetch_certificate(server->host, server->port, cli.timeout_ms);
+    if (certificate.ok()) return print_certificate(cli, *certificate);
+    print_error(cli, "UNREACHABLE", std::string(certificate.status().message()), "", "rejected");
     return kCliUnreachable;
   }
-  const absl::StatusOr<std::string> text = io::read_small_file(place);
+  const absl::StatusOr<std::string> text = io::read_small_file(location);
   const auto info = text.ok() ? io::parse_certificate(*text) : text.status();
   if (!info.ok())
     return bad_usage(cli, info.status(),
@@ -129,14 +131,15 @@ void declare_security_commands(CLI::App& app, Cli& cli) {
   const auto path = std::make_shared<std::string>();
   CLI::App* const secret = app.add_subcommand("secret", "Generate a random secret");
   secret->add_option("file", *path, "File to create; default: print the secret");
-  secret->callback([&cli, path] { cli.action = [&cli, path] { return make_secret(cli, *path); }; });
+  secret->callback(
+      [&cli, path] { cli.action = [&cli, path] { return generate_secret(cli, *path); }; });
 
   const auto arguments = std::make_shared<CertArguments>();
   CLI::App* const cert = app.add_subcommand("cert", "Manage TLS certificates");
   cert->require_subcommand(1);
   CLI::App* const create = cert->add_subcommand(
       "create", "Create node.crt and node.key, and a CA (ca.crt, ca.key) if there is none");
-  create->add_option("directory", arguments->place, "Output directory")->required();
+  create->add_option("directory", arguments->location, "Output directory")->required();
   create
       ->add_option("name", arguments->names, "Host names and IP addresses that clients connect to")
       ->required();
@@ -148,10 +151,10 @@ void declare_security_commands(CLI::App& app, Cli& cli) {
   });
   CLI::App* const show =
       cert->add_subcommand("show", "Show the names, issuer and expiry of a certificate");
-  show->add_option("certificate", arguments->place, "Certificate file, or HOST:PORT of a server")
+  show->add_option("certificate", arguments->location, "Certificate file, or HOST:PORT of a server")
       ->required();
   show->callback([&cli, arguments] {
-    cli.action = [&cli, arguments] { return show_certificate(cli, arguments->place); };
+    cli.action = [&cli, arguments] { return show_certificate(cli, arguments->location); };
   });
 }
 

@@ -19,10 +19,10 @@ struct CliResult {
 
 // `interactive`: stdin is treated as a terminal.
 CliResult run(const std::vector<std::string>& arguments, const std::string& input = "",
-              bool asked = false) {
+              bool interactive = false) {
   std::istringstream in(input);
   std::ostringstream out, err;
-  Cli cli{in, out, err, asked};
+  Cli cli{in, out, err, interactive};
   const int status = run_cli(arguments, cli);
   return {status, out.str(), err.str()};
 }
@@ -36,10 +36,10 @@ class Client {
  public:
   Client() : node_(dir_.path() + "/data") { node_.start(); }
   CliResult operator()(std::vector<std::string> arguments, const std::string& input = "",
-                       bool asked = false) {
+                       bool interactive = false) {
     arguments.insert(arguments.begin(), {"--tcp-port", std::to_string(node_.tcp_port()),
                                          "--http-port", std::to_string(node_.http_port())});
-    return run(arguments, input, asked);
+    return run(arguments, input, interactive);
   }
   NodeProcess& node() { return node_; }
   nlohmann::json json(std::vector<std::string> arguments) {
@@ -77,22 +77,23 @@ TEST_CASE("invalid arguments print an error and exit with status 2") {
 }
 
 TEST_CASE("an unknown command is reported with a suggestion") {
-  const auto told = [](const std::vector<std::string>& arguments, const std::string& what) {
+  const auto check_error = [](const std::vector<std::string>& arguments,
+                              const std::string& expected) {
     const CliResult result = run(arguments);
     CHECK(result.status == kCliUsage);
-    CHECK_MESSAGE(contains(result.err, what), result.err);
+    CHECK_MESSAGE(contains(result.err, expected), result.err);
   };
-  told({"bucket", "creat", "x"}, "unknown command `bucket creat`; did you mean create?");
-  told({"version"}, "unknown command `version`; did you mean --version?");
-  told({"--host", "h", "gte", "k"}, "unknown command `gte`; did you mean get?");
-  told({"cluster", "handof", "--watch"}, "`cluster handof`; did you mean handoff?");
-  told({"handof"}, "unknown command `handof`\n");  // hidden aliases are not suggested
-  told({"--hots", "h", "get", "k"}, "--hots");
-  told({"incomprehensible"}, "unknown command `incomprehensible`\n");
-  told({"--hots", "h"}, "unknown option `--hots`; did you mean --host?");
-  told({"\x1b[2Jwipe"}, "unknown command `\\x1b[2Jwipe`");
-  told({"get", "k", "\x1b[2J"}, "\\x1b[2J");
-  told({"bucket"}, "A subcommand is required");
+  check_error({"bucket", "creat", "x"}, "unknown command `bucket creat`; did you mean create?");
+  check_error({"version"}, "unknown command `version`; did you mean --version?");
+  check_error({"--host", "h", "gte", "k"}, "unknown command `gte`; did you mean get?");
+  check_error({"cluster", "handof", "--watch"}, "`cluster handof`; did you mean handoff?");
+  check_error({"handof"}, "unknown command `handof`\n");  // hidden aliases are not suggested
+  check_error({"--hots", "h", "get", "k"}, "--hots");
+  check_error({"incomprehensible"}, "unknown command `incomprehensible`\n");
+  check_error({"--hots", "h"}, "unknown option `--hots`; did you mean --host?");
+  check_error({"\x1b[2Jwipe"}, "unknown command `\\x1b[2Jwipe`");
+  check_error({"get", "k", "\x1b[2J"}, "\\x1b[2J");
+  check_error({"bucket"}, "A subcommand is required");
   const CliResult json = run({"--json", "bucket", "lits"});
   CHECK(nlohmann::json::parse(json.out)["message"] ==
         "unknown command `bucket lits`; did you mean list?");
@@ -139,8 +140,8 @@ TEST_CASE("a refused connection prints a hint and exits with status 5") {
 
 TEST_CASE("with --json every failure is one JSON object on standard output") {
   const std::string port = std::to_string(free_port());
-  const auto failure = [](const CliResult& result, int status, const std::string& code,
-                          const std::string& outcome) {
+  const auto check_failure = [](const CliResult& result, int status, const std::string& code,
+                                const std::string& outcome) {
     CAPTURE(result.out);
     CHECK(result.status == status);
     CHECK(result.err.empty());
@@ -150,49 +151,51 @@ TEST_CASE("with --json every failure is one JSON object on standard output") {
     CHECK(json["outcome"] == outcome);
     CHECK_FALSE(json["message"].get<std::string>().empty());
   };
-  failure(run({"--json", "--http-port", port, "status"}), kCliUnreachable, "UNREACHABLE",
-          "rejected");
+  check_failure(run({"--json", "--http-port", port, "status"}), kCliUnreachable, "UNREACHABLE",
+                "rejected");
   for (const char* command : {"members", "ring", "repair", "leave", "full-sync"}) {
     CAPTURE(command);
-    failure(run({"--json", "--http-port", port, "cluster", command}), kCliUnreachable,
-            "UNREACHABLE", "rejected");
+    check_failure(run({"--json", "--http-port", port, "cluster", command}), kCliUnreachable,
+                  "UNREACHABLE", "rejected");
   }
-  failure(run({"ping", "--tcp-port", port, "--json"}), kCliUnreachable, "UNREACHABLE", "rejected");
-  for (const std::vector<std::string>& wrong :
+  check_failure(run({"ping", "--tcp-port", port, "--json"}), kCliUnreachable, "UNREACHABLE",
+                "rejected");
+  for (const std::vector<std::string>& arguments :
        std::vector<std::vector<std::string>>{{"--json"},
                                              {"--json", "fly"},
                                              {"put", "k", "--json"},
                                              {"get", "--json", "k", "--r", "0"},
                                              {"incr", "k", "0", "--json"},
                                              {"--json", "get", "k", "--context", "!"}})
-    failure(run(wrong), kCliUsage, "BAD_USAGE", "rejected");
+    check_failure(run(arguments), kCliUsage, "BAD_USAGE", "rejected");
   // After --, "--json" is an element and not the flag.
   CHECK(run({"add", "--nonsense", "--", "--json"}).out.empty());
   Client cli;
-  failure(cli({"--json", "bucket", "show", "absent"}), kCliRefused, "NOT_FOUND", "rejected");
-  failure(cli({"--json", "cluster", "down", "absent"}), kCliRefused, "bad_request", "rejected");
+  check_failure(cli({"--json", "bucket", "show", "absent"}), kCliRejected, "NOT_FOUND", "rejected");
+  check_failure(cli({"--json", "cluster", "down", "absent"}), kCliRejected, "bad_request",
+                "rejected");
   // An HTTP request to the binary protocol port fails.
-  failure(run({"--json", "--http-port", std::to_string(cli.node().tcp_port()), "status"}),
-          kCliUnreachable, "UNREACHABLE", "rejected");
+  check_failure(run({"--json", "--http-port", std::to_string(cli.node().tcp_port()), "status"}),
+                kCliUnreachable, "UNREACHABLE", "rejected");
 }
 
 TEST_CASE("errors on standard input and standard output are reported") {
   Client cli;
-  const std::map<std::string, std::string> at = {
+  const std::map<std::string, std::string> environment = {
       {"VORDB_TCP_PORT", std::to_string(cli.node().tcp_port())}};
   for (const char* script : {"exec \"$0\" put k - < /tmp", "exec \"$0\" put k - <&-",
                              "exec \"$0\" add s - < /tmp", "exec \"$0\" contains s - < /tmp"}) {
     CAPTURE(script);
-    const ProgramResult result = run_in_shell("vordb-cli", script, at);
+    const ProgramResult result = run_in_shell("vordb-cli", script, environment);
     CHECK(result.exit_status == kCliUsage);
     CHECK(contains(result.err, "cannot read from standard input"));
   }
-  CHECK(cli({"get", "k"}).status == kCliNo);
+  CHECK(cli({"get", "k"}).status == kCliNotFound);
   CHECK(cli({"put", "k", "v"}).status == kCliOk);
   for (const char* script : {"exec \"$0\" get k > /dev/full", "exec \"$0\" get k >&-",
                              "exec \"$0\" --help > /dev/full"}) {
     CAPTURE(script);
-    const ProgramResult result = run_in_shell("vordb-cli", script, at);
+    const ProgramResult result = run_in_shell("vordb-cli", script, environment);
     CHECK(result.exit_status == kCliUnknown);
     CHECK(contains(result.err, "cannot write to standard output"));
   }
@@ -209,14 +212,15 @@ TEST_CASE("registers from the shell: text, binary values, standard input, JSON")
   CHECK(cli.json({"get", "b"})["value_base64"] == "AAEK/w==");
   CHECK(cli.node().http("PUT", "/kv/b", cli.json({"get", "b"}).dump()).status == 200);
   CHECK(cli.json({"get", "b"})["value_base64"] == "AAEK/w==");
-  const nlohmann::json answer = cli.json({"put", "k", "w"});
-  CHECK(answer["ok"] == true);
-  CHECK(answer["timestamp"].get<int64_t>() > 0);
+  const nlohmann::json response = cli.json({"put", "k", "w"});
+  CHECK(response["ok"] == true);
+  CHECK(response["timestamp"].get<int64_t>() > 0);
   CHECK(cli.json({"get", "k"})["value"] == "w");
-  CHECK(cli.json({"get", "k", "--context", answer["context"].get<std::string>()})["value"] == "w");
+  CHECK(cli.json({"get", "k", "--context", response["context"].get<std::string>()})["value"] ==
+        "w");
   CHECK(cli({"delete", "k"}).status == kCliOk);
   const CliResult absent = cli({"get", "k"});
-  CHECK(absent.status == kCliNo);
+  CHECK(absent.status == kCliNotFound);
   CHECK(absent.out.empty());
   CHECK(absent.err == "not found\n");
 }
@@ -229,7 +233,7 @@ TEST_CASE("sets and counters from the shell") {
   CHECK(cli.json({"members", "s", "--limit", "1"})["members"] == nlohmann::json::array({"a"}));
   CHECK(cli({"members", "s", "--after", "a"}).out == "b\n");
   CHECK(cli({"contains", "s", "a"}).out == "yes\n");
-  CHECK(cli({"contains", "s", "c"}).status == kCliNo);
+  CHECK(cli({"contains", "s", "c"}).status == kCliNotFound);
   CHECK(cli({"contains", "s", "-"}, "a").status == kCliOk);
 
   CHECK(cli({"incr", "n"}).status == kCliOk);
@@ -243,18 +247,18 @@ TEST_CASE("sets and counters from the shell") {
 TEST_CASE("a page after the last element of an existing set is empty instead of not found") {
   Client cli;
   const auto page = [&](const std::string& target, int status) {
-    const io::HttpAnswer answer = cli.node().http("GET", target);
-    CHECK_MESSAGE(answer.status == status, target, answer.body);
-    return nlohmann::json::parse(answer.body);
+    const io::HttpClientResponse response = cli.node().http("GET", target);
+    CHECK_MESSAGE(response.status == status, target, response.body);
+    return nlohmann::json::parse(response.body);
   };
   CHECK(cli({"add", "s", "a", "b", "c"}).status == kCliOk);
   CHECK(cli({"bucket", "create", "ttl", "--type", "orswot", "--ttl", "1000"}).status == kCliOk);
   CHECK(cli({"add", "s", "a", "b", "c", "--bucket", "ttl"}).status == kCliOk);
   for (const std::string path : {"/set/s", "/bucket/ttl/s"}) {
     for (const char* after : {"c", "zz"}) {
-      const nlohmann::json answer = page(path + "?after=" + after, 200);
-      CHECK(answer["members"] == nlohmann::json::array());
-      CHECK_FALSE(answer.contains("next"));
+      const nlohmann::json response = page(path + "?after=" + after, 200);
+      CHECK(response["members"] == nlohmann::json::array());
+      CHECK_FALSE(response.contains("next"));
       CHECK(page(path + "?limit=1&after=" + after, 200)["members"].empty());
     }
     CHECK(page(path + "?after=b", 200)["members"] == nlohmann::json::array({"c"}));
@@ -266,7 +270,7 @@ TEST_CASE("a page after the last element of an existing set is empty instead of 
   CHECK(cli({"remove", "s", "a"}).status == kCliOk);
   page("/set/s?after=c", 404);
   page("/set/absent?after=c", 404);
-  CHECK(cli({"members", "absent", "--after", "c"}).status == kCliNo);
+  CHECK(cli({"members", "absent", "--after", "c"}).status == kCliNotFound);
   // Listing an existing bucket succeeds even if there are no keys.
   const std::string next = cli.json({"keys", "ttl", "--limit", "1"}).value("next", "AA");
   CHECK(page("/bucket/ttl?after=" + next, 200)["keys"].empty());
@@ -292,7 +296,7 @@ TEST_CASE("elements, keys and values with special characters are passed verbatim
     CHECK(cli({"contains", "s", text}).out == "yes\n");
     CHECK(cli({"members", "s", "--after", text}).out.empty());
     CHECK(cli({"remove", "s", text}).status == kCliOk);
-    CHECK(cli({"members", "s"}).status == kCliNo);
+    CHECK(cli({"members", "s"}).status == kCliNotFound);
     CHECK(cli({"put", text, text}).status == kCliOk);
     CHECK(cli({"get", text, "--raw"}).out == text);
     CHECK(cli({"put", text, "w", "--token", text}).status == kCliOk);
@@ -311,9 +315,9 @@ TEST_CASE("elements, keys and values with special characters are passed verbatim
 TEST_CASE("buckets and their keys from the shell") {
   Client cli;
   CHECK(cli({"bucket", "create", "b", "--type", "orswot", "--ttl", "1000"}).status == kCliOk);
-  const CliResult again = cli({"bucket", "create", "b"});
-  CHECK(again.status == kCliRefused);
-  CHECK(contains(again.err, "ALREADY_EXISTS"));
+  const CliResult duplicate = cli({"bucket", "create", "b"});
+  CHECK(duplicate.status == kCliRejected);
+  CHECK(contains(duplicate.err, "ALREADY_EXISTS"));
   CHECK(cli.json({"bucket", "show", "b"})["ttl_seconds"] == 1000);
   CHECK(contains(cli({"bucket", "list"}).out, "__default_lww__"));
   CHECK(cli.json({"bucket", "list"}).size() == 4);
@@ -326,9 +330,9 @@ TEST_CASE("buckets and their keys from the shell") {
   CHECK(page["keys"].size() == 2);
   CHECK(cli.json({"keys", "b", "--limit", "2", "--after", page["next"].get<std::string>()})["keys"]
             .size() == 1);
-  CHECK(cli({"put", "k", "v", "--bucket", "b"}).status == kCliRefused);
+  CHECK(cli({"put", "k", "v", "--bucket", "b"}).status == kCliRejected);
   CHECK(cli({"bucket", "delete", "b"}).status == kCliOk);
-  CHECK(cli({"add", "x", "e", "--bucket", "b"}).status == kCliRefused);
+  CHECK(cli({"add", "x", "e", "--bucket", "b"}).status == kCliRejected);
 }
 
 TEST_CASE("ping, status and the cluster from the shell") {
@@ -352,11 +356,11 @@ TEST_CASE("ping, status and the cluster from the shell") {
   CHECK(plan.status == kCliOk);
   CHECK(contains(plan.out, "node2"));
   CHECK(cli.json({"cluster", "plan", "join", "node2"})["members"].size() == 2);
-  CHECK(cli({"cluster", "plan", "leave", "nobody"}).status == kCliRefused);
-  CHECK(cli({"cluster", "down", "nobody"}).status == kCliRefused);
-  CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRefused);
-  CHECK(cli({"cluster", "replace", "nobody"}).status == kCliRefused);
-  CHECK(cli({"cluster", "join", "nonsense"}).status == kCliRefused);
+  CHECK(cli({"cluster", "plan", "leave", "nobody"}).status == kCliRejected);
+  CHECK(cli({"cluster", "down", "nobody"}).status == kCliRejected);
+  CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRejected);
+  CHECK(cli({"cluster", "replace", "nobody"}).status == kCliRejected);
+  CHECK(cli({"cluster", "join", "nonsense"}).status == kCliRejected);
 
   // The top-level aliases work, but --help lists them only under `cluster`.
   CHECK(cli.json({"ring"})["owners"].size() == 256);
@@ -381,9 +385,9 @@ TEST_CASE("commands that may lose writes require confirmation or --yes") {
     CHECK(contains(result.err, "Aborted."));
   }
   // The request reaches the node, which rejects the unknown member.
-  for (const char* yes : {"y\n", "yes\n"}) CHECK(cli(remove, yes, true).status == kCliRefused);
-  CHECK(cli({"cluster", "replace", "nobody", "--accept-loss", "--yes"}).status == kCliRefused);
-  CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRefused);
+  for (const char* yes : {"y\n", "yes\n"}) CHECK(cli(remove, yes, true).status == kCliRejected);
+  CHECK(cli({"cluster", "replace", "nobody", "--accept-loss", "--yes"}).status == kCliRejected);
+  CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRejected);
 
   const uint64_t version = cli.json({"cluster", "ring"})["version"];
   CHECK(cli({"cluster", "force"}).status == kCliUsage);

@@ -16,7 +16,7 @@
 namespace vordb::server {
 namespace {
 
-constexpr const char* kGrantMeaning =
+constexpr const char* kGrantHelp =
     "Permissions, such as read,write:cart*, read:catalog, buckets:tmp*, monitor or admin";
 
 struct UserArguments {
@@ -27,12 +27,12 @@ struct UserArguments {
 };
 
 int list_users(Cli& cli) {
-  Json answer;
-  const int status = ask_node(cli, "GET", "/admin/users", "", cli.timeout_ms, &answer);
+  Json response;
+  const int status = cli_http_call(cli, "GET", "/admin/users", "", cli.timeout_ms, &response);
   if (status != kCliOk) return status;
-  if (cli.json) return print_json(cli, answer);
+  if (cli.json) return print_json(cli, response);
   TextTable table({"user", ">secrets", "grants"});
-  for (const Json& user : answer.at("users")) {
+  for (const Json& user : response.at("users")) {
     table.add(
         {user.value("name", ""), std::to_string(user.at("secrets_sha256").size()),
          fmt::format("{}", fmt::join(user.at("grants").get<std::vector<std::string>>(), " "))});
@@ -42,15 +42,15 @@ int list_users(Cli& cli) {
 }
 
 // Only the new secret goes to stdout, so that it can be redirected to a file.
-int print_change(Cli& cli, Json answer, const std::string& secret) {
-  if (!secret.empty()) answer["secret"] = secret;
-  if (cli.json) return print_json(cli, answer);
+int print_change(Cli& cli, Json response, const std::string& secret) {
+  if (!secret.empty()) response["secret"] = secret;
+  if (cli.json) return print_json(cli, response);
   print_line(cli, secret.empty() ? "ok" : secret);
   if (!secret.empty() && cli.out_is_terminal)
     cli.err << "Save this secret now; it cannot be shown again.\n";
-  for (const std::string& warning : answer.value("warnings", std::vector<std::string>{}))
+  for (const std::string& warning : response.value("warnings", std::vector<std::string>{}))
     cli.err << "warning: " << printable(warning) << '\n';
-  for (const std::string& member : answer.value("unconfirmed", std::vector<std::string>{}))
+  for (const std::string& member : response.value("unconfirmed", std::vector<std::string>{}))
     cli.err << printable(member)
             << " has not confirmed this change and will use the previous credentials and grants "
                "until it receives the update.\n";
@@ -60,22 +60,22 @@ int print_change(Cli& cli, Json answer, const std::string& secret) {
 int change_user(Cli& cli, const std::string& verb, const UserArguments& arguments) {
   Json body = {{"name", arguments.name}};
   if (!arguments.grants.empty()) body["grants"] = arguments.grants;
-  std::string made;
+  std::string generated;
   if (!arguments.secret_file.empty()) {
     const auto given = io::read_secrets(arguments.secret_file);
     if (!given.ok()) return bad_usage(cli, given.status());
     body["secret_sha256"] = absl::BytesToHexString(io::sha256(given->front()));
   } else if (verb == "rotate" || (verb == "create" && arguments.name != kAnonymousName)) {
-    made = io::new_secret();
-    body["secret_sha256"] = absl::BytesToHexString(io::sha256(made));
+    generated = io::new_secret();
+    body["secret_sha256"] = absl::BytesToHexString(io::sha256(generated));
   }
-  Json answer;
-  const int status = ask_node(cli, "POST", "/admin/users/" + verb,
-                              body.dump(-1, ' ', false, Json::error_handler_t::replace),
-                              std::max(cli.timeout_ms, kChangeTimeoutMs), &answer);
-  if (status == kCliOk) return print_change(cli, std::move(answer), made);
+  Json response;
+  const int status = cli_http_call(cli, "POST", "/admin/users/" + verb,
+                                   body.dump(-1, ' ', false, Json::error_handler_t::replace),
+                                   std::max(cli.timeout_ms, kChangeTimeoutMs), &response);
+  if (status == kCliOk) return print_change(cli, std::move(response), generated);
   // The change may still take effect, and this is the only copy of the secret.
-  if (status == kCliUnknown && !made.empty()) print_change(cli, Json::object(), made);
+  if (status == kCliUnknown && !generated.empty()) print_change(cli, Json::object(), generated);
   return status;
 }
 
@@ -88,8 +88,8 @@ void declare_user_commands(CLI::App& app, Cli& cli) {
     cli.action = [&cli] { return list_users(cli); };
   });
   const auto arguments = std::make_shared<UserArguments>();
-  const auto add = [&](const char* verb, const char* meaning) {
-    CLI::App* const command = user->add_subcommand(verb, meaning);
+  const auto add = [&](const char* verb, const char* description) {
+    CLI::App* const command = user->add_subcommand(verb, description);
     command->add_option("name", arguments->name, "Name of the user")->required();
     return command->callback([&cli, arguments, verb] {
       cli.action = [&cli, arguments, verb] {
@@ -102,16 +102,16 @@ void declare_user_commands(CLI::App& app, Cli& cli) {
     return command
         ->add_option("--new-secret-file", arguments->secret_file,
                      "Read the user's secret from this file instead of generating one")
-        ->check(refuse_empty);
+        ->check(reject_empty);
   };
   CLI::App* const create = add("create", "Create a user and print its secret");
-  create->add_option("--grant", arguments->grants, kGrantMeaning)->allow_extra_args(false);
+  create->add_option("--grant", arguments->grants, kGrantHelp)->allow_extra_args(false);
   add_secret_file(create);
   add("grant", "Grant permissions to a user")
-      ->add_option("grant", arguments->grants, kGrantMeaning)
+      ->add_option("grant", arguments->grants, kGrantHelp)
       ->required();
   add("revoke", "Revoke permissions from a user")
-      ->add_option("grant", arguments->grants, kGrantMeaning)
+      ->add_option("grant", arguments->grants, kGrantHelp)
       ->required();
   CLI::App* const rotate =
       add("rotate", "Add and print a new secret; the old one stays valid until --finish");

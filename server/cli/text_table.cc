@@ -9,9 +9,8 @@
 namespace vordb::server {
 namespace {
 
-void append_cell(std::string& line, const std::string& cell, size_t columns, bool right,
-                 bool last) {
-  const std::string padding(columns - columns_of(cell), ' ');
+void append_cell(std::string& line, const std::string& cell, size_t width, bool right, bool last) {
+  const std::string padding(width - display_width(cell), ' ');
   if (right) line += padding;
   line += cell;
   if (!right && !last) line += padding;
@@ -22,8 +21,8 @@ void append_cell(std::string& line, const std::string& cell, size_t columns, boo
 
 TextTable::TextTable(std::vector<std::string> titles) : titles_(std::move(titles)) {
   for (std::string& title : titles_) {
-    right_.push_back(title.starts_with('>'));
-    if (right_.back()) title.erase(0, 1);
+    right_aligned_.push_back(title.starts_with('>'));
+    if (right_aligned_.back()) title.erase(0, 1);
     title = printable(title);
   }
 }
@@ -35,23 +34,23 @@ void TextTable::add(std::vector<std::string> cells) {
 }
 
 std::string TextTable::to_string() const {
-  std::vector<size_t> columns;
+  std::vector<size_t> widths;
   for (size_t i = 0; i < titles_.size(); ++i) {
-    size_t widest = columns_of(titles_[i]);
-    for (const auto& row : rows_) widest = std::max(widest, columns_of(row[i]));
-    columns.push_back(widest);
+    size_t widest = display_width(titles_[i]);
+    for (const auto& row : rows_) widest = std::max(widest, display_width(row[i]));
+    widths.push_back(widest);
   }
   std::string text;
   const auto append_row = [&](const std::vector<std::string>& cells) {
     for (size_t i = 0; i < cells.size(); ++i) {
-      append_cell(text, cells[i], columns[i], right_[i], i + 1 == cells.size());
+      append_cell(text, cells[i], widths[i], right_aligned_[i], i + 1 == cells.size());
     }
     text += '\n';
   };
   append_row(titles_);
-  std::vector<std::string> rule;
-  for (const size_t column : columns) rule.emplace_back(column, '-');
-  append_row(rule);
+  std::vector<std::string> separator;
+  for (const size_t width : widths) separator.emplace_back(width, '-');
+  append_row(separator);
   for (const auto& row : rows_) append_row(row);
   return text;
 }

@@ -20,7 +20,7 @@ class TextTable {
 
  private:
   std::vector<std::string> titles_;
-  std::vector<bool> right_;
+  std::vector<bool> right_aligned_;
   std::vector<std::vector<std::string>> rows_;
 };
 

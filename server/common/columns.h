@@ -9,6 +9,6 @@ namespace vordb::server {
 // Returns the width of UTF-8 `text` in columns, regardless of the locale. Wide characters count as
 // two and combining characters as zero. Invalid bytes and characters unknown to the C library count
 // as one.
-size_t columns_of(const std::string& text);
+size_t display_width(const std::string& text);
 
 }  // namespace vordb::server

@@ -7,7 +7,7 @@
 namespace vordb::server {
 namespace {
 
-std::string to_plain_digits(std::string& text) {
+std::string normalize_decimal(std::string& text) {
   const bool digits = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
   if (!digits) return "must be a non-negative decimal integer, got " + text;
   text.erase(0, std::min(text.find_first_not_of('0'), text.size() - 1));
@@ -16,13 +16,13 @@ std::string to_plain_digits(std::string& text) {
 
 }  // namespace
 
-void read_decimal(CLI::App& app) {
+void require_decimal(CLI::App& app) {
   for (CLI::Option* option : app.get_options()) {
     const std::string type = option->get_type_name();
     if (type.starts_with("INT") || type.starts_with("UINT"))
-      option->transform(CLI::Validator(to_plain_digits, ""));
+      option->transform(CLI::Validator(normalize_decimal, ""));
   }
-  for (CLI::App* command : app.get_subcommands({})) read_decimal(*command);
+  for (CLI::App* command : app.get_subcommands({})) require_decimal(*command);
 }
 
 }  // namespace vordb::server

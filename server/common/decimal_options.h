@@ -9,6 +9,6 @@ class App;
 namespace vordb::server {
 
 // Applies to all integer options of `app` and its subcommands. Call it after declaring them.
-void read_decimal(CLI::App& app);
+void require_decimal(CLI::App& app);
 
 }  // namespace vordb::server

@@ -23,129 +23,136 @@ const Setting kTable[] = {
      .group = "Identity",
      .member = &S::node_id,
      .default_text = "the host name",
-     .meaning = "Name of this node in the cluster: 1 to 64 letters, digits, `.`, `_` or `-`."},
+     .description = "Name of this node in the cluster: 1 to 64 letters, digits, `.`, `_` or `-`."},
     {.name = "host",
      .group = "Identity",
      .member = &S::host,
-     .meaning = "Host name or IP address that all three ports listen on; `0.0.0.0` or `::` means "
-                "all interfaces."},
+     .description =
+         "Host name or IP address that all three ports listen on; `0.0.0.0` or `::` means "
+         "all interfaces."},
     {.name = "advertise",
      .group = "Identity",
      .member = &S::advertise,
      .default_text = "host",
-     .meaning = "Host name or IP address, without a port, that other nodes use to reach this node. "
-                "Required if `host` is `0.0.0.0` or `::`."},
+     .description =
+         "Host name or IP address, without a port, that other nodes use to reach this node. "
+         "Required if `host` is `0.0.0.0` or `::`."},
     {.name = "http_port",
      .group = "Identity",
      .member = &S::http_port,
      .min = 1,
      .max = 65535,
-     .meaning = "Port for the HTTP API, metrics and admin endpoints."},
+     .description = "Port for the HTTP API, metrics and admin endpoints."},
     {.name = "tcp_port",
      .group = "Identity",
      .member = &S::tcp_port,
      .min = 1,
      .max = 65535,
-     .meaning = "Port for the binary client protocol."},
+     .description = "Port for the binary client protocol."},
     {.name = "cluster_port",
      .group = "Identity",
      .member = &S::cluster_port,
      .min = 1,
      .max = 65535,
      .default_text = "tcp_port + 2000",
-     .meaning = "Port for connections from other nodes."},
+     .description = "Port for connections from other nodes."},
     {.name = "data_dir",
      .group = "Identity",
      .member = &S::data_dir,
-     .meaning = "Path to the data directory, which is created if missing. `{node_id}` expands to "
-                "the node name."},
+     .description =
+         "Path to the data directory, which is created if missing. `{node_id}` expands to "
+         "the node name."},
     {.name = "zone",
      .group = "Identity",
      .member = &S::zone,
-     .meaning = "Rack or data center of this node. Replicas of a key are placed in different zones "
-                "if there are enough zones."},
+     .description =
+         "Rack or data center of this node. Replicas of a key are placed in different zones "
+         "if there are enough zones."},
     {.name = "seed_nodes",
      .group = "Identity",
      .member = &S::seed_nodes,
-     .meaning = "Nodes to contact for joining a cluster at first startup, each `host:port` or "
-                "`name@host[:port]` with the cluster port. Enclose IPv6 addresses in brackets: "
-                "`[::1]:7001`."},
+     .description = "Nodes to contact for joining a cluster at first startup, each `host:port` or "
+                    "`name@host[:port]` with the cluster port. Enclose IPv6 addresses in brackets: "
+                    "`[::1]:7001`."},
     {.name = "initial_members",
      .group = "Identity",
      .member = &S::initial_members,
-     .meaning = "The 1 to 9 nodes that bootstrap a new cluster, including this one, each "
-                "`node_id=host:port` with the cluster port. Must be the same on all of them and "
-                "cannot be combined with `seed_nodes`. Ignored once the node has data."},
+     .description =
+         "The 1 to 9 nodes that bootstrap a new cluster, including this one, each "
+         "`node_id=host:port` with the cluster port. Must be the same on all of them and "
+         "cannot be combined with `seed_nodes`. Ignored once the node has data."},
 
     {.name = "ring_size",
      .group = "Bucket defaults",
      .member = &S::ring_size,
      .min = 1,
      .max = 4096,
-     .meaning =
+     .description =
          "Number of partitions in the ring. Cannot be changed after the cluster is created."},
     {.name = "replication_n",
      .group = "Bucket defaults",
      .member = &S::replication_n,
      .min = 1,
      .max = 9,
-     .meaning = "Default number of replicas per key (N)."},
+     .description = "Default number of replicas per key (N)."},
     {.name = "default_write_quorum",
      .group = "Bucket defaults",
      .member = &S::default_write_quorum,
      .min = 1,
      .max = 9,
-     .meaning =
+     .description =
          "Default number of replicas that must persist a write before it is acknowledged (W)."},
     {.name = "default_read_quorum",
      .group = "Bucket defaults",
      .member = &S::default_read_quorum,
      .min = 1,
      .max = 9,
-     .meaning = "Default number of replicas that must respond to a read (R)."},
+     .description = "Default number of replicas that must respond to a read (R)."},
 
     {.name = "durability",
      .group = "Storage",
      .member = &S::durability,
      .choices = "fsync|buffered",
-     .meaning = "`fsync`: acknowledged writes survive power loss. `buffered`: they survive kill "
-                "-9, but a power loss can lose up to the last second of writes, provided that a "
-                "sync takes less than 0.5 s."},
+     .description =
+         "`fsync`: acknowledged writes survive power loss. `buffered`: they survive kill "
+         "-9, but a power loss can lose up to the last second of writes, provided that a "
+         "sync takes less than 0.5 s."},
     {.name = "column_families",
      .group = "Storage",
      .member = &S::column_families,
      .min = 1,
      .max = 1024,
-     .meaning = "Number of RocksDB column families that hold the partitions; at most `ring_size`. "
-                "Cannot be changed after the data directory is created."},
+     .description =
+         "Number of RocksDB column families that hold the partitions; at most `ring_size`. "
+         "Cannot be changed after the data directory is created."},
     {.name = "cf_write_buffer_size_mb",
      .group = "Storage",
      .member = &S::cf_write_buffer_size_mb,
      .min = 1,
      .max = 4096,
      .default_text = "memory / (16 x column_families), 1 to 4",
-     .meaning = "Size of the write buffer (memtable) of each column family, in MiB."},
+     .description = "Size of the write buffer (memtable) of each column family, in MiB."},
     {.name = "block_cache_size_mb",
      .group = "Storage",
      .member = &S::block_cache_size_mb,
      .min = 1,
      .max = kTebibyteMb,
      .default_text = "memory / 8, at most 512",
-     .meaning = "Size of the RocksDB block cache, in MiB."},
+     .description = "Size of the RocksDB block cache, in MiB."},
     {.name = "cache_size_mb",
      .group = "Storage",
      .member = &S::cache_size_mb,
      .min = 0,
      .max = kTebibyteMb,
      .default_text = "memory / 16, at most 256",
-     .meaning = "Total size of the key caches of all shards, in MiB; 0 disables them."},
+     .description = "Total size of the key caches of all shards, in MiB; 0 disables them."},
     {.name = "min_free_mb",
      .group = "Storage",
      .member = &S::min_free_mb,
      .min = 0,
      .max = kTebibyteMb,
      .default_text = "2 x column_families x cf_write_buffer_size_mb + 64",
-     .meaning =
+     .description =
          "Disk space to keep free on the device of `data_dir`, in MiB. Below this, writes that add "
          "data are rejected with `disk_full`; below half of it, removals are also rejected."},
     {.name = "disk_stall_timeout_ms",
@@ -153,8 +160,9 @@ const Setting kTable[] = {
      .member = &S::disk_stall_timeout_ms,
      .min = 0,
      .max = kDayMs,
-     .meaning = "Exit with status 74 if a disk operation makes no progress for this long, in ms; 0 "
-                "disables the exit."},
+     .description =
+         "Exit with status 74 if a disk operation makes no progress for this long, in ms; 0 "
+         "disables the exit."},
 
     {.name = "shards",
      .group = "Threads",
@@ -162,63 +170,67 @@ const Setting kTable[] = {
      .min = 1,
      .max = 256,
      .default_text = "cores - 1, at least 1",
-     .meaning = "Number of shards. Each is a thread that serves a subset of the connections and "
-                "partitions."},
+     .description =
+         "Number of shards. Each is a thread that serves a subset of the connections and "
+         "partitions."},
 
     {.name = "sync_interval_ms",
      .group = "Cluster",
      .member = &S::sync_interval_ms,
      .min = 10,
      .max = kDayMs,
-     .meaning =
+     .description =
          "Interval between anti-entropy rounds, in which replicas detect missed writes, in ms."},
     {.name = "scrub_interval_ms",
      .group = "Cluster",
      .member = &S::scrub_interval_ms,
      .min = 0,
      .max = 30 * kDayMs,
-     .meaning = "Interval between scrubs, which compare all entries of a partition across its "
-                "replicas, in ms; 0 = only on demand (`vordb-cli cluster full-sync`)."},
+     .description = "Interval between scrubs, which compare all entries of a partition across its "
+                    "replicas, in ms; 0 = only on demand (`vordb-cli cluster full-sync`)."},
     {.name = "ring_gossip_interval_ms",
      .group = "Cluster",
      .member = &S::ring_gossip_interval_ms,
      .min = 10,
      .max = kDayMs,
-     .meaning = "Interval at which members exchange the cluster configuration, in ms. Heartbeats "
-                "are sent five times per interval."},
+     .description =
+         "Interval at which members exchange the cluster configuration, in ms. Heartbeats "
+         "are sent five times per interval."},
     {.name = "write_quorum_timeout_ms",
      .group = "Cluster",
      .member = &S::write_quorum_timeout_ms,
      .min = 10,
      .max = 600000,
-     .meaning = "Time that a write waits for W replicas before it fails with the outcome "
-                "`unknown`, in ms."},
+     .description = "Time that a write waits for W replicas before it fails with the outcome "
+                    "`unknown`, in ms."},
     {.name = "read_quorum_timeout_ms",
      .group = "Cluster",
      .member = &S::read_quorum_timeout_ms,
      .min = 10,
      .max = 600000,
-     .meaning = "Time that a read waits for R replicas, in ms."},
+     .description = "Time that a read waits for R replicas, in ms."},
     {.name = "max_requests_in_flight",
      .group = "Cluster",
      .member = &S::max_requests_in_flight,
      .min = 1,
      .max = 1000000,
-     .meaning = "Maximum number of concurrent requests per shard. Further requests are queued for "
-                "up to 1 s and then rejected."},
+     .description =
+         "Maximum number of concurrent requests per shard. Further requests are queued for "
+         "up to 1 s and then rejected."},
     {.name = "handoff_mb_per_s",
      .group = "Cluster",
      .member = &S::handoff_mb_per_s,
      .min = 0,
      .max = 100000,
-     .meaning = "Maximum rate at which each shard fetches moved partitions and missed writes, in "
-                "MiB/s; 0 = unlimited."},
+     .description =
+         "Maximum rate at which each shard fetches moved partitions and missed writes, in "
+         "MiB/s; 0 = unlimited."},
     {.name = "max_clock_drift_ms",
      .group = "Cluster",
      .member = &S::max_clock_drift_ms,
      .min = 100,
      .max = kDayMs,
-     .meaning =
+     .description =
          "Largest tolerated difference between a node's clock and the cluster time, in ms. Beyond "
          "it the node uses the cluster time and, if its clock is ahead, rejects writes."},
 
@@ -227,84 +239,91 @@ const Setting kTable[] = {
      .member = &S::default_ttl_seconds,
      .min = 0,
      .max = kHundredYearsSeconds,
-     .meaning = "Default time to live (TTL) for new buckets, in seconds; 0 = keys never expire."},
+     .description =
+         "Default time to live (TTL) for new buckets, in seconds; 0 = keys never expire."},
     {.name = "ttl_sweep_interval_seconds",
      .group = "Expiry",
      .member = &S::ttl_sweep_interval_seconds,
      .min = 1,
      .max = 86400,
-     .meaning = "Interval at which expired keys are deleted from disk, in seconds. Reads never "
-                "return expired keys."},
+     .description = "Interval at which expired keys are deleted from disk, in seconds. Reads never "
+                    "return expired keys."},
 
     {.name = "tcp_max_connections",
      .group = "Limits",
      .member = &S::tcp_max_connections,
      .min = 1,
      .max = 1000000,
-     .meaning = "Maximum number of binary protocol connections; further ones are rejected with an "
-                "error. The HTTP limit is this value or 4096, whichever is larger."},
+     .description =
+         "Maximum number of binary protocol connections; further ones are rejected with an "
+         "error. The HTTP limit is this value or 4096, whichever is larger."},
     {.name = "tcp_max_message_size_mb",
      .group = "Limits",
      .member = &S::tcp_max_message_size_mb,
      .min = 1,
      .max = 64,
-     .meaning = "Maximum size of a binary protocol frame and of any response, in MiB."},
+     .description = "Maximum size of a binary protocol frame and of any response, in MiB."},
     {.name = "idle_timeout_ms",
      .group = "Limits",
      .member = &S::idle_timeout_ms,
      .min = 100,
      .max = kDayMs,
-     .meaning = "Time after which an idle client connection is closed, in ms."},
+     .description = "Time after which an idle client connection is closed, in ms."},
 
     {.name = "cluster_secret_file",
      .group = "Security",
      .member = &S::cluster_secret_file,
-     .meaning = "Path to the shared cluster secret, created with `vordb-cli secret` and identical "
-                "on all nodes. Enables encryption and authentication between nodes."},
+     .description =
+         "Path to the shared cluster secret, created with `vordb-cli secret` and identical "
+         "on all nodes. Enables encryption and authentication between nodes."},
     {.name = "tls_cert_file",
      .group = "Security",
      .member = &S::tls_cert_file,
-     .meaning = "Path to the node's PEM certificate chain, issued by any CA or by `vordb-cli cert "
-                "create`. Makes both client ports require TLS."},
+     .description =
+         "Path to the node's PEM certificate chain, issued by any CA or by `vordb-cli cert "
+         "create`. Makes both client ports require TLS."},
     {.name = "tls_key_file",
      .group = "Security",
      .member = &S::tls_key_file,
-     .meaning = "Path to the PEM private key for `tls_cert_file`."},
+     .description = "Path to the PEM private key for `tls_cert_file`."},
     {.name = "admin_secret_file",
      .group = "Security",
      .member = &S::admin_secret_file,
-     .meaning = "Path to the secret of the built-in user `admin`, created with `vordb-cli secret`. "
-                "Enables client authentication."},
+     .description =
+         "Path to the secret of the built-in user `admin`, created with `vordb-cli secret`. "
+         "Enables client authentication."},
     {.name = "insecure",
      .group = "Security",
      .member = &S::insecure,
-     .meaning = "Allow listening on a wildcard or public address without a cluster secret, TLS or "
-                "client authentication. Does not disable any of them."},
+     .description =
+         "Allow listening on a wildcard or public address without a cluster secret, TLS or "
+         "client authentication. Does not disable any of them."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,
-     .meaning = "Also accept unencrypted connections from nodes and clients. Use this while "
-                "enabling or disabling encryption in a running cluster."},
+     .description = "Also accept unencrypted connections from nodes and clients. Use this while "
+                    "enabling or disabling encryption in a running cluster."},
 
     {.name = "allowed_hosts",
      .group = "Operations",
      .member = &S::allowed_hosts,
-     .meaning = "Additional host names that web browsers use to reach this node, such as that of a "
-                "reverse proxy. Include the port if it is not the default: `name:8443`."},
+     .description =
+         "Additional host names that web browsers use to reach this node, such as that of a "
+         "reverse proxy. Include the port if it is not the default: `name:8443`."},
     {.name = "metrics_enabled",
      .group = "Operations",
      .member = &S::metrics_enabled,
-     .meaning = "Serve Prometheus metrics at GET /metrics."},
+     .description = "Serve Prometheus metrics at GET /metrics."},
     {.name = "log_level",
      .group = "Operations",
      .member = &S::log_level,
      .choices = "debug|info|warn|error",
-     .meaning = "Minimum severity of log messages."},
+     .description = "Minimum severity of log messages."},
     {.name = "log_format",
      .group = "Operations",
      .member = &S::log_format,
      .choices = "text|json",
-     .meaning = "Log format: plain text, or one JSON object per line."},
+     .description = "Log format: plain text, or one JSON object per line."},
 };
 
 std::optional<uint64_t> parse_number(std::string_view text) {

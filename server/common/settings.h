@@ -83,7 +83,7 @@ struct Setting {
   uint64_t max = 0;
   const char* choices = nullptr;       // allowed strings, separated by |; null: any
   const char* default_text = nullptr;  // describes a default that is computed at startup
-  const char* meaning = "";
+  const char* description = "";
 
   bool is_number() const { return std::holds_alternative<uint64_t Settings::*>(member); }
   bool is_flag() const { return std::holds_alternative<bool Settings::*>(member); }

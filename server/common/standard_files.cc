@@ -5,12 +5,12 @@
 
 namespace vordb::server {
 
-void hold_standard_files() {
+void reserve_standard_fds() {
   for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
     if (fcntl(fd, F_GETFD) != -1) continue;
     // open() returns the lowest free descriptor, and all below `fd` are open.
-    const int got = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
-    if (got != -1 && got != fd) close(got);
+    const int opened = open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+    if (opened != -1 && opened != fd) close(opened);
   }
 }
 

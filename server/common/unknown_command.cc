@@ -8,16 +8,16 @@
 
 namespace vordb::server {
 
-std::string unknown_command(const CLI::App& app) {
-  const CLI::App* at = &app;
-  std::string before;
-  while (!at->get_subcommands().empty()) {
-    at = at->get_subcommands().back();
-    absl::StrAppend(&before, at->get_name(), " ");
+std::string unknown_command_error(const CLI::App& app) {
+  const CLI::App* current = &app;
+  std::string prefix;
+  while (!current->get_subcommands().empty()) {
+    current = current->get_subcommands().back();
+    absl::StrAppend(&prefix, current->get_name(), " ");
   }
-  const std::vector<const CLI::App*> commands = at->get_subcommands(nullptr);
-  const std::vector<std::string> left = app.remaining(true);
-  if (commands.empty() || left.empty()) return "";
+  const std::vector<const CLI::App*> commands = current->get_subcommands(nullptr);
+  const std::vector<std::string> remaining = app.remaining(true);
+  if (commands.empty() || remaining.empty()) return "";
   // Options are candidates too, since users often type `version` for `--version`.
   std::vector<std::string> names;
   for (const CLI::App* command : commands) {
@@ -26,11 +26,11 @@ std::string unknown_command(const CLI::App& app) {
   }
   for (const CLI::Option* option : app.get_options())
     for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-  const std::string meant(closest_name(left[0], {names.begin(), names.end()}));
-  const std::string what =
-      left[0].starts_with('-') ? "option `" : absl::StrCat("command `", before);
-  return absl::StrCat("unknown ", what, left[0], "`",
-                      meant.empty() ? "" : absl::StrCat("; did you mean ", meant, "?"));
+  const std::string suggestion(closest_name(remaining[0], {names.begin(), names.end()}));
+  const std::string kind =
+      remaining[0].starts_with('-') ? "option `" : absl::StrCat("command `", prefix);
+  return absl::StrCat("unknown ", kind, remaining[0], "`",
+                      suggestion.empty() ? "" : absl::StrCat("; did you mean ", suggestion, "?"));
 }
 
 }  // namespace vordb::server

@@ -11,6 +11,6 @@ namespace vordb::server {
 
 // After a failed parse, returns a message that names the argument found in place of a subcommand
 // and suggests the closest match. Returns "" if there is no such argument.
-std::string unknown_command(const CLI::App& app);
+std::string unknown_command_error(const CLI::App& app);
 
 }  // namespace vordb::server

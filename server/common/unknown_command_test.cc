@@ -7,16 +7,17 @@ namespace vordb::server::unknown_command_test {
 namespace {
 
 TEST_CASE("vordb-sim reports an unknown command and suggests the closest match") {
-  const auto told = [](const std::vector<std::string>& arguments, const std::string& what) {
+  const auto check_error = [](const std::vector<std::string>& arguments,
+                              const std::string& expected) {
     const ProgramResult result = run_program("vordb-sim", arguments);
     CHECK(result.exit_status == 2);
-    CHECK_MESSAGE(result.err.find(what) == 0, result.err);
+    CHECK_MESSAGE(result.err.find(expected) == 0, result.err);
   };
-  told({"swarn", "scenarios/kill.json"}, "unknown command `swarn`; did you mean swarm?\n");
-  told({"help"}, "unknown command `help`; did you mean --help?\n");
-  told({"unheard-of"}, "unknown command `unheard-of`\n");
-  told({}, "A subcommand is required\n");
-  told({"report"}, "recording is required\n");
+  check_error({"swarn", "scenarios/kill.json"}, "unknown command `swarn`; did you mean swarm?\n");
+  check_error({"help"}, "unknown command `help`; did you mean --help?\n");
+  check_error({"unheard-of"}, "unknown command `unheard-of`\n");
+  check_error({}, "A subcommand is required\n");
+  check_error({"report"}, "recording is required\n");
   CHECK(run_program("vordb-sim", {"--help"}).exit_status == 0);
   CHECK(run_program("vordb-sim", {"run", "--help"}).exit_status == 0);
 }

@@ -99,8 +99,8 @@ TEST_CASE("every setting can be set by flag, environment variable and file") {
     if (setting.is_flag())
       text = setting.member == Setting::Member(&Settings::insecure) ? "true" : "false";
     if (setting.is_list()) {
-      const bool founds = setting.member == Setting::Member(&Settings::initial_members);
-      text = founds ? load({}).settings.node_id + "=a:7001,other=b:7002" : "a:7001,b@c";
+      const bool is_initial_members = setting.member == Setting::Member(&Settings::initial_members);
+      text = is_initial_members ? load({}).settings.node_id + "=a:7001,other=b:7002" : "a:7001,b@c";
     }
     if (setting.choices)
       text = std::string(setting.choices).substr(std::string(setting.choices).rfind('|') + 1);
@@ -194,12 +194,12 @@ TEST_CASE("a missing file is reported, and a TOML syntax error includes its line
 }
 
 TEST_CASE("an unreadable configuration file is an error, including the default file") {
-  const std::string folder = std::filesystem::temp_directory_path().string();
-  const std::string wrong = folder + ": cannot read configuration file: Is a directory";
-  CHECK(boost::algorithm::starts_with(only_error(load({"--config", folder})), wrong));
-  CHECK(boost::algorithm::starts_with(only_error(load({}, {{"VORDB_CONFIG", folder}})), wrong));
-  CHECK(boost::algorithm::starts_with(only_error(load_config({}, {}, folder)), wrong));
-  const std::string link = fmt::format("{}/vordb-link-{}", folder, getpid());
+  const std::string directory = std::filesystem::temp_directory_path().string();
+  const std::string wrong = directory + ": cannot read configuration file: Is a directory";
+  CHECK(boost::algorithm::starts_with(only_error(load({"--config", directory})), wrong));
+  CHECK(boost::algorithm::starts_with(only_error(load({}, {{"VORDB_CONFIG", directory}})), wrong));
+  CHECK(boost::algorithm::starts_with(only_error(load_config({}, {}, directory)), wrong));
+  const std::string link = fmt::format("{}/vordb-link-{}", directory, getpid());
   std::filesystem::create_symlink(link, link);
   CHECK(boost::algorithm::contains(only_error(load_config({}, {}, link)), "cannot read"));
   std::filesystem::remove(link);
@@ -240,16 +240,16 @@ TEST_CASE("initial_members must include this node and excludes seed_nodes") {
   CHECK(config.settings.initial_members == std::vector<std::string>{"a=h:7001", "b=[::1]:7001"});
   CHECK(load({"--node_id", "a"}, {{"VORDB_INITIAL_MEMBERS", "b=i:1, a=h:1"}})
             .settings.initial_members == std::vector<std::string>{"b=i:1", "a=h:1"});
-  const auto refusal = [](std::vector<std::string> flags) {
+  const auto error_for = [](std::vector<std::string> flags) {
     flags.insert(flags.begin(), {"--node_id", "a"});
     return only_error(load(flags));
   };
-  CHECK(refusal({"--initial_members", "b=h:1"}) ==
+  CHECK(error_for({"--initial_members", "b=h:1"}) ==
         "flag --initial_members: initial_members must include this node, a");
-  CHECK(refusal({"--initial_members", "a=h:1", "--seed_nodes", "h:1"}) ==
+  CHECK(error_for({"--initial_members", "a=h:1", "--seed_nodes", "h:1"}) ==
         "flag --initial_members: initial_members and seed_nodes are mutually exclusive; set only "
         "one of them");
-  CHECK(boost::algorithm::contains(refusal({"--initial_members", "a=h"}),
+  CHECK(boost::algorithm::contains(error_for({"--initial_members", "a=h"}),
                                    "expected node_id=host:port"));
 }
 
@@ -295,9 +295,9 @@ TEST_CASE("the output of --print-config loads as the same settings") {
   printing.push_back("--print-config");
   const Config printed = load(printing);
   REQUIRE(printed.action == Config::Action::kPrint);
-  const Config again = load_text(printed.text);
-  CHECK_MESSAGE(again.errors.empty(), fmt::format("{}", fmt::join(again.errors, "\n")));
-  CHECK(again.settings == load(arguments).settings);
+  const Config reloaded = load_text(printed.text);
+  CHECK_MESSAGE(reloaded.errors.empty(), fmt::format("{}", fmt::join(reloaded.errors, "\n")));
+  CHECK(reloaded.settings == load(arguments).settings);
   CHECK(boost::algorithm::contains(printed.text, "shards = 3  # flag --shards\n"));
 }
 

@@ -33,7 +33,7 @@ std::string config_docs() {
     const std::string value = setting.default_text ? std::string(setting.default_text)
                                                    : fmt::format("`{}`", default_text(setting));
     text += fmt::format("| `{}` | {} | {} | {} |\n", setting.name, value, range_text(setting),
-                        setting.meaning);
+                        setting.description);
   }
   return text;
 }

@@ -33,36 +33,36 @@ AddressScope address_scope(const ip::address& address) {
 
 AddressScope scope_of(const io::IpAddresses& addresses) {
   AddressScope widest = AddressScope::kLoopback;
-  for (const auto& each : addresses) widest = std::max(widest, address_scope(each));
+  for (const auto& address : addresses) widest = std::max(widest, address_scope(address));
   return widest;
 }
 
-Exposure judge_exposure(const Settings& settings, AddressScope scope, bool exempt) {
+Exposure check_exposure(const Settings& settings, AddressScope scope, bool exempt) {
   Exposure exposure;
   if (scope == AddressScope::kLoopback) return exposure;
-  std::vector<std::string> mends;
-  const auto note = [&](bool is_open, const char* word, std::string mend) {
-    if (!is_open) return;
-    exposure.insecure.emplace_back(word);
-    mends.push_back(std::move(mend));
+  std::vector<std::string> remedies;
+  const auto check = [&](bool is_missing, const char* name, std::string remedy) {
+    if (!is_missing) return;
+    exposure.insecure.emplace_back(name);
+    remedies.push_back(std::move(remedy));
   };
-  note(settings.cluster_secret_file.empty(), "cluster_secret",
-       "set cluster_secret_file (vordb-cli secret cluster.secret)");
-  note(settings.tls_cert_file.empty(), "tls",
-       fmt::format("set tls_cert_file and tls_key_file (vordb-cli cert create tls {})",
-                   settings.advertise));
-  note(settings.admin_secret_file.empty(), "users",
-       "set admin_secret_file (vordb-cli secret admin.secret)");
-  exposure.refused =
-      !mends.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
-  note(settings.accept_plaintext, "plaintext",
-       "unset accept_plaintext once all connections are encrypted");
-  if (mends.empty()) return exposure;
+  check(settings.cluster_secret_file.empty(), "cluster_secret",
+        "set cluster_secret_file (vordb-cli secret cluster.secret)");
+  check(settings.tls_cert_file.empty(), "tls",
+        fmt::format("set tls_cert_file and tls_key_file (vordb-cli cert create tls {})",
+                    settings.advertise));
+  check(settings.admin_secret_file.empty(), "users",
+        "set admin_secret_file (vordb-cli secret admin.secret)");
+  exposure.rejected =
+      !remedies.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
+  check(settings.accept_plaintext, "plaintext",
+        "unset accept_plaintext once all connections are encrypted");
+  if (remedies.empty()) return exposure;
   exposure.message = fmt::format(
       "host = \"{}\" {} this node to other machines without full security: {}{}; see "
       "docs/security.md",
-      settings.host, exposure.refused ? "would expose" : "exposes", fmt::join(mends, ", "),
-      exposure.refused ? "; or set insecure = true to allow this" : "");
+      settings.host, exposure.rejected ? "would expose" : "exposes", fmt::join(remedies, ", "),
+      exposure.rejected ? "; or set insecure = true to allow this" : "");
   return exposure;
 }
 

@@ -25,13 +25,13 @@ AddressScope scope_of(const io::IpAddresses& addresses);
 struct Exposure {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
   std::vector<std::string> insecure;
-  std::string message;   // one log line with the remedies; empty if nothing is missing
-  bool refused = false;  // the node must not start
+  std::string message;    // one log line with the remedies; empty if nothing is missing
+  bool rejected = false;  // the node must not start
 };
 
 // `exempt` turns a rejection into a warning. A version without this check may have served the data
 // directory unprotected, and an upgrade must not stop that cluster.
-Exposure judge_exposure(const Settings& settings, AddressScope scope, bool exempt);
+Exposure check_exposure(const Settings& settings, AddressScope scope, bool exempt);
 
 // Whether the directory holds a store and has not been marked by end_exemption().
 bool is_exempt(const std::string& data_dir);

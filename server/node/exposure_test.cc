@@ -19,23 +19,23 @@ TEST_CASE(
     "exempt") {
   Settings secured;
   secured.cluster_secret_file = secured.tls_cert_file = secured.admin_secret_file = "file";
-  CHECK(judge_exposure(secured, AddressScope::kPublic, false).message == "");
+  CHECK(check_exposure(secured, AddressScope::kPublic, false).message == "");
   const auto only_warns = [](const Exposure& exposure) {
-    return !exposure.refused && exposure.insecure.size() == 1;
+    return !exposure.rejected && exposure.insecure.size() == 1;
   };
   for (const auto file :
        {&Settings::cluster_secret_file, &Settings::tls_cert_file, &Settings::admin_secret_file}) {
     Settings lacking = secured;
     lacking.*file = "";
-    CHECK(judge_exposure(lacking, AddressScope::kPublic, false).refused);
-    CHECK(judge_exposure(lacking, AddressScope::kLoopback, false).insecure.empty());
-    CHECK(only_warns(judge_exposure(lacking, AddressScope::kPrivate, false)));
-    CHECK(only_warns(judge_exposure(lacking, AddressScope::kPublic, true)));
+    CHECK(check_exposure(lacking, AddressScope::kPublic, false).rejected);
+    CHECK(check_exposure(lacking, AddressScope::kLoopback, false).insecure.empty());
+    CHECK(only_warns(check_exposure(lacking, AddressScope::kPrivate, false)));
+    CHECK(only_warns(check_exposure(lacking, AddressScope::kPublic, true)));
     lacking.insecure = true;
-    CHECK(only_warns(judge_exposure(lacking, AddressScope::kPublic, false)));
+    CHECK(only_warns(check_exposure(lacking, AddressScope::kPublic, false)));
   }
   secured.accept_plaintext = true;
-  CHECK(only_warns(judge_exposure(secured, AddressScope::kPublic, false)));
+  CHECK(only_warns(check_exposure(secured, AddressScope::kPublic, false)));
 }
 
 }  // namespace vordb::server::exposure_test

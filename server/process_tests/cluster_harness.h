@@ -34,10 +34,10 @@ class Cluster {
 
   // Waits until each of these nodes reports exactly these members, all of them up, and no partition
   // is moving. Fails the test after 60 s.
-  void settle(const std::vector<size_t>& numbers);
-  bool settled(const std::vector<size_t>& numbers);
+  void wait_until_stable(const std::vector<size_t>& numbers);
+  bool is_stable(const std::vector<size_t>& numbers);
 
-  const std::string& folder() const { return dir_.path(); }
+  const std::string& directory() const { return dir_.path(); }
 
  private:
   TempDir dir_;
@@ -49,25 +49,25 @@ class Cluster {
 // outcome.
 struct Ledger {
   std::map<std::string, std::string> registers;  // acknowledged, each key written once
-  std::map<std::string, std::set<std::string>> added, perhaps_added;  // by set
-  std::map<std::string, uint64_t> increments, perhaps_increments;     // by counter
+  std::map<std::string, std::set<std::string>> added, maybe_added;  // by set
+  std::map<std::string, uint64_t> increments, maybe_increments;     // by counter
   uint64_t acknowledged = 0;
   uint64_t unknown = 0;
   uint64_t rejected = 0;
 
   // Reads the recorded keys through `node` and describes the first result that contradicts the
   // ledger. Returns an empty string if there is none.
-  std::string contradiction(NodeProcess& node) const;
+  std::string find_violation(NodeProcess& node) const;
 };
 
 // A background thread that sends writes to the given nodes round-robin, alternating between W=1 and
 // W=2, until it is stopped.
-class Load {
+class LoadGenerator {
  public:
   // `name` is the key prefix, which separates this generator's keys from those of others.
-  Load(Cluster& cluster, std::vector<size_t> through, std::string name,
-       io::ClientOptions options = {});
-  ~Load() { stop(); }
+  LoadGenerator(Cluster& cluster, std::vector<size_t> targets, std::string name,
+                io::ClientOptions options = {});
+  ~LoadGenerator() { stop(); }
 
   void stop();
   // The number of writes acknowledged so far.
@@ -77,10 +77,10 @@ class Load {
 
  private:
   void run();
-  void one(size_t number, uint64_t op);
+  void send_write(size_t number, uint64_t op);
 
   Cluster& cluster_;
-  std::vector<size_t> through_;
+  std::vector<size_t> targets_;
   std::string name_;
   const io::ClientOptions options_;
   std::map<size_t, std::optional<io::FrameClient>> clients_;
@@ -94,6 +94,6 @@ class Load {
 // checks that none has logged malformed peer traffic, since no test corrupts data in transit.
 void check_ledger(Cluster& cluster, const std::vector<size_t>& numbers, const Ledger& ledger);
 
-bool has(const std::string& text, const std::string& part);
+bool has_substring(const std::string& text, const std::string& part);
 
 }  // namespace vordb::server

@@ -14,28 +14,28 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr int kSettleMs = 60000;
-constexpr int kAgreeMs = 30000;
-constexpr int kAnswerMs = 15000;
+constexpr int kStableTimeoutMs = 60000;
+constexpr int kConvergenceTimeoutMs = 30000;
+constexpr int kResponseTimeoutMs = 15000;
 
-std::optional<pb::Response> ask(NodeProcess& node, const pb::Request& request) {
-  absl::StatusOr<io::FrameClient> client =
-      io::FrameClient::connect(node.host(), node.tcp_port(), kAnswerMs, node.client_options());
+std::optional<pb::Response> send_request(NodeProcess& node, const pb::Request& request) {
+  absl::StatusOr<io::FrameClient> client = io::FrameClient::connect(
+      node.host(), node.tcp_port(), kResponseTimeoutMs, node.client_options());
   pb::Response response;
   if (!client.ok() || !client->call(request, &response).ok()) return std::nullopt;
   return response;
 }
 
-Json json_of(NodeProcess& node, const std::string& target) {
-  const absl::StatusOr<io::HttpAnswer> answer =
+Json get_json(NodeProcess& node, const std::string& target) {
+  const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(node.host(), node.http_port(), "GET", target, "", 5000, node.client_options());
-  if (!answer.ok()) return Json();
-  return Json::parse(answer->body, nullptr, false);
+  if (!response.ok()) return Json();
+  return Json::parse(response->body, nullptr, false);
 }
 
 }  // namespace
 
-bool has(const std::string& text, const std::string& part) {
+bool has_substring(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
@@ -47,7 +47,7 @@ Cluster::Cluster(size_t count, std::vector<std::string> flags) : flags_(std::mov
   }
   std::vector<size_t> all;
   for (size_t number = 1; number <= count; ++number) all.push_back(number);
-  settle(all);
+  wait_until_stable(all);
 }
 
 NodeProcess& Cluster::add_node() {
@@ -65,19 +65,19 @@ NodeProcess& Cluster::add_node() {
 void Cluster::start(size_t number) { node(number).start(); }
 
 void Cluster::join(size_t number, size_t seed) {
-  const io::HttpAnswer answer = node(number).http(
+  const io::HttpClientResponse response = node(number).http(
       "POST", "/admin/join", Json({{"seed_node", node(seed).cluster_address()}}).dump(), 45000);
-  REQUIRE_MESSAGE(answer.status == 200, "node" << number << ": " << answer.body << "\nlog:\n"
-                                               << node(number).log() << "\nseed's log:\n"
-                                               << node(seed).log());
+  REQUIRE_MESSAGE(response.status == 200, "node" << number << ": " << response.body << "\nlog:\n"
+                                                 << node(number).log() << "\nseed's log:\n"
+                                                 << node(seed).log());
 }
 
 void Cluster::wipe(size_t number) { std::filesystem::remove_all(node(number).data_dir()); }
 
-bool Cluster::settled(const std::vector<size_t>& numbers) {
+bool Cluster::is_stable(const std::vector<size_t>& numbers) {
   for (const size_t number : numbers) {
-    const Json members = json_of(node(number), "/admin/members");
-    const Json handoff = json_of(node(number), "/admin/handoff");
+    const Json members = get_json(node(number), "/admin/members");
+    const Json handoff = get_json(node(number), "/admin/handoff");
     if (!members.is_object() || !handoff.is_object()) return false;
     if (members["members"].size() != numbers.size()) return false;
     for (const Json& member : members["members"]) {
@@ -88,23 +88,23 @@ bool Cluster::settled(const std::vector<size_t>& numbers) {
   return true;
 }
 
-void Cluster::settle(const std::vector<size_t>& numbers) {
-  const bool done = poll_until(kSettleMs, [&] { return settled(numbers); });
-  std::string what;
+void Cluster::wait_until_stable(const std::vector<size_t>& numbers) {
+  const bool done = poll_until(kStableTimeoutMs, [&] { return is_stable(numbers); });
+  std::string diagnostics;
   for (const size_t number : numbers) {
     if (done) break;
-    what += fmt::format(
-        "node{}: {} {}\n{}\n", number, json_of(node(number), "/admin/members").dump(),
-        json_of(node(number), "/admin/handoff").dump().substr(0, 500), node(number).log());
+    diagnostics += fmt::format(
+        "node{}: {} {}\n{}\n", number, get_json(node(number), "/admin/members").dump(),
+        get_json(node(number), "/admin/handoff").dump().substr(0, 500), node(number).log());
   }
-  REQUIRE_MESSAGE(done, what);
+  REQUIRE_MESSAGE(done, diagnostics);
 }
 
-std::string Ledger::contradiction(NodeProcess& node) const {
+std::string Ledger::find_violation(NodeProcess& node) const {
   for (const auto& [key, value] : registers) {
     pb::Request request;
     request.mutable_get()->set_key(key);
-    const auto response = ask(node, request);
+    const auto response = send_request(node, request);
     if (!response) return "no response";
     if (!response->has_value() || response->value().value() != value)
       return fmt::format("register {}: {}", key, response->ShortDebugString());
@@ -112,63 +112,63 @@ std::string Ledger::contradiction(NodeProcess& node) const {
   for (const auto& [key, elements] : added) {
     pb::Request request;
     request.mutable_set_members()->set_key(key);
-    const auto response = ask(node, request);
+    const auto response = send_request(node, request);
     if (!response) return "no response";
     const auto& members = response->set_members().members();
     const std::set<std::string> found(members.begin(), members.end());
     for (const std::string& element : elements) {
       if (!found.contains(element)) return fmt::format("set {} is missing {}", key, element);
     }
-    const auto perhaps = perhaps_added.find(key);
+    const auto maybe = maybe_added.find(key);
     for (const std::string& element : found) {
       if (elements.contains(element)) continue;
-      if (perhaps == perhaps_added.end() || !perhaps->second.contains(element))
+      if (maybe == maybe_added.end() || !maybe->second.contains(element))
         return fmt::format("set {} contains {}, which was never added", key, element);
     }
   }
   for (const auto& [key, sum] : increments) {
     pb::Request request;
     request.mutable_counter_value()->set_key(key);
-    const auto response = ask(node, request);
+    const auto response = send_request(node, request);
     if (!response) return "no response";
     const uint64_t value = uint64_t(response->counter_value().value());
-    const auto perhaps = perhaps_increments.find(key);
-    const uint64_t most = sum + (perhaps == perhaps_increments.end() ? 0 : perhaps->second);
-    if (value < sum || value > most)
-      return fmt::format("counter {} is {}, expected {} to {}", key, value, sum, most);
+    const auto maybe = maybe_increments.find(key);
+    const uint64_t max_value = sum + (maybe == maybe_increments.end() ? 0 : maybe->second);
+    if (value < sum || value > max_value)
+      return fmt::format("counter {} is {}, expected {} to {}", key, value, sum, max_value);
   }
   return "";
 }
 
-Load::Load(Cluster& cluster, std::vector<size_t> through, std::string name,
-           io::ClientOptions options)
+LoadGenerator::LoadGenerator(Cluster& cluster, std::vector<size_t> targets, std::string name,
+                             io::ClientOptions options)
     : cluster_(cluster),
-      through_(std::move(through)),
+      targets_(std::move(targets)),
       name_(std::move(name)),
       options_(std::move(options)),
       thread_([this] { run(); }) {}
 
-void Load::stop() {
+void LoadGenerator::stop() {
   stopping_ = true;
   if (thread_.joinable()) thread_.join();
   clients_.clear();
 }
 
-void Load::run() {
-  for (uint64_t op = 0; !stopping_; ++op) one(through_[op % through_.size()], op);
+void LoadGenerator::run() {
+  for (uint64_t op = 0; !stopping_; ++op) send_write(targets_[op % targets_.size()], op);
 }
 
-void Load::one(size_t number, uint64_t op) {
+void LoadGenerator::send_write(size_t number, uint64_t op) {
   std::optional<io::FrameClient>& client = clients_[number];
   if (!client) {
     NodeProcess& node = cluster_.node(number);
-    absl::StatusOr<io::FrameClient> made =
-        io::FrameClient::connect(node.host(), node.tcp_port(), kAnswerMs, options_);
-    if (!made.ok()) {
+    absl::StatusOr<io::FrameClient> connected =
+        io::FrameClient::connect(node.host(), node.tcp_port(), kResponseTimeoutMs, options_);
+    if (!connected.ok()) {
       std::this_thread::sleep_for(std::chrono::milliseconds(2));
       return;
     }
-    client.emplace(*std::move(made));
+    client.emplace(*std::move(connected));
   }
   const uint32_t w = 1 + uint32_t(op / 3 % 2);
   const std::string key = fmt::format("{}-{}", name_, op % 7);
@@ -187,33 +187,33 @@ void Load::one(size_t number, uint64_t op) {
     request.mutable_counter_increment()->set_w(w);
   }
   pb::Response response;
-  const bool answered = client->call(request, &response).ok();
-  if (!answered) client.reset();
-  const bool done = answered && response.has_ok();
+  const bool responded = client->call(request, &response).ok();
+  if (!responded) client.reset();
+  const bool done = responded && response.has_ok();
   const bool rejected =
-      answered && response.has_error() && response.error().outcome() == pb::REJECTED;
+      responded && response.has_error() && response.error().outcome() == pb::REJECTED;
   ++(done ? ledger_.acknowledged : rejected ? ledger_.rejected : ledger_.unknown);
   if (done) ++acknowledged_;
   if (rejected) return;
   if (op % 3 == 0) {
     if (done) ledger_.registers[item] = key;
   } else if (op % 3 == 1) {
-    (done ? ledger_.added : ledger_.perhaps_added)[key].insert(item);
+    (done ? ledger_.added : ledger_.maybe_added)[key].insert(item);
   } else {
-    ++(done ? ledger_.increments : ledger_.perhaps_increments)[key];
+    ++(done ? ledger_.increments : ledger_.maybe_increments)[key];
   }
 }
 
 void check_ledger(Cluster& cluster, const std::vector<size_t>& numbers, const Ledger& ledger) {
   for (const size_t number : numbers) {
     std::string problem;
-    poll_until(kAgreeMs, [&] {
-      problem = ledger.contradiction(cluster.node(number));
+    poll_until(kConvergenceTimeoutMs, [&] {
+      problem = ledger.find_violation(cluster.node(number));
       return problem.empty();
     });
     CHECK_MESSAGE(problem.empty(), "node" << number << ": " << problem);
     const std::string log = cluster.node(number).log();
-    CHECK_MESSAGE(!has(log, "a connection from"),
+    CHECK_MESSAGE(!has_substring(log, "a connection from"),
                   "the node received malformed peer traffic: " << log);
   }
 }
@@ -229,21 +229,21 @@ TEST_CASE("a ledger detects missing and unexpected data") {
   ledger.added["s"] = {"a"};
   ledger.increments["c"] = 1;
   ledger.registers["k"] = "v";
-  CHECK(ledger.contradiction(node) == "");
+  CHECK(ledger.find_violation(node) == "");
   ledger.added["s"] = {"a", "b"};
-  CHECK(ledger.contradiction(node) == "set s is missing b");
+  CHECK(ledger.find_violation(node) == "set s is missing b");
   ledger.added["s"] = {};
-  CHECK(ledger.contradiction(node) == "set s contains a, which was never added");
-  ledger.perhaps_added["s"] = {"a"};
-  CHECK(ledger.contradiction(node) == "");
+  CHECK(ledger.find_violation(node) == "set s contains a, which was never added");
+  ledger.maybe_added["s"] = {"a"};
+  CHECK(ledger.find_violation(node) == "");
   ledger.increments["c"] = 2;
-  CHECK(ledger.contradiction(node) == "counter c is 1, expected 2 to 2");
+  CHECK(ledger.find_violation(node) == "counter c is 1, expected 2 to 2");
   ledger.increments["c"] = 0;
-  CHECK(ledger.contradiction(node) == "counter c is 1, expected 0 to 0");
-  ledger.perhaps_increments["c"] = 1;
-  CHECK(ledger.contradiction(node) == "");
+  CHECK(ledger.find_violation(node) == "counter c is 1, expected 0 to 0");
+  ledger.maybe_increments["c"] = 1;
+  CHECK(ledger.find_violation(node) == "");
   ledger.registers["k"] = "w";
-  CHECK(has(ledger.contradiction(node), "register k: "));
+  CHECK(has_substring(ledger.find_violation(node), "register k: "));
 }
 
 }  // namespace vordb::server

@@ -15,37 +15,38 @@
 namespace vordb::server::process_cluster_test {
 namespace {
 
-constexpr int kAgreeMs = 30000;
+constexpr int kConvergenceTimeoutMs = 30000;
 // With this interval, a node that starts alone waits about one second for its peers.
-const std::vector<std::string> kQuickAlone = {"--ring_gossip_interval_ms", "600"};
+const std::vector<std::string> kShortPeerWait = {"--ring_gossip_interval_ms", "600"};
 // For tests that rebalance: partitions move one at a time, so a small ring is faster.
 const std::vector<std::string> kSmallRing = {"--ring_size", "32", "--ring_gossip_interval_ms",
                                              "600"};
 
-bool answers(NodeProcess& node, const std::string& target, const std::string& part) {
-  return has(node.http("GET", target).body, part);
+bool response_contains(NodeProcess& node, const std::string& target, const std::string& part) {
+  return has_substring(node.http("GET", target).body, part);
 }
 
 void check_all(Cluster& cluster, const std::string& target, const std::string& part) {
   for (size_t number = 1; number <= cluster.size(); ++number) {
     CAPTURE(number);
-    CHECK_MESSAGE(poll_until(kAgreeMs, [&] { return answers(cluster.node(number), target, part); }),
+    CHECK_MESSAGE(poll_until(kConvergenceTimeoutMs,
+                             [&] { return response_contains(cluster.node(number), target, part); }),
                   target << ": " << cluster.node(number).http("GET", target).body);
   }
 }
 
-void ok(NodeProcess& node, const std::string& method, const std::string& target,
-        const std::string& body = "") {
-  const io::HttpAnswer answer = node.http(method, target, body, 20000);
-  REQUIRE_MESSAGE(answer.status / 100 == 2, method << " " << target << ": " << answer.body);
+void require_ok(NodeProcess& node, const std::string& method, const std::string& target,
+                const std::string& body = "") {
+  const io::HttpClientResponse response = node.http(method, target, body, 20000);
+  REQUIRE_MESSAGE(response.status / 100 == 2, method << " " << target << ": " << response.body);
 }
 
-void await_more(const Load& load, uint64_t operations) {
+void wait_for_writes(const LoadGenerator& load, uint64_t operations) {
   const uint64_t from = load.acknowledged();
   REQUIRE(poll_until(30000, [&] { return load.acknowledged() >= from + operations; }));
 }
 
-int64_t ms_of(const std::function<void()>& task) {
+int64_t measure_ms(const std::function<void()>& task) {
   const auto start = std::chrono::steady_clock::now();
   task();
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() -
@@ -56,20 +57,20 @@ int64_t ms_of(const std::function<void()>& task) {
 TEST_CASE(
     "three nodes: 100 increments read as 100 on all nodes, also after restarts and full syncs") {
   Cluster cluster(3);
-  for (int i = 0; i < 100; ++i) ok(cluster.node(1), "POST", "/counter/c/increment");
+  for (int i = 0; i < 100; ++i) require_ok(cluster.node(1), "POST", "/counter/c/increment");
   check_all(cluster, "/counter/c", R"("value":100)");
   for (size_t number = 1; number <= 3; ++number)
-    ok(cluster.node(number), "POST", "/admin/full-sync");
+    require_ok(cluster.node(number), "POST", "/admin/full-sync");
   for (size_t number = 1; number <= 3; ++number) {
     cluster.node(number).kill_hard();
     cluster.start(number);
   }
   for (size_t number = 1; number <= 3; ++number)
-    ok(cluster.node(number), "POST", "/admin/full-sync");
+    require_ok(cluster.node(number), "POST", "/admin/full-sync");
   CHECK_FALSE(poll_until(1000, [&] {
-    return !answers(cluster.node(1), "/counter/c", R"("value":100)") ||
-           !answers(cluster.node(2), "/counter/c", R"("value":100)") ||
-           !answers(cluster.node(3), "/counter/c", R"("value":100)");
+    return !response_contains(cluster.node(1), "/counter/c", R"("value":100)") ||
+           !response_contains(cluster.node(2), "/counter/c", R"("value":100)") ||
+           !response_contains(cluster.node(3), "/counter/c", R"("value":100)");
   }));
 }
 
@@ -77,41 +78,41 @@ TEST_CASE(
     "three nodes: a node catches up on writes it missed while down, and no deleted data "
     "reappears") {
   Cluster cluster(3);
-  ok(cluster.node(1), "POST", "/set/s/add", R"({"elements":["stays","goes"]})");
-  ok(cluster.node(1), "POST", "/buckets", R"({"name":"b","type":"lww"})");
+  require_ok(cluster.node(1), "POST", "/set/s/add", R"({"elements":["stays","goes"]})");
+  require_ok(cluster.node(1), "POST", "/buckets", R"({"name":"b","type":"lww"})");
   check_all(cluster, "/set/s", R"(["goes","stays"])");
   check_all(cluster, "/buckets/b", R"("type":"lww")");
-  ok(cluster.node(2), "PUT", "/bucket/b/k", R"({"value":"old"})");
+  require_ok(cluster.node(2), "PUT", "/bucket/b/k", R"({"value":"old"})");
   check_all(cluster, "/bucket/b/k", R"("value":"old")");
   cluster.node(3).kill_hard();
-  ok(cluster.node(1), "POST", "/set/s/remove", R"({"element":"goes"})");
-  ok(cluster.node(2), "DELETE", "/buckets/b");
-  ok(cluster.node(2), "POST", "/buckets", R"({"name":"b","type":"orswot"})");
+  require_ok(cluster.node(1), "POST", "/set/s/remove", R"({"element":"goes"})");
+  require_ok(cluster.node(2), "DELETE", "/buckets/b");
+  require_ok(cluster.node(2), "POST", "/buckets", R"({"name":"b","type":"orswot"})");
   cluster.start(3);
   check_all(cluster, "/set/s", R"(["stays"])");
   check_all(cluster, "/buckets/b", R"("type":"orswot")");
   check_all(cluster, "/bucket/b/k", "not_found");
-  ok(cluster.node(3), "POST", "/bucket/b/k/add", R"({"element":"new"})");
+  require_ok(cluster.node(3), "POST", "/bucket/b/k/add", R"({"element":"new"})");
   check_all(cluster, "/bucket/b/k", R"("members":["new"])");
   for (size_t number = 1; number <= 3; ++number)
-    ok(cluster.node(number), "POST", "/admin/full-sync");
+    require_ok(cluster.node(number), "POST", "/admin/full-sync");
   CHECK_FALSE(poll_until(1000, [&] {
     for (size_t number = 1; number <= 3; ++number) {
-      if (!answers(cluster.node(number), "/set/s", R"(["stays"])")) return true;
+      if (!response_contains(cluster.node(number), "/set/s", R"(["stays"])")) return true;
     }
     return false;
   }));
 }
 
 TEST_CASE("three nodes: kill -9 of one node or all nodes under load loses no acknowledged write") {
-  Cluster cluster(3, kQuickAlone);
-  Load load(cluster, {1, 2, 3}, "l");
-  await_more(load, 300);
+  Cluster cluster(3, kShortPeerWait);
+  LoadGenerator load(cluster, {1, 2, 3}, "l");
+  wait_for_writes(load, 300);
   for (const size_t number : {size_t(2), size_t(1)}) {
     cluster.node(number).kill_hard();
-    await_more(load, 200);
+    wait_for_writes(load, 200);
     cluster.start(number);
-    await_more(load, 200);
+    wait_for_writes(load, 200);
   }
   for (size_t number = 1; number <= 3; ++number)
     REQUIRE(kill(cluster.node(number).pid(), SIGKILL) == 0);
@@ -120,9 +121,9 @@ TEST_CASE("three nodes: kill -9 of one node or all nodes under load loses no ack
     cluster.node(number).wait();
     // The node uses its stored configuration and serves before its peers have restarted.
     cluster.start(number);
-    ok(cluster.node(number), "PUT", fmt::format("/kv/alone{}", number), R"({"value":"v"})");
+    require_ok(cluster.node(number), "PUT", fmt::format("/kv/alone{}", number), R"({"value":"v"})");
   }
-  cluster.settle({1, 2, 3});
+  cluster.wait_until_stable({1, 2, 3});
   check_ledger(cluster, {1, 2, 3}, load.ledger());
   for (size_t number = 1; number <= 3; ++number)
     check_all(cluster, fmt::format("/kv/alone{}", number), R"("value":"v")");
@@ -135,10 +136,10 @@ TEST_CASE("three nodes: a paused node does not block the others and catches up w
   for (int i = 0; i < 12; ++i) {
     NodeProcess& node = cluster.node(1 + size_t(i % 2));
     const std::string key = fmt::format("k{}", i);
-    const int64_t ms = ms_of([&] {
-      ok(node, "PUT", fmt::format("/kv/{}?w={}", key, 1 + i / 2 % 2), R"({"value":"v"})");
-      ok(node, "POST", fmt::format("/set/s/add?w={}", 1 + i / 2 % 2),
-         fmt::format(R"({{"element":"{}"}})", key));
+    const int64_t ms = measure_ms([&] {
+      require_ok(node, "PUT", fmt::format("/kv/{}?w={}", key, 1 + i / 2 % 2), R"({"value":"v"})");
+      require_ok(node, "POST", fmt::format("/set/s/add?w={}", 1 + i / 2 % 2),
+                 fmt::format(R"({{"element":"{}"}})", key));
     });
     CHECK(ms < 4000);
     ledger.registers[key] = "v";
@@ -146,7 +147,8 @@ TEST_CASE("three nodes: a paused node does not block the others and catches up w
   }
   // Longer than any timeout between nodes.
   poll_until(11000, [] { return false; });
-  const int64_t ms = ms_of([&] { ok(cluster.node(1), "PUT", "/kv/k0?w=2", R"({"value":"w"})"); });
+  const int64_t ms =
+      measure_ms([&] { require_ok(cluster.node(1), "PUT", "/kv/k0?w=2", R"({"value":"w"})"); });
   CHECK(ms < 4000);
   ledger.registers["k0"] = "w";
   cluster.node(3).signal(SIGCONT);
@@ -158,40 +160,43 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
   Ledger ledger;
   for (int i = 0; i < 30; ++i) {
     const std::string key = fmt::format("k{}", i);
-    ok(cluster.node(2), "PUT", "/kv/" + key + "?w=2", R"({"value":"v"})");
-    ok(cluster.node(2), "POST", "/counter/c/increment?w=2");
-    ok(cluster.node(2), "POST", "/set/s/add?w=2", fmt::format(R"({{"element":"{}"}})", key));
+    require_ok(cluster.node(2), "PUT", "/kv/" + key + "?w=2", R"({"value":"v"})");
+    require_ok(cluster.node(2), "POST", "/counter/c/increment?w=2");
+    require_ok(cluster.node(2), "POST", "/set/s/add?w=2",
+               fmt::format(R"({{"element":"{}"}})", key));
     ledger.registers[key] = "v";
     ledger.added["s"].insert(key);
     ++ledger.increments["c"];
   }
   cluster.node(2).kill_hard();
-  const std::string folder = cluster.node(2).data_dir(), lost = cluster.folder() + "/lost";
-  std::filesystem::copy(folder, lost, std::filesystem::copy_options::recursive);
+  const std::string directory = cluster.node(2).data_dir(), lost = cluster.directory() + "/lost";
+  std::filesystem::copy(directory, lost, std::filesystem::copy_options::recursive);
   cluster.wipe(2);
   cluster.start(2);
   cluster.join(2, 3);
   for (int i = 0; i < 20; ++i) {
     const std::string w = fmt::format("?w={}", 1 + i % 2);
-    ok(cluster.node(2), "POST", "/counter/c/increment" + w);
-    ok(cluster.node(2), "POST", "/set/s/add" + w, fmt::format(R"({{"element":"new{}"}})", i));
+    require_ok(cluster.node(2), "POST", "/counter/c/increment" + w);
+    require_ok(cluster.node(2), "POST", "/set/s/add" + w,
+               fmt::format(R"({{"element":"new{}"}})", i));
     ++ledger.increments["c"];
     ledger.added["s"].insert(fmt::format("new{}", i));
   }
   check_ledger(cluster, {1, 2, 3}, ledger);
-  cluster.settle({1, 2, 3});
+  cluster.wait_until_stable({1, 2, 3});
   check_ledger(cluster, {1, 2, 3}, ledger);
   // Restore the replaced disk. The node keeps its data and reports why it does not serve.
   cluster.node(2).kill_hard();
   cluster.wipe(2);
-  std::filesystem::rename(lost, folder);
+  std::filesystem::rename(lost, directory);
   cluster.start(2);
-  CHECK(poll_until(kAgreeMs, [&] { return answers(cluster.node(2), "/status", "\"left\""); }));
+  CHECK(poll_until(kConvergenceTimeoutMs,
+                   [&] { return response_contains(cluster.node(2), "/status", "\"left\""); }));
   CHECK(cluster.node(2).http("GET", "/readyz").status == 503);
-  CHECK(answers(cluster.node(2), "/readyz",
-                "this node was replaced by another with the same node_id"));
-  CHECK(poll_until(kAgreeMs, [&] {
-    return has(cluster.node(2).log(), "this member was replaced by another disk");
+  CHECK(response_contains(cluster.node(2), "/readyz",
+                          "this node was replaced by another with the same node_id"));
+  CHECK(poll_until(kConvergenceTimeoutMs, [&] {
+    return has_substring(cluster.node(2).log(), "this member was replaced by another disk");
   }));
 }
 
@@ -201,55 +206,57 @@ TEST_CASE("three nodes: a node restored from an old backup rejoins as a new memb
   const auto write = [&](const std::string& keys) {
     for (int i = 0; i < 20; ++i) {
       const std::string key = fmt::format("{}{}", keys, i);
-      ok(cluster.node(3), "PUT", "/kv/" + key + "?w=2", R"({"value":"v"})");
-      ok(cluster.node(3), "POST", "/counter/c/increment?w=2");
+      require_ok(cluster.node(3), "PUT", "/kv/" + key + "?w=2", R"({"value":"v"})");
+      require_ok(cluster.node(3), "POST", "/counter/c/increment?w=2");
       ledger.registers[key] = "v";
       ++ledger.increments["c"];
     }
   };
   write("before");
-  const std::string folder = cluster.node(3).data_dir();
-  const std::string backup = cluster.folder() + "/backup";
+  const std::string directory = cluster.node(3).data_dir();
+  const std::string backup = cluster.directory() + "/backup";
   cluster.node(3).kill_hard();
-  std::filesystem::copy(folder, backup, std::filesystem::copy_options::recursive);
+  std::filesystem::copy(directory, backup, std::filesystem::copy_options::recursive);
   cluster.start(3);
   write("after");
   cluster.node(3).kill_hard();
   cluster.wipe(3);
-  std::filesystem::rename(backup, folder);
+  std::filesystem::rename(backup, directory);
   cluster.start(3);
-  CHECK(poll_until(kAgreeMs,
-                   [&] { return answers(cluster.node(1), "/admin/members", R"("node":4)"); }));
-  cluster.settle({1, 2, 3});
-  CHECK(has(cluster.node(3).log(), "this disk is a stale backup"));
+  CHECK(poll_until(kConvergenceTimeoutMs, [&] {
+    return response_contains(cluster.node(1), "/admin/members", R"("node":4)");
+  }));
+  cluster.wait_until_stable({1, 2, 3});
+  CHECK(has_substring(cluster.node(3).log(), "this disk is a stale backup"));
   check_ledger(cluster, {1, 2, 3}, ledger);
 }
 
 TEST_CASE(
     "a node joins and the seed leaves under load, then each remaining node alone serves all data") {
   Cluster cluster(3, kSmallRing);
-  Load load(cluster, {2, 3}, "l");
-  await_more(load, 300);
+  LoadGenerator load(cluster, {2, 3}, "l");
+  wait_for_writes(load, 300);
   cluster.add_node();
   cluster.start(4);
   cluster.join(4, 2);
-  await_more(load, 100);
-  const io::HttpAnswer left = cluster.node(1).http("POST", "/admin/leave", "", 60000);
-  REQUIRE_MESSAGE(left.status == 200, left.body);
-  const io::HttpAnswer refused = cluster.node(1).http("PUT", "/kv/x", R"({"value":"v"})");
-  CHECK(refused.status == 503);
-  CHECK(has(refused.body, R"("error":"left")"));
-  CHECK(has(refused.body, R"("outcome":"rejected")"));
-  CHECK(answers(cluster.node(1), "/status", R"("status":"left")"));
+  wait_for_writes(load, 100);
+  const io::HttpClientResponse leave_response =
+      cluster.node(1).http("POST", "/admin/leave", "", 60000);
+  REQUIRE_MESSAGE(leave_response.status == 200, leave_response.body);
+  const io::HttpClientResponse rejected = cluster.node(1).http("PUT", "/kv/x", R"({"value":"v"})");
+  CHECK(rejected.status == 503);
+  CHECK(has_substring(rejected.body, R"("error":"left")"));
+  CHECK(has_substring(rejected.body, R"("outcome":"rejected")"));
+  CHECK(response_contains(cluster.node(1), "/status", R"("status":"left")"));
   cluster.node(1).kill_hard();
-  await_more(load, 100);
+  wait_for_writes(load, 100);
   load.stop();
-  cluster.settle({2, 3, 4});
+  cluster.wait_until_stable({2, 3, 4});
   check_ledger(cluster, {2, 3, 4}, load.ledger());
   for (size_t number = 2; number <= 4; ++number) cluster.node(number).kill_hard();
   for (size_t number = 2; number <= 4; ++number) {
     cluster.start(number);
-    const std::string problem = load.ledger().contradiction(cluster.node(number));
+    const std::string problem = load.ledger().find_violation(cluster.node(number));
     CHECK_MESSAGE(problem.empty(), "node" << number << " alone: " << problem);
     cluster.node(number).kill_hard();
   }
@@ -257,13 +264,13 @@ TEST_CASE(
 
 TEST_CASE("a concurrent join, leave and crash lose no writes") {
   Cluster cluster(4, kSmallRing);
-  Load load(cluster, {1, 4}, "l");
-  await_more(load, 200);
+  LoadGenerator load(cluster, {1, 4}, "l");
+  wait_for_writes(load, 200);
   cluster.add_node();
   cluster.start(5);
-  absl::StatusOr<io::HttpAnswer> left;
+  absl::StatusOr<io::HttpClientResponse> leave_response;
   std::thread leaving([&] {
-    left =
+    leave_response =
         io::http_call("127.0.0.1", cluster.node(2).http_port(), "POST", "/admin/leave", "", 90000);
   });
   std::thread crashing([&] {
@@ -273,13 +280,13 @@ TEST_CASE("a concurrent join, leave and crash lose no writes") {
   cluster.join(5, 1);
   crashing.join();
   leaving.join();
-  REQUIRE(left.ok());
-  CHECK_MESSAGE(left->status == 200, left->body);
+  REQUIRE(leave_response.ok());
+  CHECK_MESSAGE(leave_response->status == 200, leave_response->body);
   cluster.node(2).kill_hard();
-  await_more(load, 100);
+  wait_for_writes(load, 100);
   load.stop();
   REQUIRE(poll_until(15000, [&] { return cluster.node(3).is_ready(); }));
-  cluster.settle({1, 3, 4, 5});
+  cluster.wait_until_stable({1, 3, 4, 5});
   check_ledger(cluster, {1, 3, 4, 5}, load.ledger());
 }
 
@@ -289,44 +296,44 @@ TEST_CASE("invalid joins are rejected and have no effect") {
   NodeProcess other(dir.path() + "/other", {"--node_id", "other"});
   other.start();
   const auto join = [&](NodeProcess& node, const std::string& seed) {
-    io::HttpAnswer answer;
-    const int64_t ms = ms_of([&] {
-      answer =
+    io::HttpClientResponse response;
+    const int64_t ms = measure_ms([&] {
+      response =
           node.http("POST", "/admin/join", fmt::format(R"({{"seed_node":"{}"}})", seed), 45000);
     });
     CHECK(ms < 40000);
-    return answer;
+    return response;
   };
   const std::string seed = cluster.node(1).cluster_address();
   CHECK(join(other, fmt::format("127.0.0.1:{}", free_port())).status >= 400);
   // A port that serves another protocol, and a seed with the wrong node ID.
   CHECK(join(other, fmt::format("127.0.0.1:{}", cluster.node(1).http_port())).status >= 400);
   CHECK(join(other, "stranger@" + seed).status >= 400);
-  ok(other, "PUT", "/kv/k", R"({"value":"mine"})");
-  const io::HttpAnswer full = join(other, seed);
-  CHECK(full.status == 409);
-  CHECK(has(full.body, R"("error":"not_empty")"));
-  CHECK(answers(other, "/kv/k", "mine"));
-  CHECK(answers(other, "/status", "running"));
-  CHECK(answers(cluster.node(2), "/kv/k", "not_found"));
-  CHECK_FALSE(answers(cluster.node(1), "/admin/members", "other"));
-  ok(other, "DELETE", "/kv/k");
+  require_ok(other, "PUT", "/kv/k", R"({"value":"mine"})");
+  const io::HttpClientResponse not_empty = join(other, seed);
+  CHECK(not_empty.status == 409);
+  CHECK(has_substring(not_empty.body, R"("error":"not_empty")"));
+  CHECK(response_contains(other, "/kv/k", "mine"));
+  CHECK(response_contains(other, "/status", "running"));
+  CHECK(response_contains(cluster.node(2), "/kv/k", "not_found"));
+  CHECK_FALSE(response_contains(cluster.node(1), "/admin/members", "other"));
+  require_ok(other, "DELETE", "/kv/k");
 }
 
 TEST_CASE("three nodes: the later write wins, even after a write through a newly restarted node") {
-  Cluster cluster(3, kQuickAlone);
+  Cluster cluster(3, kShortPeerWait);
   const auto put = [&](size_t number) {
-    const io::HttpAnswer answer =
+    const io::HttpClientResponse response =
         cluster.node(number).http("PUT", "/kv/k", R"({"value":"v"})", 20000);
-    REQUIRE_MESSAGE(answer.status == 200, answer.body);
-    return nlohmann::json::parse(answer.body)["timestamp"].get<uint64_t>();
+    REQUIRE_MESSAGE(response.status == 200, response.body);
+    return nlohmann::json::parse(response.body)["timestamp"].get<uint64_t>();
   };
   for (int i = 0; i < 5; ++i) {
     CAPTURE(i);
     cluster.node(3).kill_hard();
     cluster.start(3);
-    const uint64_t through_started = put(3);
-    CHECK(put(1) >= through_started);
+    const uint64_t restarted_timestamp = put(3);
+    CHECK(put(1) >= restarted_timestamp);
   }
 }
 
@@ -336,24 +343,25 @@ TEST_CASE("a node with seeds reports joining and serves no requests until a seed
   NodeProcess node(dir.path() + "/node", {"--node_id", "node"});
   node.start(
       {"--seed_nodes", fmt::format("127.0.0.1:{},seed@{}", free_port(), seed.cluster_address())});
-  CHECK(answers(node, "/status", R"("status":"joining")"));
+  CHECK(response_contains(node, "/status", R"("status":"joining")"));
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 503);
   CHECK(node.http("GET", "/kv/k").status == 503);
   CHECK(node.http("GET", "/readyz").status == 503);
-  CHECK(answers(node, "/readyz", "not yet admitted by any of the seed_nodes"));
+  CHECK(response_contains(node, "/readyz", "not yet admitted by any of the seed_nodes"));
   CHECK(node.http("GET", "/healthz").status == 200);
   seed.start();
-  CHECK(poll_until(20000, [&] { return answers(node, "/status", R"("status":"running")"); }));
+  CHECK(poll_until(20000,
+                   [&] { return response_contains(node, "/status", R"("status":"running")"); }));
   // W=2 succeeds once the partitions have moved.
   CHECK(poll_until(30000, [&] {
     return node.http("PUT", "/kv/k?w=2", R"({"value":"v"})", 20000).status == 200;
   }));
-  CHECK(answers(seed, "/kv/k", R"("value":"v")"));
+  CHECK(response_contains(seed, "/kv/k", R"("value":"v")"));
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
   // After a restart the node uses its stored configuration and needs no seeds.
   node.start();
-  CHECK(poll_until(20000, [&] { return answers(node, "/kv/k", R"("value":"v")"); }));
+  CHECK(poll_until(20000, [&] { return response_contains(node, "/kv/k", R"("value":"v")"); }));
 }
 
 TEST_CASE(
@@ -371,28 +379,31 @@ TEST_CASE(
   const std::vector<std::string> flags = {"--initial_members", listed};
   nodes[0]->start(flags);
   nodes[1]->start(flags);
-  CHECK(answers(*nodes[0], "/status", R"("status":"founding")"));
+  CHECK(response_contains(*nodes[0], "/status", R"("status":"founding")"));
   CHECK(nodes[1]->http("PUT", "/kv/k", R"({"value":"v"})").status == 503);
   CHECK(nodes[1]->http("GET", "/readyz").status == 503);
   nodes[2]->start(flags);
   for (const auto& node : nodes) {
-    CHECK(poll_until(20000, [&] { return answers(*node, "/status", R"("status":"running")"); }));
+    CHECK(poll_until(20000,
+                     [&] { return response_contains(*node, "/status", R"("status":"running")"); }));
   }
   for (size_t i = 0; i < 3; ++i) {
-    ok(*nodes[i], "PUT", fmt::format("/kv/k{}?w=3", i), R"({"value":"v"})");
+    require_ok(*nodes[i], "PUT", fmt::format("/kv/k{}?w=3", i), R"({"value":"v"})");
   }
   for (const auto& node : nodes) {
     for (size_t i = 0; i < 3; ++i) {
-      CHECK(answers(*node, fmt::format("/kv/k{}", i), R"("value":"v")"));
+      CHECK(response_contains(*node, fmt::format("/kv/k{}", i), R"("value":"v")"));
     }
-    CHECK(answers(*node, "/admin/members", "node3"));
+    CHECK(response_contains(*node, "/admin/members", "node3"));
   }
   // A restarted node needs one peer, and waits for the other only for a limited time.
   nodes[1]->kill_hard();
   nodes[0]->kill_hard();
   nodes[0]->start(flags);
-  CHECK(poll_until(20000, [&] { return answers(*nodes[0], "/status", R"("status":"running")"); }));
-  CHECK(poll_until(20000, [&] { return answers(*nodes[0], "/kv/k2", R"("value":"v")"); }));
+  CHECK(poll_until(
+      20000, [&] { return response_contains(*nodes[0], "/status", R"("status":"running")"); }));
+  CHECK(
+      poll_until(20000, [&] { return response_contains(*nodes[0], "/kv/k2", R"("value":"v")"); }));
 }
 
 }  // namespace

@@ -15,8 +15,8 @@ namespace {
 
 constexpr int kRounds = 4;
 constexpr uint32_t kWriters = 4;
-constexpr uint32_t kDepth = 32;
-constexpr uint32_t kKeysAWriter = 20;
+constexpr uint32_t kPipelineDepth = 32;
+constexpr uint32_t kKeysPerWriter = 20;
 
 // The writes that were sent and acknowledged, over all rounds.
 struct Ledger {
@@ -36,7 +36,7 @@ class Writer {
 
   // Fills the pipeline and receives one response. Returns false if the connection has failed.
   bool step() {
-    while (pending_.size() < kDepth) send_one();
+    while (pending_.size() < kPipelineDepth) send_one();
     if (!client_.flush().ok()) return false;
     pb::Response response;
     if (!client_.receive(&response).ok()) return false;
@@ -48,7 +48,7 @@ class Writer {
 
  private:
   std::string key_of(uint64_t number) const {
-    return fmt::format("w{}-{}", index_, number % kKeysAWriter);
+    return fmt::format("w{}-{}", index_, number % kKeysPerWriter);
   }
   std::string element_of(uint64_t number) const { return fmt::format("w{}-e{}", index_, number); }
 
@@ -160,7 +160,7 @@ void crash_rounds(const std::string& durability, const std::string& shards) {
   io::FrameClient client = node.client();
   check_registers(client, ledger);
   check_set_and_counter(client, ledger);
-  CHECK(ledger.acked_put.size() > kWriters * kKeysAWriter / 2);
+  CHECK(ledger.acked_put.size() > kWriters * kKeysPerWriter / 2);
   CHECK(ledger.acked_increments > 100);
 }
 

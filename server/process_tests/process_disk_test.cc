@@ -40,7 +40,7 @@ pb::Response get(io::FrameClient& client, const std::string& key) {
 }
 
 // Returns incompressible bytes that depend only on `seed`.
-std::string noise(uint64_t seed, size_t bytes) {
+std::string random_bytes(uint64_t seed, size_t bytes) {
   std::string out;
   uint64_t state = seed * 2654435761 + 1;
   while (out.size() < bytes) {
@@ -81,17 +81,17 @@ TEST_CASE("a full disk rejects writes with a clear error, keeps serving reads, a
                                            "--cf_write_buffer_size_mb", "2"});
   node.start();
   io::FrameClient client = node.client();
-  const std::string value = noise(1, 100000);
-  pb::Response refused;
+  const std::string value = random_bytes(1, 100000);
+  pb::Response rejected;
   uint32_t written = 0;
   for (; written < 3000; ++written) {
-    refused = put(client, fmt::format("k{}", written), value);
-    if (refused.has_error()) break;
+    rejected = put(client, fmt::format("k{}", written), value);
+    if (rejected.has_error()) break;
   }
-  REQUIRE(refused.has_error());
-  CHECK(refused.error().code() == "DISK_FULL");
-  CHECK(refused.error().outcome() == pb::REJECTED);
-  CHECK_FALSE(refused.error().message().empty());
+  REQUIRE(rejected.has_error());
+  CHECK(rejected.error().code() == "DISK_FULL");
+  CHECK(rejected.error().outcome() == pb::REJECTED);
+  CHECK_FALSE(rejected.error().message().empty());
   CHECK(written > 0);
   CHECK(node.http("PUT", "/kv/x", R"({"value":"v"})").status == 503);
   for (uint32_t i = 0; i < written; i += 50)
@@ -122,7 +122,7 @@ TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket i
     pb::Request request;
     request.mutable_put()->set_bucket("b");
     // Tables in one run, blob files in the other.
-    request.mutable_put()->set_value(noise(1, drop ? 20'000 : 100'000));
+    request.mutable_put()->set_value(random_bytes(1, drop ? 20'000 : 100'000));
     uint32_t written = 0;
     do {
       request.mutable_put()->set_key(std::to_string(written++));
@@ -171,17 +171,17 @@ TEST_CASE("other users cannot access a new data directory, or the store in an ex
   CHECK_FALSE(is_private(data));  // it may be shared, such as a mount point
 }
 
-struct Place {
+struct FileOffset {
   std::filesystem::path file;
   uint64_t offset = 0;
 };
 
 // Finds `bytes` in a table file under `directory`.
-std::optional<Place> find_in_tables(const std::string& folder, const std::string& bytes) {
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
+std::optional<FileOffset> find_in_tables(const std::string& directory, const std::string& bytes) {
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
     if (entry.path().extension() != ".sst") continue;
     const size_t at = read_file(entry.path()).find(bytes);
-    if (at != std::string::npos) return Place{entry.path(), at};
+    if (at != std::string::npos) return FileOffset{entry.path(), at};
   }
   return std::nullopt;
 }
@@ -190,15 +190,15 @@ constexpr uint32_t kKeys = 200;
 constexpr size_t kValueBytes = 20000;
 
 // Checks that every read returns either the written value or CORRUPT, and that both cases occur.
-void check_damage_is_reported(NodeProcess& node, uint32_t damaged) {
+void check_corruption_is_reported(NodeProcess& node, uint32_t corrupt_key) {
   io::FrameClient client = node.client();
   uint32_t served = 0;
   for (uint32_t i = 0; i < kKeys; ++i) {
     const pb::Response response = get(client, fmt::format("k{}", i));
     CAPTURE(response.error().ShortDebugString());
     if (response.has_value()) {
-      CHECK(i != damaged);
-      CHECK((response.value().value() == noise(i, kValueBytes)));
+      CHECK(i != corrupt_key);
+      CHECK((response.value().value() == random_bytes(i, kValueBytes)));
       ++served;
     } else {
       REQUIRE(response.has_error());
@@ -206,7 +206,7 @@ void check_damage_is_reported(NodeProcess& node, uint32_t damaged) {
     }
   }
   CHECK(served > 0);
-  CHECK(get(client, fmt::format("k{}", damaged)).error().code() == "CORRUPT");
+  CHECK(get(client, fmt::format("k{}", corrupt_key)).error().code() == "CORRUPT");
 }
 
 TEST_CASE("a flipped byte in a table file is reported and never served") {
@@ -216,7 +216,7 @@ TEST_CASE("a flipped byte in a table file is reported and never served") {
   {
     io::FrameClient client = node.client();
     for (uint32_t i = 0; i < kKeys; ++i) {
-      REQUIRE(put(client, fmt::format("k{}", i), noise(i, kValueBytes)).has_ok());
+      REQUIRE(put(client, fmt::format("k{}", i), random_bytes(i, kValueBytes)).has_ok());
     }
   }
   node.signal(SIGTERM);
@@ -225,20 +225,20 @@ TEST_CASE("a flipped byte in a table file is reported and never served") {
   // another value instead.
   bool reported_to_a_client = false;
   for (uint32_t key = 0; key < kKeys && !reported_to_a_client; key += 7) {
-    const std::optional<Place> place =
-        find_in_tables(node.data_dir(), noise(key, kValueBytes).substr(100, 100));
-    if (!place) continue;
-    io::flip_bit(place->file, place->offset, 6);
+    const std::optional<FileOffset> location =
+        find_in_tables(node.data_dir(), random_bytes(key, kValueBytes).substr(100, 100));
+    if (!location) continue;
+    io::flip_bit(location->file, location->offset, 6);
     node.launch();
     const bool exited = !poll_until(15000, [&] { return node.is_ready() || node.has_exited(); }) ||
                         node.has_exited();
     if (exited) {
       CHECK(node.wait() == 1);
       CHECK(node.log().find("Corruption") != std::string::npos);
-      io::flip_bit(place->file, place->offset, 6);
+      io::flip_bit(location->file, location->offset, 6);
       continue;
     }
-    check_damage_is_reported(node, key);
+    check_corruption_is_reported(node, key);
     reported_to_a_client = true;
   }
   CHECK(reported_to_a_client);
@@ -250,27 +250,27 @@ TEST_CASE("three nodes: a node with a corrupt table file is rebuilt from the oth
                   {"--column_families", "1", "--cache_size_mb", "0", "--block_cache_size_mb", "1"});
   io::FrameClient client = cluster.node(3).client();
   for (uint32_t i = 0; i < kKeys; ++i) {
-    REQUIRE(put(client, fmt::format("k{}", i), noise(i, kValueBytes)).has_ok());
+    REQUIRE(put(client, fmt::format("k{}", i), random_bytes(i, kValueBytes)).has_ok());
   }
   // The file may have just been compacted and never be read again. Then corrupt another one.
-  const auto noticed = [&] { return has(cluster.node(3).log(), "is corrupt"); };
-  for (uint32_t key = 0; key < kKeys && !noticed(); key += 7) {
-    const std::optional<Place> place =
-        find_in_tables(cluster.node(3).data_dir(), noise(key, kValueBytes).substr(100, 100));
-    if (!place || !io::try_flip_bit(place->file, place->offset, 6)) continue;
+  const auto detected = [&] { return has_substring(cluster.node(3).log(), "is corrupt"); };
+  for (uint32_t key = 0; key < kKeys && !detected(); key += 7) {
+    const std::optional<FileOffset> location =
+        find_in_tables(cluster.node(3).data_dir(), random_bytes(key, kValueBytes).substr(100, 100));
+    if (!location || !io::try_flip_bit(location->file, location->offset, 6)) continue;
     REQUIRE(cluster.node(3).http("POST", "/admin/full-sync").status == 200);
-    poll_until(5000, noticed);
+    poll_until(5000, detected);
   }
-  REQUIRE(noticed());
-  const auto returned = [&] {
-    return has(cluster.node(1).http("GET", "/admin/members").body, R"("node":4)");
+  REQUIRE(detected());
+  const auto rejoined = [&] {
+    return has_substring(cluster.node(1).http("GET", "/admin/members").body, R"("node":4)");
   };
-  CHECK(poll_until(60000, returned));
-  cluster.settle({1, 2, 3});
+  CHECK(poll_until(60000, rejoined));
+  cluster.wait_until_stable({1, 2, 3});
   for (uint32_t i = 0; i < kKeys; ++i) {
     CAPTURE(i);
     const auto same = [&] {
-      return get(client, fmt::format("k{}", i)).value().value() == noise(i, kValueBytes);
+      return get(client, fmt::format("k{}", i)).value().value() == random_bytes(i, kValueBytes);
     };
     CHECK(poll_until(10000, same));
   }

@@ -85,10 +85,10 @@ class NodeProcess {
 
   // Sets the listen address and, unless empty, the network namespace. Call before starting the
   // node.
-  void settle_in(std::string host, std::string network_namespace);
+  void set_network(std::string host, std::string network_namespace);
 
   // Sets the port for peer connections. Call before starting the node.
-  void move_to(uint16_t cluster_port) { cluster_port_ = cluster_port; }
+  void set_cluster_port(uint16_t cluster_port) { cluster_port_ = cluster_port; }
 
   // Additional environment variables for later starts.
   void set_environment(std::map<std::string, std::string> added) {
@@ -102,14 +102,14 @@ class NodeProcess {
   void log_to(std::string path);
 
   // Sets the options for later client connections.
-  void connect_with(io::ClientOptions options) { client_options_ = std::move(options); }
+  void set_client_options(io::ClientOptions options) { client_options_ = std::move(options); }
   const io::ClientOptions& client_options() const { return client_options_; }
 
   // Runs vordb-cli with this node's ports. Ignores client_options().
   ProgramResult cli(const std::vector<std::string>& arguments) const;
   io::FrameClient client();
-  io::HttpAnswer http(const std::string& method, const std::string& target,
-                      const std::string& body = "", int timeout_ms = 15000);
+  io::HttpClientResponse http(const std::string& method, const std::string& target,
+                              const std::string& body = "", int timeout_ms = 15000);
 
   const std::string& host() const { return host_; }
   std::string cluster_address() const;
@@ -121,7 +121,7 @@ class NodeProcess {
   // The log output of all starts of this node.
   std::string log() const;
   // Sends SIGHUP, and fails the test unless `expected_log` is logged afterwards.
-  void reload(const std::string& logged);
+  void reload(const std::string& expected_log);
 
  private:
   std::string data_dir_;
@@ -132,7 +132,7 @@ class NodeProcess {
   uint16_t tcp_port_ = free_port();
   uint16_t cluster_port_ = free_port();
   std::string host_ = "127.0.0.1";
-  std::vector<std::string> before_;  // command prefix that runs the binary
+  std::vector<std::string> wrapper_;  // command prefix that runs the binary
   io::ClientOptions client_options_;
   pid_t pid_ = -1;
 };

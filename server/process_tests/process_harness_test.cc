@@ -25,17 +25,17 @@
 namespace vordb::server {
 namespace {
 
-std::vector<std::string> environment_of(const std::map<std::string, std::string>& added) {
+std::vector<std::string> child_environment(const std::map<std::string, std::string>& added) {
   std::vector<std::string> result;
-  for (char** at = environ; *at; ++at) {
-    const std::string entry = *at;
+  for (char** variable = environ; *variable; ++variable) {
+    const std::string entry = *variable;
     if (!entry.starts_with("VORDB_")) result.push_back(entry);
   }
   for (const auto& [name, value] : added) result.push_back(name + "=" + value);
   return result;
 }
 
-std::vector<char*> pointers(std::vector<std::string>& strings) {
+std::vector<char*> to_c_strings(std::vector<std::string>& strings) {
   std::vector<char*> result;
   for (std::string& text : strings) result.push_back(text.data());
   result.push_back(nullptr);
@@ -50,46 +50,47 @@ std::vector<char*> pointers(std::vector<std::string>& strings) {
 pid_t spawn(const std::string& name, const std::vector<std::string>& arguments,
             const std::map<std::string, std::string>& environment, const std::string& in,
             const std::string& out, const std::string& err,
-            const std::vector<std::string>& before = {}) {
-  std::vector<std::string> argv = before;
+            const std::vector<std::string>& wrapper = {}) {
+  std::vector<std::string> argv = wrapper;
   argv.push_back(std::string(VORDB_BIN_DIR) + "/" + name);
   argv.insert(argv.end(), arguments.begin(), arguments.end());
-  std::vector<std::string> env = environment_of(environment);
+  std::vector<std::string> env = child_environment(environment);
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_addopen(&files, 0, in.c_str(), O_RDONLY, 0);
   posix_spawn_file_actions_addopen(&files, 1, out.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
   posix_spawn_file_actions_addopen(&files, 2, err.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
   pid_t pid = -1;
-  const int failure = posix_spawnp(&pid, argv[0].c_str(), &files, nullptr, pointers(argv).data(),
-                                   pointers(env).data());
+  const int error = posix_spawnp(&pid, argv[0].c_str(), &files, nullptr, to_c_strings(argv).data(),
+                                 to_c_strings(env).data());
   posix_spawn_file_actions_destroy(&files);
-  REQUIRE_MESSAGE(failure == 0, argv[0]);
+  REQUIRE_MESSAGE(error == 0, argv[0]);
   return pid;
 }
 
-int status_of(int wait_status) {
+int decode_wait_status(int wait_status) {
   return WIFSIGNALED(wait_status) ? -WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
 
 // Runs a binary to completion. `wrapper` is an optional command prefix.
-ProgramResult run_behind(const std::vector<std::string>& before, const std::string& name,
-                         const std::vector<std::string>& arguments,
-                         const std::map<std::string, std::string>& environment,
-                         const std::string& input) {
+ProgramResult run_wrapped(const std::vector<std::string>& wrapper, const std::string& name,
+                          const std::vector<std::string>& arguments,
+                          const std::map<std::string, std::string>& environment,
+                          const std::string& input) {
   TempDir dir;
   std::ofstream(dir.path() + "/in") << input;
   const pid_t pid = spawn(name, arguments, environment, dir.path() + "/in", dir.path() + "/out",
-                          dir.path() + "/err", before);
+                          dir.path() + "/err", wrapper);
   int status = 0;
-  const bool ended =
-      poll_until(60000 * kSlower, [&] { return waitpid(pid, &status, WNOHANG) == pid; });
-  if (!ended) {
+  const bool exited =
+      poll_until(60000 * kTimeoutScale, [&] { return waitpid(pid, &status, WNOHANG) == pid; });
+  if (!exited) {
     kill(pid, SIGKILL);
     waitpid(pid, &status, 0);
   }
-  REQUIRE_MESSAGE(ended, name);
-  return {status_of(status), read_file(dir.path() + "/out"), read_file(dir.path() + "/err")};
+  REQUIRE_MESSAGE(exited, name);
+  return {decode_wait_status(status), read_file(dir.path() + "/out"),
+          read_file(dir.path() + "/err")};
 }
 
 }  // namespace
@@ -97,8 +98,8 @@ ProgramResult run_behind(const std::vector<std::string>& before, const std::stri
 ProgramResult run_command(const std::string& command) {
   TempDir dir;
   const std::string out = dir.path() + "/out", err = dir.path() + "/err";
-  const CommandEnd end = execute({{"sh", "-c", command}, out, err});
-  return {end.code, read_file(out), read_file(err) + end.why};
+  const CommandResult end = execute({{"sh", "-c", command}, out, err});
+  return {end.code, read_file(out), read_file(err) + end.error};
 }
 
 bool poll_until(int timeout_ms, const std::function<bool()>& done) {
@@ -129,8 +130,8 @@ bool is_free(uint16_t port) {
 // before the node binds it or while the node restarts. Concurrent test processes start at different
 // offsets.
 uint16_t free_port() {
-  constexpr int kFirst = 10'000, kCount = 22'000, kOfOneProcess = 64;
-  static int next = getpid() * kOfOneProcess % kCount;
+  constexpr int kFirst = 10'000, kCount = 22'000, kPortsPerProcess = 64;
+  static int next = getpid() * kPortsPerProcess % kCount;
   for (int tries = 0; tries < kCount; ++tries) {
     const auto port = uint16_t(kFirst + next);
     next = (next + 1) % kCount;
@@ -143,12 +144,12 @@ uint16_t free_port() {
 ProgramResult run_program(const std::string& name, const std::vector<std::string>& arguments,
                           const std::map<std::string, std::string>& environment,
                           const std::string& input) {
-  return run_behind({}, name, arguments, environment, input);
+  return run_wrapped({}, name, arguments, environment, input);
 }
 
 ProgramResult run_in_shell(const std::string& name, const std::string& script,
                            const std::map<std::string, std::string>& environment) {
-  return run_behind({"sh", "-c", script}, name, {}, environment, "");
+  return run_wrapped({"sh", "-c", script}, name, {}, environment, "");
 }
 
 FullPipe::FullPipe(const std::string& path) {
@@ -187,20 +188,20 @@ void NodeProcess::launch(const std::vector<std::string>& more_flags) {
   for (const auto& [name, value] : environment_) settings[name] = value;
   std::vector<std::string> arguments = flags_;
   arguments.insert(arguments.end(), more_flags.begin(), more_flags.end());
-  pid_ = spawn("vordb", arguments, settings, "/dev/null", "/dev/null", log_path_, before_);
+  pid_ = spawn("vordb", arguments, settings, "/dev/null", "/dev/null", log_path_, wrapper_);
 }
 
 void NodeProcess::start(const std::vector<std::string>& more_flags) {
   launch(more_flags);
-  const bool answered = poll_until(15000, [&] { return has_exited() || is_ready(); });
-  REQUIRE_MESSAGE((answered && !has_exited()), "log:\n" << log());
+  const bool finished = poll_until(15000, [&] { return has_exited() || is_ready(); });
+  REQUIRE_MESSAGE((finished && !has_exited()), "log:\n" << log());
 }
 
 bool NodeProcess::is_ready() {
   if (!io::FrameClient::connect(host_, tcp_port_, 1000).ok()) return false;
-  const absl::StatusOr<io::HttpAnswer> answer =
+  const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(host_, http_port_, "GET", "/status", "", 5000, client_options_);
-  return answer.ok() && answer->status == 200;
+  return response.ok() && response->status == 200;
 }
 
 bool NodeProcess::has_exited() const {
@@ -212,11 +213,11 @@ void NodeProcess::signal(int number) { REQUIRE(kill(pid_, number) == 0); }
 
 int NodeProcess::wait(int timeout_ms) {
   int status = 0;
-  const bool ended =
+  const bool exited =
       poll_until(timeout_ms, [&] { return waitpid(pid_, &status, WNOHANG) == pid_; });
-  REQUIRE_MESSAGE(ended, "still running, log:\n" << log());
+  REQUIRE_MESSAGE(exited, "still running, log:\n" << log());
   pid_ = -1;
-  return status_of(status);
+  return decode_wait_status(status);
 }
 
 void NodeProcess::kill_hard() {
@@ -226,12 +227,12 @@ void NodeProcess::kill_hard() {
   pid_ = -1;
 }
 
-void NodeProcess::reload(const std::string& logged) {
+void NodeProcess::reload(const std::string& expected_log) {
   const size_t before = log().size();
   signal(SIGHUP);
   const bool found =
-      poll_until(15000, [&] { return log().find(logged, before) != std::string::npos; });
-  REQUIRE_MESSAGE(found, logged << " is not in the log:\n" << log());
+      poll_until(15000, [&] { return log().find(expected_log, before) != std::string::npos; });
+  REQUIRE_MESSAGE(found, expected_log << " is not in the log:\n" << log());
 }
 
 ProgramResult NodeProcess::cli(const std::vector<std::string>& arguments) const {
@@ -247,23 +248,23 @@ io::FrameClient NodeProcess::client() {
   return *std::move(client);
 }
 
-io::HttpAnswer NodeProcess::http(const std::string& method, const std::string& target,
-                                 const std::string& body, int timeout_ms) {
-  const absl::StatusOr<io::HttpAnswer> answer =
+io::HttpClientResponse NodeProcess::http(const std::string& method, const std::string& target,
+                                         const std::string& body, int timeout_ms) {
+  const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(host_, http_port_, method, target, body, timeout_ms, client_options_);
-  REQUIRE_MESSAGE(answer.ok(), answer.status().ToString());
-  return *answer;
+  REQUIRE_MESSAGE(response.ok(), response.status().ToString());
+  return *response;
 }
 
-void NodeProcess::settle_in(std::string host, std::string network_namespace) {
+void NodeProcess::set_network(std::string host, std::string network_namespace) {
   REQUIRE(pid_ == -1);
   host_ = std::move(host);
-  if (!network_namespace.empty()) before_ = {"ip", "netns", "exec", std::move(network_namespace)};
+  if (!network_namespace.empty()) wrapper_ = {"ip", "netns", "exec", std::move(network_namespace)};
 }
 
 void NodeProcess::limit_descriptors(int count) {
   REQUIRE(pid_ == -1);
-  before_ = {"sh", "-c", fmt::format("ulimit -n {} && exec \"$0\" \"$@\"", count)};
+  wrapper_ = {"sh", "-c", fmt::format("ulimit -n {} && exec \"$0\" \"$@\"", count)};
 }
 
 void NodeProcess::log_to(std::string path) {

@@ -43,8 +43,9 @@ TEST_CASE("excess client connections are rejected, so the store can still create
   std::vector<io::FrameClient> idle;
   for (const uint16_t port : {node.tcp_port(), node.http_port()}) {
     for (int i = 0; i < 300; ++i) {
-      absl::StatusOr<io::FrameClient> more = io::FrameClient::connect(node.host(), port, 1000);
-      if (more.ok()) idle.push_back(*std::move(more));
+      absl::StatusOr<io::FrameClient> connection =
+          io::FrameClient::connect(node.host(), port, 1000);
+      if (connection.ok()) idle.push_back(*std::move(connection));
     }
   }
   for (uint32_t key = 1; key < 60; ++key) REQUIRE(put(client, key, 500000) == "ok");
@@ -53,9 +54,9 @@ TEST_CASE("excess client connections are rejected, so the store can still create
   idle.clear();
   // Connections are accepted again.
   CHECK(poll_until(10000, [&] {
-    absl::StatusOr<io::FrameClient> more =
+    absl::StatusOr<io::FrameClient> connection =
         io::FrameClient::connect(node.host(), node.tcp_port(), 1000);
-    return more.ok() && put(*more, 1, 10) == "ok";
+    return connection.ok() && put(*connection, 1, 10) == "ok";
   }));
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);
@@ -86,14 +87,14 @@ TEST_CASE("a node that cannot start exits promptly even if its standard error is
   NodeProcess first(dir.path() + "/first");
   first.start();
   const FullPipe pipe(dir.path() + "/err");
-  NodeProcess taken(dir.path() + "/data");
-  taken.log_to(dir.path() + "/err");
-  taken.launch({"--http_port", std::to_string(first.http_port())});
-  CHECK(taken.wait(5000) == 1);
-  NodeProcess wrong(dir.path() + "/data");
-  wrong.log_to(dir.path() + "/err");
-  wrong.launch({"--shards", "none"});
-  CHECK(wrong.wait(5000) == 2);
+  NodeProcess port_in_use(dir.path() + "/data");
+  port_in_use.log_to(dir.path() + "/err");
+  port_in_use.launch({"--http_port", std::to_string(first.http_port())});
+  CHECK(port_in_use.wait(5000) == 1);
+  NodeProcess misconfigured(dir.path() + "/data");
+  misconfigured.log_to(dir.path() + "/err");
+  misconfigured.launch({"--shards", "none"});
+  CHECK(misconfigured.wait(5000) == 2);
 }
 
 TEST_CASE("a node whose standard error is closed does not write its log into a data file") {

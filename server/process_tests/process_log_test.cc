@@ -18,16 +18,16 @@ bool contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-fs::path log_of(const NodeProcess& node) {
-  fs::path log;
+fs::path latest_wal(const NodeProcess& node) {
+  fs::path wal;
   for (const auto& entry : fs::directory_iterator(node.data_dir() + "/store"))
-    if (entry.path().extension() == ".log" && entry.path() > log) log = entry.path();
-  REQUIRE_FALSE(log.empty());
-  return log;
+    if (entry.path().extension() == ".log" && entry.path() > wal) wal = entry.path();
+  REQUIRE_FALSE(wal.empty());
+  return wal;
 }
 
 // Returns the offset of the first occurrence of `bytes` in the file.
-uint64_t find(const fs::path& path, const std::string& bytes) {
+uint64_t find_offset(const fs::path& path, const std::string& bytes) {
   const size_t at = read_file(path).find(bytes);
   REQUIRE(at != std::string::npos);
   return at;
@@ -42,22 +42,22 @@ int get_status(NodeProcess& node, const std::string& key) {
 // writes even on a slow machine.
 void write_three_and_crash(NodeProcess& node) {
   node.start();
-  const fs::path note = node.data_dir() + "/store/SYNCED";
+  const fs::path marker = node.data_dir() + "/store/SYNCED";
   const fs::path saved = node.data_dir() + "/note";
-  fs::copy(note, saved);
+  fs::copy(marker, saved);
   for (const char* n : {"1", "2", "3"}) {
     const std::string body = fmt::format(R"({{"value":"the value {}"}})", n);
     REQUIRE(node.http("PUT", fmt::format("/kv/k{}", n), body).status == 200);
   }
   node.kill_hard();
-  fs::rename(saved, note);
+  fs::rename(saved, marker);
 }
 
-void check_refused(NodeProcess& node, const std::string& what) {
+void check_start_fails(NodeProcess& node, const std::string& expected_error) {
   node.launch();
   CHECK(node.wait() == 1);
   CAPTURE(node.log());
-  CHECK(contains(node.log(), "cannot start: " + what));
+  CHECK(contains(node.log(), "cannot start: " + expected_error));
   CHECK(contains(node.log(), "--accept-log-loss"));
 }
 
@@ -65,14 +65,14 @@ TEST_CASE("a flipped bit in the middle of the WAL prevents startup until the los
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   write_three_and_crash(node);
-  const fs::path log = log_of(node);
-  io::flip_bit(log, find(log, "the value 2"), 0);
-  check_refused(node, log.string() + ": the record at byte ");
-  check_refused(node, log.string() + ": the record at byte ");
+  const fs::path wal = latest_wal(node);
+  io::flip_bit(wal, find_offset(wal, "the value 2"), 0);
+  check_start_fails(node, wal.string() + ": the record at byte ");
+  check_start_fails(node, wal.string() + ": the record at byte ");
   CHECK(contains(node.log(), "intact records after the corruption: "));
 
   node.start({"--accept-log-loss"});
-  CHECK(contains(node.log(), "because of --accept-log-loss: " + log.string()));
+  CHECK(contains(node.log(), "because of --accept-log-loss: " + wal.string()));
   CHECK(get_status(node, "k1") == 200);
   CHECK(get_status(node, "k2") == 404);
   CHECK(get_status(node, "k3") == 404);
@@ -85,11 +85,11 @@ TEST_CASE("a missing WAL file prevents startup until the loss is accepted") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   write_three_and_crash(node);
-  const fs::path log = log_of(node);
-  fs::rename(log, dir.path() + "/aside");
-  check_refused(node, log.string() + " is missing");
+  const fs::path wal = latest_wal(node);
+  fs::rename(wal, dir.path() + "/aside");
+  check_start_fails(node, wal.string() + " is missing");
   // No data is lost once the file is restored.
-  fs::rename(dir.path() + "/aside", log);
+  fs::rename(dir.path() + "/aside", wal);
   node.start();
   CHECK(get_status(node, "k3") == 200);
 }
@@ -98,10 +98,10 @@ TEST_CASE("a write torn by a crash is truncated from the WAL, and the node logs 
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
   write_three_and_crash(node);
-  const fs::path log = log_of(node);
-  fs::resize_file(log, find(log, "the value 3"));
+  const fs::path wal = latest_wal(node);
+  fs::resize_file(wal, find_offset(wal, "the value 3"));
   node.start();
-  CHECK(contains(node.log(), log.string() + ": the record at byte "));
+  CHECK(contains(node.log(), wal.string() + ": the record at byte "));
   CHECK(contains(node.log(), "treating it as a torn write and discarding "));
   CHECK(get_status(node, "k2") == 200);
   CHECK(get_status(node, "k3") == 404);
@@ -114,9 +114,9 @@ TEST_CASE("after a clean shutdown, corruption of the last WAL record prevents st
   REQUIRE(node.http("PUT", "/kv/k", R"({"value":"the value"})").status == 200);
   node.signal(SIGTERM);
   REQUIRE(node.wait() == 0);
-  const fs::path log = log_of(node);
-  io::flip_bit(log, find(log, "the value"), 0);
-  check_refused(node, log.string() + ": the record at byte ");
+  const fs::path wal = latest_wal(node);
+  io::flip_bit(wal, find_offset(wal, "the value"), 0);
+  check_start_fails(node, wal.string() + ": the record at byte ");
   CHECK(contains(node.log(), "the WAL was synced up to sequence number"));
 }
 

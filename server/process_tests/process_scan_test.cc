@@ -76,13 +76,13 @@ TEST_CASE("three nodes: a corrupt table on one and a disk replacement on another
   REQUIRE(cluster.node(1).wait(30'000) == 0);
   corrupt_start_of_second_table(cluster.node(1).data_dir());
   cluster.start(1);
-  cluster.settle({1, 2, 3});
+  cluster.wait_until_stable({1, 2, 3});
 
   cluster.node(3).kill_hard();
   cluster.wipe(3);
   cluster.start(3);
   cluster.join(3, 2);
-  cluster.settle({1, 2, 3});
+  cluster.wait_until_stable({1, 2, 3});
   CHECK(count_lost_keys(cluster.node(3)) == 0);
   CHECK(count_lost_keys(cluster.node(2)) == 0);
 }

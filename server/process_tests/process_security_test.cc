@@ -26,15 +26,15 @@ void write_secrets(const std::string& path, const std::string& text) {
 }
 
 // Whether the members are fully connected and all links (or none, if not `encrypted`) use TLS.
-bool links_are(Cluster& cluster, bool encrypted) {
+bool is_fully_connected(Cluster& cluster, bool encrypted) {
   for (size_t number = 1; number <= cluster.size(); ++number) {
-    const json answer = json::parse(cluster.node(number).http("GET", "/admin/members").body);
-    if (answer["members"].size() != cluster.size()) return false;
-    for (const json& member : answer["members"]) {
+    const json response = json::parse(cluster.node(number).http("GET", "/admin/members").body);
+    if (response["members"].size() != cluster.size()) return false;
+    for (const json& member : response["members"]) {
       if (member["connected"] != true || member["encrypted"] != encrypted) return false;
     }
     const std::string metrics = cluster.node(number).http("GET", "/metrics").body;
-    if (encrypted && !has(metrics, "vordb_plain_links 0")) return false;
+    if (encrypted && !has_substring(metrics, "vordb_plain_links 0")) return false;
   }
   return true;
 }
@@ -46,7 +46,7 @@ TEST_CASE(
     "serving") {
   const std::vector<size_t> all = {1, 2, 3};
   Cluster cluster(3, {"--ring_size", "32"});
-  const std::string dir = cluster.folder() + "/";
+  const std::string dir = cluster.directory() + "/";
   const std::string old_secret = io::new_secret(), new_secret = io::new_secret(),
                     admin = io::new_secret();
   write_secrets(dir + "cluster", old_secret);
@@ -60,16 +60,16 @@ TEST_CASE(
   const std::vector<std::string> secured = {
       "--cluster_secret_file", dir + "cluster",  "--admin_secret_file", dir + "admin",
       "--tls_cert_file",       dir + "node.crt", "--tls_key_file",      dir + "node.key"};
-  std::vector<std::string> changing = secured;
-  changing.emplace_back("--accept_plaintext");
+  std::vector<std::string> transitional = secured;
+  transitional.emplace_back("--accept_plaintext");
 
   // Checks that each node accepts a W=3 write from a client with these options.
   const auto all_serve = [&](const io::ClientOptions& client) {
     return std::all_of(all.begin(), all.end(), [&](size_t number) {
       return poll_until(30000, [&] {
-        const auto answer = io::http_call("127.0.0.1", cluster.node(number).http_port(), "PUT",
-                                          "/kv/k?w=3", R"({"value":"v"})", 15000, client);
-        return answer.ok() && answer->status == 200;
+        const auto response = io::http_call("127.0.0.1", cluster.node(number).http_port(), "PUT",
+                                            "/kv/k?w=3", R"({"value":"v"})", 15000, client);
+        return response.ok() && response->status == 200;
       });
     });
   };
@@ -78,27 +78,27 @@ TEST_CASE(
     for (const size_t number : all) {
       cluster.node(number).signal(SIGTERM);
       CHECK(cluster.node(number).wait() == 0);
-      cluster.node(number).connect_with(flags.empty() ? io::ClientOptions{} : with_tls);
+      cluster.node(number).set_client_options(flags.empty() ? io::ClientOptions{} : with_tls);
       cluster.node(number).start(flags);
       REQUIRE(all_serve(client));
     }
   };
-  const auto members_say = [&](const std::string& text) {
+  const auto members_output_has = [&](const std::string& text) {
     return poll_until(30000, [&] {
-      return has(cluster.node(1)
-                     .cli({"--ca-file", dir + "ca.crt", "--secret-file", dir + "admin", "cluster",
-                           "members"})
-                     .out,
-                 text);
+      return has_substring(cluster.node(1)
+                               .cli({"--ca-file", dir + "ca.crt", "--secret-file", dir + "admin",
+                                     "cluster", "members"})
+                               .out,
+                           text);
     });
   };
 
-  Load before(cluster, all, "before");
-  restart_all(changing, {});
-  CHECK(members_say("0 peer, 1 client"));
-  Load encrypted(cluster, all, "encrypted", with_tls);
+  LoadGenerator before(cluster, all, "before");
+  restart_all(transitional, {});
+  CHECK(members_output_has("0 peer, 1 client"));
+  LoadGenerator encrypted(cluster, all, "encrypted", with_tls);
   before.stop();
-  CHECK(members_say("on this node: none"));
+  CHECK(members_output_has("on this node: none"));
   restart_all(secured, with_tls);
 
   for (const std::string& text : {absl::StrCat(old_secret, "\n", new_secret),
@@ -107,16 +107,16 @@ TEST_CASE(
     for (const size_t number : all) cluster.node(number).reload("accepted cluster secrets");
     CHECK(all_serve(with_tls));
   }
-  CHECK(has(cluster.node(1).log(), io::cluster_key(old_secret).name + " was revoked"));
-  CHECK(poll_until(30000, [&] { return links_are(cluster, true); }));
+  CHECK(has_substring(cluster.node(1).log(), io::cluster_key(old_secret).name + " was revoked"));
+  CHECK(poll_until(30000, [&] { return is_fully_connected(cluster, true); }));
 
-  restart_all(changing, with_tls);
-  Load after(cluster, all, "after");
+  restart_all(transitional, with_tls);
+  LoadGenerator after(cluster, all, "after");
   encrypted.stop();
   restart_all({}, {});
-  CHECK(poll_until(30000, [&] { return links_are(cluster, false); }));
+  CHECK(poll_until(30000, [&] { return is_fully_connected(cluster, false); }));
   after.stop();
-  for (const Load* load : {&before, &encrypted, &after}) {
+  for (const LoadGenerator* load : {&before, &encrypted, &after}) {
     CHECK(load->acknowledged() > 0);
     check_ledger(cluster, all, load->ledger());
   }
@@ -125,50 +125,51 @@ TEST_CASE(
 TEST_CASE(
     "security: nodes with a secret bootstrap a cluster from seeds that use other host names") {
   Cluster cluster(0);
-  const std::string path = cluster.folder() + "/secret";
+  const std::string path = cluster.directory() + "/secret";
   write_secrets(path, io::new_secret());
   NodeProcess &first = cluster.add_node(), &second = cluster.add_node();
   const std::string seeds =
       fmt::format("localhost:{},localhost:{}", first.cluster_port(), second.cluster_port());
   for (NodeProcess* node : {&first, &second})
     node->start({"--cluster_secret_file", path, "--seed_nodes", seeds});
-  cluster.settle({1, 2});
+  cluster.wait_until_stable({1, 2});
 }
 
 TEST_CASE("security: a new node will not start unprotected, and an upgraded node only warns") {
   TempDir dir;
   NodeProcess node(dir.path() + "/data");
-  const std::vector<std::string> open = {"--host", "0.0.0.0", "--advertise", "127.0.0.1"};
-  const auto is_refused = [&](const std::vector<std::string>& flags) {
+  const std::vector<std::string> exposed = {"--host", "0.0.0.0", "--advertise", "127.0.0.1"};
+  const auto fails_to_start = [&](const std::vector<std::string>& flags) {
     node.kill_hard();
     node.launch(flags);
     return node.wait() == 2;
   };
-  REQUIRE(is_refused(open));
+  REQUIRE(fails_to_start(exposed));
   const std::string line = node.log();
   CHECK(line.find('\n') == line.size() - 1);
-  CHECK(has(line, "tls_key_file (vordb-cli cert create tls 127.0.0.1)"));
+  CHECK(has_substring(line, "tls_key_file (vordb-cli cert create tls 127.0.0.1)"));
   CHECK(!std::filesystem::exists(node.data_dir()));
   node.start();
-  CHECK(!has(node.http("GET", "/status").body, "insecure"));
+  CHECK(!has_substring(node.http("GET", "/status").body, "insecure"));
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
-  CHECK(is_refused(open));
+  CHECK(fails_to_start(exposed));
 
   REQUIRE(std::filesystem::remove(node.data_dir() + "/GUARDED"));
-  std::vector<std::string> fresh = open;
+  std::vector<std::string> fresh = exposed;
   fresh.emplace_back("--fresh_start");
-  CHECK(is_refused(fresh));
+  CHECK(fails_to_start(fresh));
   for (int starts = 0; starts < 2; ++starts) {
-    node.start(open);
-    CHECK(has(node.http("GET", "/status").body, R"("insecure":["cluster_secret","tls","users"])"));
-    CHECK(has(node.http("GET", "/metrics").body, "\nvordb_insecure 1"));
+    node.start(exposed);
+    CHECK(has_substring(node.http("GET", "/status").body,
+                        R"("insecure":["cluster_secret","tls","users"])"));
+    CHECK(has_substring(node.http("GET", "/metrics").body, "\nvordb_insecure 1"));
     CHECK(node.http("GET", "/kv/k").status == 200);
     node.kill_hard();
   }
-  CHECK(has(node.log(), "machines without full security: set cluster_secret_file"));
+  CHECK(has_substring(node.log(), "machines without full security: set cluster_secret_file"));
   node.start();
   node.reload("SIGHUP");
-  CHECK(is_refused(open));
+  CHECK(fails_to_start(exposed));
 }
 
 TEST_CASE(
@@ -184,16 +185,18 @@ TEST_CASE(
   write_secrets(other, io::new_secret());
   NodeProcess second(dir.path() + "/second", {"--node_id", "second"});
   second.start({"--cluster_secret_file", other});
-  const io::HttpAnswer refused =
+  const io::HttpClientResponse rejected =
       second.http("POST", "/admin/join", json{{"seed_node", first.cluster_address()}}.dump());
-  CHECK(refused.status != 200);
-  CHECK_MESSAGE(has(refused.body, "does not accept cluster secret vordb1:"), refused.body);
-  CHECK(poll_until(5000, [&] { return has(first.log(), "it offered cluster secret vordb1:"); }));
+  CHECK(rejected.status != 200);
+  CHECK_MESSAGE(has_substring(rejected.body, "does not accept cluster secret vordb1:"),
+                rejected.body);
+  CHECK(poll_until(
+      5000, [&] { return has_substring(first.log(), "it offered cluster secret vordb1:"); }));
 
   // A running node keeps its current secrets if the reloaded file is invalid.
   write_secrets(path, "short");
   first.signal(SIGHUP);
-  CHECK(poll_until(5000, [&] { return has(first.log(), "line 1 has 5 characters"); }));
+  CHECK(poll_until(5000, [&] { return has_substring(first.log(), "line 1 has 5 characters"); }));
   first.signal(SIGTERM);
   CHECK(first.wait() == 0);
   first.launch();

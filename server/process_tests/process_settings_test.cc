@@ -11,10 +11,10 @@ namespace {
 using nlohmann::json;
 
 // Returns the bucket's configuration as reported by the node.
-json bucket(NodeProcess& node, const std::string& name) {
-  const io::HttpAnswer answer = node.http("GET", "/buckets/" + name);
-  REQUIRE_MESSAGE(answer.status == 200, answer.body);
-  return json::parse(answer.body);
+json get_bucket(NodeProcess& node, const std::string& name) {
+  const io::HttpClientResponse response = node.http("GET", "/buckets/" + name);
+  REQUIRE_MESSAGE(response.status == 200, response.body);
+  return json::parse(response.body);
 }
 
 void create_over_tcp(NodeProcess& node, const std::string& name, const int64_t* ttl_seconds) {
@@ -51,16 +51,16 @@ TEST_CASE("a bucket uses the node's default TTL if none is given, and keeps an e
   create_by_cli(node, {"cli0", "--ttl", "0"});
   create_by_cli(node, {"cli5", "--ttl", "5"});
   // The default is fixed at creation, so a restart with another default has no effect.
-  for (const char* later : {"60", "7"}) {
-    for (const std::string door : {"http", "tcp", "cli"}) {
-      CAPTURE(door);
-      CHECK(bucket(node, door)["ttl_seconds"] == 60);
-      CHECK(bucket(node, door + "0")["ttl_seconds"] == 0);
-      CHECK(bucket(node, door + "5")["ttl_seconds"] == 5);
+  for (const char* next_default : {"60", "7"}) {
+    for (const std::string protocol : {"http", "tcp", "cli"}) {
+      CAPTURE(protocol);
+      CHECK(get_bucket(node, protocol)["ttl_seconds"] == 60);
+      CHECK(get_bucket(node, protocol + "0")["ttl_seconds"] == 0);
+      CHECK(get_bucket(node, protocol + "5")["ttl_seconds"] == 5);
     }
-    CHECK(bucket(node, "__default_lww__")["ttl_seconds"] == 60);
+    CHECK(get_bucket(node, "__default_lww__")["ttl_seconds"] == 60);
     node.kill_hard();
-    node.start({"--default_ttl_seconds", later});
+    node.start({"--default_ttl_seconds", next_default});
   }
 }
 
@@ -74,16 +74,16 @@ TEST_CASE("a bucket uses the node's default replication factor and quorums if no
   create_by_cli(node, {"cli"});
   for (const std::string name : {"http", "tcp", "cli", "__default_lww__"}) {
     CAPTURE(name);
-    const json shown = bucket(node, name);
-    CHECK(shown["replication_n"] == 5);
-    CHECK(shown["write_quorum"] == 3);
-    CHECK(shown["read_quorum"] == 2);
+    const json config = get_bucket(node, name);
+    CHECK(config["replication_n"] == 5);
+    CHECK(config["write_quorum"] == 3);
+    CHECK(config["read_quorum"] == 2);
   }
   REQUIRE(node.http("POST", "/buckets", R"({"name":"own","replication_n":4,"write_quorum":1})")
               .status == 201);
-  CHECK(bucket(node, "own")["replication_n"] == 4);
-  CHECK(bucket(node, "own")["write_quorum"] == 1);
-  CHECK(bucket(node, "own")["read_quorum"] == 2);
+  CHECK(get_bucket(node, "own")["replication_n"] == 4);
+  CHECK(get_bucket(node, "own")["write_quorum"] == 1);
+  CHECK(get_bucket(node, "own")["read_quorum"] == 2);
 }
 
 TEST_CASE("unknown variables and service links are warnings") {

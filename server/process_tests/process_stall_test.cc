@@ -14,9 +14,9 @@ constexpr int kDiskFailed = 74;
 
 void await_stall(NodeProcess& node) {
   REQUIRE(poll_until(30'000, [&] {
-    const io::HttpAnswer ready = node.http("GET", "/readyz");
-    return ready.status == 503 && has(ready.body, "disk_stalled") &&
-           has(node.log(), "the disk is stalled");
+    const io::HttpClientResponse ready = node.http("GET", "/readyz");
+    return ready.status == 503 && has_substring(ready.body, "disk_stalled") &&
+           has_substring(node.log(), "the disk is stalled");
   }));
 }
 
@@ -34,23 +34,24 @@ TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers
   stalled.kill_hard();
   DiskFaultInjector disk(stalled);
   cluster.start(3);
-  cluster.settle({1, 2, 3, 4, 5});
+  cluster.wait_until_stable({1, 2, 3, 4, 5});
 
   disk.faults().stall_syncs = true;
   await_stall(stalled);
   const double pending_before = pending_bytes(stalled);
   for (size_t key = 0; key < kKeys; ++key) {
     const size_t healthy[] = {1, 2, 4, 5};
-    const io::HttpAnswer put = cluster.node(healthy[key / 2 % 4])
-                                   .http("PUT", fmt::format("/kv/{}?w={}", key, 1 + key % 2),
-                                         fmt::format(R"({{"value":"{}"}})", value));
+    const io::HttpClientResponse put =
+        cluster.node(healthy[key / 2 % 4])
+            .http("PUT", fmt::format("/kv/{}?w={}", key, 1 + key % 2),
+                  fmt::format(R"({{"value":"{}"}})", value));
     REQUIRE_MESSAGE(put.status == 200, put.body);
   }
   CHECK(pending_bytes(stalled) < pending_before + double(5 * value.size()));
 
   const auto serves_all_keys = [&] {
     for (size_t key = 0; key < kKeys; ++key) {
-      if (!has(stalled.http("GET", fmt::format("/kv/{}", key)).body, value)) return false;
+      if (!has_substring(stalled.http("GET", fmt::format("/kv/{}", key)).body, value)) return false;
     }
     return true;
   };
@@ -73,7 +74,7 @@ TEST_CASE("stalled disk: the node exits after the timeout, not counting a pause"
   node.signal(SIGCONT);
   CHECK_FALSE(poll_until(300, has_exited));
   CHECK(node.wait(30'000) == kDiskFailed);
-  CHECK(has(node.log(), "disk_stall_timeout_ms"));
+  CHECK(has_substring(node.log(), "disk_stall_timeout_ms"));
 
   node.launch();
   CHECK_MESSAGE(node.wait(30'000) == kDiskFailed, "the timeout also applies at startup");
@@ -87,7 +88,8 @@ TEST_CASE("stalled disk: writes are rejected, and SIGTERM ends the node") {
   node.start();
   disk.faults().stall_syncs = true;
   await_stall(node);
-  CHECK(has(node.http("PUT", "/kv/k", R"({"value":"v"})").body, R"("outcome":"rejected")"));
+  CHECK(
+      has_substring(node.http("PUT", "/kv/k", R"({"value":"v"})").body, R"("outcome":"rejected")"));
   node.signal(SIGTERM);
   CHECK(node.wait(30'000) == kDiskFailed);
 }

@@ -148,32 +148,32 @@ TEST_CASE("requests for one key on one connection execute in order") {
     return io::testing::frame(request.SerializeAsString());
   };
   for (uint32_t i = 0; i < kPairs; ++i) {
-    pb::Request change, look;
+    pb::Request change, read;
     switch (i % 4) {
       case 0:
         change.mutable_put()->set_key("register");
         change.mutable_put()->set_value(fmt::format("{}", i));
-        look.mutable_get()->set_key("register");
+        read.mutable_get()->set_key("register");
         break;
       case 1:
         change.mutable_counter_increment()->set_key("counter");
-        look.mutable_counter_value()->set_key("counter");
+        read.mutable_counter_value()->set_key("counter");
         break;
       case 2:
         change.mutable_set_add()->set_key("set");
         change.mutable_set_add()->set_element(fmt::format("{}", i));
-        look.mutable_set_members()->set_key("set");
+        read.mutable_set_members()->set_key("set");
         break;
       default:
         change.mutable_create_bucket()->mutable_config()->set_name(fmt::format("b{}", i));
         change.mutable_create_bucket()->mutable_config()->set_type("lww");
-        look.mutable_put()->set_bucket(fmt::format("b{}", i));
-        look.mutable_put()->set_key("k");
-        look.mutable_put()->set_value("v");
+        read.mutable_put()->set_bucket(fmt::format("b{}", i));
+        read.mutable_put()->set_key("k");
+        read.mutable_put()->set_value("v");
     }
-    client.send(send(change, i * 2) + send(look, i * 2 + 1));
+    client.send(send(change, i * 2) + send(read, i * 2 + 1));
   }
-  client.shut_sending();
+  client.shutdown_write();
   for (uint32_t i = 0; i < kPairs; ++i) {
     const pb::Response changed = io::testing::read_response(client);
     CHECK(changed.request_id() == i * 2);
@@ -206,16 +206,16 @@ TEST_CASE("on SIGTERM a node completes the requests it has read, and acknowledge
   pb::Response response;
   REQUIRE(client.receive(&response).ok());
   node.signal(SIGTERM);
-  uint32_t answered = 1;
+  uint32_t acknowledged = 1;
   while (client.receive(&response).ok()) {
     CHECK(response.has_ok());
-    CHECK(response.request_id() == answered);
-    ++answered;
+    CHECK(response.request_id() == acknowledged);
+    ++acknowledged;
   }
   CHECK(node.wait(5000) == 0);
   node.start();
-  io::FrameClient again = node.client();
-  for (uint32_t i = 0; i < answered; ++i) CHECK(get(again, fmt::format("k{}", i)) == "v");
+  io::FrameClient reconnected = node.client();
+  for (uint32_t i = 0; i < acknowledged; ++i) CHECK(get(reconnected, fmt::format("k{}", i)) == "v");
 }
 
 TEST_CASE("SIGINT stops a node with idle and stuck connections with status 0") {
@@ -251,17 +251,17 @@ TEST_CASE("SIGHUP reloads the settings without stopping the node") {
   write("log_level = \"info\"\n");
   NodeProcess node(dir.path() + "/data", {"--config", file});
   node.start();
-  const auto hang_up = [&](const std::string& expected) {
+  const auto reload = [&](const std::string& expected) {
     node.signal(SIGHUP);
     for (int i = 0; i < 200 && !contains(node.log(), expected); ++i)
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
     CHECK_MESSAGE(contains(node.log(), expected), node.log());
   };
-  hang_up("settings reloaded, log_level is info\n");
+  reload("settings reloaded, log_level is info\n");
   write("log_level = \"warn\"\ncache_size_mb = 20\nzone = \"b\"\n");
-  hang_up("log_level is warn; restart required to apply zone, cache_size_mb\n");
+  reload("log_level is warn; restart required to apply zone, cache_size_mb\n");
   write("log_level = \"loud\"\n");
-  hang_up("reload failed");
+  reload("reload failed");
   CHECK(contains(node.log(), "vordb.toml:1:13: log_level = \"loud\" must be one of debug, "));
   node.signal(SIGTERM);
   CHECK(node.wait(5000) == 0);

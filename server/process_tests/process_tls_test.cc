@@ -16,17 +16,17 @@ namespace {
 struct TlsNode {
   TlsNode() {
     renew("first");
-    node.connect_with({.tls = io::Trust{.ca_file = ca}});
+    node.set_client_options({.tls = io::Trust{.ca_file = ca}});
     node.start(flags);
   }
   void renew(const std::string& name) {
     REQUIRE(node.cli({"cert", "create", dir, name, "127.0.0.1"}).exit_status == 0);
   }
-  std::string shown() { return node.cli({"cert", "show", http}).out; }
+  std::string show_certificate() { return node.cli({"cert", "show", http}).out; }
 
   Cluster cluster{0};
   NodeProcess& node = cluster.add_node();
-  const std::string dir = cluster.folder() + "/tls";
+  const std::string dir = cluster.directory() + "/tls";
   const std::string ca = dir + "/ca.crt";
   const std::string http = fmt::format("127.0.0.1:{}", node.http_port());
   const std::vector<std::string> flags = {"--tls_cert_file",       dir + "/node.crt",
@@ -44,15 +44,15 @@ TEST_CASE(
       fmt::format("curl -s --noproxy '*' --cacert {} https://{}/kv/k ", t.ca, t.http);
   CHECK(run_command(curl).out == R"({"key":"k","value":"v"})");
   CHECK(run_command(curl + "--tls-max 1.2").out == R"({"key":"k","value":"v"})");
-  CHECK(has(run_command(curl + "-H 'Origin: https://evil.example'").out, "cross_site"));
-  CHECK(has(run_command(curl + "-H 'Host: evil.example'").out, "wrong_host"));
+  CHECK(has_substring(run_command(curl + "-H 'Origin: https://evil.example'").out, "cross_site"));
+  CHECK(has_substring(run_command(curl + "-H 'Host: evil.example'").out, "wrong_host"));
   const ProgramResult openssl =
       run_command(fmt::format("printf 'GET /kv/k HTTP/1.0\\r\\n\\r\\n' | openssl s_client -ign_eof "
                               "-x509_strict -verify_return_error -CAfile {} -connect {}",
                               t.ca, t.http));
   CHECK_MESSAGE(openssl.exit_status == 0, openssl.err);
-  CHECK(has(openssl.out, R"("value":"v")"));
-  CHECK(!has(openssl.out, "Session Ticket"));
+  CHECK(has_substring(openssl.out, R"("value":"v")"));
+  CHECK(!has_substring(openssl.out, "Session Ticket"));
 }
 
 TEST_CASE("tls: a verification error names the certificate's hosts and the requested host") {
@@ -63,24 +63,25 @@ TEST_CASE("tls: a verification error names the certificate's hosts and the reque
     const ProgramResult wrong_name =
         t.node.cli({"--ca-file", t.ca, "--host", "localhost", command});
     CHECK(wrong_name.exit_status == 5);
-    CHECK(has(wrong_name.err,
-              "certificate for first, 127.0.0.1, which does not match the host localhost"));
-    CHECK(has(t.node.cli({"--tls", command}).err,
-              "cannot be verified against the system trust store"));
-    CHECK(has(t.node.cli({command}).err, "this port requires TLS"));
-    CHECK(has(plain.cli({"--tls", command}).err, "does not accept TLS"));
+    CHECK(
+        has_substring(wrong_name.err,
+                      "certificate for first, 127.0.0.1, which does not match the host localhost"));
+    CHECK(has_substring(t.node.cli({"--tls", command}).err,
+                        "cannot be verified against the system trust store"));
+    CHECK(has_substring(t.node.cli({command}).err, "this port requires TLS"));
+    CHECK(has_substring(plain.cli({"--tls", command}).err, "does not accept TLS"));
   }
   REQUIRE(t.node.cli({"cert", "create", t.dir, "10.0.0.2"}).exit_status == 0);
   t.node.reload("10.0.0.2");
-  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err,
-            "for 10.0.0.2, which does not match the host 127.0.0.1"));
+  CHECK(has_substring(t.node.cli({"--ca-file", t.ca, "ping"}).err,
+                      "for 10.0.0.2, which does not match the host 127.0.0.1"));
 }
 
 TEST_CASE(
     "tls: a certificate is replaced under load, and a mismatched certificate and key are "
     "rejected") {
   TlsNode t;
-  Load load(t.cluster, {1}, "l", t.node.client_options());
+  LoadGenerator load(t.cluster, {1}, "l", t.node.client_options());
   REQUIRE(poll_until(30000, [&] { return load.acknowledged() > 10; }));
   const std::string old_key = read_file(t.dir + "/node.key");
   t.renew("second");
@@ -88,10 +89,10 @@ TEST_CASE(
   std::ofstream(t.dir + "/node.key") << old_key;
   t.node.reload(
       "the private key does not match the certificate; keeping the previously loaded version");
-  CHECK(has(t.shown(), "names: first, "));
+  CHECK(has_substring(t.show_certificate(), "names: first, "));
   std::ofstream(t.dir + "/node.key") << new_key;
   t.node.reload("certificate for second");
-  CHECK(has(t.shown(), "names: second, "));
+  CHECK(has_substring(t.show_certificate(), "names: second, "));
   const uint64_t before = load.acknowledged();
   CHECK(poll_until(30000, [&] { return load.acknowledged() > before + 10; }));
   load.stop();
@@ -100,20 +101,23 @@ TEST_CASE(
 
 TEST_CASE("tls: a node starts with an expired certificate and reports the expiry") {
   TlsNode t;
-  CHECK(has(t.node.http("GET", "/metrics").body, "\nvordb_certificate_expires_seconds 1576"));
+  CHECK(has_substring(t.node.http("GET", "/metrics").body,
+                      "\nvordb_certificate_expires_seconds 1576"));
   t.node.kill_hard();
   const io::CertifiedKey expired =
       io::issue_certificate({read_file(t.ca), read_file(t.dir + "/ca.key")}, {"127.0.0.1"}, -1)
           .value();
   std::ofstream(t.dir + "/node.crt") << expired.certificate;
   std::ofstream(t.dir + "/node.key") << expired.key;
-  t.node.connect_with(
+  t.node.set_client_options(
       {.tls = io::Trust{.fingerprint = io::parse_certificate(expired.certificate)->fingerprint}});
   t.node.start(t.flags);
-  CHECK(has(t.node.log(), "node.crt expired at "));
-  CHECK(has(t.node.http("GET", "/metrics").body, "\nvordb_certificate_expires_seconds -86"));
-  CHECK(has(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 127.0.0.1 that expired at "));
-  CHECK(has(t.shown(), "EXPIRED"));
+  CHECK(has_substring(t.node.log(), "node.crt expired at "));
+  CHECK(has_substring(t.node.http("GET", "/metrics").body,
+                      "\nvordb_certificate_expires_seconds -86"));
+  CHECK(
+      has_substring(t.node.cli({"--ca-file", t.ca, "ping"}).err, "for 127.0.0.1 that expired at "));
+  CHECK(has_substring(t.show_certificate(), "EXPIRED"));
 }
 
 TEST_CASE("tls: 1000 concurrent handshakes succeed while 100 other connections stall") {
@@ -141,7 +145,8 @@ TEST_CASE("tls: 1000 concurrent handshakes succeed while 100 other connections s
   }
   loop.run();
   CHECK(poll_until(10000, [&] {
-    return has(t.node.http("GET", "/metrics").body, "vordb_connections{protocol=\"tcp\"} 1000");
+    return has_substring(t.node.http("GET", "/metrics").body,
+                         "vordb_connections{protocol=\"tcp\"} 1000");
   }));
 }
 

@@ -24,17 +24,17 @@ namespace {
 using nlohmann::json;
 
 // A cluster that requires authentication. Each user's secret is in a file named after the user.
-struct Site {
-  explicit Site(size_t nodes, std::vector<std::string> flags = {}) {
+struct AuthCluster {
+  explicit AuthCluster(size_t nodes, std::vector<std::string> flags = {}) {
     REQUIRE(io::create_file(file("admin"), io::new_secret(), 0600).ok());
     flags.insert(flags.end(), {"--admin_secret_file", file("admin"), "--ring_size", "16"});
     for (size_t number = 1; number <= nodes; ++number) {
-      cluster.add_node().connect_with(options("admin"));
+      cluster.add_node().set_client_options(options("admin"));
       cluster.node(number).start(flags);
       if (number > 1) cluster.join(number, 1);
     }
   }
-  std::string file(const std::string& user) const { return cluster.folder() + "/" + user; }
+  std::string file(const std::string& user) const { return cluster.directory() + "/" + user; }
   io::ClientOptions options(const std::string& user) const {
     return {.credentials = Credentials{user, io::read_secrets(file(user)).value().front()}};
   }
@@ -106,11 +106,12 @@ const std::map<std::string, CommandRight> kCommands = {{"get", {"read", " k"}},
                                                        {"cert create", {"", " --help"}},
                                                        {"cert show", {"", " --help"}}};
 
-void check_listed(const CLI::App& command, const std::string& before) {
-  const std::string name = before + command.get_name();
-  for (const CLI::App* below : command.get_subcommands({})) check_listed(*below, name + " ");
+void check_listed(const CLI::App& command, const std::string& prefix) {
+  const std::string name = prefix + command.get_name();
+  for (const CLI::App* subcommand : command.get_subcommands({}))
+    check_listed(*subcommand, name + " ");
   const bool listed =
-      kCommands.contains(name) || (before == "cluster " && kCommands.contains(command.get_name()));
+      kCommands.contains(name) || (prefix == "cluster " && kCommands.contains(command.get_name()));
   CHECK_MESSAGE((listed || !command.get_subcommands({}).empty()),
                 name << " is missing from kCommands");
 }
@@ -123,64 +124,65 @@ TEST_CASE("users: each vordb-cli command requires exactly its listed right") {
   declare_commands(app, cli);
   for (const CLI::App* command : app.get_subcommands({})) check_listed(*command, "");
 
-  Site site(1);
+  AuthCluster auth(1);
   for (const std::string grant : {"", "read:*", "write:*", "buckets:*", "monitor", "admin"}) {
     const std::string right = grant.substr(0, grant.find(':'));
-    site.create("may-" + right, grant.empty() ? "" : " --grant " + grant);
-    for (const auto& [command, needs] : kCommands) {
-      const ProgramResult result = site.run("may-" + right, command + needs.arguments);
-      const bool allowed = needs.right.empty() || needs.right == right || right == "admin" ||
-                           (needs.right == "any" && !right.empty());
-      const std::string what = fmt::format("{} with {}: {}", command, grant, result.err);
-      CHECK_MESSAGE(has(result.err, "lacks the right") == !allowed, what);
-      CHECK_MESSAGE(result.exit_status != kCliUsage, what);
+    auth.create("may-" + right, grant.empty() ? "" : " --grant " + grant);
+    for (const auto& [command, required] : kCommands) {
+      const ProgramResult result = auth.run("may-" + right, command + required.arguments);
+      const bool allowed = required.right.empty() || required.right == right || right == "admin" ||
+                           (required.right == "any" && !right.empty());
+      const std::string description = fmt::format("{} with {}: {}", command, grant, result.err);
+      CHECK_MESSAGE(has_substring(result.err, "lacks the right") == !allowed, description);
+      CHECK_MESSAGE(result.exit_status != kCliUsage, description);
     }
   }
 }
 
 TEST_CASE("users: a user is created, changed and deleted in a cluster with an unreachable node") {
-  Site site(3, {"--ring_gossip_interval_ms", "1000"});
-  site.cluster.settle({1, 2, 3});
-  REQUIRE(site.run("admin", "bucket create carts").exit_status == 0);
-  site.create("shop", " --grant read,write:cart*");
-  CHECK(site.run("shop", "put k v --bucket carts --w 3", 2).exit_status == 0);
-  CHECK(has(site.run("shop", "get k --bucket absent", 2).err, "user grant NAME read:absent"));
-  CHECK(site.run("admin", "user revoke shop write:cart*", 3).exit_status == 0);
-  CHECK(has(site.run("admin", "user list").out, " read:cart*"));
-  CHECK(has(site.run("shop", "put k w --bucket carts", 2).err, "FORBIDDEN"));
+  AuthCluster auth(3, {"--ring_gossip_interval_ms", "1000"});
+  auth.cluster.wait_until_stable({1, 2, 3});
+  REQUIRE(auth.run("admin", "bucket create carts").exit_status == 0);
+  auth.create("shop", " --grant read,write:cart*");
+  CHECK(auth.run("shop", "put k v --bucket carts --w 3", 2).exit_status == 0);
+  CHECK(has_substring(auth.run("shop", "get k --bucket absent", 2).err,
+                      "user grant NAME read:absent"));
+  CHECK(auth.run("admin", "user revoke shop write:cart*", 3).exit_status == 0);
+  CHECK(has_substring(auth.run("admin", "user list").out, " read:cart*"));
+  CHECK(has_substring(auth.run("shop", "put k w --bucket carts", 2).err, "FORBIDDEN"));
 
-  io::FrameClient with_old = site.connect("shop", 2);
-  const std::string next = site.run("admin", "user rotate shop").out;
-  CHECK(site.run("shop", "get k --bucket carts", 2).out == "v\n");
-  CHECK(site.run("admin", "user rotate shop --finish").exit_status == 0);
-  CHECK(gets_closed(with_old));
-  CHECK(has(site.run("shop", "get k --bucket carts", 2).err, "UNAUTHENTICATED"));
-  std::ofstream(site.file("shop")) << next;
+  io::FrameClient old_session = auth.connect("shop", 2);
+  const std::string next = auth.run("admin", "user rotate shop").out;
+  CHECK(auth.run("shop", "get k --bucket carts", 2).out == "v\n");
+  CHECK(auth.run("admin", "user rotate shop --finish").exit_status == 0);
+  CHECK(gets_closed(old_session));
+  CHECK(has_substring(auth.run("shop", "get k --bucket carts", 2).err, "UNAUTHENTICATED"));
+  std::ofstream(auth.file("shop")) << next;
 
-  io::FrameClient near = site.connect("shop", 2), far = site.connect("shop", 3);
-  site.cluster.node(3).signal(SIGSTOP);
-  const ProgramResult deleted = site.run("admin", "user delete shop");
+  io::FrameClient on_live_node = auth.connect("shop", 2), on_paused_node = auth.connect("shop", 3);
+  auth.cluster.node(3).signal(SIGSTOP);
+  const ProgramResult deleted = auth.run("admin", "user delete shop");
   CHECK(deleted.exit_status == 0);
   CHECK(deleted.err.starts_with("node3 has not confirmed this change"));
-  CHECK(gets_closed(near));
-  site.cluster.node(3).signal(SIGCONT);
-  CHECK(gets_closed(far));
+  CHECK(gets_closed(on_live_node));
+  auth.cluster.node(3).signal(SIGCONT);
+  CHECK(gets_closed(on_paused_node));
 }
 
 TEST_CASE(
     "users: the admin secret is reloaded from its file, and the audit log contains no secret or "
     "key") {
-  Site site(1, {"--log_format", "json", "--log_level", "error"});
-  NodeProcess& node = site.cluster.node(1);
-  site.create("shop", " --grant buckets:b");
-  CHECK(site.run("shop", "bucket create b").exit_status == 0);
-  CHECK(site.run("shop", "put my-key my-value --bucket b").exit_status == kCliRefused);
-  io::FrameClient with_old = site.connect("admin");
-  std::ofstream(site.file("admin")) << io::new_secret();
+  AuthCluster auth(1, {"--log_format", "json", "--log_level", "error"});
+  NodeProcess& node = auth.cluster.node(1);
+  auth.create("shop", " --grant buckets:b");
+  CHECK(auth.run("shop", "bucket create b").exit_status == 0);
+  CHECK(auth.run("shop", "put my-key my-value --bucket b").exit_status == kCliRejected);
+  io::FrameClient old_session = auth.connect("admin");
+  std::ofstream(auth.file("admin")) << io::new_secret();
   node.reload(R"("action":"load")");
   CHECK(node.http("GET", "/status").status == 401);
-  CHECK(gets_closed(with_old));
-  CHECK(site.run("admin", "status").exit_status == 0);
+  CHECK(gets_closed(old_session));
+  CHECK(auth.run("admin", "status").exit_status == 0);
   node.kill_hard();
 
   std::set<std::vector<std::string>> lines;
@@ -194,103 +196,103 @@ TEST_CASE(
   CHECK(lines.contains({"admin", "admin/users/create", "shop buckets:b", "ok"}));
   CHECK(lines.contains({"shop", "create_bucket", "b", "ok"}));
   CHECK(lines.contains({"shop", "put", "b", "forbidden"}));
-  CHECK(!has(log, "my-"));
-  CHECK(!has(log, site.options("shop").credentials->secret));
+  CHECK(!has_substring(log, "my-"));
+  CHECK(!has_substring(log, auth.options("shop").credentials->secret));
 }
 
 TEST_CASE(
     "users: unauthenticated clients cannot flood the log, and cross-site requests are logged") {
   using namespace io::testing;
-  Site site(1);
-  NodeProcess& node = site.cluster.node(1);
+  AuthCluster auth(1);
+  NodeProcess& node = auth.cluster.node(1);
   const auto send = [](uint16_t port, const std::string& bytes) {
-    RawClient stranger(port);
-    stranger.send(bytes);
-    stranger.shut_sending();
-    stranger.read_to_end();
+    RawClient client(port);
+    client.send(bytes);
+    client.shutdown_write();
+    client.read_to_end();
   };
   pb::Request create;
   create.mutable_create_bucket()->mutable_config()->set_type("x");
-  std::string no_utf8 = create.SerializeAsString();
-  no_utf8.back() = '\xff';
+  std::string invalid_utf8 = create.SerializeAsString();
+  invalid_utf8.back() = '\xff';
   for (int i = 0; i < 200; ++i) {
     send(node.http_port(), request("POST", "/admin/force", "", "Origin: http://evil.example\r\n"));
-    send(node.tcp_port(), frame(no_utf8) + get_frame(1, "") + get_frame(2, "k"));
+    send(node.tcp_port(), frame(invalid_utf8) + get_frame(1, "") + get_frame(2, "k"));
     RawClient(node.cluster_port()).send(std::string(40, 'x'));
   }
   node.reload("SIGHUP");
   const std::string log = node.log();
-  CHECK(has(log, "cross_site"));
+  CHECK(has_substring(log, "cross_site"));
   CHECK_MESSAGE(std::count(log.begin(), log.end(), '\n') < 150, log.substr(0, 2000));
 }
 
 TEST_CASE("users: vordb-cli uses the admin secret from a node's settings only for the local host") {
-  Site site(1);
-  const std::string settings = site.file("vordb.toml");
+  AuthCluster auth(1);
+  const std::string settings = auth.file("vordb.toml");
   std::ofstream(settings) << fmt::format("admin_secret_file = '{}'\nhttp_port = {}\n",
-                                         site.file("admin"), site.cluster.node(1).http_port());
+                                         auth.file("admin"), auth.cluster.node(1).http_port());
   CHECK(run_program("vordb-cli", {"status"}, {{"VORDB_CONFIG", settings}}).exit_status == 0);
   CHECK(run_program("vordb-cli", {"--user", "", "status"}, {{"VORDB_CONFIG", settings}})
             .exit_status == kCliUsage);
   // 127.1 reaches the same node but is not recognized as local, so it represents a remote host.
-  const ProgramResult elsewhere = run_program(
-      "vordb-cli", {"status", "--http-port", std::to_string(site.cluster.node(1).http_port())},
+  const ProgramResult remote = run_program(
+      "vordb-cli", {"status", "--http-port", std::to_string(auth.cluster.node(1).http_port())},
       {{"VORDB_CONFIG", settings}, {"VORDB_HOST", "127.1"}});
-  CHECK(has(elsewhere.err, "authentication required"));
+  CHECK(has_substring(remote.err, "authentication required"));
 }
 
 TEST_CASE("users: the audit log shows the resulting grants") {
-  Site site(1);
-  site.create("shop", " --grant write:carts");
+  AuthCluster auth(1);
+  auth.create("shop", " --grant write:carts");
   std::string command = "user grant shop";
   for (int i = 0; i < 400; ++i) command += " read:carts";
-  REQUIRE(site.run("admin", command + " admin").exit_status == 0);
-  site.cluster.node(1).reload("SIGHUP");
-  CHECK(has(site.cluster.node(1).log(), R"("grants":["admin","read,write:carts"])"));
+  REQUIRE(auth.run("admin", command + " admin").exit_status == 0);
+  auth.cluster.node(1).reload("SIGHUP");
+  CHECK(has_substring(auth.cluster.node(1).log(), R"("grants":["admin","read,write:carts"])"));
 }
 
 TEST_CASE("users: a revocation names the grant through which access remains") {
-  Site site(1);
+  AuthCluster auth(1);
   const auto revoke = [&](const std::string& grant, const std::string& kept) {
-    site.run("admin", "user delete shop");
-    site.run("admin", "user create shop --grant " + grant + " --grant " + kept);
-    const ProgramResult result = site.run("admin", "user revoke shop " + grant);
+    auth.run("admin", "user delete shop");
+    auth.run("admin", "user create shop --grant " + grant + " --grant " + kept);
+    const ProgramResult result = auth.run("admin", "user revoke shop " + grant);
     CHECK(result.exit_status == 0);
     return result.err;
   };
-  CHECK(has(revoke("read:carts", "read:cart*"), "grant read:cart* of user shop"));
-  CHECK(has(revoke("read:c*", "read:carts"), "grant read:carts of user shop"));
-  CHECK(has(revoke("monitor", "admin"), "grant admin of user shop"));
+  CHECK(has_substring(revoke("read:carts", "read:cart*"), "grant read:cart* of user shop"));
+  CHECK(has_substring(revoke("read:c*", "read:carts"), "grant read:carts of user shop"));
+  CHECK(has_substring(revoke("monitor", "admin"), "grant admin of user shop"));
   CHECK(revoke("read:carts", "write:cart*") == "");
   CHECK(revoke("read:carts", "read:cart") == "");
-  site.run("admin", "user create anonymous --grant read:*");
-  CHECK(has(revoke("read:carts", "monitor"), "grant read:* of user anonymous"));
-  CHECK(has(site.run("admin", "user delete shop").err, "grant read:* of user anonymous"));
+  auth.run("admin", "user create anonymous --grant read:*");
+  CHECK(has_substring(revoke("read:carts", "monitor"), "grant read:* of user anonymous"));
+  CHECK(has_substring(auth.run("admin", "user delete shop").err, "grant read:* of user anonymous"));
 }
 
 TEST_CASE("users: a bucket name cannot widen the grant that a hint suggests") {
-  Site site(1);
-  site.create("shop", "");
+  AuthCluster auth(1);
+  auth.create("shop", "");
   for (const std::string name : {"*", "x\tadmin", "$(id)"})
-    CHECK(has(site.run("shop", "get k --bucket " + name).err, "NAME read:BUCKET\n"));
+    CHECK(has_substring(auth.run("shop", "get k --bucket " + name).err, "NAME read:BUCKET\n"));
 }
 
 TEST_CASE("users: a vordb.toml that another user controls is not read implicitly") {
-  Site site(1);
-  const std::string settings = site.file("vordb.toml");
+  AuthCluster auth(1);
+  const std::string settings = auth.file("vordb.toml");
   std::ofstream(settings) << "admin_secret_file = 'admin'\n";
   REQUIRE(chmod(settings.c_str(), 0644) == 0);
-  const std::string run_there = "cd " + site.cluster.folder() + " && \"$0\" ";
+  const std::string run_there = "cd " + auth.cluster.directory() + " && \"$0\" ";
   const std::string status =
-      run_there + fmt::format("status --http-port {}", site.cluster.node(1).http_port());
+      run_there + fmt::format("status --http-port {}", auth.cluster.node(1).http_port());
   CHECK(run_in_shell("vordb-cli", status).exit_status == 0);
   SUBCASE("world-writable") { REQUIRE(chmod(settings.c_str(), 0666) == 0); }
   if (geteuid() == 0) {
     SUBCASE("another owner") { REQUIRE(chown(settings.c_str(), 1, 1) == 0); }
   }
   const ProgramResult ignored = run_in_shell("vordb-cli", status);
-  CHECK(has(ignored.err, "vordb.toml was not loaded"));
-  CHECK(has(ignored.err, "authentication required"));
+  CHECK(has_substring(ignored.err, "vordb.toml was not loaded"));
+  CHECK(has_substring(ignored.err, "authentication required"));
   CHECK(run_in_shell("vordb", run_there + "--print-config").exit_status == 2);
   CHECK(run_in_shell("vordb-cli", status, {{"VORDB_CONFIG", settings}}).exit_status == 0);
 }

@@ -11,7 +11,7 @@
 namespace absence_test {
 
 using namespace vordb;
-using vordb::sim::ClusterLab;
+using vordb::sim::ClusterHarness;
 using Kind = ClientReply::Kind;
 
 namespace {
@@ -32,48 +32,48 @@ ClientRequest deletion_in(const char* bucket) {
 }
 
 // Three nodes with overlapping read and write quorums.
-struct Strict {
-  Strict() {
-    lab.options.default_write_quorum = lab.options.default_read_quorum = 2;
-    for (int i = 0; i < 3; ++i) lab.add();
-    lab.run_for(20'000);
+struct StrictCluster {
+  StrictCluster() {
+    harness.options.default_write_quorum = harness.options.default_read_quorum = 2;
+    for (int i = 0; i < 3; ++i) harness.add_node();
+    harness.run_for(20'000);
   }
 
-  void done(size_t node, ClientRequest request) {
-    const ClientReply* reply = lab.ask(node, std::move(request));
+  void write(size_t node, ClientRequest request) {
+    const ClientReply* reply = harness.execute(node, std::move(request));
     REQUIRE(reply != nullptr);
     REQUIRE(reply->kind == Kind::kOk);
   }
 
   // Executes the request on node 0 but drops its replication messages, so it gets no response.
-  void done_unheard(ClientRequest request) {
-    lab.lose_data_of(0);
-    REQUIRE(lab.ask(0, std::move(request)) == nullptr);
-    lab.loses = nullptr;
+  void write_unreplicated(ClientRequest request) {
+    harness.drop_data_from(0);
+    REQUIRE(harness.execute(0, std::move(request)) == nullptr);
+    harness.drop_filter = nullptr;
   }
 
   // Reads from the other two nodes only, by dropping all messages from node 0.
-  const ClientReply* read_elsewhere(ClientRequest request) {
-    lab.loses = [&](const pb::PeerMessage& message) {
-      return message.from_node() == lab.number(0);
+  const ClientReply* read_from_others(ClientRequest request) {
+    harness.drop_filter = [&](const pb::PeerMessage& message) {
+      return message.from_node() == harness.number(0);
     };
-    return lab.ask(1, std::move(request));
+    return harness.execute(1, std::move(request));
   }
 
-  ClusterLab lab;
+  ClusterHarness harness;
 };
 
 }  // namespace
 
 TEST_CASE("absence: an acknowledged removal covers elements that its owner had already removed") {
   for (const bool deletes : {false, true}) {
-    Strict cluster;
-    cluster.done(0, request_of(Operation::kSetAdd, {"a", "b"}));
-    cluster.lab.run_for(2'000);
-    cluster.done_unheard(request_of(Operation::kSetRemove, {"a"}));
-    cluster.done(0, deletes ? deletion_in("__default_set__")
-                            : request_of(Operation::kSetRemove, {"a", "b"}));
-    const ClientReply* members = cluster.read_elsewhere(request_of(Operation::kSetMembers));
+    StrictCluster cluster;
+    cluster.write(0, request_of(Operation::kSetAdd, {"a", "b"}));
+    cluster.harness.run_for(2'000);
+    cluster.write_unreplicated(request_of(Operation::kSetRemove, {"a"}));
+    cluster.write(0, deletes ? deletion_in("__default_set__")
+                             : request_of(Operation::kSetRemove, {"a", "b"}));
+    const ClientReply* members = cluster.read_from_others(request_of(Operation::kSetMembers));
     REQUIRE(members != nullptr);
     CHECK(members->items.empty());
   }
@@ -81,35 +81,35 @@ TEST_CASE("absence: an acknowledged removal covers elements that its owner had a
 
 TEST_CASE(
     "absence: an acknowledged delete covers a counter share that its owner had already reset") {
-  Strict cluster;
-  cluster.done(0, request_of(Operation::kCounterIncrement));
-  cluster.done(1, request_of(Operation::kCounterIncrement));
-  cluster.lab.run_for(2'000);
+  StrictCluster cluster;
+  cluster.write(0, request_of(Operation::kCounterIncrement));
+  cluster.write(1, request_of(Operation::kCounterIncrement));
+  cluster.harness.run_for(2'000);
   const ClientRequest reset = deletion_in("__default_counter__");
-  cluster.done_unheard(reset);
-  cluster.done(0, request_of(Operation::kCounterIncrement));
-  cluster.done(0, reset);
-  const ClientReply* value = cluster.read_elsewhere(request_of(Operation::kCounterValue));
+  cluster.write_unreplicated(reset);
+  cluster.write(0, request_of(Operation::kCounterIncrement));
+  cluster.write(0, reset);
+  const ClientReply* value = cluster.read_from_others(request_of(Operation::kCounterValue));
   REQUIRE(value != nullptr);
   CHECK(value->kind == Kind::kNotFound);
 }
 
 // The set is too large to be removed in one batch.
 TEST_CASE("absence: an acknowledged delete covers all of its batches") {
-  Strict cluster;
+  StrictCluster cluster;
   for (const char* first : {"a", "b"}) {
     std::vector<std::string> elements;
     for (int i = 0; i < 1000; ++i) elements.push_back(first + std::to_string(i));
-    cluster.done(0, request_of(Operation::kSetAdd, elements));
+    cluster.write(0, request_of(Operation::kSetAdd, elements));
   }
-  cluster.lab.run_for(2'000);
+  cluster.harness.run_for(2'000);
   int deltas = 0;
-  cluster.lab.loses = [&](const pb::PeerMessage& message) {
+  cluster.harness.drop_filter = [&](const pb::PeerMessage& message) {
     return message.has_delta() && deltas++ < 2;
   };
-  cluster.done(0, deletion_in("__default_set__"));
+  cluster.write(0, deletion_in("__default_set__"));
   CHECK(deltas > 2);
-  const ClientReply* members = cluster.read_elsewhere(request_of(Operation::kSetMembers));
+  const ClientReply* members = cluster.read_from_others(request_of(Operation::kSetMembers));
   REQUIRE(members != nullptr);
   CHECK(members->items.empty());
 }

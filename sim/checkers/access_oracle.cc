@@ -42,7 +42,7 @@ AccessOracle::AccessOracle(const ClientRequest& request,
   if (bucket_.empty()) bucket_ = row_of(row_of(operation_).type).default_bucket;
 }
 
-void AccessOracle::used(std::shared_ptr<const Configuration> configuration) {
+void AccessOracle::on_configuration(std::shared_ptr<const Configuration> configuration) {
   if (configuration != used_.back()) used_.push_back(std::move(configuration));
 }
 
@@ -53,14 +53,15 @@ bool AccessOracle::allows(const Configuration& configuration) const {
   if (operation_ == Operation::kListBuckets) return true;
   const uint32_t rights = rights_on(*user, bucket_);
   if (operation_ == Operation::kGetBucket) return rights != 0;
-  const Right needed = changes_table(operation_) ? Right::kBuckets
-                       : mutates(operation_)     ? Right::kWrite
-                                                 : Right::kRead;
+  const Right needed = changes_bucket_table(operation_) ? Right::kBuckets
+                       : mutates(operation_)            ? Right::kWrite
+                                                        : Right::kRead;
   return (rights & (bit_of(needed) | bit_of(Right::kAdmin))) != 0;
 }
 
 // Whether the reply lists exactly the buckets on which the user has a right.
-bool AccessOracle::lists(const Configuration& configuration, const ClientReply& reply) const {
+bool AccessOracle::listing_matches(const Configuration& configuration,
+                                   const ClientReply& reply) const {
   const User* user = user_in(configuration, user_);
   std::vector<BucketConfig> visible;
   for (const auto& [name, id] : configuration.bucket_names) {
@@ -69,30 +70,33 @@ bool AccessOracle::lists(const Configuration& configuration, const ClientReply& 
   return visible == reply.buckets;
 }
 
-void AccessOracle::answered(const ClientReply& reply, Findings& findings) const {
+void AccessOracle::on_response(const ClientReply& reply, Findings& findings) const {
   const auto allowed = [&](const auto& configuration) { return allows(*configuration); };
   const bool ever = std::any_of(used_.begin(), used_.end(), allowed);
   const bool always = std::all_of(used_.begin(), used_.end(), allowed);
   const Configuration& first = *used_.front();
   const bool deleted = user_ != kNoUser && user_ <= first.epoch && !user_in(first, user_);
-  const bool refused = reply.kind == ClientReply::Kind::kError &&
-                       reply.error.code == ErrorCode::kForbidden &&
-                       reply.error.outcome == Outcome::kRejected;
-  const auto violated = [&](Property property, const char* what) {
-    findings.violated(property,
-                      absl::StrCat(to_string(operation_), " of user ", user_, " on ", bucket_, " ",
-                                   what, ", at epochs ", first.epoch, " to ", used_.back()->epoch));
+  const bool rejected = reply.kind == ClientReply::Kind::kError &&
+                        reply.error.code == ErrorCode::kForbidden &&
+                        reply.error.outcome == Outcome::kRejected;
+  const auto report = [&](Property property, const char* problem) {
+    findings.record_violation(
+        property, absl::StrCat(to_string(operation_), " of user ", user_, " on ", bucket_, " ",
+                               problem, ", at epochs ", first.epoch, " to ", used_.back()->epoch));
   };
-  const Property refusal = deleted ? Property::kDeletedUserRefused : Property::kOnlyAllowedServed;
-  findings.evaluated(refusal, !ever);
+  const Property denial_property =
+      deleted ? Property::kDeletedUserRejected : Property::kOnlyAllowedServed;
+  findings.record_check(denial_property, !ever);
   // Any other error could reveal whether the bucket exists.
-  if (!ever && !refused) return violated(refusal, "was not rejected as forbidden");
-  findings.evaluated(Property::kAllowedNotRefused, always);
-  if (always && refused) return violated(Property::kAllowedNotRefused, "was rejected as forbidden");
+  if (!ever && !rejected) return report(denial_property, "was not rejected as forbidden");
+  findings.record_check(Property::kAllowedNotRejected, always);
+  if (always && rejected) return report(Property::kAllowedNotRejected, "was rejected as forbidden");
   if (operation_ != Operation::kListBuckets || reply.kind != ClientReply::Kind::kBuckets) return;
-  if (std::none_of(used_.begin(), used_.end(), [&](const auto& one) { return lists(*one, reply); }))
-    violated(Property::kOnlyAllowedServed,
-             "did not list exactly the buckets on which the user has a right");
+  if (std::none_of(used_.begin(), used_.end(), [&](const auto& configuration) {
+        return listing_matches(*configuration, reply);
+      }))
+    report(Property::kOnlyAllowedServed,
+           "did not list exactly the buckets on which the user has a right");
 }
 
 }  // namespace vordb::sim

@@ -20,12 +20,12 @@ class AccessOracle {
   AccessOracle(const ClientRequest& request, std::shared_ptr<const Configuration> at_arrival);
 
   // Records that the request's shard has switched to `configuration`.
-  void used(std::shared_ptr<const Configuration> configuration);
-  void answered(const ClientReply& reply, Findings& findings) const;
+  void on_configuration(std::shared_ptr<const Configuration> configuration);
+  void on_response(const ClientReply& reply, Findings& findings) const;
 
  private:
   bool allows(const Configuration& configuration) const;
-  bool lists(const Configuration& configuration, const ClientReply& reply) const;
+  bool listing_matches(const Configuration& configuration, const ClientReply& reply) const;
 
   UserId user_;
   Operation operation_;

@@ -25,10 +25,10 @@ std::string verdict(Operation operation, const std::vector<std::string>& grants,
     used->add_bucket({17, {.name = "cart"}});
     if (!grant.empty()) used->users.push_back({kShop, "shop", {}, {*parse_grant(grant)}});
     if (!oracle) oracle.emplace(request, used);
-    oracle->used(used);
+    oracle->on_configuration(used);
   }
   Findings findings;
-  oracle->answered(reply, findings);
+  oracle->on_response(reply, findings);
   return findings.clean() ? "" : to_string(findings.violations()[0].property);
 }
 

@@ -17,17 +17,17 @@ class AuditOracle {
   void attach(OracleContext& context) { context_.bind(context); }
 
   // `call` must be a read of a whole key.
-  void answered(const Call& call, const ClientReply& reply);
+  void on_response(const Call& call, const ClientReply& reply);
 
  private:
-  struct First {  // the first result for a key
-    std::string shown;
+  struct FirstResult {  // the first result for a key
+    std::string text;
     uint32_t node;
     bool found;
   };
 
-  Bound<OracleContext> context_;
-  std::vector<std::vector<std::optional<First>>> keys_;
+  BoundRef<OracleContext> context_;
+  std::vector<std::vector<std::optional<FirstResult>>> keys_;
 };
 
 }  // namespace vordb::sim

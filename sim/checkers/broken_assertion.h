@@ -8,21 +8,22 @@
 
 namespace vordb::sim {
 
-struct BrokenAssertion {
+struct AssertionFailure {
   std::string text;
 };
 
 // While an instance exists, failed assertions throw AssertionFailure.
-class ThrownAssertions {
+class ScopedThrowOnAssert {
  public:
-  ThrownAssertions()
-      : before_(handle_assertions([](const std::string& text) { throw BrokenAssertion{text}; })) {}
-  ~ThrownAssertions() { handle_assertions(before_); }
-  ThrownAssertions(const ThrownAssertions&) = delete;
-  ThrownAssertions& operator=(const ThrownAssertions&) = delete;
+  ScopedThrowOnAssert()
+      : previous_(
+            set_assertion_handler([](const std::string& text) { throw AssertionFailure{text}; })) {}
+  ~ScopedThrowOnAssert() { set_assertion_handler(previous_); }
+  ScopedThrowOnAssert(const ScopedThrowOnAssert&) = delete;
+  ScopedThrowOnAssert& operator=(const ScopedThrowOnAssert&) = delete;
 
  private:
-  AssertionHandler before_;
+  AssertionHandler previous_;
 };
 
 }  // namespace vordb::sim

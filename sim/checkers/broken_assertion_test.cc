@@ -10,14 +10,14 @@ namespace vordb::sim::broken_assertion_test {
 namespace {
 
 // Simulates buggy code by failing an assertion after a given number of events.
-class BreaksAt : public TraceListener {
+class FailsAt : public TraceListener {
  public:
-  explicit BreaksAt(uint64_t event) : left_(event) {}
-  void event(const Event&, uint64_t) override {}
-  void brought(std::string_view) override { VORDB_ASSERT(--left_ > 0, "injected failure"); }
-  void passage(const Passage&) override {}
-  void note(const Voice&, std::string_view, uint64_t) override {}
-  void changed(const Voice&, std::string_view, std::vector<StateChange>) override {}
+  explicit FailsAt(uint64_t event) : left_(event) {}
+  void on_event(const Event&, uint64_t) override {}
+  void on_input(std::string_view) override { VORDB_ASSERT(--left_ > 0, "injected failure"); }
+  void on_delivery(const PeerDelivery&) override {}
+  void on_note(const EventSource&, std::string_view, uint64_t) override {}
+  void on_state_change(const EventSource&, std::string_view, std::vector<StateChange>) override {}
 
  private:
   uint64_t left_;
@@ -26,7 +26,7 @@ class BreaksAt : public TraceListener {
 TEST_CASE("a failed assertion ends its run with a violation and has no other effect") {
   const Scenario scenario = short_scenario("one-node-crashes");
   World world(scenario, 1);
-  BreaksAt listener(500);
+  FailsAt listener(500);
   world.set_listener(&listener);
   const RunResult result = world.run();
   CHECK(result.outcome == RunOutcome::kViolation);
@@ -41,7 +41,7 @@ TEST_CASE("a failed assertion ends its run with a violation and has no other eff
   World next(scenario, 1);
   next.start();
   for (int i = 0; i < 1000; ++i) CHECK(next.advance());
-  const bool none_left = handle_assertions(nullptr) == nullptr;
+  const bool none_left = set_assertion_handler(nullptr) == nullptr;
   CHECK(none_left);
 }
 

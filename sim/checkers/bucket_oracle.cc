@@ -5,7 +5,7 @@
 namespace vordb::sim {
 
 namespace {
-constexpr uint64_t kHeardWithinUs = 10'000'000;
+constexpr uint64_t kPropagationUs = 10'000'000;
 }
 
 BucketOracle::BucketOracle(OracleContext& context)
@@ -13,41 +13,41 @@ BucketOracle::BucketOracle(OracleContext& context)
       buckets_(context.catalogue.buckets().size()),
       dropped_(context.catalogue.buckets().size(), false) {}
 
-void BucketOracle::began(const Call& call) {
+void BucketOracle::on_begin(const Call& call) {
   if (call.operation == Operation::kCreateBucket)
-    buckets_[call.bucket].began(call.id, true, call.span.begin);
+    buckets_[call.bucket].on_begin(call.id, true, call.span.begin);
   if (call.operation == Operation::kDeleteBucket)
-    buckets_[call.bucket].began(call.id, false, call.span.begin);
+    buckets_[call.bucket].on_begin(call.id, false, call.span.begin);
 }
 
 // In a cluster, a node may respond from a stale bucket table, so the span starts at the last step
 // up to which all changes have propagated.
-Span BucketOracle::told_of(const Call& call) const {
-  if (context_->alone()) return call.span;
-  return {std::min(call.span.begin, context_->table_known), call.span.end};
+Span BucketOracle::visible_span(const Call& call) const {
+  if (context_->is_single_node()) return call.span;
+  return {std::min(call.span.begin, context_->table_propagated), call.span.end};
 }
 
 bool BucketOracle::may_have_changed(const Call& call) const {
   return !context_->catalogue.bucket(call.bucket).is_default &&
-         buckets_[call.bucket].explains(false, told_of(call));
+         buckets_[call.bucket].may_observe(false, visible_span(call));
 }
 
-void BucketOracle::answered(const Call& call, const ClientReply& reply) {
-  Presence& presence = buckets_[call.bucket];
-  forget(presence);
+void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
+  PresenceModel& presence = buckets_[call.bucket];
+  prune(presence);
   switch (call.operation) {
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket: {
       // A successful delete implies that the bucket existed, and a create that it did not.
       const bool found = call.operation == Operation::kDeleteBucket;
-      context_->findings->evaluated(Property::kBucketPresence, presence.last_known(found));
-      if (!presence.explains(found, call.span))
-        context_->findings->violated(
+      context_->findings->record_check(Property::kBucketPresence, presence.is_last_known(found));
+      if (!presence.may_observe(found, call.span))
+        context_->findings->record_violation(
             Property::kBucketPresence,
             "bucket " + std::to_string(call.bucket) + ": call " + std::to_string(call.id) +
                 (found ? " succeeded in deleting it, but it did not exist"
                        : " succeeded in creating it, but it already existed"));
-      presence.acknowledged(call.id, call.span);
+      presence.on_acknowledged(call.id, call.span);
       dropped_[call.bucket] = dropped_[call.bucket] || found;
       break;
     }
@@ -65,82 +65,84 @@ void BucketOracle::answered(const Call& call, const ClientReply& reply) {
         if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
         if (found != reply.buckets.end() && !(*found == config))
-          context_->findings->violated(
+          context_->findings->record_violation(
               Property::kBucketPresence,
               "bucket " + config.name + " is listed with the wrong settings");
       }
       break;
     default:
-      seen(call, true);
+      check_data_call(call, true);
   }
 }
 
-void BucketOracle::refused(const Call& call, ErrorCode code) {
-  Presence& presence = buckets_[call.bucket];
-  if (changes_table(call.operation)) presence.refused(call.id);
+void BucketOracle::on_rejected(const Call& call, ErrorCode code) {
+  PresenceModel& presence = buckets_[call.bucket];
+  if (changes_bucket_table(call.operation)) presence.on_rejected(call.id);
   if (code == ErrorCode::kBucketNotFound) observe(call, call.bucket, false);
   if (code == ErrorCode::kBucketExists) observe(call, call.bucket, true);
 }
 
-void BucketOracle::lost_sight(const Call& call, Step end) {
-  if (changes_table(call.operation)) buckets_[call.bucket].lost_sight(call.id, end);
+void BucketOracle::on_indeterminate(const Call& call, Step end) {
+  if (changes_bucket_table(call.operation)) buckets_[call.bucket].on_indeterminate(call.id, end);
 }
 
-void BucketOracle::seen(const Call& call, bool present) {
+void BucketOracle::check_data_call(const Call& call, bool present) {
   const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
   if (plan.is_default) {
     if (!present)
-      context_->findings->violated(Property::kBucketPresence,
-                                   "default bucket " + plan.config.name + " is missing");
+      context_->findings->record_violation(Property::kBucketPresence,
+                                           "default bucket " + plan.config.name + " is missing");
     return;
   }
   if (plan.churns && !call.is_mutation())
-    context_->findings->evaluated(Property::kBucketDroppedStays, dropped_[call.bucket]);
+    context_->findings->record_check(Property::kBucketDroppedStays, dropped_[call.bucket]);
   observe(call, call.bucket, present);
 }
 
 void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
   // The client has abandoned the call, and the history needed to check it may be pruned.
   if (call.span.begin < context_->horizon) return;
-  Presence& presence = buckets_[bucket];
-  forget(presence);
-  context_->findings->evaluated(Property::kBucketPresence, presence.last_known(present));
-  if (context_->alone()) {
+  PresenceModel& presence = buckets_[bucket];
+  prune(presence);
+  context_->findings->record_check(Property::kBucketPresence, presence.is_last_known(present));
+  if (context_->is_single_node()) {
     // The shards of a node apply a change one after another, and all do so before the response.
     // Until then, one shard may expose the change while another still does not.
-    const bool everywhere = changes_table(call.operation) || !presence.undecided();
-    if (everywhere ? presence.observe(present, call.span) : presence.explains(present, call.span))
+    const bool everywhere = changes_bucket_table(call.operation) || !presence.has_open_write();
+    if (everywhere ? presence.observe(present, call.span)
+                   : presence.may_observe(present, call.span))
       return;
-  } else if (presence.explains(present, told_of(call))) {
+  } else if (presence.may_observe(present, visible_span(call))) {
     return;  // a possibly stale observation is not recorded as evidence
   }
-  context_->findings->violated(Property::kBucketPresence,
-                               "bucket " + context_->catalogue.bucket(bucket).config.name + " is " +
-                                   (present ? "present" : "missing") + " for call " +
-                                   std::to_string(call.id) + " (" + to_string(call.operation) +
-                                   ") by client " + std::to_string(call.client));
+  context_->findings->record_violation(
+      Property::kBucketPresence, "bucket " + context_->catalogue.bucket(bucket).config.name +
+                                     " is " + (present ? "present" : "missing") + " for call " +
+                                     std::to_string(call.id) + " (" + to_string(call.operation) +
+                                     ") by client " + std::to_string(call.client));
 }
 
-void BucketOracle::forget(Presence& presence) {
-  presence.forget_before(context_->alone() ? context_->horizon
-                                           : std::min(context_->horizon, context_->table_known));
+void BucketOracle::prune(PresenceModel& presence) {
+  presence.prune_before(context_->is_single_node()
+                            ? context_->horizon
+                            : std::min(context_->horizon, context_->table_propagated));
 }
 
-void BucketOracle::time_passed(Step step, uint64_t now_us, bool calm) {
-  if (!calm) return calm_.clear();
-  calm_.push_back({now_us, step});
-  while (calm_.front().time_us + kHeardWithinUs <= now_us) {
-    known_until(calm_.front().step, step);
-    calm_.pop_front();
+void BucketOracle::on_tick(Step step, uint64_t now_us, bool quiescent) {
+  if (!quiescent) return quiescent_ticks_.clear();
+  quiescent_ticks_.push_back({now_us, step});
+  while (quiescent_ticks_.front().time_us + kPropagationUs <= now_us) {
+    mark_propagated(quiescent_ticks_.front().step, step);
+    quiescent_ticks_.pop_front();
   }
 }
 
-void BucketOracle::known_until(Step known, Step now) {
-  context_->table_known = std::max(context_->table_known, known);
+void BucketOracle::mark_propagated(Step known, Step now) {
+  context_->table_propagated = std::max(context_->table_propagated, known);
   for (OracleContext::Losses& losses : context_->losses) {
-    if (losses.drops_known == kNever && losses.open_drops == 0 &&
-        losses.last_drop_end <= context_->table_known)
-      losses.drops_known = now;
+    if (losses.drops_propagated == kNever && losses.open_drops == 0 &&
+        losses.last_drop_end <= context_->table_propagated)
+      losses.drops_propagated = now;
   }
 }
 

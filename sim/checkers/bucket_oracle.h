@@ -23,36 +23,36 @@ class BucketOracle {
   explicit BucketOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void began(const Call& call);
-  void answered(const Call& call, const ClientReply& reply);
-  void refused(const Call& call, ErrorCode code);
-  void lost_sight(const Call& call, Step end);
+  void on_begin(const Call& call);
+  void on_response(const Call& call, const ClientReply& reply);
+  void on_rejected(const Call& call, ErrorCode code);
+  void on_indeterminate(const Call& call, Step end);
 
   // Checks that a data operation may have found its bucket to be present or absent.
-  void seen(const Call& call, bool present);
+  void check_data_call(const Call& call, bool present);
 
   // Whether the call's bucket may have been deleted and recreated during the call.
   bool may_have_changed(const Call& call) const;
 
   // See Oracles::on_tick().
-  void time_passed(Step step, uint64_t now_us, bool calm);
+  void on_tick(Step step, uint64_t now_us, bool quiescent);
   // Records at step `now` that all bucket changes before step `known` have reached every node.
-  void known_until(Step known, Step now);
+  void mark_propagated(Step known, Step now);
 
  private:
-  struct Mark {
+  struct Tick {
     uint64_t time_us;
     Step step;
   };
 
-  Span told_of(const Call& call) const;
+  Span visible_span(const Call& call) const;
   void observe(const Call& call, uint32_t bucket, bool present);
-  void forget(Presence& presence);
+  void prune(PresenceModel& presence);
 
-  Bound<OracleContext> context_;
-  std::vector<Presence> buckets_;
-  std::vector<bool> dropped_;  // the bucket was deleted at least once
-  std::deque<Mark> calm_;      // ticks of the current fault-free period
+  BoundRef<OracleContext> context_;
+  std::vector<PresenceModel> buckets_;
+  std::vector<bool> dropped_;         // the bucket was deleted at least once
+  std::deque<Tick> quiescent_ticks_;  // ticks of the current fault-free period
 };
 
 }  // namespace vordb::sim

@@ -6,18 +6,18 @@
 namespace vordb::sim::bucket_oracle_test {
 namespace {
 
-constexpr ClusterShape kAlone{1, true};
+constexpr ClusterShape kSingleNode{1, true};
 
 void put(History& h, bool served) {
   if (served) {
     h.ok(Operation::kPut, kChurn, 0);
   } else {
-    h.refused(h.open(h.begin(Operation::kPut, kChurn, 0)), ErrorCode::kBucketNotFound);
+    h.reject(h.open(h.begin(Operation::kPut, kChurn, 0)), ErrorCode::kBucketNotFound);
   }
 }
 
 TEST_CASE("oracles: a bucket change may be partly visible until it is acknowledged") {
-  History h(kAlone);
+  History h(kSingleNode);
   const Call create = h.open(h.begin(Operation::kCreateBucket, kChurn, 0));
   put(h, true);
   put(h, false);
@@ -30,10 +30,10 @@ TEST_CASE("oracles: a bucket change may be partly visible until it is acknowledg
 }
 
 TEST_CASE("oracles: a bucket that caused a create to be rejected is visible to all calls") {
-  History h(kAlone);
+  History h(kSingleNode);
   h.open(h.begin(Operation::kCreateBucket, kChurn, 0));
   put(h, false);
-  h.refused(h.open(h.begin(Operation::kCreateBucket, kChurn, 0)), ErrorCode::kBucketExists);
+  h.reject(h.open(h.begin(Operation::kCreateBucket, kChurn, 0)), ErrorCode::kBucketExists);
   put(h, true);
   CHECK(h.clean());
   put(h, false);
@@ -41,13 +41,13 @@ TEST_CASE("oracles: a bucket that caused a create to be rejected is visible to a
 }
 
 TEST_CASE("oracles: the response to an abandoned call is not evidence that a bucket exists") {
-  for (const bool hung_up : {false, true}) {
-    History h(kAlone);
+  for (const bool abandoned : {false, true}) {
+    History h(kSingleNode);
     h.ok(Operation::kCreateBucket, kChurn, 0);
     const Call call = h.open(h.begin(Operation::kPut, kChurn, 0));
     h.ok(Operation::kDeleteBucket, kChurn, 0);
     // The client abandons the call.
-    if (hung_up) h.oracles_.forget_before(++h.step_);
+    if (abandoned) h.oracles_.prune_before(++h.step_);
     for (int i = 0; i < 100; ++i) put(h, false);
     h.end(call, {});
     CHECK(h.clean());
@@ -59,33 +59,34 @@ TEST_CASE("oracles: the response to an abandoned call is not evidence that a buc
 TEST_CASE("oracles: a call that races with a bucket drop may be unknown, but not rejected") {
   for (const uint32_t bucket : {kChurn, kLww}) {
     for (const Outcome outcome : {Outcome::kUnknown, Outcome::kRejected}) {
-      History h(kAlone);
+      History h(kSingleNode);
       if (bucket == kChurn) h.ok(Operation::kCreateBucket, kChurn, 0);
-      h.refused(h.open(h.begin(Operation::kPut, bucket, 0)), ErrorCode::kUnavailable, outcome);
-      const bool overtaken = bucket == kChurn && outcome == Outcome::kUnknown;
-      CHECK((overtaken ? h.clean() : h.finds(Property::kErrorsHaveCause)));
+      h.reject(h.open(h.begin(Operation::kPut, bucket, 0)), ErrorCode::kUnavailable, outcome);
+      const bool raced_with_drop = bucket == kChurn && outcome == Outcome::kUnknown;
+      CHECK((raced_with_drop ? h.clean() : h.finds(Property::kErrorsHaveCause)));
     }
   }
 }
 
 TEST_CASE("oracles: a key may be listed twice only while a recreated bucket is propagating") {
-  enum class Again { kLongBefore, kJustBefore, kMeanwhile };
-  for (const Again again : {Again::kLongBefore, Again::kJustBefore, Again::kMeanwhile}) {
+  enum class Recreation { kLongBefore, kJustBefore, kDuring };
+  for (const Recreation again :
+       {Recreation::kLongBefore, Recreation::kJustBefore, Recreation::kDuring}) {
     History h;
     h.ok(Operation::kCreateBucket, kChurn, 0);
-    const auto create_again = [&](Again when) {
+    const auto recreate = [&](Recreation when) {
       if (when != again) return;
       h.ok(Operation::kDeleteBucket, kChurn, 0);
       h.ok(Operation::kCreateBucket, kChurn, 0);
       h.ok(Operation::kPut, kChurn, 0);
     };
-    create_again(Again::kLongBefore);
-    h.calm_s(12);
-    create_again(Again::kJustBefore);
+    recreate(Recreation::kLongBefore);
+    h.pass_quiescent_s(12);
+    recreate(Recreation::kJustBefore);
     const Call list = h.open(h.begin(Operation::kListKeys, kChurn, 0));
-    create_again(Again::kMeanwhile);
-    h.oracles_.listed(list, {Catalogue::key_name(0), Catalogue::key_name(0)});
-    CHECK((again == Again::kLongBefore ? h.finds(Property::kKeysListed) : h.clean()));
+    recreate(Recreation::kDuring);
+    h.oracles_.on_listing(list, {Catalogue::key_name(0), Catalogue::key_name(0)});
+    CHECK((again == Recreation::kLongBefore ? h.finds(Property::kKeysListed) : h.clean()));
   }
 }
 

@@ -2,7 +2,7 @@
 
 namespace vordb::sim {
 
-bool changes_table(Operation operation) {
+bool changes_bucket_table(Operation operation) {
   return operation == Operation::kCreateBucket || operation == Operation::kDeleteBucket;
 }
 
@@ -12,7 +12,9 @@ std::string name_of(const Call& call) {
          std::to_string(call.node);
 }
 
-std::string shown(const std::string& element) { return element.empty() ? "''" : element; }
+std::string printable_element(const std::string& element) {
+  return element.empty() ? "''" : element;
+}
 
 std::string text_of(const ClientReply& reply) {
   switch (reply.kind) {
@@ -24,7 +26,7 @@ std::string text_of(const ClientReply& reply) {
       return reply.contains ? "contains" : "lacks";
     case ClientReply::Kind::kMembers: {
       std::string text;
-      for (const std::string& item : reply.items) text += shown(item) + " ";
+      for (const std::string& item : reply.items) text += printable_element(item) + " ";
       return text;
     }
     default:

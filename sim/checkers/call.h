@@ -23,23 +23,23 @@ struct Span {
 };
 
 // Inclusive bounds on the HLC time of all nodes during a call, in milliseconds.
-struct NowBounds {
+struct ClockBounds {
   uint64_t low_ms = 0;
   uint64_t high_ms = UINT64_MAX;
 };
 
 // Whether the operation creates or deletes a bucket.
-bool changes_table(Operation operation);
+bool changes_bucket_table(Operation operation);
 
-struct Promise;  // sim/checkers/promise.h
+struct SessionGuarantee;  // sim/checkers/promise.h
 
 struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run
   uint32_t client = 0;
   UserId user = kAdminUser;
-  uint32_t node = 0;    // target of the latest attempt
-  bool pinned = false;  // must be sent to `node` only
-  bool audits = false;  // a read of the final audit, after all writes have propagated
+  uint32_t node = 0;      // target of the latest attempt
+  bool pinned = false;    // must be sent to `node` only
+  bool is_audit = false;  // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
   uint32_t bucket = 0;             // index in the catalogue
   uint32_t key = 0;                // index in the bucket
@@ -47,21 +47,21 @@ struct Call {
   uint64_t amount = 1;
   uint32_t limit = 0;
   std::optional<std::string> after;
-  std::string context;          // causal token sent with the call, or empty
-  bool forged = false;          // the client has modified `context`
-  Span context_origin;          // span of the call that returned `context`
-  bool context_of_all = false;  // that call read the whole key
+  std::string context;                // causal token sent with the call, or empty
+  bool forged = false;                // the client has modified `context`
+  Span context_origin;                // span of the call that returned `context`
+  bool context_of_whole_key = false;  // that call read the whole key
   // The elements that call returned, in ascending order. Null unless it read a whole set.
-  std::shared_ptr<const std::vector<uint32_t>> context_shows;
-  std::shared_ptr<const Promise> promise;  // implied by `context`; may be null
+  std::shared_ptr<const std::vector<uint32_t>> context_elements;
+  std::shared_ptr<const SessionGuarantee> guarantee;  // implied by `context`; may be null
   std::string request_token;
   uint32_t w = 0;
   uint32_t r = 0;
   uint32_t attempts = 0;
   bool crossed_crash = false;  // a node crashed between two attempts
-  bool carried_out = false;    // got no response, but is no longer queued anywhere
+  bool drained = false;        // got no response, but is no longer queued anywhere
   Span span;
-  NowBounds now;  // `low_ms` at the start of the call, `high_ms` at its end
+  ClockBounds now;  // `low_ms` at the start of the call, `high_ms` at its end
 
   bool is_mutation() const { return mutates(operation); }
 };
@@ -69,7 +69,7 @@ struct Call {
 // Identifies the call, its client and its key in violation messages.
 std::string name_of(const Call& call);
 // Returns the element's name, or '' for the empty element.
-std::string shown(const std::string& element);
+std::string printable_element(const std::string& element);
 // Formats the result of a read. Empty for other replies.
 std::string text_of(const ClientReply& reply);
 

@@ -5,15 +5,15 @@ namespace vordb::sim {
 namespace {
 
 // Returns `prefix` followed by six digits, so that names sort in the order of their indices.
-std::string numbered(char letter, uint32_t index) {
+std::string numbered(char prefix, uint32_t index) {
   std::string name(7, '0');
-  name[0] = letter;
+  name[0] = prefix;
   for (size_t at = 6; index > 0 && at > 0; --at, index /= 10) name[at] = char('0' + index % 10);
   return name;
 }
 
-std::optional<uint32_t> index_of(char letter, std::string_view name) {
-  if (name.size() != 7 || name[0] != letter) return std::nullopt;
+std::optional<uint32_t> index_of(char prefix, std::string_view name) {
+  if (name.size() != 7 || name[0] != prefix) return std::nullopt;
   uint32_t index = 0;
   for (const char digit : name.substr(1)) {
     if (digit < '0' || digit > '9') return std::nullopt;
@@ -44,9 +44,9 @@ std::optional<uint32_t> Catalogue::element_index(std::string_view name) {
 std::string Catalogue::value_of(uint32_t bucket, uint32_t key, uint64_t id) const {
   std::string value =
       std::to_string(id) + ":" + std::to_string(bucket) + ":" + std::to_string(key) + ":";
-  const uint64_t room = buckets_[bucket].value_bytes_max;
+  const uint64_t max_bytes = buckets_[bucket].value_bytes_max;
   uint64_t word = mix(id + 0x9e3779b97f4a7c15u);
-  for (uint64_t left = room == 0 ? 0 : word % (room + 1); left > 0; --left) {
+  for (uint64_t left = max_bytes == 0 ? 0 : word % (max_bytes + 1); left > 0; --left) {
     if (left % 8 == 0) word = mix(word + left);
     value.push_back(char('!' + (word >> (left % 8 * 8) & 0x3f)));
   }

@@ -20,17 +20,18 @@ class ConfigurationOracle {
   void attach(Findings& findings) { findings_.bind(findings); }
 
   // Records that a shard of `machine` has switched from epoch `previous_epoch` to `configuration`.
-  void used(uint32_t machine, uint64_t before, const Configuration& configuration);
+  void on_configuration(uint32_t machine, uint64_t previous_epoch,
+                        const Configuration& configuration);
 
  private:
-  struct First {
+  struct FirstUse {
     uint64_t checksum = 0;
     uint32_t machine = 0;
   };
 
-  Bound<Findings> findings_;
+  BoundRef<Findings> findings_;
   // By cluster and epoch. A node that is forced to continue alone forms a new cluster.
-  std::map<std::pair<uint64_t, uint64_t>, First> first_;
+  std::map<std::pair<uint64_t, uint64_t>, FirstUse> first_;
 };
 
 }  // namespace vordb::sim

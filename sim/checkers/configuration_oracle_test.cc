@@ -11,21 +11,21 @@ using vordb::sim::Property;
 
 namespace {
 
-Configuration founded() {
+Configuration initial_configuration() {
   Member member;
   member.node = 1;
   member.node_id = "n1";
   member.address = "n1:7001";
   member.admitted = kFirstEpoch;
-  return found_cluster(std::string(16, 'c'), 8, {member}, BucketConfig{});
+  return initial_configuration(std::string(16, 'c'), 8, {member}, BucketConfig{});
 }
 
 Configuration with_bucket(const Configuration& before, const char* name) {
   BucketConfig config;
   config.name = name;
-  const auto made = create_bucket(before, config);
-  REQUIRE_MESSAGE(made.ok(), made.status().ToString());
-  return *made;
+  const auto created = create_bucket(before, config);
+  REQUIRE_MESSAGE(created.ok(), created.status().ToString());
+  return *created;
 }
 
 struct Oracle {
@@ -40,26 +40,26 @@ struct Oracle {
 
 TEST_CASE("configuration oracle: nodes may follow one log at different rates") {
   Oracle o;
-  const Configuration first = founded();
+  const Configuration first = initial_configuration();
   const Configuration second = with_bucket(first, "a");
   const Configuration third = with_bucket(second, "b");
-  o.oracle.used(0, 0, first);
-  o.oracle.used(0, first.epoch, second);
-  o.oracle.used(0, second.epoch, third);
+  o.oracle.on_configuration(0, 0, first);
+  o.oracle.on_configuration(0, first.epoch, second);
+  o.oracle.on_configuration(0, second.epoch, third);
   CHECK(o.relevant() == 0);
-  o.oracle.used(1, 0, first);
-  o.oracle.used(1, first.epoch, third);
+  o.oracle.on_configuration(1, 0, first);
+  o.oracle.on_configuration(1, first.epoch, third);
   // After a crash, the node resumes from an earlier epoch.
-  o.oracle.used(1, 0, second);
+  o.oracle.on_configuration(1, 0, second);
   CHECK(o.relevant() == 3);
   CHECK(o.clean());
 }
 
 TEST_CASE("configuration oracle: detects two configurations with the same epoch") {
   Oracle o;
-  const Configuration first = founded();
-  o.oracle.used(0, 0, with_bucket(first, "a"));
-  o.oracle.used(1, 0, with_bucket(first, "b"));
+  const Configuration first = initial_configuration();
+  o.oracle.on_configuration(0, 0, with_bucket(first, "a"));
+  o.oracle.on_configuration(1, 0, with_bucket(first, "b"));
   REQUIRE(o.findings.violations().size() == 1);
   CHECK(o.findings.violations()[0].text ==
         "n1 uses a configuration of epoch 17 that differs from the one used by n0");
@@ -67,10 +67,10 @@ TEST_CASE("configuration oracle: detects two configurations with the same epoch"
 
 TEST_CASE("configuration oracle: detects a return to an earlier epoch") {
   Oracle o;
-  const Configuration first = founded();
+  const Configuration first = initial_configuration();
   const Configuration second = with_bucket(first, "a");
-  o.oracle.used(0, 0, second);
-  o.oracle.used(0, second.epoch, first);
+  o.oracle.on_configuration(0, 0, second);
+  o.oracle.on_configuration(0, second.epoch, first);
   REQUIRE(o.findings.violations().size() == 1);
   CHECK(o.findings.violations()[0].text ==
         "n0 uses a configuration of epoch 16 after one of epoch 17");
@@ -78,11 +78,11 @@ TEST_CASE("configuration oracle: detects a return to an earlier epoch") {
 
 TEST_CASE("configuration oracle: a node forced to continue alone forms a separate cluster") {
   Oracle o;
-  const Configuration first = founded();
+  const Configuration first = initial_configuration();
   Configuration alone = with_bucket(first, "a");
   alone.cluster_id = std::string(16, 'd');
-  o.oracle.used(0, 0, with_bucket(first, "b"));
-  o.oracle.used(1, 0, alone);
+  o.oracle.on_configuration(0, 0, with_bucket(first, "b"));
+  o.oracle.on_configuration(1, 0, alone);
   CHECK(o.clean());
 }
 

@@ -5,52 +5,53 @@
 namespace vordb::sim {
 
 namespace {
-constexpr size_t kTidyAddsAbove = 24;
+constexpr size_t kCompactAddsAbove = 24;
 }
 
-void CounterModel::add_began(uint64_t call, int64_t amount, Step begin) {
+void CounterModel::on_add_begin(uint64_t call, int64_t amount, Step begin) {
   adds_.push_back({call, begin, kNever, amount, false, false, false});
 }
 
-void CounterModel::reset_began(uint64_t call, Step begin) {
+void CounterModel::on_reset_begin(uint64_t call, Step begin) {
   bases_.push_back({call, begin, kNever, 0, false, false, false});
 }
 
-void CounterModel::purge_began(uint64_t call, Step begin) {
+void CounterModel::on_purge_begin(uint64_t call, Step begin) {
   Base base{call, begin, kNever, 0, false, false, false};
   base.purge = true;
   bases_.push_back(base);
 }
 
-void CounterModel::purge_called_off(uint64_t call) {
+void CounterModel::cancel_purge(uint64_t call) {
   std::erase_if(bases_, [call](const Base& base) { return base.call == call && base.purge; });
 }
 
-void CounterModel::acknowledged(uint64_t call, Span span) {
+void CounterModel::on_acknowledged(uint64_t call, Span span) {
   const auto settle = [&](auto& list) {
     for (auto& item : list) {
       if (item.call != call || item.settled) continue;
       item.end = std::min(item.end, span.end);
-      item.sure = item.settled = true;
+      item.certain = item.settled = true;
     }
   };
   settle(adds_);
   settle(bases_);
   for (Base& base : bases_) {
-    if (base.call == call && base.purge) base.sure = false;
+    if (base.call == call && base.purge) base.certain = false;
   }
-  tidy();
+  compact();
 }
 
-bool CounterModel::refused(uint64_t call) {
-  const bool shown = std::any_of(adds_.begin(), adds_.end(),
-                                 [call](const Add& add) { return add.call == call && add.shown; });
+bool CounterModel::on_rejected(uint64_t call) {
+  const bool observed = std::any_of(adds_.begin(), adds_.end(), [call](const Add& add) {
+    return add.call == call && add.observed;
+  });
   std::erase_if(adds_, [call](const Add& add) { return add.call == call && !add.settled; });
   std::erase_if(bases_, [call](const Base& base) { return base.call == call && !base.settled; });
-  return !shown;
+  return !observed;
 }
 
-void CounterModel::lost_sight(uint64_t call, Step end) {
+void CounterModel::on_indeterminate(uint64_t call, Step end) {
   const auto settle = [&](auto& list) {
     for (auto& item : list) {
       if (item.call != call || item.settled) continue;
@@ -63,27 +64,27 @@ void CounterModel::lost_sight(uint64_t call, Step end) {
   for (Base& base : bases_) {
     if (base.call == call) base.late = false;
   }
-  tidy();
+  compact();
 }
 
-void CounterModel::carried_out(uint64_t call, Step end) {
+void CounterModel::on_drained(uint64_t call, Step end) {
   for (Base& base : bases_) {
     if (base.call != call || base.settled) continue;
     base.end = end;
     base.settled = base.late = true;
   }
-  tidy();
+  compact();
 }
 
-void CounterModel::vanished(Span span, bool surely) {
-  bases_.push_back({0, span.begin, span.end, 0, false, surely, true});
-  tidy();
+void CounterModel::on_cleared(Span span, bool certain) {
+  bases_.push_back({0, span.begin, span.end, 0, false, certain, true});
+  compact();
 }
 
-bool CounterModel::usable(const Base& base, Span span) const {
+bool CounterModel::is_usable(const Base& base, Span span) const {
   if (base.begin > span.end) return false;
   return std::none_of(bases_.begin(), bases_.end(), [&](const Base& other) {
-    return other.sure && other.begin > base.end && other.end < span.begin;
+    return other.certain && other.begin > base.end && other.end < span.begin;
   });
 }
 
@@ -91,7 +92,7 @@ CounterModel::Sums CounterModel::sums_after(const Base& base, Span span) const {
   Sums sums;
   for (const Add& add : adds_) {
     if (add.begin >= span.end || add.end < base.begin) continue;
-    if (add.sure && add.begin > base.end && add.end < span.begin) {
+    if (add.certain && add.begin > base.end && add.end < span.begin) {
       sums.fixed += add.amount;
       sums.any_fixed = true;
     } else {
@@ -102,14 +103,14 @@ CounterModel::Sums CounterModel::sums_after(const Base& base, Span span) const {
   return sums;
 }
 
-bool CounterModel::reaches(const Sums& sums, __int128 target, bool needs_one) {
+bool CounterModel::can_reach(const Sums& sums, __int128 target, bool needs_increment) {
   __int128 low = sums.fixed, high = sums.fixed;
   for (const int64_t amount : sums.optional) (amount < 0 ? low : high) += amount;
   if (target < low || target > high) return false;
-  const bool one_is_there = !needs_one || sums.any_fixed;
-  if (sums.optional.size() > kSubsetMax) return one_is_there || !sums.optional.empty();
+  const bool has_increment = !needs_increment || sums.any_fixed;
+  if (sums.optional.size() > kSubsetMax) return has_increment || !sums.optional.empty();
   __int128 sum = sums.fixed;
-  if (sum == target && one_is_there) return true;
+  if (sum == target && has_increment) return true;
   // Gray code: each step flips one member of the subset.
   uint32_t chosen = 0;
   for (uint32_t i = 1; i < (1u << sums.optional.size()); ++i) {
@@ -117,49 +118,49 @@ bool CounterModel::reaches(const Sums& sums, __int128 target, bool needs_one) {
     chosen ^= 1u << flip;
     sum +=
         (chosen >> flip & 1) ? sums.optional[size_t(flip)] : -__int128{sums.optional[size_t(flip)]};
-    if (sum == target && (one_is_there || chosen != 0)) return true;
+    if (sum == target && (has_increment || chosen != 0)) return true;
   }
   return false;
 }
 
-bool CounterModel::half_reset(int64_t value, Span span) const {
-  const bool met = std::any_of(bases_.begin(), bases_.end(), [&](const Base& base) {
-    const bool complete = base.sure && base.end < span.begin;
-    return base.call != 0 && !base.purge && !complete && usable(base, span);
+bool CounterModel::fits_partial_reset(int64_t value, Span span) const {
+  const bool overlaps_reset = std::any_of(bases_.begin(), bases_.end(), [&](const Base& base) {
+    const bool complete = base.certain && base.end < span.begin;
+    return base.call != 0 && !base.purge && !complete && is_usable(base, span);
   });
-  if (!met) return false;
+  if (!overlaps_reset) return false;
   return std::any_of(bases_.begin(), bases_.end(), [&](const Base& base) {
-    if (!usable(base, span)) return false;
+    if (!is_usable(base, span)) return false;
     // The per-replica shares of a nonzero base are unknown, so any value is accepted.
     if (base.value != 0) return true;
     Sums sums;
     for (const Add& add : adds_) {
       if (add.begin < span.end && add.end >= base.begin) sums.optional.push_back(add.amount);
     }
-    return reaches(sums, value, !base.exists);
+    return can_reach(sums, value, !base.exists);
   });
 }
 
-bool CounterModel::read(int64_t value, Span span, bool by_shares) {
+bool CounterModel::read(int64_t value, Span span, bool allow_partial_reset) {
   for (const Base& base : bases_) {
-    if (!usable(base, span)) continue;
-    if (reaches(sums_after(base, span), __int128{value} - base.value, !base.exists)) {
-      if (!by_shares || !half_reset(value, span)) confirm(value, span);
+    if (!is_usable(base, span)) continue;
+    if (can_reach(sums_after(base, span), __int128{value} - base.value, !base.exists)) {
+      if (!allow_partial_reset || !fits_partial_reset(value, span)) confirm_increments(value, span);
       settle(value, true, span);
       return true;
     }
   }
-  return by_shares && half_reset(value, span);
+  return allow_partial_reset && fits_partial_reset(value, span);
 }
 
 // Marks as certain the increments that every explanation of the read includes.
-void CounterModel::confirm(int64_t value, Span span) {
-  const auto open = [&](const Add& add) { return !add.sure && add.begin < span.end; };
+void CounterModel::confirm_increments(int64_t value, Span span) {
+  const auto open = [&](const Add& add) { return !add.certain && add.begin < span.end; };
   if (std::none_of(adds_.begin(), adds_.end(), open)) return;
   std::vector<uint64_t> common;
   bool any = false;
   for (const Base& base : bases_) {
-    if (!usable(base, span)) continue;
+    if (!is_usable(base, span)) continue;
     const Sums sums = sums_after(base, span);
     if (sums.optional.size() > kSubsetMax) return;
     const __int128 target = __int128{value} - base.value;
@@ -189,12 +190,12 @@ void CounterModel::confirm(int64_t value, Span span) {
   }
   for (Add& add : adds_) {
     if (std::find(common.begin(), common.end(), add.call) == common.end()) continue;
-    add.sure = add.shown = true;
+    add.certain = add.observed = true;
     add.end = std::min(add.end, span.end);
   }
 }
 
-bool CounterModel::read_nothing(Span span) {
+bool CounterModel::read_absent(Span span) {
   if (!may_be_absent(span)) return false;
   settle(0, false, span);
   return true;
@@ -202,58 +203,58 @@ bool CounterModel::read_nothing(Span span) {
 
 bool CounterModel::may_be_absent(Span span) const {
   return std::any_of(bases_.begin(), bases_.end(), [&](const Base& base) {
-    return !base.exists && usable(base, span) && !sums_after(base, span).any_fixed;
+    return !base.exists && is_usable(base, span) && !sums_after(base, span).any_fixed;
   });
 }
 
-bool CounterModel::may_be_there(Span span) const {
+bool CounterModel::may_be_present(Span span) const {
   return std::any_of(bases_.begin(), bases_.end(), [&](const Base& base) {
-    if (!usable(base, span)) return false;
+    if (!is_usable(base, span)) return false;
     const Sums sums = sums_after(base, span);
     return base.exists || sums.any_fixed || !sums.optional.empty();
   });
 }
 
 void CounterModel::settle(int64_t value, bool exists, Span span) {
-  const auto apart = [&](const auto& item) {
+  const auto disjoint = [&](const auto& item) {
     return item.end < span.begin || item.begin > span.end;
   };
   const auto late = [](const Base& base) { return base.late; };
-  if (!std::all_of(adds_.begin(), adds_.end(), apart) ||
-      !std::all_of(bases_.begin(), bases_.end(), apart) ||
+  if (!std::all_of(adds_.begin(), adds_.end(), disjoint) ||
+      !std::all_of(bases_.begin(), bases_.end(), disjoint) ||
       std::any_of(bases_.begin(), bases_.end(), late))
     return;
   Step newest = 0;
   for (const Base& base : bases_) {
-    if (base.sure) newest = std::max(newest, base.begin);
+    if (base.certain) newest = std::max(newest, base.begin);
   }
   const auto before = [&](const auto& item) { return item.end <= newest; };
-  const auto known = [&](const Base& base) { return base.sure || before(base); };
+  const auto known = [&](const Base& base) { return base.certain || before(base); };
   // Nothing has changed since the last base, so another one would be redundant.
   if (std::all_of(adds_.begin(), adds_.end(), before) &&
       std::all_of(bases_.begin(), bases_.end(), known))
     return;
   bases_.push_back({0, span.begin, span.end, value, exists, true, true});
-  tidy();
+  compact();
 }
 
-bool CounterModel::known_there() const {
+bool CounterModel::is_known_present() const {
   Step newest = 0;
   for (const Add& add : adds_) {
-    if (add.sure) newest = std::max(newest, add.begin);
+    if (add.certain) newest = std::max(newest, add.begin);
   }
   for (const Base& base : bases_) {
-    if (base.exists && base.sure) newest = std::max(newest, base.begin);
+    if (base.exists && base.certain) newest = std::max(newest, base.begin);
   }
   return newest > 0 && std::none_of(bases_.begin(), bases_.end(), [&](const Base& base) {
            return !base.exists && base.end >= newest;
          });
 }
 
-bool CounterModel::known_absent() const {
+bool CounterModel::is_known_absent() const {
   Step newest = 0;
   for (const Base& base : bases_) {
-    if (!base.exists && base.sure) newest = std::max(newest, base.begin);
+    if (!base.exists && base.certain) newest = std::max(newest, base.begin);
   }
   return newest > 0 &&
          std::none_of(adds_.begin(), adds_.end(),
@@ -264,19 +265,19 @@ bool CounterModel::known_absent() const {
 
 bool CounterModel::has_unknown() const {
   return std::any_of(adds_.begin(), adds_.end(),
-                     [](const Add& add) { return add.settled && !add.sure; });
+                     [](const Add& add) { return add.settled && !add.certain; });
 }
 
-void CounterModel::forget_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
+void CounterModel::prune_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
 
-void CounterModel::tidy() {
-  if (size() <= tidy_above_) return;
+void CounterModel::compact() {
+  if (size() <= compact_above_) return;
   // Drop the bases that a later certain base supersedes for all future reads, and the increments
   // that matter only to them.
   const std::vector<Base> all = bases_;
   std::erase_if(bases_, [&](const Base& base) {
     return base.settled && std::any_of(all.begin(), all.end(), [&](const Base& other) {
-             return other.sure && other.begin > base.end && other.end < horizon_;
+             return other.certain && other.begin > base.end && other.end < horizon_;
            });
   });
   Step first = kNever;
@@ -286,14 +287,14 @@ void CounterModel::tidy() {
   Step last = 0;
   for (const Base& base : bases_) last = std::max(last, base.end);
   std::erase_if(adds_, [&](const Add& add) {
-    if (!add.sure || add.begin <= last || add.end >= horizon_) return false;
+    if (!add.certain || add.begin <= last || add.end >= horizon_) return false;
     for (Base& base : bases_) {
       base.value += add.amount;
       base.exists = true;
     }
     return true;
   });
-  tidy_above_ = std::max(kTidyAddsAbove, 2 * size());
+  compact_above_ = std::max(kCompactAddsAbove, 2 * size());
 }
 
 }  // namespace vordb::sim

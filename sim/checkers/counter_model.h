@@ -26,37 +26,37 @@ class CounterModel {
  public:
   static constexpr size_t kSubsetMax = 14;
 
-  void add_began(uint64_t call, int64_t amount, Step begin);
-  void reset_began(uint64_t call, Step begin);
+  void on_add_begin(uint64_t call, int64_t amount, Step begin);
+  void on_reset_begin(uint64_t call, Step begin);
   // An increment may find the counter expired and purge it first. The purge ends with the
   // increment, or is cancelled if the counter cannot have expired.
-  void purge_began(uint64_t call, Step begin);
-  void purge_called_off(uint64_t call);
-  void acknowledged(uint64_t call, Span span);
+  void on_purge_begin(uint64_t call, Step begin);
+  void cancel_purge(uint64_t call);
+  void on_acknowledged(uint64_t call, Span span);
   // The call had no effect and never will. Returns false if a read has already included it.
-  bool refused(uint64_t call);
+  bool on_rejected(uint64_t call);
   // If the call is a reset, it clears no increment that began after `end`. Its effect may still
   // become visible later.
-  void carried_out(uint64_t call, Step end);
-  void lost_sight(uint64_t call, Step end);
+  void on_drained(uint64_t call, Step end);
+  void on_indeterminate(uint64_t call, Step end);
 
   // The counter was certainly or possibly cleared within `span` without a call, such as by expiry.
-  void vanished(Span span, bool surely);
+  void on_cleared(Span span, bool certain);
 
   // Return whether a read of `value`, or one that found no counter, is consistent with the history,
   // and if so record it. With `allow_partial_reset`, a concurrent reset may be partly visible.
-  bool read(int64_t value, Span span, bool by_shares = false);
-  bool read_nothing(Span span);
+  bool read(int64_t value, Span span, bool allow_partial_reset = false);
+  bool read_absent(Span span);
 
-  bool may_be_there(Span span) const;
+  bool may_be_present(Span span) const;
   bool may_be_absent(Span span) const;
 
-  void forget_before(Step horizon);
+  void prune_before(Step horizon);
 
   // Whether the latest certain change left the counter present, and no reset can have followed.
-  bool known_there() const;
+  bool is_known_present() const;
   // Whether the latest certain change is a reset, and no increment can have followed.
-  bool known_absent() const;
+  bool is_known_absent() const;
   bool has_unknown() const;
 
   size_t size() const { return adds_.size() + bases_.size(); }
@@ -67,9 +67,9 @@ class CounterModel {
     Step begin;
     Step end;
     int64_t amount;
-    bool sure;  // known to have taken effect
+    bool certain;  // known to have taken effect
     bool settled;
-    bool shown = false;  // included in a read
+    bool observed = false;  // included in a read
   };
   struct Base {
     uint64_t call;
@@ -77,7 +77,7 @@ class CounterModel {
     Step end;
     int64_t value;
     bool exists;
-    bool sure;
+    bool certain;
     bool settled;
     bool late = false;   // its scope is fixed, but not when it becomes visible
     bool purge = false;  // the implicit purge of an expired counter before an increment
@@ -89,18 +89,18 @@ class CounterModel {
     std::vector<uint64_t> calls;  // the call of each element of `optional`
   };
 
-  bool usable(const Base& base, Span span) const;
+  bool is_usable(const Base& base, Span span) const;
   Sums sums_after(const Base& base, Span span) const;
-  bool half_reset(int64_t value, Span span) const;
-  static bool reaches(const Sums& sums, __int128 target, bool needs_one);
-  void confirm(int64_t value, Span span);
+  bool fits_partial_reset(int64_t value, Span span) const;
+  static bool can_reach(const Sums& sums, __int128 target, bool needs_increment);
+  void confirm_increments(int64_t value, Span span);
   void settle(int64_t value, bool exists, Span span);
-  void tidy();
+  void compact();
 
   std::vector<Add> adds_;
   std::vector<Base> bases_{{0, 0, 0, 0, false, true, true}};
   Step horizon_ = 0;
-  size_t tidy_above_ = 24;
+  size_t compact_above_ = 24;
 };
 
 }  // namespace vordb::sim

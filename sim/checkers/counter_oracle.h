@@ -16,14 +16,14 @@ class CounterOracle : public Oracle {
   explicit CounterOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void began(const Call& call) override;
-  void answered(const Call& call, const ClientReply& reply) override;
-  void refused(const Call& call) override;
-  void lost_sight(const Call& call, Step end) override;
-  void carried_out(const Call& call, Step end) override;
-  void drop_began(const Call& call) override;
-  void drop_ended(const Call& call, bool refused) override;
-  void drop_lost_sight(const Call& call, Step end) override;
+  void on_begin(const Call& call) override;
+  void on_response(const Call& call, const ClientReply& reply) override;
+  void on_rejected(const Call& call) override;
+  void on_indeterminate(const Call& call, Step end) override;
+  void on_drained(const Call& call, Step end) override;
+  void on_drop_begin(const Call& call) override;
+  void on_drop_end(const Call& call, bool rejected) override;
+  void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
 
@@ -40,7 +40,7 @@ class CounterOracle : public Oracle {
   void acknowledge(const Call& call, const ClientReply& reply);
   void read(const Call& call, const ClientReply& reply);
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -7,12 +7,13 @@ namespace vordb::sim {
 bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
                             const ErrorCauses& causes) const {
   const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
-  const bool alone = context_->alone();
-  const bool cluster_troubled = !alone && (causes.unreachable || causes.changing || causes.outside);
+  const bool alone = context_->is_single_node();
+  const bool cluster_faulty =
+      !alone && (causes.unreachable || causes.membership_changing || causes.non_member);
   // A node whose clock is far ahead of its peers rejects writes.
   const bool ahead = !alone && causes.clock_stepped && call.is_mutation();
   // The bucket was deleted after the request had been passed to an owner.
-  const bool overtaken = plan.churns && error.outcome == Outcome::kUnknown;
+  const bool raced_with_drop = plan.churns && error.outcome == Outcome::kUnknown;
   const uint32_t needed = call.is_mutation() ? std::max<uint32_t>(call.w, plan.config.write_quorum)
                                              : std::max<uint32_t>(call.r, plan.config.read_quorum);
   switch (error.code) {
@@ -24,19 +25,19 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
     // The quorum exceeds the number of existing or reachable nodes, or a disk is unresponsive.
     // Requests may also time out while a process is paused.
     case ErrorCode::kUnavailable:
-      return needed > context_->shape.nodes || causes.damaged || causes.starting ||
-             causes.stalled || causes.overloaded || cluster_troubled || ahead || overtaken ||
-             context_->may_be_unheard_of(call);
+      return needed > context_->shape.nodes || causes.corrupted || causes.starting ||
+             causes.stalled || causes.overloaded || cluster_faulty || ahead || raced_with_drop ||
+             context_->may_have_stale_table(call);
     case ErrorCode::kBadRequest:
       return call.forged || std::max(call.w, call.r) > plan.config.replication_n;
     case ErrorCode::kDiskFull:
       return causes.no_space;
     case ErrorCode::kCorrupt:
-      return causes.damaged;
+      return causes.corrupted;
     case ErrorCode::kPurging:
       return plan.config.ttl_seconds > 0;
     case ErrorCode::kNotReady:
-      return causes.starting || cluster_troubled || ahead;
+      return causes.starting || cluster_faulty || ahead;
     case ErrorCode::kForbidden:  // checked by AccessOracle
       return call.user != kAdminUser;
     default:
@@ -44,13 +45,14 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
   }
 }
 
-void ErrorOracle::answered(const Call& call, const ClientError& error, const ErrorCauses& causes) {
-  context_->findings->evaluated(Property::kErrorsHaveCause, true);
+void ErrorOracle::on_response(const Call& call, const ClientError& error,
+                              const ErrorCauses& causes) {
+  context_->findings->record_check(Property::kErrorsHaveCause, true);
   if (has_cause(call, error, causes)) return;
-  context_->findings->violated(
+  context_->findings->record_violation(
       Property::kErrorsHaveCause,
       std::string("call ") + std::to_string(call.id) + " (" + to_string(call.operation) +
-          ") failed without a cause: " + http_word(error.code) + ", " + error.message);
+          ") failed without a cause: " + http_error_code(error.code) + ", " + error.message);
 }
 
 }  // namespace vordb::sim

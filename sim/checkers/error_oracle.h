@@ -11,14 +11,15 @@ namespace vordb::sim {
 struct ErrorCauses {
   bool starting = false;       // the target node was not serving yet
   bool no_space = false;       // a disk was full
-  bool damaged = false;        // data was corrupted, or a device returned an error
+  bool corrupted = false;      // data was corrupted, or a device returned an error
   bool stalled = false;        // a process or disk stalled for longer than requests wait
   bool clock_stepped = false;  // a wall clock was stepped
   // A node was or seemed down, slow or partitioned, or messages were lost.
   bool unreachable = false;
-  bool changing = false;    // a node joined, left or was replaced, or partitions were moving
-  bool outside = false;     // the target node was not a member
-  bool elsewhere = false;   // nodes may have used other owners instead of their local replica
+  bool membership_changing =
+      false;                // a node joined, left or was replaced, or partitions were moving
+  bool non_member = false;  // the target node was not a member
+  bool forwarded = false;   // nodes may have used other owners instead of their local replica
   bool overloaded = false;  // an open-loop load may have exceeded the capacity
 };
 
@@ -27,12 +28,12 @@ class ErrorOracle {
   explicit ErrorOracle(OracleContext& context) : context_(context) {}
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void answered(const Call& call, const ClientError& error, const ErrorCauses& causes);
+  void on_response(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
  private:
   bool has_cause(const Call& call, const ClientError& error, const ErrorCauses& causes) const;
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
 };
 
 }  // namespace vordb::sim

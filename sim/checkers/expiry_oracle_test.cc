@@ -7,41 +7,41 @@
 namespace vordb::sim::expiry_oracle_test {
 namespace {
 
-constexpr ClusterShape kAlone{1, true};
+constexpr ClusterShape kSingleNode{1, true};
 
 // Lets a key expire, completes a mutation on it, and then sets the clock back.
-void expire_and_step_back(History& h, Operation mutation, uint32_t bucket, bool acknowledged) {
+void expire_and_step_back(History& h, Operation mutation, uint32_t bucket, bool acked) {
   h.ok(mutation, bucket, 0);
   h.now_ms_ += 5'000;
   Call call = h.begin(mutation, bucket, 0);
   call.elements = {2};
   call = h.open(call);
   h.causes_.no_space = true;
-  if (acknowledged) {
+  if (acked) {
     h.end(call, {});
   } else {
-    h.refused(call, ErrorCode::kDiskFull);
+    h.reject(call, ErrorCode::kDiskFull);
   }
   h.now_ms_ -= 4'900;
 }
 
 TEST_CASE("oracles: an expired counter may reappear unless a later mutation was acknowledged") {
-  for (const bool acknowledged : {false, true}) {
-    History h(kAlone);
-    expire_and_step_back(h, Operation::kCounterIncrement, kShortCounter, acknowledged);
+  for (const bool acked : {false, true}) {
+    History h(kSingleNode);
+    expire_and_step_back(h, Operation::kCounterIncrement, kShortCounter, acked);
     CHECK(h.clean());
-    h.value(kShortCounter, 0, acknowledged ? 2 : 1);
-    CHECK(h.clean() == !acknowledged);
+    h.value(kShortCounter, 0, acked ? 2 : 1);
+    CHECK(h.clean() == !acked);
   }
 }
 
 TEST_CASE("oracles: an expired set may reappear unless a later mutation was acknowledged") {
-  for (const bool acknowledged : {false, true}) {
-    History h(kAlone);
-    expire_and_step_back(h, Operation::kSetAdd, kShortSet, acknowledged);
+  for (const bool acked : {false, true}) {
+    History h(kSingleNode);
+    expire_and_step_back(h, Operation::kSetAdd, kShortSet, acked);
     CHECK(h.clean());
     h.members(kShortSet, 0, {1});
-    CHECK(h.clean() == !acknowledged);
+    CHECK(h.clean() == !acked);
   }
 }
 
@@ -55,7 +55,7 @@ Call begin_and_wait(History& h, Operation mutation, uint32_t bucket) {
 
 TEST_CASE("oracles: a write may expire before its response arrives") {
   for (const uint32_t bucket : {kShortCounter, kCounter}) {
-    History h(kAlone);
+    History h(kSingleNode);
     const uint64_t at_ms = h.now_ms_;
     const Call call = begin_and_wait(h, Operation::kCounterIncrement, bucket);
     h.ok(Operation::kCounterIncrement, bucket, 0);
@@ -64,7 +64,7 @@ TEST_CASE("oracles: a write may expire before its response arrives") {
     CHECK(h.clean() == (bucket == kShortCounter));
   }
   for (const uint32_t bucket : {kShortSet, kSet}) {
-    History h(kAlone);
+    History h(kSingleNode);
     const uint64_t at_ms = h.now_ms_;
     const Call call = begin_and_wait(h, Operation::kSetAdd, bucket);
     Call other = h.begin(Operation::kSetAdd, bucket, 0);
@@ -79,7 +79,7 @@ TEST_CASE("oracles: a write may expire before its response arrives") {
 // The first of two mutations finds the key expired. The second renews it before the first is
 // acknowledged.
 TEST_CASE("oracles: a mutation may have found a key expired despite a concurrent renewal") {
-  History h(kAlone);
+  History h(kSingleNode);
   h.skew_ms_ = 1'500;
   h.ok(Operation::kCounterIncrement, kShortCounter, 0);
   h.now_ms_ += 500;
@@ -98,7 +98,7 @@ TEST_CASE("oracles: a mutation may have found a key expired despite a concurrent
 // A read finds the key expired while a mutation that may have renewed it is in flight. After that
 // mutation is acknowledged, the key is present again. This is impossible on a single node.
 TEST_CASE("oracles: a key that a quorum found expired may reappear after a concurrent renewal") {
-  for (const ClusterShape shape : {kAlone, ClusterShape{3, false}}) {
+  for (const ClusterShape shape : {kSingleNode, ClusterShape{3, false}}) {
     History h(shape);
     h.ok(Operation::kSetAdd, kStrictShortSet, 0);
     h.now_ms_ += 900;
@@ -118,9 +118,9 @@ TEST_CASE("oracles: a key that a quorum found expired may reappear after a concu
 
 TEST_CASE("oracles: on a single node, a timeout requires a long stall") {
   for (const bool stalled : {false, true}) {
-    History h(kAlone);
+    History h(kSingleNode);
     h.causes_.stalled = stalled;
-    h.refused(h.open(h.begin(Operation::kGet, kLww, 0)), ErrorCode::kUnavailable);
+    h.reject(h.open(h.begin(Operation::kGet, kLww, 0)), ErrorCode::kUnavailable);
     CHECK((stalled ? h.clean() : h.finds(Property::kErrorsHaveCause)));
   }
 }

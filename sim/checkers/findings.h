@@ -17,7 +17,7 @@ namespace vordb::sim {
 // checks.
 enum class Property : uint8_t {
   kRegisterValueWritten,    // I3 I9
-  kRegisterNotStale,        // I4
+  kRegisterLinearizable,    // I4
   kRegisterAckedSurvives,   // I1
   kRegisterUnknownSettles,  // I4
   kRegisterDeletedStays,    // I6
@@ -29,28 +29,28 @@ enum class Property : uint8_t {
   kSetContextRemoves,       // I3
   kSetExpiredHidden,        // I6
   kSetPagesOrdered,
-  kCounterExplained,      // I3
+  kCounterSumValid,       // I3
   kCounterAckedSurvives,  // I1
   kCounterResetStays,     // I6
   kCounterExpiredHidden,  // I6
-  kTokenOnce,
-  kTimestampsRise,  // I7
+  kRetryIdempotent,
+  kTimestampsMonotonic,  // I7
   kBucketPresence,
   kBucketDroppedStays,  // I6
   kKeysListed,
-  kAnsweredOnce,
-  kAnsweredInTime,
+  kRespondsOnce,
+  kRespondsInTime,
   kErrorsHaveCause,
   kRestarts,
-  kDotsUnique,    // I7
-  kClockGrows,    // I7
-  kAckedDurable,  // I1
-  kRecordsSound,  // I9
+  kDotsUnique,           // I7
+  kVnodeClockMonotonic,  // I7
+  kAckedDurable,         // I1
+  kRecordsIntact,        // I9
   kOneConfiguration,
   kClusterSettles,
   kConverged,  // I2
   kScrubAgrees,
-  kOperatorAnswered,
+  kAdminResponseValid,
   kQuorumReadSeesAck,  // I4
   kWeakValueWritten,   // I3
   kWeakExpiredHidden,  // I6
@@ -62,11 +62,11 @@ enum class Property : uint8_t {
   kTimestampsBounded,  // I7
   kMessagesExpected,
   kAssertionsHold,
-  kInTouch,
-  kTrueDiskStays,
+  kMembersConnected,
+  kCloneRejected,
   kOnlyAllowedServed,      // C31
-  kDeletedUserRefused,     // C31
-  kAllowedNotRefused,      // C31
+  kDeletedUserRejected,    // C31
+  kAllowedNotRejected,     // C31
   kUserChangesKept,        // C30
   kForgedContextRejected,  // C32
   kQuorumAvailable,        // I10
@@ -82,7 +82,7 @@ inline constexpr int kProperties = int(Property::kCanary) + 1;
 // The name of a property in reports, such as "register_not_stale".
 const char* to_string(Property property);
 // Returns nullopt if no property has this name.
-std::optional<Property> property_named(std::string_view name);
+std::optional<Property> find_property(std::string_view name);
 
 struct PropertyCount {
   uint64_t evaluated = 0;
@@ -99,17 +99,17 @@ struct Violation {
 
 class Findings {
  public:
-  void evaluated(Property property, bool relevant) {
+  void record_check(Property property, bool relevant) {
     PropertyCount& count = counts_[size_t(property)];
     ++count.evaluated;
     count.relevant += relevant;
   }
 
   // The run ends shortly after a violation. Only the first few messages are kept.
-  void violated(Property property, std::string text);
+  void record_violation(Property property, std::string text);
 
   // Sets the step and time that subsequent violations are recorded with.
-  void at(uint64_t step, uint64_t time_us) {
+  void set_position(uint64_t step, uint64_t time_us) {
     step_ = step;
     time_us_ = time_us;
   }

@@ -15,30 +15,30 @@ namespace vordb::sim {
 class KeyDeadline {
  public:
   // Record a mutation that certainly or possibly renewed the deadline.
-  void renewed(Span span, uint64_t low_ms, uint64_t high_ms) {
+  void on_renewal(Span span, uint64_t low_ms, uint64_t high_ms) {
     low_ms_ = std::max(low_ms_, low_ms);
     possible_high_ms_ = std::max(possible_high_ms_, high_ms);
     last_end_ = std::max(last_end_, span.end);
   }
-  void perhaps_renewed(Step end, uint64_t high_ms) {
+  void on_possible_renewal(Step end, uint64_t high_ms) {
     possible_high_ms_ = std::max(possible_high_ms_, high_ms);
     last_end_ = std::max(last_end_, end);
   }
   // Records a mutation with an unknown outcome that can no longer execute after `end`.
-  void ended_unknown(uint64_t call, Step end, uint64_t high_ms) {
-    mutation_ended(call);
-    perhaps_renewed(end, high_ms);
+  void on_unknown_outcome(uint64_t call, Step end, uint64_t high_ms) {
+    on_mutation_end(call);
+    on_possible_renewal(end, high_ms);
   }
-  void mutation_began(uint64_t call) { open_.push_back({call, low_ms_, std::nullopt}); }
+  void on_mutation_begin(uint64_t call) { open_.push_back({call, low_ms_, std::nullopt}); }
   // Like on_mutation_begin(), for a key that has certainly expired.
-  void mutation_began_on_expired(uint64_t call, Step begin) {
+  void on_mutation_begin_expired(uint64_t call, Step begin) {
     open_.push_back({call, low_ms_, Span{last_end_ + 1, begin}});
   }
   // If the mutation began on an expired key, returns the span in which the old contents were
   // cleared. The result applies only if the call was acknowledged: a node that rejected it or
   // crashed has not exposed its time, and may return the old contents again after its clock is set
   // back.
-  std::optional<Span> mutation_ended(uint64_t call) {
+  std::optional<Span> on_mutation_end(uint64_t call) {
     const auto at = find(call);
     if (at == open_.end()) return std::nullopt;
     const std::optional<Span> gone = at->gone;
@@ -47,40 +47,40 @@ class KeyDeadline {
   }
 
   // Whether every possible deadline has passed and no mutation is in flight.
-  bool surely_expired(NowBounds now) const {
+  bool is_certainly_expired(ClockBounds now) const {
     return last_end_ > 0 && open_.empty() && last_end_ != kNever && possible_high_ms_ < now.low_ms;
   }
   // Whether the key may have existed, if only through a mutation in flight, and may have expired.
-  bool perhaps_expired(NowBounds now) const {
+  bool may_have_expired(ClockBounds now) const {
     return (last_end_ > 0 || !open_.empty()) && low_ms_ <= now.high_ms;
   }
   // Whether the in-flight mutation `call` may have found the key expired. Ignores renewals since
   // the call began, because they may be ordered after it.
-  bool perhaps_found_expired(uint64_t call, NowBounds now) const {
+  bool may_have_found_expired(uint64_t call, ClockBounds now) const {
     const auto at = find(call);
     return (last_end_ > 0 || open_.size() > 1) && at != open_.end() && at->low_ms <= now.high_ms;
   }
 
   // Whether a renewal is concurrent with `read`. A quorum may then find the key expired although
   // another owner has just renewed it, and the key reappears for later reads.
-  bool may_be_renewed_behind(Span read) const { return !open_.empty() || last_end_ >= read.begin; }
+  bool has_concurrent_renewal(Span read) const { return !open_.empty() || last_end_ >= read.begin; }
 
   // The last step at which a mutation may have renewed the key.
   Step last_end() const { return last_end_; }
 
  private:
-  struct Open {
+  struct OpenMutation {
     uint64_t call;
     uint64_t low_ms;           // `low_ms_` when the call began
     std::optional<Span> gone;  // the span in which the expired contents were cleared
   };
 
-  std::vector<Open>::const_iterator find(uint64_t call) const {
+  std::vector<OpenMutation>::const_iterator find(uint64_t call) const {
     return std::find_if(open_.begin(), open_.end(),
-                        [call](const Open& one) { return one.call == call; });
+                        [call](const OpenMutation& mutation) { return mutation.call == call; });
   }
 
-  std::vector<Open> open_;  // mutations in flight
+  std::vector<OpenMutation> open_;  // mutations in flight
   uint64_t low_ms_ = 0;
   uint64_t possible_high_ms_ = 0;
   Step last_end_ = 0;

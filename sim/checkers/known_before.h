@@ -12,23 +12,23 @@ namespace vordb::sim {
 
 // `Value` must be ordered by <, and Value{} must be less than every recorded value.
 template <typename Value>
-class KnownBefore {
+class RunningMax {
  public:
-  void know(Step since, Value value) { recent_.push_back({since, std::move(value)}); }
+  void record(Step since, Value value) { recent_.push_back({since, std::move(value)}); }
 
-  Value before(Step begin) const {
+  Value max_before(Step begin) const {
     Value greatest = old_;
-    for (const Known& known : recent_) {
-      if (known.since < begin && greatest < known.value) greatest = known.value;
+    for (const Sample& sample : recent_) {
+      if (sample.since < begin && greatest < sample.value) greatest = sample.value;
     }
     return greatest;
   }
 
   // Later queries must not be for a step before `horizon`.
-  void forget_before(Step horizon) {
+  void prune_before(Step horizon) {
     if (recent_.empty()) return;
-    old_ = before(horizon);
-    std::erase_if(recent_, [&](const Known& known) { return known.since < horizon; });
+    old_ = max_before(horizon);
+    std::erase_if(recent_, [&](const Sample& sample) { return sample.since < horizon; });
   }
 
   void clear() {
@@ -37,12 +37,12 @@ class KnownBefore {
   }
 
  private:
-  struct Known {
+  struct Sample {
     Step since;
     Value value;
   };
   Value old_{};
-  std::vector<Known> recent_;
+  std::vector<Sample> recent_;
 };
 
 }  // namespace vordb::sim

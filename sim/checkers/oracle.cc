@@ -18,14 +18,14 @@ namespace vordb::sim {
 OracleContext::OracleContext(const Catalogue& plan, Findings& found, ClusterShape cluster)
     : catalogue(plan), findings(found), shape(cluster), losses(plan.buckets().size()) {}
 
-bool OracleContext::strict(uint32_t bucket) const {
-  if (alone()) return true;
+bool OracleContext::is_strict(uint32_t bucket) const {
+  if (is_single_node()) return true;
   const BucketPlan& plan = catalogue.bucket(bucket);
   const BucketConfig& config = plan.config;
   return !plan.churns && config.write_quorum + config.read_quorum > config.replication_n;
 }
 
-uint32_t OracleContext::carried_out_by(const Call& call) const {
+uint32_t OracleContext::executing_node(const Call& call) const {
   const BucketPlan& plan = catalogue.bucket(call.bucket);
   // Only the first owner executes a request with an idempotency key, and any sufficiently current
   // owner serves one with a causal token. A node's bucket table may also be stale.
@@ -35,7 +35,7 @@ uint32_t OracleContext::carried_out_by(const Call& call) const {
   const bool purges =
       call.is_mutation() && plan.config.ttl_seconds > 0 && plan.config.type != BucketType::kLww;
   const bool reads_one = call.is_mutation() || (plan.config.read_quorum == 1 && call.r <= 1);
-  return own && reads_one && !anywhere && !purges && !troubled ? call.node : kNodeUnknown;
+  return own && reads_one && !anywhere && !purges && !maybe_forwarded ? call.node : kNodeUnknown;
 }
 
 struct Oracles::Impl {
@@ -66,31 +66,31 @@ struct Oracles::Impl {
     errors.attach(context);
   }
 
-  Oracle& of_type(uint32_t bucket) {
-    const bool strict = context.strict(bucket);
+  Oracle& oracle_for(uint32_t bucket) {
+    const bool is_strict = context.is_strict(bucket);
     switch (context.catalogue.bucket(bucket).config.type) {
       case BucketType::kOrswot:
-        return strict ? static_cast<Oracle&>(sets) : weak_sets;
+        return is_strict ? static_cast<Oracle&>(sets) : weak_sets;
       case BucketType::kPnCounter:
-        return strict ? static_cast<Oracle&>(counters) : weak_counters;
+        return is_strict ? static_cast<Oracle&>(counters) : weak_counters;
       default:
-        return strict ? static_cast<Oracle&>(registers) : weak_registers;
+        return is_strict ? static_cast<Oracle&>(registers) : weak_registers;
     }
   }
 
-  void table_touched(const Call& call, Step step) {
-    if (!changes_table(call.operation)) return;
-    context.losses[call.bucket].changed = std::max(context.losses[call.bucket].changed, step);
+  void record_table_change(const Call& call, Step step) {
+    if (!changes_bucket_table(call.operation)) return;
+    context.losses[call.bucket].changed_at = std::max(context.losses[call.bucket].changed_at, step);
   }
 
-  void drop_began(const Call& call) {
+  void on_drop_begin(const Call& call) {
     OracleContext::Losses& losses = context.losses[call.bucket];
     ++losses.open_drops;
-    losses.drops_known = kNever;
-    of_type(call.bucket).drop_began(call);
+    losses.drops_propagated = kNever;
+    oracle_for(call.bucket).on_drop_begin(call);
   }
 
-  void drop_ended(const Call& call, Step end) {
+  void on_drop_end(const Call& call, Step end) {
     OracleContext::Losses& losses = context.losses[call.bucket];
     --losses.open_drops;
     losses.last_drop_end = std::max(losses.last_drop_end, end);
@@ -117,129 +117,130 @@ void Oracles::attach(Findings& findings) { impl_->attach(findings); }
 
 Oracles::~Oracles() = default;
 
-void Oracles::began(const Call& call) {
-  impl_->table_touched(call, call.span.begin);
-  impl_->buckets.began(call);
-  if (row_of(call.operation).of_key) impl_->of_type(call.bucket).began(call);
-  if (call.operation == Operation::kDeleteBucket) impl_->drop_began(call);
+void Oracles::on_begin(const Call& call) {
+  impl_->record_table_change(call, call.span.begin);
+  impl_->buckets.on_begin(call);
+  if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_begin(call);
+  if (call.operation == Operation::kDeleteBucket) impl_->on_drop_begin(call);
 }
 
-void Oracles::answered(const Call& call, const ClientReply& reply, const ErrorCauses& causes) {
-  impl_->table_touched(call, call.span.end);
-  impl_->context.troubled =
-      causes.starting || causes.no_space || causes.damaged || causes.elsewhere;
+void Oracles::on_response(const Call& call, const ClientReply& reply, const ErrorCauses& causes) {
+  impl_->record_table_change(call, call.span.end);
+  impl_->context.maybe_forwarded =
+      causes.starting || causes.no_space || causes.corrupted || causes.forwarded;
   if (reply.kind == ClientReply::Kind::kError) {
-    impl_->errors.answered(call, reply.error, causes);
-    impl_->buckets.refused(call, reply.error.code);
-    if (row_of(call.operation).of_key) impl_->of_type(call.bucket).refused(call);
+    impl_->errors.on_response(call, reply.error, causes);
+    impl_->buckets.on_rejected(call, reply.error.code);
+    if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_rejected(call);
     if (call.operation == Operation::kDeleteBucket) {
-      impl_->of_type(call.bucket).drop_ended(call, true);
-      impl_->drop_ended(call, 0);
+      impl_->oracle_for(call.bucket).on_drop_end(call, true);
+      impl_->on_drop_end(call, 0);
     }
     return;
   }
-  impl_->buckets.answered(call, reply);
-  if (row_of(call.operation).of_key) {
-    impl_->of_type(call.bucket).answered(call, reply);
-    if (call.is_mutation()) impl_->timestamps.answered(call, reply);
-    if (call.audits) impl_->audit.answered(call, reply);
+  impl_->buckets.on_response(call, reply);
+  if (row_of(call.operation).is_key_op) {
+    impl_->oracle_for(call.bucket).on_response(call, reply);
+    if (call.is_mutation()) impl_->timestamps.on_response(call, reply);
+    if (call.is_audit) impl_->audit.on_response(call, reply);
   }
   if (call.operation == Operation::kDeleteBucket) {
-    impl_->of_type(call.bucket).drop_ended(call, false);
-    impl_->drop_ended(call, call.span.end);
+    impl_->oracle_for(call.bucket).on_drop_end(call, false);
+    impl_->on_drop_end(call, call.span.end);
   }
   if (!call.request_token.empty() && call.crossed_crash)
-    impl_->context.findings->evaluated(Property::kTokenOnce, true);
+    impl_->context.findings->record_check(Property::kRetryIdempotent, true);
 }
 
-void Oracles::attempt_failed(const Call& call, const ClientError& error,
-                             const ErrorCauses& causes) {
-  impl_->errors.answered(call, error, causes);
+void Oracles::on_attempt_failed(const Call& call, const ClientError& error,
+                                const ErrorCauses& causes) {
+  impl_->errors.on_response(call, error, causes);
 }
 
-void Oracles::lost_sight(const Call& call, Step end) {
-  impl_->table_touched(call, end);
-  impl_->buckets.lost_sight(call, end);
-  if (row_of(call.operation).of_key) impl_->of_type(call.bucket).lost_sight(call, end);
+void Oracles::on_indeterminate(const Call& call, Step end) {
+  impl_->record_table_change(call, end);
+  impl_->buckets.on_indeterminate(call, end);
+  if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_indeterminate(call, end);
   if (call.operation == Operation::kDeleteBucket) {
-    impl_->of_type(call.bucket).drop_lost_sight(call, end);
-    impl_->drop_ended(call, end);
+    impl_->oracle_for(call.bucket).on_drop_indeterminate(call, end);
+    impl_->on_drop_end(call, end);
   }
 }
 
-void Oracles::carried_out(const Call& call, Step end) {
-  if (row_of(call.operation).of_key) impl_->of_type(call.bucket).carried_out(call, end);
+void Oracles::on_drained(const Call& call, Step end) {
+  if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_drained(call, end);
 }
 
-std::shared_ptr<const Promise> Oracles::promise_of(const Call& call, const ClientReply& reply) {
-  return impl_->of_type(call.bucket).promise_of(call, reply);
+std::shared_ptr<const SessionGuarantee> Oracles::guarantee_of(const Call& call,
+                                                              const ClientReply& reply) {
+  return impl_->oracle_for(call.bucket).guarantee_of(call, reply);
 }
 
-void Oracles::disks_lost(Step step, uint32_t disks) {
+void Oracles::on_disks_lost(Step step, uint32_t disks) {
   for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
     if (impl_->context.catalogue.bucket(bucket).config.write_quorum > disks) continue;
-    impl_->context.losses[bucket].doubted = step;
-    impl_->of_type(bucket).doubted(bucket);
+    impl_->context.losses[bucket].disks_lost_at = step;
+    impl_->oracle_for(bucket).on_possible_loss(bucket);
   }
 }
 
-void Oracles::repeated(const Call& call, const ClientReply& first, const ClientReply& second) {
+void Oracles::on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second) {
   Findings& findings = impl_->context.findings;
-  findings.evaluated(Property::kTokenOnce, true);
+  findings.record_check(Property::kRetryIdempotent, true);
   if (second.kind == ClientReply::Kind::kOk && second.timestamp_ms == first.timestamp_ms) return;
-  findings.violated(
-      Property::kTokenOnce,
+  findings.record_violation(
+      Property::kRetryIdempotent,
       "call " + std::to_string(call.id) + " was resent with the same idempotency key and got " +
           (second.kind == ClientReply::Kind::kError ? second.error.message
                                                     : std::to_string(second.timestamp_ms)) +
           " instead of " + std::to_string(first.timestamp_ms));
 }
 
-void Oracles::listed(const Call& call, const std::vector<std::string>& names) {
+void Oracles::on_listing(const Call& call, const std::vector<std::string>& names) {
   Findings& findings = impl_->context.findings;
-  impl_->buckets.seen(call, true);
+  impl_->buckets.check_data_call(call, true);
   const BucketPlan& plan = impl_->context.catalogue.bucket(call.bucket);
-  const Oracle& oracle = impl_->of_type(call.bucket);
+  const Oracle& oracle = impl_->oracle_for(call.bucket);
   // In a cluster, a listing queries one owner per partition, which may lack recent writes.
-  const bool exact = impl_->context.alone() || call.audits;
+  const bool exact = impl_->context.is_single_node() || call.is_audit;
   // If the bucket is recreated between two pages, its keys map to other partitions and may repeat.
   const bool once = !impl_->buckets.may_have_changed(call);
   std::vector<bool> named(plan.keys, false);
   for (const std::string& name : names) {
     const auto key = Catalogue::key_index(name);
     if (!key.has_value() || *key >= plan.keys || (named[*key] && once)) {
-      findings.violated(Property::kKeysListed,
-                        "call " + std::to_string(call.id) + " lists " + name +
-                            (key.has_value() ? " twice" : ", which was never written"));
+      findings.record_violation(Property::kKeysListed,
+                                "call " + std::to_string(call.id) + " lists " + name +
+                                    (key.has_value() ? " twice" : ", which was never written"));
       return;
     }
     named[*key] = true;
   }
   for (uint32_t key = 0; key < plan.keys; ++key) {
-    findings.evaluated(Property::kKeysListed, named[key]);
+    findings.record_check(Property::kKeysListed, named[key]);
     if (!exact) continue;
     if (named[key] ? oracle.may_list(call, key) : oracle.may_omit(call, key)) continue;
-    findings.violated(Property::kKeysListed,
-                      "call " + std::to_string(call.id) + " on bucket " + plan.config.name +
-                          (named[key] ? " lists key " : " omits key ") + std::to_string(key) +
-                          " of " + std::to_string(names.size()));
+    findings.record_violation(Property::kKeysListed,
+                              "call " + std::to_string(call.id) + " on bucket " + plan.config.name +
+                                  (named[key] ? " lists key " : " omits key ") +
+                                  std::to_string(key) + " of " + std::to_string(names.size()));
   }
 }
 
-bool Oracles::surely_there(uint32_t bucket, uint32_t key) const {
-  return impl_->context.strict(bucket) ? impl_->registers.surely_there(bucket, key)
-                                       : impl_->weak_registers.surely_there(bucket, key);
+bool Oracles::is_certainly_present(uint32_t bucket, uint32_t key) const {
+  return impl_->context.is_strict(bucket) ? impl_->registers.is_certainly_present(bucket, key)
+                                          : impl_->weak_registers.is_certainly_present(bucket, key);
 }
 
-void Oracles::time_passed(Step step, uint64_t now_us, bool calm) {
-  impl_->buckets.time_passed(step, now_us, calm);
+void Oracles::on_tick(Step step, uint64_t now_us, bool quiescent) {
+  impl_->buckets.on_tick(step, now_us, quiescent);
 }
 
-void Oracles::all_known(Step step) { impl_->buckets.known_until(step, step); }
+void Oracles::on_converged(Step step) { impl_->buckets.mark_propagated(step, step); }
 
-void Oracles::crashed(Step step) { impl_->context.last_crash = step; }
+void Oracles::on_crash(Step step) { impl_->context.last_crash = step; }
 
-void Oracles::forget_before(Step horizon) {
+void Oracles::prune_before(Step horizon) {
   impl_->context.horizon = std::max(impl_->context.horizon, horizon);
 }
 

@@ -39,40 +39,40 @@ struct OracleContext {
   OracleContext(const Catalogue& plan, Findings& found, ClusterShape cluster);
 
   const Catalogue& catalogue;
-  Bound<Findings> findings;
+  BoundRef<Findings> findings;
   const ClusterShape shape;
   Step last_crash = 0;
   // Whether the call being checked may have been forwarded to another owner, for example because
   // its node was starting, low on space or corrupted.
-  bool troubled = false;
+  bool maybe_forwarded = false;
   Step horizon = 0;  // every call still open began at this step or later
   // Changes to the bucket table before this step have reached every node.
-  Step table_known = 0;
+  Step table_propagated = 0;
 
   struct Losses {  // events that may have removed data from one bucket
     uint32_t open_drops = 0;
     Step last_drop_end = 0;
-    Step drops_known = 0;  // step since which all drops have reached every node, or kNever
-    Step doubted = 0;      // step of the last loss of disks
-    Step changed = 0;      // step of the last creation or drop
+    Step drops_propagated = 0;  // step since which all drops have reached every node, or kNever
+    Step disks_lost_at = 0;     // step of the last loss of disks
+    Step changed_at = 0;        // step of the last creation or drop
   };
   std::vector<Losses> losses;
 
-  bool alone() const { return shape.nodes == 1; }
+  bool is_single_node() const { return shape.nodes == 1; }
   // Whether reads of the bucket must see every write acknowledged before they began. In a cluster
   // this excludes buckets that are dropped and recreated, because a node with a stale bucket table
   // may respond from the old bucket.
-  bool strict(uint32_t bucket) const;
+  bool is_strict(uint32_t bucket) const;
   uint64_t ttl_ms(const Call& call) const {
     return catalogue.bucket(call.bucket).config.ttl_seconds * 1000;
   }
   // Returns the node that certainly executed this mutation or served this read from its own
   // replica, or kNodeUnknown if another node may have.
-  uint32_t carried_out_by(const Call& call) const;
+  uint32_t executing_node(const Call& call) const;
   // Whether the creation or deletion of the call's bucket may not have reached every node yet.
-  bool may_be_unheard_of(const Call& call) const {
-    const Step changed = losses[call.bucket].changed;
-    return !alone() && (changed >= call.span.begin || changed > table_known);
+  bool may_have_stale_table(const Call& call) const {
+    const Step changed = losses[call.bucket].changed_at;
+    return !is_single_node() && (changed >= call.span.begin || changed > table_propagated);
   }
   // Whether the bucket was dropped after `last_write`, so that no earlier write may be visible.
   bool dropped_since(const Call& call, Step last_write) const {
@@ -81,7 +81,8 @@ struct OracleContext {
   // Whether the call's effect may have been lost with a dropped bucket or a lost disk.
   bool may_be_lost(const Call& call) const {
     const Losses& of_bucket = losses[call.bucket];
-    return call.span.begin <= of_bucket.drops_known || call.span.begin <= of_bucket.doubted;
+    return call.span.begin <= of_bucket.drops_propagated ||
+           call.span.begin <= of_bucket.disks_lost_at;
   }
 };
 
@@ -90,30 +91,30 @@ struct OracleContext {
 class Oracle {
  public:
   virtual ~Oracle() = default;
-  virtual void began(const Call& call) = 0;
+  virtual void on_begin(const Call& call) = 0;
   // The call succeeded.
-  virtual void answered(const Call& call, const ClientReply& reply) = 0;
+  virtual void on_response(const Call& call, const ClientReply& reply) = 0;
   // The call had no effect and never will.
-  virtual void refused(const Call& call) = 0;
+  virtual void on_rejected(const Call& call) = 0;
   // The call took effect up to step `end`, or never will.
-  virtual void lost_sight(const Call& call, Step end) = 0;
+  virtual void on_indeterminate(const Call& call, Step end) = 0;
   // A mutation without a response is no longer queued anywhere. If it was executed, that happened
   // before `end`, so it affects no later write. Its effect may still be propagating until
   // on_indeterminate().
-  virtual void carried_out(const Call& call, Step end) = 0;
+  virtual void on_drained(const Call& call, Step end) = 0;
 
   // Returns the guarantee implied by the response's causal token, including the call's own
   // `guarantee`. Returns null if the regular checks already cover it.
-  virtual std::shared_ptr<const Promise> promise_of(const Call&, const ClientReply&) {
+  virtual std::shared_ptr<const SessionGuarantee> guarantee_of(const Call&, const ClientReply&) {
     return nullptr;
   }
   // The writes acknowledged in this bucket so far may have been lost.
-  virtual void doubted(uint32_t) {}
+  virtual void on_possible_loss(uint32_t) {}
 
   // `call` deletes its bucket, and with it all keys.
-  virtual void drop_began(const Call& call) = 0;
-  virtual void drop_ended(const Call& call, bool refused) = 0;
-  virtual void drop_lost_sight(const Call& call, Step end) = 0;
+  virtual void on_drop_begin(const Call& call) = 0;
+  virtual void on_drop_end(const Call& call, bool rejected) = 0;
+  virtual void on_drop_indeterminate(const Call& call, Step end) = 0;
 
   // Whether a complete listing of the bucket within `call`'s span may include, or omit, the key.
   virtual bool may_list(const Call& call, uint32_t key) const = 0;
@@ -131,41 +132,41 @@ class Oracles {
   void attach(Findings& findings);
   Oracles& operator=(const Oracles&) = delete;
 
-  void began(const Call& call);
+  void on_begin(const Call& call);
 
   // Reports the final response: success, or an error that guarantees that the call has no effect.
-  void answered(const Call& call, const ClientReply& reply, const ErrorCauses& causes);
+  void on_response(const Call& call, const ClientReply& reply, const ErrorCauses& causes);
 
-  void lost_sight(const Call& call, Step end);
-  void carried_out(const Call& call, Step end);
-  std::shared_ptr<const Promise> promise_of(const Call& call, const ClientReply& reply);
+  void on_indeterminate(const Call& call, Step end);
+  void on_drained(const Call& call, Step end);
+  std::shared_ptr<const SessionGuarantee> guarantee_of(const Call& call, const ClientReply& reply);
   // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
-  void disks_lost(Step step, uint32_t disks);
+  void on_disks_lost(Step step, uint32_t disks);
 
   // An attempt failed, but the call stays open: it is retried, or its outcome is unknown.
-  void attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);
+  void on_attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
   // A call that was acknowledged with `first` was resent with the same idempotency key and got
   // `second`.
-  void repeated(const Call& call, const ClientReply& first, const ClientReply& second);
+  void on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second);
 
   // Checks a complete listing of a bucket. `keys` holds all its pages.
-  void listed(const Call& call, const std::vector<std::string>& keys);
+  void on_listing(const Call& call, const std::vector<std::string>& keys);
 
-  void crashed(Step step);
+  void on_crash(Step step);
 
   // Called several times per second. `quiescent` means that since the previous tick every node was
   // up and reachable, and no node was joining or leaving.
-  void time_passed(Step step, uint64_t now_us, bool calm);
+  void on_tick(Step step, uint64_t now_us, bool quiescent);
 
   // All writes have reached all their replicas, and the final audit begins.
-  void all_known(Step step);
+  void on_converged(Step step);
 
   // Whether a register certainly holds a value: no delete or drop can have followed the latest put.
-  bool surely_there(uint32_t bucket, uint32_t key) const;
+  bool is_certainly_present(uint32_t bucket, uint32_t key) const;
 
   // Every call still open began at this step or later.
-  void forget_before(Step horizon);
+  void prune_before(Step horizon);
 
  private:
   struct Impl;

@@ -36,21 +36,21 @@ TEST_CASE("cluster oracles: in the audit, weak buckets return all acknowledged w
   lost.audit();
   lost.members(kSet, 2, {});
   CHECK(lost.finds(Property::kAuditKeepsAcked));
-  for (const int64_t shown : {1, 2, 3}) {
+  for (const int64_t returned : {1, 2, 3}) {
     History sum;
     sum.ok(Operation::kCounterIncrement, kCounter, 0);
     sum.ok(Operation::kCounterIncrement, kCounter, 1);
     sum.audit();
-    sum.value(kCounter, 2, shown);
-    CHECK(sum.clean() == (shown == 2));
+    sum.value(kCounter, 2, returned);
+    CHECK(sum.clean() == (returned == 2));
   }
-  for (const int64_t shown : {0, 1, 2}) {
+  for (const int64_t returned : {0, 1, 2}) {
     History sum;
     sum.ok(Operation::kCounterIncrement, kCounter, 0);
-    sum.lose(sum.open(sum.begin(Operation::kCounterIncrement, kCounter, 1)));
+    sum.mark_indeterminate(sum.open(sum.begin(Operation::kCounterIncrement, kCounter, 1)));
     sum.audit();
-    sum.value(kCounter, 2, shown);
-    CHECK(sum.clean() == (shown > 0));
+    sum.value(kCounter, 2, returned);
+    CHECK(sum.clean() == (returned > 0));
   }
 }
 
@@ -93,13 +93,13 @@ TEST_CASE("cluster oracles: losing disks may lose only writes whose quorum they 
   for (const uint32_t bucket : {kSet, kStrictSet}) {
     History h({3, false});
     h.ok(Operation::kSetAdd, bucket, 0);
-    h.oracles_.disks_lost(++h.step_, 1);
+    h.oracles_.on_disks_lost(++h.step_, 1);
     h.audit();
     h.members(bucket, 1, {});
     CHECK(h.clean() == (bucket == kSet));
   }
   History later({3, false});
-  later.oracles_.disks_lost(++later.step_, 1);
+  later.oracles_.on_disks_lost(++later.step_, 1);
   later.ok(Operation::kSetAdd, kSet, 0);
   later.audit();
   later.members(kSet, 1, {});
@@ -115,7 +115,7 @@ TEST_CASE("cluster oracles: data in weak buckets expires at its deadline and not
   History early;
   early.ok(Operation::kPut, kShortLww, 0);
   early.now_ms_ += 500;
-  early.nothing(Operation::kGet, kShortLww, 0);
+  early.not_found(Operation::kGet, kShortLww, 0);
   CHECK(early.finds(Property::kNodeReadsOwn));
   History set;
   set.ok(Operation::kSetAdd, kShortSet, 0);
@@ -140,7 +140,7 @@ TEST_CASE("cluster oracles: data in weak buckets expires at its deadline and not
   ahead.skew_ms_ = 1'000;
   ahead.ok(Operation::kPut, kShortLww, 0);
   ahead.now_ms_ += 500;
-  ahead.nothing(Operation::kGet, kShortLww, 1);
+  ahead.not_found(Operation::kGet, kShortLww, 1);
   CHECK(ahead.clean());
 }
 
@@ -148,12 +148,12 @@ TEST_CASE("cluster oracles: a bucket change may take ten seconds to reach a node
   for (const uint64_t seconds : {1u, 12u}) {
     History h;
     h.ok(Operation::kCreateBucket, kNamed, 0);
-    h.calm_s(seconds);
-    h.refused(h.open(h.begin(Operation::kPut, kNamed, 1)), ErrorCode::kBucketNotFound);
+    h.pass_quiescent_s(seconds);
+    h.reject(h.open(h.begin(Operation::kPut, kNamed, 1)), ErrorCode::kBucketNotFound);
     CHECK((seconds == 1 ? h.clean() : h.finds(Property::kBucketPresence)));
   }
   History never;
-  never.calm_s(12);
+  never.pass_quiescent_s(12);
   never.ok(Operation::kPut, kNamed, 0);
   CHECK(never.finds(Property::kBucketPresence));
   History twice;
@@ -181,7 +181,7 @@ TEST_CASE("cluster oracles: a dropped bucket's data eventually disappears, and n
   kept.ok(Operation::kCreateBucket, kChurnSet, 0);
   kept.ok(Operation::kDeleteBucket, kChurnSet, 0);
   kept.ok(Operation::kCreateBucket, kChurnSet, 0);
-  kept.calm_s(12);
+  kept.pass_quiescent_s(12);
   kept.ok(Operation::kSetAdd, kChurnSet, 0);
   kept.audit();
   kept.members(kChurnSet, 1, {});
@@ -203,7 +203,7 @@ TEST_CASE(
       h.ok(Operation::kPut, bucket, 0, h.now_ms_ + 50);
       h.ok(Operation::kPut, bucket, node, h.now_ms_ + 10);
       const bool rises = bucket == kStrictLww || node == 0;
-      CHECK((rises ? h.finds(Property::kTimestampsRise) : h.clean()));
+      CHECK((rises ? h.finds(Property::kTimestampsMonotonic) : h.clean()));
     }
   }
 }
@@ -212,21 +212,21 @@ TEST_CASE("cluster oracles: an error requires a matching fault in the cluster") 
   for (const int cause : {0, 1, 2, 3}) {
     History h;
     h.causes_.unreachable = cause == 1;
-    h.causes_.changing = cause == 2;
-    h.causes_.outside = cause == 3;
-    h.refused(h.open(h.begin(Operation::kPut, kStrictLww, 0)), ErrorCode::kUnavailable);
+    h.causes_.membership_changing = cause == 2;
+    h.causes_.non_member = cause == 3;
+    h.reject(h.open(h.begin(Operation::kPut, kStrictLww, 0)), ErrorCode::kUnavailable);
     CHECK((cause == 0 ? h.finds(Property::kErrorsHaveCause) : h.clean()));
   }
   for (const uint64_t seconds : {1u, 12u}) {
     History young;
     young.ok(Operation::kCreateBucket, kNamed, 0);
-    young.calm_s(seconds);
-    young.refused(young.open(young.begin(Operation::kPut, kNamed, 1)), ErrorCode::kUnavailable);
+    young.pass_quiescent_s(seconds);
+    young.reject(young.open(young.begin(Operation::kPut, kNamed, 1)), ErrorCode::kUnavailable);
     CHECK((seconds == 1 ? young.clean() : young.finds(Property::kErrorsHaveCause)));
   }
   History corrupt;
   corrupt.causes_.unreachable = true;
-  corrupt.refused(corrupt.open(corrupt.begin(Operation::kPut, kLww, 0)), ErrorCode::kCorrupt);
+  corrupt.reject(corrupt.open(corrupt.begin(Operation::kPut, kLww, 0)), ErrorCode::kCorrupt);
   CHECK(corrupt.finds(Property::kErrorsHaveCause));
 }
 
@@ -234,7 +234,7 @@ TEST_CASE("cluster oracles: a listing may be stale, but is complete in the audit
   const auto list = [](History& h, std::vector<std::string> keys) {
     Call call = h.open(h.begin(Operation::kListKeys, kLww, 1));
     call.span.end = ++h.step_;
-    h.oracles_.listed(call, keys);
+    h.oracles_.on_listing(call, keys);
   };
   History h;
   h.ok(Operation::kPut, kLww, 0);

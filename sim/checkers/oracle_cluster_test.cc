@@ -16,7 +16,7 @@ TEST_CASE("cluster oracles: a strict read through another node sees acknowledged
   CHECK(stale.finds(Property::kQuorumReadSeesAck));
   History lost;
   lost.ok(Operation::kPut, kStrictLww, 0);
-  lost.nothing(Operation::kGet, kStrictLww, 2);
+  lost.not_found(Operation::kGet, kStrictLww, 2);
   CHECK(lost.finds(Property::kQuorumReadSeesAck));
   History set;
   set.ok(Operation::kSetAdd, kStrictSet, 0);
@@ -34,33 +34,33 @@ TEST_CASE("cluster oracles: a strict read through another node sees acknowledged
 }
 
 TEST_CASE("cluster oracles: quorum reads are monotonic, even for unacknowledged writes") {
-  for (const bool back : {false, true}) {
+  for (const bool regress : {false, true}) {
     History reg;
     const Call old = reg.ok(Operation::kPut, kStrictLww, 0);
     const Call open = reg.open(reg.begin(Operation::kPut, kStrictLww, 1));
     reg.get(kStrictLww, 2, open.id);
-    reg.get(kStrictLww, 0, back ? old.id : open.id);
-    CHECK(reg.clean() != back);
+    reg.get(kStrictLww, 0, regress ? old.id : open.id);
+    CHECK(reg.clean() != regress);
     History set;
     set.open(set.begin(Operation::kSetAdd, kStrictSet, 1));
     set.members(kStrictSet, 2, {1});
-    set.members(kStrictSet, 0, back ? std::vector<uint32_t>{} : std::vector<uint32_t>{1});
-    CHECK(set.clean() != back);
+    set.members(kStrictSet, 0, regress ? std::vector<uint32_t>{} : std::vector<uint32_t>{1});
+    CHECK(set.clean() != regress);
     History counter;
     counter.ok(Operation::kCounterIncrement, kStrictCounter, 0);
     Call more = counter.begin(Operation::kCounterIncrement, kStrictCounter, 1);
     more.amount = 7;
     counter.open(more);
     counter.value(kStrictCounter, 2, 8);
-    counter.value(kStrictCounter, 0, back ? 1 : 8);
-    CHECK(counter.clean() != back);
+    counter.value(kStrictCounter, 0, regress ? 1 : 8);
+    CHECK(counter.clean() != regress);
   }
-  History refused;
-  const Call add = refused.open(refused.begin(Operation::kCounterIncrement, kStrictCounter, 0));
-  refused.value(kStrictCounter, 1, 1);
-  refused.causes_.no_space = true;
-  refused.refused(add, ErrorCode::kDiskFull);
-  CHECK(refused.finds(Property::kCounterExplained));
+  History rejected;
+  const Call add = rejected.open(rejected.begin(Operation::kCounterIncrement, kStrictCounter, 0));
+  rejected.value(kStrictCounter, 1, 1);
+  rejected.causes_.no_space = true;
+  rejected.reject(add, ErrorCode::kDiskFull);
+  CHECK(rejected.finds(Property::kCounterSumValid));
 }
 
 TEST_CASE(
@@ -78,7 +78,7 @@ TEST_CASE(
   CHECK_FALSE(late.clean());
   History settled;
   const Call lost = settled.open(settled.begin(Operation::kPut, kStrictLww, 1));
-  settled.lose(lost);
+  settled.mark_indeterminate(lost);
   const Call put = settled.ok(Operation::kPut, kStrictLww, 0);
   settled.get(kStrictLww, 0, put.id);
   settled.get(kStrictLww, 0, lost.id);
@@ -86,34 +86,34 @@ TEST_CASE(
 }
 
 TEST_CASE("cluster oracles: a drained removal does not affect later adds") {
-  for (const bool carried_out : {false, true}) {
+  for (const bool drained : {false, true}) {
     History h;
     h.ok(Operation::kSetAdd, kStrictSet, 0);
     Call remove = h.open(h.begin(Operation::kSetRemove, kStrictSet, 1));
-    if (carried_out) h.carry_out(remove);
+    if (drained) h.drain(remove);
     h.members(kStrictSet, 0, {1});
     h.ok(Operation::kSetAdd, kStrictSet, 0);
     CHECK(h.clean());
     h.members(kStrictSet, 0, {});
-    CHECK(h.clean() != carried_out);
+    CHECK(h.clean() != drained);
   }
-  for (const bool carried_out : {false, true}) {
+  for (const bool drained : {false, true}) {
     History h;
     h.ok(Operation::kCounterIncrement, kStrictCounter, 0);
     Call reset = h.open(h.begin(Operation::kDelete, kStrictCounter, 1));
-    if (carried_out) h.carry_out(reset);
+    if (drained) h.drain(reset);
     h.value(kStrictCounter, 0, 1);
     h.ok(Operation::kCounterIncrement, kStrictCounter, 0);
     h.value(kStrictCounter, 0, 2);
     h.value(kStrictCounter, 0, 1);
     CHECK(h.clean());
-    h.nothing(Operation::kCounterValue, kStrictCounter, 0);
-    CHECK(h.clean() != carried_out);
+    h.not_found(Operation::kCounterValue, kStrictCounter, 0);
+    CHECK(h.clean() != drained);
   }
 }
 
 TEST_CASE("cluster oracles: a removal with another node's token removes only the adds it covers") {
-  for (const bool of_all : {false, true}) {
+  for (const bool whole_key : {false, true}) {
     History h;
     h.ok(Operation::kSetAdd, kStrictSet, 0);
     Call origin = h.begin(Operation::kSetMembers, kStrictSet, 1);
@@ -121,10 +121,10 @@ TEST_CASE("cluster oracles: a removal with another node's token removes only the
     Call remove = h.begin(Operation::kSetRemove, kStrictSet, 2);
     remove.context = "token";
     remove.context_origin = origin.span;
-    remove.context_of_all = of_all;
+    remove.context_of_whole_key = whole_key;
     h.end(h.open(remove), {});
     h.members(kStrictSet, 2, {1});
-    CHECK(h.clean() != of_all);
+    CHECK(h.clean() != whole_key);
   }
 }
 
@@ -133,24 +133,24 @@ TEST_CASE("cluster oracles: a weak read may be stale, but returns only written d
   const Call first = old.ok(Operation::kPut, kLww, 0);
   old.ok(Operation::kPut, kLww, 0);
   old.get(kLww, 1, first.id);
-  old.nothing(Operation::kGet, kLww, 2);
+  old.not_found(Operation::kGet, kLww, 2);
   CHECK(old.clean());
   History invented;
   invented.get(kLww, 0, 7);
   CHECK(invented.finds(Property::kWeakValueWritten));
-  History refused;
-  const Call put = refused.open(refused.begin(Operation::kPut, kLww, 0));
-  refused.causes_.unreachable = true;
-  refused.refused(put, ErrorCode::kUnavailable);
-  CHECK(refused.clean());
-  refused.get(kLww, 1, put.id);
-  CHECK(refused.finds(Property::kWeakValueWritten));
+  History rejected;
+  const Call put = rejected.open(rejected.begin(Operation::kPut, kLww, 0));
+  rejected.causes_.unreachable = true;
+  rejected.reject(put, ErrorCode::kUnavailable);
+  CHECK(rejected.clean());
+  rejected.get(kLww, 1, put.id);
+  CHECK(rejected.finds(Property::kWeakValueWritten));
   History member;
   member.members(kSet, 0, {1});
   CHECK(member.finds(Property::kWeakValueWritten));
   History sum;
   sum.ok(Operation::kCounterIncrement, kCounter, 0);
-  sum.nothing(Operation::kCounterValue, kCounter, 1);
+  sum.not_found(Operation::kCounterValue, kCounter, 1);
   CHECK(sum.clean());
   sum.value(kCounter, 1, 2);
   CHECK(sum.finds(Property::kWeakValueWritten));
@@ -180,7 +180,7 @@ TEST_CASE("cluster oracles: a node returns the writes that it acknowledged") {
   CHECK(removed.finds(Property::kNodeReadsOwn));
   History sum;
   sum.ok(Operation::kCounterIncrement, kCounter, 0);
-  sum.nothing(Operation::kCounterValue, kCounter, 0);
+  sum.not_found(Operation::kCounterValue, kCounter, 0);
   CHECK(sum.finds(Property::kNodeReadsOwn));
   // A node that is starting may have forwarded the write to another owner.
   History starting;
@@ -191,7 +191,7 @@ TEST_CASE("cluster oracles: a node returns the writes that it acknowledged") {
   CHECK(starting.clean());
   // Failures and restarts of other nodes do not weaken the guarantee.
   History others;
-  others.causes_.changing = others.causes_.unreachable = true;
+  others.causes_.membership_changing = others.causes_.unreachable = true;
   others.ok(Operation::kSetAdd, kSet, 0);
   others.members(kSet, 0, {});
   CHECK(others.finds(Property::kNodeReadsOwn));
@@ -216,7 +216,7 @@ TEST_CASE("cluster oracles: a read sees the writes that its causal token covers"
   monotonic.now_ms_ += 5;
   const Call seen = monotonic.ok(Operation::kPut, kLww, 0);
   const Call read = monotonic.get(kLww, 1, seen.id, &seen);
-  monotonic.nothing(Operation::kGet, kLww, 2, &read);
+  monotonic.not_found(Operation::kGet, kLww, 2, &read);
   CHECK(monotonic.finds(Property::kSessionReadsOwn));
   History add;
   const Call added = add.ok(Operation::kSetAdd, kSet, 0);
@@ -229,7 +229,7 @@ TEST_CASE("cluster oracles: a read sees the writes that its causal token covers"
   CHECK(taken.clean());
   History sum;
   const Call counted = sum.ok(Operation::kCounterIncrement, kCounter, 0);
-  sum.nothing(Operation::kCounterValue, kCounter, 1, &counted);
+  sum.not_found(Operation::kCounterValue, kCounter, 1, &counted);
   CHECK(sum.finds(Property::kSessionReadsOwn));
 }
 

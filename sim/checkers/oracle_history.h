@@ -53,7 +53,7 @@ class History {
     call.operation = operation;
     call.bucket = bucket;
     call.node = node;
-    call.audits = audit_;
+    call.is_audit = audit_;
     call.span.begin = ++step_;
     call.now = {now_ms_, now_ms_ + skew_ms_};
     call.attempts = 1;
@@ -62,7 +62,7 @@ class History {
   }
 
   Call open(Call call) {
-    oracles_.began(call);
+    oracles_.on_begin(call);
     return call;
   }
 
@@ -71,7 +71,7 @@ class History {
     call.span.end = ++step_;
     call.now.high_ms = now_ms_ + skew_ms_;
     reply.timestamp_ms = at_ms == 0 ? now_ms_ : at_ms;
-    oracles_.answered(call, reply, causes_);
+    oracles_.on_response(call, reply, causes_);
     return call;
   }
 
@@ -86,7 +86,7 @@ class History {
     return end(open(with_token(begin(Operation::kGet, bucket, node), after)), reply);
   }
 
-  Call nothing(Operation operation, uint32_t bucket, uint32_t node, const Call* after = nullptr) {
+  Call not_found(Operation operation, uint32_t bucket, uint32_t node, const Call* after = nullptr) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kNotFound;
     return end(open(with_token(begin(operation, bucket, node), after)), reply);
@@ -100,34 +100,34 @@ class History {
     return end(open(with_token(begin(Operation::kSetMembers, bucket, node), after)), reply);
   }
 
-  Call value(uint32_t bucket, uint32_t node, int64_t shown, const Call* after = nullptr) {
+  Call value(uint32_t bucket, uint32_t node, int64_t counter, const Call* after = nullptr) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kCounter;
-    reply.counter = shown;
+    reply.counter = counter;
     return end(open(with_token(begin(Operation::kCounterValue, bucket, node), after)), reply);
   }
 
-  void refused(Call call, ErrorCode code, Outcome outcome = Outcome::kRejected) {
+  void reject(Call call, ErrorCode code, Outcome outcome = Outcome::kRejected) {
     end(call, ClientReply::failed({code, outcome, "no", ""}));
   }
 
-  void lose(Call call) {
+  void mark_indeterminate(Call call) {
     call.now.high_ms = now_ms_ + skew_ms_;
-    oracles_.lost_sight(call, ++step_);
+    oracles_.on_indeterminate(call, ++step_);
   }
-  void carry_out(Call& call) {
-    call.carried_out = true;
+  void drain(Call& call) {
+    call.drained = true;
     call.now.high_ms = now_ms_ + skew_ms_;
-    oracles_.carried_out(call, ++step_);
+    oracles_.on_drained(call, ++step_);
   }
 
   void audit() {
-    oracles_.all_known(++step_);
+    oracles_.on_converged(++step_);
     audit_ = true;
   }
-  void calm_s(uint64_t seconds) {
+  void pass_quiescent_s(uint64_t seconds) {
     for (uint64_t i = 0; i <= seconds; ++i) {
-      oracles_.time_passed(++step_, now_us_, true);
+      oracles_.on_tick(++step_, now_us_, true);
       now_us_ += 1'000'000;
     }
   }
@@ -153,7 +153,7 @@ class History {
     reply.timestamp_ms = now_ms_;
     call.context = "token";
     call.context_origin = after->span;
-    call.promise = oracles_.promise_of(*after, reply);
+    call.guarantee = oracles_.guarantee_of(*after, reply);
     return call;
   }
 

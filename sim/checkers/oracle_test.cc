@@ -52,7 +52,7 @@ class History {
   }
 
   Call open(Call call) {
-    oracles_.began(call);
+    oracles_.on_begin(call);
     return call;
   }
 
@@ -60,7 +60,7 @@ class History {
     call.span.end = ++step_;
     call.now.high_ms = now_ms_;
     reply.timestamp_ms = timestamp_ms == 0 ? now_ms_ : timestamp_ms;
-    oracles_.answered(call, reply, causes_);
+    oracles_.on_response(call, reply, causes_);
   }
 
   Call ok(Operation operation, uint32_t bucket, uint64_t timestamp_ms = 0) {
@@ -76,7 +76,7 @@ class History {
     end(open(begin(Operation::kGet, bucket)), reply);
   }
 
-  void nothing(Operation operation, uint32_t bucket) {
+  void not_found(Operation operation, uint32_t bucket) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kNotFound;
     end(open(begin(operation, bucket)), reply);
@@ -89,23 +89,23 @@ class History {
     end(open(begin(Operation::kSetMembers, bucket)), reply);
   }
 
-  void value(uint32_t bucket, int64_t shown) {
+  void value(uint32_t bucket, int64_t counter) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kCounter;
-    reply.counter = shown;
+    reply.counter = counter;
     end(open(begin(Operation::kCounterValue, bucket)), reply);
   }
 
-  void refused(Call call, ErrorCode code) {
+  void reject(Call call, ErrorCode code) {
     end(call, ClientReply::failed({code, Outcome::kRejected, "no", ""}));
   }
 
-  void crash() { oracles_.crashed(++step_); }
-  void lose(const Call& call) { oracles_.lost_sight(call, ++step_); }
-  void listed(Call call, const std::vector<std::string>& keys) {
+  void crash() { oracles_.on_crash(++step_); }
+  void mark_indeterminate(const Call& call) { oracles_.on_indeterminate(call, ++step_); }
+  void finish_listing(Call call, const std::vector<std::string>& keys) {
     call.span.end = ++step_;
     call.now.high_ms = now_ms_;
-    oracles_.listed(call, keys);
+    oracles_.on_listing(call, keys);
   }
   void pass_ms(uint64_t ms) { now_ms_ += ms; }
 
@@ -140,7 +140,7 @@ TEST_CASE("oracles: an ordinary history passes and makes properties relevant") {
   h.members(kSet, {kE1});
   h.value(kCounter, 1);
   h.ok(Operation::kDelete, kLww);
-  h.nothing(Operation::kGet, kLww);
+  h.not_found(Operation::kGet, kLww);
   CHECK(h.clean());
   for (const Property property : {Property::kRegisterAckedSurvives, Property::kSetAckedSurvives,
                                   Property::kCounterAckedSurvives, Property::kRegisterDeletedStays})
@@ -173,14 +173,14 @@ TEST_CASE("oracles: detect a stale register") {
   const Call old = h.ok(Operation::kPut, kLww);
   h.ok(Operation::kPut, kLww);
   h.get(kLww, old.id);
-  CHECK(h.finds(Property::kRegisterNotStale));
+  CHECK(h.finds(Property::kRegisterLinearizable));
 }
 
 TEST_CASE("oracles: detect a register lost in a crash") {
   History h;
   h.ok(Operation::kPut, kLww);
   h.crash();
-  h.nothing(Operation::kGet, kLww);
+  h.not_found(Operation::kGet, kLww);
   CHECK(h.finds(Property::kRegisterAckedSurvives));
 }
 
@@ -201,12 +201,12 @@ TEST_CASE("oracles: detect a register that expires too late or too early") {
   History early;
   early.ok(Operation::kPut, kShort);
   early.pass_ms(500);
-  early.nothing(Operation::kGet, kShort);
-  CHECK(early.finds(Property::kRegisterNotStale));
+  early.not_found(Operation::kGet, kShort);
+  CHECK(early.finds(Property::kRegisterLinearizable));
   History right;
   right.ok(Operation::kPut, kShort);
   right.pass_ms(1'002);
-  right.nothing(Operation::kGet, kShort);
+  right.not_found(Operation::kGet, kShort);
   CHECK(right.clean());
 }
 
@@ -214,10 +214,10 @@ TEST_CASE("oracles: detect a read of a rejected put") {
   History h;
   const Call put = h.open(h.begin(Operation::kPut, kLww));
   h.causes_.no_space = true;
-  h.refused(put, ErrorCode::kDiskFull);
+  h.reject(put, ErrorCode::kDiskFull);
   CHECK(h.clean());
   h.get(kLww, put.id);
-  CHECK(h.finds(Property::kRegisterNotStale));
+  CHECK(h.finds(Property::kRegisterLinearizable));
 }
 
 TEST_CASE("oracles: a put with an unknown outcome may or may not be visible, but cannot flip") {
@@ -226,7 +226,7 @@ TEST_CASE("oracles: a put with an unknown outcome may or may not be visible, but
     const Call old = h.ok(Operation::kPut, kLww);
     const Call unknown = h.open(h.begin(Operation::kPut, kLww));
     h.crash();
-    h.lose(unknown);
+    h.mark_indeterminate(unknown);
     h.get(kLww, shows ? unknown.id : old.id);
     CHECK(h.clean());
     CHECK(h.findings_.count(Property::kRegisterUnknownSettles).relevant > 0);
@@ -241,7 +241,7 @@ TEST_CASE("oracles: detect set elements that were never added, are lost, or reap
   CHECK(invented.finds(Property::kSetMemberAdded));
   History lost;
   lost.ok(Operation::kSetAdd, kSet);
-  lost.nothing(Operation::kSetMembers, kSet);
+  lost.not_found(Operation::kSetMembers, kSet);
   CHECK(lost.finds(Property::kSetAddNotLost));
   History returned;
   returned.ok(Operation::kSetAdd, kSet);
@@ -289,9 +289,9 @@ TEST_CASE("oracles: detect a remove of an element that its context's read did no
     Call remove = h.begin(Operation::kSetRemove, kSet);
     remove.context = "token";
     remove.context_origin = {read.span.begin, added.span.end};
-    remove.context_of_all = true;
+    remove.context_of_whole_key = true;
     const std::vector<uint32_t> elements = shown ? remove.elements : std::vector<uint32_t>{};
-    remove.context_shows = std::make_shared<const std::vector<uint32_t>>(elements);
+    remove.context_elements = std::make_shared<const std::vector<uint32_t>>(elements);
     h.end(h.open(remove), {});
     h.members(kSet, {});
     CHECK((shown ? h.clean() : h.finds(Property::kSetContextRemoves)));
@@ -320,10 +320,10 @@ TEST_CASE("oracles: detect lost, duplicated or resurrected increments") {
   lost.crash();
   lost.value(kCounter, 0);
   CHECK(lost.finds(Property::kCounterAckedSurvives));
-  History doubled;
-  doubled.ok(Operation::kCounterIncrement, kCounter);
-  doubled.value(kCounter, 2);
-  CHECK(doubled.finds(Property::kCounterExplained));
+  History duplicated;
+  duplicated.ok(Operation::kCounterIncrement, kCounter);
+  duplicated.value(kCounter, 2);
+  CHECK(duplicated.finds(Property::kCounterSumValid));
   History kept;
   kept.ok(Operation::kCounterIncrement, kCounter);
   kept.ok(Operation::kDelete, kCounter);
@@ -338,21 +338,21 @@ TEST_CASE("oracles: detect lost, duplicated or resurrected increments") {
 }
 
 TEST_CASE("oracles: detect a retry that has a second effect or a different response") {
-  History doubled;
-  Call add = doubled.begin(Operation::kCounterIncrement, kCounter);
+  History duplicated;
+  Call add = duplicated.begin(Operation::kCounterIncrement, kCounter);
   add.request_token = "t";
   add.crossed_crash = true;
-  doubled.end(doubled.open(add), {});
-  doubled.value(kCounter, 2);
-  CHECK(doubled.finds(Property::kCounterExplained));
-  History answers;
+  duplicated.end(duplicated.open(add), {});
+  duplicated.value(kCounter, 2);
+  CHECK(duplicated.finds(Property::kCounterSumValid));
+  History responses;
   ClientReply first, second;
   first.timestamp_ms = 5;
   second.timestamp_ms = 6;
-  answers.oracles_.repeated(add, first, first);
-  CHECK(answers.clean());
-  answers.oracles_.repeated(add, first, second);
-  CHECK(answers.finds(Property::kTokenOnce));
+  responses.oracles_.on_duplicate(add, first, first);
+  CHECK(responses.clean());
+  responses.oracles_.on_duplicate(add, first, second);
+  CHECK(responses.finds(Property::kRetryIdempotent));
 }
 
 TEST_CASE("oracles: detect a decreasing timestamp") {
@@ -361,15 +361,14 @@ TEST_CASE("oracles: detect a decreasing timestamp") {
   h.crash();
   --h.now_ms_;
   h.ok(Operation::kPut, kLww);
-  CHECK(h.finds(Property::kTimestampsRise));
+  CHECK(h.finds(Property::kTimestampsMonotonic));
 }
 
 TEST_CASE("oracles: detect buckets that vanish, reappear or return dropped data") {
-  History vanished;
-  vanished.ok(Operation::kCreateBucket, kChurn);
-  vanished.refused(vanished.open(vanished.begin(Operation::kPut, kChurn)),
-                   ErrorCode::kBucketNotFound);
-  CHECK(vanished.finds(Property::kBucketPresence));
+  History missing;
+  missing.ok(Operation::kCreateBucket, kChurn);
+  missing.reject(missing.open(missing.begin(Operation::kPut, kChurn)), ErrorCode::kBucketNotFound);
+  CHECK(missing.finds(Property::kBucketPresence));
   History returned;
   returned.ok(Operation::kCreateBucket, kChurn);
   returned.ok(Operation::kDeleteBucket, kChurn);
@@ -398,7 +397,7 @@ TEST_CASE("oracles: detect buckets that vanish, reappear or return dropped data"
 TEST_CASE("oracles: detect a listing with a missing, extra or duplicate key") {
   const std::string k0 = Catalogue::key_name(0), k1 = Catalogue::key_name(1);
   const auto list = [](History& h, std::vector<std::string> keys) {
-    h.listed(h.open(h.begin(Operation::kListKeys, kLww)), keys);
+    h.finish_listing(h.open(h.begin(Operation::kListKeys, kLww)), keys);
   };
   for (const int kind : {0, 1, 2, 3}) {
     History h;
@@ -415,12 +414,12 @@ TEST_CASE("oracles: detect an error without a cause") {
   for (const ErrorCode code : {ErrorCode::kCorrupt, ErrorCode::kDiskFull, ErrorCode::kUnavailable,
                                ErrorCode::kBadRequest, ErrorCode::kTooLarge}) {
     History h;
-    h.refused(h.open(h.begin(Operation::kPut, kLww)), code);
+    h.reject(h.open(h.begin(Operation::kPut, kLww)), code);
     CHECK(h.finds(Property::kErrorsHaveCause));
   }
   History h;
-  h.causes_.damaged = true;
-  h.refused(h.open(h.begin(Operation::kPut, kLww)), ErrorCode::kCorrupt);
+  h.causes_.corrupted = true;
+  h.reject(h.open(h.begin(Operation::kPut, kLww)), ErrorCode::kCorrupt);
   CHECK(h.clean());
 }
 

@@ -7,12 +7,12 @@
 namespace vordb::sim {
 
 namespace {
-constexpr size_t kTidyAbove = 12;
+constexpr size_t kCompactAbove = 12;
 }
 
-Presence::Presence() { candidates_[0].push_back({0, 0, 0, 0, true}); }
+PresenceModel::PresenceModel() { candidates_[0].push_back({0, 0, 0, 0, true}); }
 
-Presence::Candidate* Presence::find(uint64_t call, bool& present) {
+PresenceModel::Candidate* PresenceModel::find(uint64_t call, bool& present) {
   for (const int value : {0, 1}) {
     for (Candidate& candidate : candidates_[value]) {
       if (candidate.call == call && !candidate.settled) {
@@ -24,11 +24,11 @@ Presence::Candidate* Presence::find(uint64_t call, bool& present) {
   return nullptr;
 }
 
-void Presence::began(uint64_t call, bool present, Step begin) {
+void PresenceModel::on_begin(uint64_t call, bool present, Step begin) {
   candidates_[present].push_back({call, begin, kNever, kNever, false});
 }
 
-void Presence::acknowledged(uint64_t call, Span span, Span reach) {
+void PresenceModel::on_acknowledged(uint64_t call, Span span, Span reach) {
   bool present = false;
   Candidate* candidate = find(call, present);
   VORDB_ASSERT(candidate != nullptr, "acknowledged write never began");
@@ -36,38 +36,38 @@ void Presence::acknowledged(uint64_t call, Span span, Span reach) {
   candidate->reach = std::min(span.end, reach.end);
   candidate->settled = true;
   writes_[present].push_back({std::min(span.begin, reach.begin), span.end});
-  tidy();
+  compact();
 }
 
-void Presence::refused(uint64_t call) {
+void PresenceModel::on_rejected(uint64_t call) {
   for (auto& list : candidates_) {
     std::erase_if(list, [call](const Candidate& c) { return c.call == call && !c.settled; });
   }
 }
 
-void Presence::carried_out(uint64_t call, Step end) {
+void PresenceModel::on_drained(uint64_t call, Step end) {
   bool present = false;
   Candidate* candidate = find(call, present);
   if (candidate != nullptr && !present) candidate->reach = std::min(candidate->reach, end);
 }
 
-void Presence::lost_sight(uint64_t call, Step end) {
+void PresenceModel::on_indeterminate(uint64_t call, Step end) {
   bool present = false;
   Candidate* candidate = find(call, present);
   VORDB_ASSERT(candidate != nullptr, "indeterminate write never began");
   candidate->end = end;
   candidate->reach = std::min(candidate->reach, end);
   candidate->settled = true;
-  tidy();
+  compact();
 }
 
-void Presence::vanished(Span span, bool surely) {
+void PresenceModel::on_cleared(Span span, bool certain) {
   candidates_[0].push_back({0, span.begin, span.end, span.end, true});
-  if (surely) writes_[0].push_back({span.begin, span.end});
-  tidy();
+  if (certain) writes_[0].push_back({span.begin, span.end});
+  compact();
 }
 
-Step Presence::latest_begin(const std::vector<Evidence>& list, Step step) {
+Step PresenceModel::latest_begin(const std::vector<Evidence>& list, Step step) {
   Step latest = 0;
   for (const Evidence& evidence : list) {
     if (evidence.end < step) latest = std::max(latest, evidence.begin);
@@ -75,29 +75,29 @@ Step Presence::latest_begin(const std::vector<Evidence>& list, Step step) {
   return latest;
 }
 
-bool Presence::explains(bool present, Span span) const {
+bool PresenceModel::may_observe(bool present, Span span) const {
   const Step after_writes = latest_begin(writes_[!present], span.begin);
-  const Step after_sightings = latest_begin(sightings_[!present], span.begin);
+  const Step after_observations = latest_begin(observations_[!present], span.begin);
   for (const Candidate& candidate : candidates_[present]) {
-    if (candidate.begin <= span.end && candidate.end >= after_sightings &&
+    if (candidate.begin <= span.end && candidate.end >= after_observations &&
         candidate.reach >= after_writes)
       return true;
   }
   return false;
 }
 
-bool Presence::observe(bool present, Span span) {
-  const bool explained = explains(present, span);
-  sightings_[present].push_back({span.begin, span.end});
-  tidy();
+bool PresenceModel::observe(bool present, Span span) {
+  const bool explained = may_observe(present, span);
+  observations_[present].push_back({span.begin, span.end});
+  compact();
   return explained;
 }
 
-void Presence::forget_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
+void PresenceModel::prune_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
 
-bool Presence::last_known(bool present) const {
-  const Step here =
-      std::max(latest_begin(writes_[present], kNever), latest_begin(sightings_[present], kNever));
+bool PresenceModel::is_last_known(bool present) const {
+  const Step here = std::max(latest_begin(writes_[present], kNever),
+                             latest_begin(observations_[present], kNever));
   const Step written = latest_begin(writes_[present], kNever);
   for (const Candidate& other : candidates_[!present]) {
     if (other.end >= here && other.reach >= written && here > 0) return false;
@@ -105,7 +105,7 @@ bool Presence::last_known(bool present) const {
   return here > 0 || !present;
 }
 
-void Presence::collapse(std::vector<Evidence>& list, Step horizon) {
+void PresenceModel::collapse(std::vector<Evidence>& list, Step horizon) {
   Evidence oldest{0, 0};
   std::erase_if(list, [&](const Evidence& evidence) {
     if (evidence.end >= horizon) return false;
@@ -116,18 +116,18 @@ void Presence::collapse(std::vector<Evidence>& list, Step horizon) {
   if (oldest.end > 0) list.push_back(oldest);
 }
 
-void Presence::tidy() {
-  if (size() <= kTidyAbove) return;
+void PresenceModel::compact() {
+  if (size() <= kCompactAbove) return;
   for (const int value : {0, 1}) {
     collapse(writes_[value], horizon_);
-    collapse(sightings_[value], horizon_);
+    collapse(observations_[value], horizon_);
   }
   for (const int value : {0, 1}) {
     // Future observations begin at or after the horizon, so they follow this evidence.
     const Step after_writes = latest_begin(writes_[!value], horizon_);
-    const Step after_sightings = latest_begin(sightings_[!value], horizon_);
+    const Step after_observations = latest_begin(observations_[!value], horizon_);
     std::erase_if(candidates_[value], [&](const Candidate& c) {
-      return c.settled && (c.end < after_sightings || c.reach < after_writes);
+      return c.settled && (c.end < after_observations || c.reach < after_writes);
     });
     // Among the settled candidates that began before the horizon, only the latest ends matter.
     Step end = 0, reach = 0;
@@ -149,16 +149,16 @@ void Presence::tidy() {
   }
 }
 
-bool Presence::undecided() const {
+bool PresenceModel::has_open_write() const {
   const auto open = [](const Candidate& candidate) { return !candidate.settled; };
   return std::any_of(candidates_[0].begin(), candidates_[0].end(), open) ||
          std::any_of(candidates_[1].begin(), candidates_[1].end(), open);
 }
 
-size_t Presence::size() const {
+size_t PresenceModel::size() const {
   size_t size = 0;
   for (const int value : {0, 1})
-    size += candidates_[value].size() + writes_[value].size() + sightings_[value].size();
+    size += candidates_[value].size() + writes_[value].size() + observations_[value].size();
   return size;
 }
 

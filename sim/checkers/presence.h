@@ -15,48 +15,48 @@
 
 namespace vordb::sim {
 
-class Presence {
+class PresenceModel {
  public:
   // The item is initially absent.
-  Presence();
+  PresenceModel();
 
   // A write of `present` began. Until it is settled, it may take effect at any later step.
-  void began(uint64_t call, bool present, Step begin);
+  void on_begin(uint64_t call, bool present, Step begin);
 
   // The write took effect within `span`. A removal with a causal context affects only the adds that
   // the context covers, so `reach` is the span of the call that returned the context. Otherwise it
   // equals `span`.
-  void acknowledged(uint64_t call, Span span, Span reach);
-  void acknowledged(uint64_t call, Span span) { acknowledged(call, span, span); }
+  void on_acknowledged(uint64_t call, Span span, Span reach);
+  void on_acknowledged(uint64_t call, Span span) { on_acknowledged(call, span, span); }
 
   // The write had no effect and never will.
-  void refused(uint64_t call);
+  void on_rejected(uint64_t call);
 
   // If the call is a removal, it removes no add that began after `end`. Its effect may still become
   // visible later.
-  void carried_out(uint64_t call, Step end);
+  void on_drained(uint64_t call, Step end);
 
   // The write took effect up to step `end`, or never.
-  void lost_sight(uint64_t call, Step end);
+  void on_indeterminate(uint64_t call, Step end);
 
   // The item was certainly or possibly removed within `span` without a call, such as by expiry.
-  void vanished(Span span, bool surely);
+  void on_cleared(Span span, bool certain);
 
   // Both return whether a read within `span` may observe `present`. observe() also records the
   // observation.
-  bool explains(bool present, Span span) const;
+  bool may_observe(bool present, Span span) const;
   bool observe(bool present, Span span);
 
   // Allows the history that no later observation needs to be discarded. No call that began before
   // `horizon` may still be open.
-  void forget_before(Step horizon);
+  void prune_before(Step horizon);
 
   // Whether the latest certain write or observation is of this state, and no opposite write can
   // have followed.
-  bool last_known(bool present) const;
+  bool is_last_known(bool present) const;
 
   // Whether a write has begun and is not settled yet.
-  bool undecided() const;
+  bool has_open_write() const;
 
   size_t size() const;
 
@@ -77,12 +77,12 @@ class Presence {
   static Step latest_begin(const std::vector<Evidence>& list, Step step);
   static void collapse(std::vector<Evidence>& list, Step horizon);
   Candidate* find(uint64_t call, bool& present);
-  void tidy();
+  void compact();
 
   // Index 0: absent, 1: present.
   std::vector<Candidate> candidates_[2];
   std::vector<Evidence> writes_[2];
-  std::vector<Evidence> sightings_[2];
+  std::vector<Evidence> observations_[2];
   Step horizon_ = 0;
 };
 

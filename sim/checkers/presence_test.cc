@@ -8,37 +8,37 @@
 namespace vordb::sim::presence_test {
 namespace {
 
-void write(Presence& presence, uint64_t call, bool present, Span span) {
-  presence.began(call, present, span.begin);
-  presence.acknowledged(call, span);
+void write(PresenceModel& presence, uint64_t call, bool present, Span span) {
+  presence.on_begin(call, present, span.begin);
+  presence.on_acknowledged(call, span);
 }
 
 TEST_CASE("presence: an element that was never added is absent") {
-  Presence presence;
+  PresenceModel presence;
   CHECK(presence.observe(false, {1, 2}));
   CHECK_FALSE(presence.observe(true, {3, 4}));
 }
 
 TEST_CASE("presence: an acknowledged add is not lost") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
-  CHECK(presence.last_known(true));
+  CHECK(presence.is_last_known(true));
   CHECK(presence.observe(true, {3, 4}));
   CHECK_FALSE(presence.observe(false, {5, 6}));
 }
 
 TEST_CASE("presence: a removed element does not reappear") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
   write(presence, 2, false, {3, 4});
-  CHECK(presence.last_known(false));
+  CHECK(presence.is_last_known(false));
   CHECK(presence.observe(false, {5, 6}));
   CHECK_FALSE(presence.observe(true, {7, 8}));
 }
 
 TEST_CASE("presence: a concurrent add and remove may end either way, but the result is stable") {
   for (const bool end : {false, true}) {
-    Presence presence;
+    PresenceModel presence;
     write(presence, 1, true, {1, 4});
     write(presence, 2, false, {2, 5});
     CHECK(presence.observe(end, {6, 7}));
@@ -49,18 +49,18 @@ TEST_CASE("presence: a concurrent add and remove may end either way, but the res
 }
 
 TEST_CASE("presence: a read concurrent with an add may or may not see it") {
-  Presence presence;
-  presence.began(1, true, 1);
+  PresenceModel presence;
+  presence.on_begin(1, true, 1);
   CHECK(presence.observe(false, {2, 3}));
   CHECK(presence.observe(true, {4, 5}));
   CHECK_FALSE(presence.observe(false, {6, 7}));
 }
 
 TEST_CASE("presence: an add with an unknown outcome took effect before its end or never") {
-  Presence presence;
-  presence.began(1, true, 1);
-  presence.lost_sight(1, 5);
-  Presence other = presence;
+  PresenceModel presence;
+  presence.on_begin(1, true, 1);
+  presence.on_indeterminate(1, 5);
+  PresenceModel other = presence;
   CHECK(presence.observe(true, {6, 7}));
   CHECK_FALSE(presence.observe(false, {8, 9}));
   CHECK(other.observe(false, {6, 7}));
@@ -68,56 +68,56 @@ TEST_CASE("presence: an add with an unknown outcome took effect before its end o
 }
 
 TEST_CASE("presence: a remove with an unknown outcome does not affect a later add") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
-  presence.began(2, false, 3);
-  presence.lost_sight(2, 6);
+  presence.on_begin(2, false, 3);
+  presence.on_indeterminate(2, 6);
   write(presence, 3, true, {7, 8});
   CHECK_FALSE(presence.observe(false, {9, 10}));
 }
 
 TEST_CASE("presence: a rejected add has no effect") {
-  Presence presence;
-  presence.began(1, true, 1);
-  presence.refused(1);
+  PresenceModel presence;
+  presence.on_begin(1, true, 1);
+  presence.on_rejected(1);
   CHECK_FALSE(presence.observe(true, {3, 4}));
 }
 
 TEST_CASE("presence: a remove with a context keeps newer adds") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
   const Span origin{3, 4};
   write(presence, 2, true, {5, 6});
-  presence.began(3, false, 7);
-  presence.acknowledged(3, {7, 8}, origin);
-  CHECK_FALSE(presence.explains(false, {9, 10}));
+  presence.on_begin(3, false, 7);
+  presence.on_acknowledged(3, {7, 8}, origin);
+  CHECK_FALSE(presence.may_observe(false, {9, 10}));
   CHECK(presence.observe(true, {9, 10}));
 }
 
 TEST_CASE("presence: a remove with a context removes the adds that it covers") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
-  presence.began(2, false, 5);
-  presence.acknowledged(2, {5, 6}, {3, 4});
-  CHECK_FALSE(presence.explains(true, {7, 8}));
+  presence.on_begin(2, false, 5);
+  presence.on_acknowledged(2, {5, 6}, {3, 4});
+  CHECK_FALSE(presence.may_observe(true, {7, 8}));
   CHECK(presence.observe(false, {7, 8}));
 }
 
 TEST_CASE("presence: a possible expiry allows an absence, and a certain one requires it") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
-  presence.vanished({2, 5}, false);
-  CHECK(presence.explains(false, {6, 7}));
-  CHECK(presence.explains(true, {6, 7}));
-  presence.vanished({3, 8}, true);
-  CHECK_FALSE(presence.explains(true, {9, 10}));
+  presence.on_cleared({2, 5}, false);
+  CHECK(presence.may_observe(false, {6, 7}));
+  CHECK(presence.may_observe(true, {6, 7}));
+  presence.on_cleared({3, 8}, true);
+  CHECK_FALSE(presence.may_observe(true, {9, 10}));
 }
 
 // A pipelined call has such a span if its response is the next event.
 TEST_CASE("presence: an expiry explains an absence even within a single-step span") {
-  Presence presence;
+  PresenceModel presence;
   write(presence, 1, true, {1, 2});
-  presence.vanished({5, 5}, false);
+  presence.on_cleared({5, 5}, false);
   CHECK(presence.observe(false, {5, 5}));
 }
 
@@ -128,44 +128,44 @@ TEST_CASE("presence: accepts 2,000 linearizable histories") {
   size_t largest = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {
     Chooser chooser(seed);
-    Presence presence;
-    struct Open {
+    PresenceModel presence;
+    struct OpenCall {
       uint64_t call;
       int kind;  // 0 remove, 1 add, 2 read
       Step begin;
       bool done;
       bool seen;
     };
-    std::vector<Open> open;
-    bool truth = false;
+    std::vector<OpenCall> open;
+    bool actual = false;
     uint64_t next_call = 1;
     for (Step step = 1; step <= 200; ++step) {
-      const uint64_t what = chooser.below(3);
-      if (what == 0 && open.size() < 4) {
+      const uint64_t action = chooser.below(3);
+      if (action == 0 && open.size() < 4) {
         open.push_back({next_call++, int(chooser.below(3)), step, false, false});
-        if (open.back().kind < 2) presence.began(open.back().call, open.back().kind == 1, step);
+        if (open.back().kind < 2) presence.on_begin(open.back().call, open.back().kind == 1, step);
       } else if (!open.empty()) {
         const size_t at = size_t(chooser.below(open.size()));
-        Open& one = open[at];
-        if (!one.done) {
-          one.done = true;  // it takes effect now
-          if (one.kind < 2) truth = one.kind == 1;
-          one.seen = truth;
+        OpenCall& op = open[at];
+        if (!op.done) {
+          op.done = true;  // it takes effect now
+          if (op.kind < 2) actual = op.kind == 1;
+          op.seen = actual;
         } else {
-          if (one.kind == 2) {
+          if (op.kind == 2) {
             ++observations;
-            REQUIRE(presence.observe(one.seen, {one.begin, step}));
+            REQUIRE(presence.observe(op.seen, {op.begin, step}));
           } else if (chooser.chance(200'000)) {
-            presence.lost_sight(one.call, step);
+            presence.on_indeterminate(op.call, step);
           } else {
-            presence.acknowledged(one.call, {one.begin, step});
+            presence.on_acknowledged(op.call, {op.begin, step});
           }
           open.erase(open.begin() + long(at));
         }
       }
       Step horizon = step;
-      for (const Open& one : open) horizon = std::min(horizon, one.begin);
-      presence.forget_before(horizon);
+      for (const OpenCall& op : open) horizon = std::min(horizon, op.begin);
+      presence.prune_before(horizon);
       largest = std::max(largest, presence.size());
     }
   }

@@ -10,7 +10,7 @@
 
 namespace vordb::sim {
 
-struct Promise {
+struct SessionGuarantee {
   static constexpr size_t kPartsMax = 32;
 
   // Registers: a read must return the write with this timestamp or a later one. 0 means no

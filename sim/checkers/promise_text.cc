@@ -2,11 +2,11 @@
 
 namespace vordb::sim {
 
-const char* promise_of(Property property) {
+const char* description_of(Property property) {
   switch (property) {
     case Property::kRegisterValueWritten:
       return "A read returns only a value that was written to this key, byte for byte.";
-    case Property::kRegisterNotStale:
+    case Property::kRegisterLinearizable:
       return "Register operations are linearizable.";
     case Property::kRegisterAckedSurvives:
       return "An acknowledged put survives a crash.";
@@ -30,7 +30,7 @@ const char* promise_of(Property property) {
       return "An expired element is never returned.";
     case Property::kSetPagesOrdered:
       return "Pages of a set are in byte order, free of duplicates, and within their bounds.";
-    case Property::kCounterExplained:
+    case Property::kCounterSumValid:
       return "A counter equals the sum of the acknowledged increments and some of the uncertain "
              "ones since its last reset.";
     case Property::kCounterAckedSurvives:
@@ -39,10 +39,10 @@ const char* promise_of(Property property) {
       return "Increments that a counter delete observed never reappear.";
     case Property::kCounterExpiredHidden:
       return "An expired counter is never returned.";
-    case Property::kTokenOnce:
+    case Property::kRetryIdempotent:
       return "A request that is retried with its idempotency key takes effect once and gets the "
              "same response.";
-    case Property::kTimestampsRise:
+    case Property::kTimestampsMonotonic:
       return "The timestamps of a key never decrease.";
     case Property::kBucketPresence:
       return "A bucket exists from its creation until its deletion.";
@@ -50,9 +50,9 @@ const char* promise_of(Property property) {
       return "The data of a dropped bucket never reappears.";
     case Property::kKeysListed:
       return "A listing contains every existing key and no other.";
-    case Property::kAnsweredOnce:
+    case Property::kRespondsOnce:
       return "Every request that reaches a running node gets exactly one response.";
-    case Property::kAnsweredInTime:
+    case Property::kRespondsInTime:
       return "Every request gets a response within the response deadline.";
     case Property::kErrorsHaveCause:
       return "Every error has a legitimate cause, such as an injected fault.";
@@ -60,11 +60,11 @@ const char* promise_of(Property property) {
       return "A node restarts after any crash within the fault model.";
     case Property::kDotsUnique:
       return "A dot identifies exactly one mutation.";
-    case Property::kClockGrows:
+    case Property::kVnodeClockMonotonic:
       return "The vnode clock on disk never regresses.";
     case Property::kAckedDurable:
       return "An acknowledged write is on the disks of at least W replicas.";
-    case Property::kRecordsSound:
+    case Property::kRecordsIntact:
       return "Every record on disk is complete and has a valid checksum, except after injected bit "
              "rot.";
     case Property::kOneConfiguration:
@@ -76,7 +76,7 @@ const char* promise_of(Property property) {
       return "After the faults end, all owners of a partition converge to identical data.";
     case Property::kScrubAgrees:
       return "A scrub finds no difference between owners.";
-    case Property::kOperatorAnswered:
+    case Property::kAdminResponseValid:
       return "An admin request gets exactly one response, and the response is accurate.";
     case Property::kQuorumReadSeesAck:
       return "With W+R > N, a read through one node sees the writes acknowledged by another.";
@@ -100,18 +100,18 @@ const char* promise_of(Property property) {
       return "A message reaches its receiver only in a state that the message table allows.";
     case Property::kAssertionsHold:
       return "No assertion fails in the code under test.";
-    case Property::kInTouch:
+    case Property::kMembersConnected:
       return "After the faults end, every member can reach every other, even if addresses have "
              "changed.";
-    case Property::kTrueDiskStays:
+    case Property::kCloneRejected:
       return "A clone of a member's disk never displaces the running member and never serves "
              "requests.";
     case Property::kOnlyAllowedServed:
       return "A user's read or write succeeds only if a configuration that its node used during "
              "the request allows it.";
-    case Property::kDeletedUserRefused:
+    case Property::kDeletedUserRejected:
       return "A node rejects a deleted user once it has applied the epoch of the deletion.";
-    case Property::kAllowedNotRefused:
+    case Property::kAllowedNotRejected:
       return "A user that holds the required right throughout a request is not rejected as "
              "forbidden.";
     case Property::kUserChangesKept:

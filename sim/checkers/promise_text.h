@@ -5,6 +5,6 @@
 
 namespace vordb::sim {
 
-const char* promise_of(Property property);
+const char* description_of(Property property);
 
 }  // namespace vordb::sim

@@ -7,19 +7,19 @@
 namespace vordb::sim {
 
 namespace {
-constexpr size_t kTidyClustersAbove = 16;
+constexpr size_t kCompactClustersAbove = 16;
 }
 
-void RegisterModel::put_began(uint64_t call, Step begin, Deadline deadline) {
+void RegisterModel::on_put_begin(uint64_t call, Step begin, Deadline deadline) {
   clusters_.push_back({call, true, false, true, kNever, begin, kNever, deadline});
 }
 
-void RegisterModel::delete_began(uint64_t call, Step begin) {
+void RegisterModel::on_delete_begin(uint64_t call, Step begin) {
   clusters_.push_back({call, false, false, true, kNever, begin, kNever, {}});
   absences_.push_back({call, begin, kNever});
 }
 
-void RegisterModel::acknowledged(uint64_t call, Span span, Deadline deadline) {
+void RegisterModel::on_acknowledged(uint64_t call, Span span, Deadline deadline) {
   for (Cluster& cluster : clusters_) {
     if (cluster.call != call) continue;
     cluster.first_end = std::min(cluster.first_end, span.end);
@@ -30,10 +30,10 @@ void RegisterModel::acknowledged(uint64_t call, Span span, Deadline deadline) {
   for (Absence& absence : absences_) {
     if (absence.call == call) absence.end = span.end;
   }
-  tidy();
+  compact();
 }
 
-bool RegisterModel::refused(uint64_t call) {
+bool RegisterModel::on_rejected(uint64_t call) {
   const bool seen = std::any_of(clusters_.begin(), clusters_.end(), [call](const Cluster& c) {
     return c.call == call && c.first_end != kNever;
   });
@@ -42,13 +42,13 @@ bool RegisterModel::refused(uint64_t call) {
   return !seen;
 }
 
-void RegisterModel::carried_out(uint64_t call, Deadline deadline) {
+void RegisterModel::on_drained(uint64_t call, Deadline deadline) {
   for (Cluster& cluster : clusters_) {
     if (cluster.call == call) cluster.deadline = deadline;
   }
 }
 
-void RegisterModel::lost_sight(uint64_t call, Step end, Deadline deadline) {
+void RegisterModel::on_indeterminate(uint64_t call, Step end, Deadline deadline) {
   for (Cluster& cluster : clusters_) {
     if (cluster.call != call) continue;
     cluster.unknown = true;
@@ -61,17 +61,17 @@ void RegisterModel::lost_sight(uint64_t call, Step end, Deadline deadline) {
   for (Absence& absence : absences_) {
     if (absence.call == call) absence.end = end;
   }
-  tidy();
+  compact();
 }
 
-void RegisterModel::dropped(Span span, bool surely) {
+void RegisterModel::on_dropped(Span span, bool certain) {
   absences_.push_back({0, span.begin, span.end});
-  if (surely) clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
-  tidy();
+  if (certain) clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
+  compact();
 }
 
-const RegisterModel::Cluster* RegisterModel::conflict(const Cluster& cluster,
-                                                      bool with_values_only) const {
+const RegisterModel::Cluster* RegisterModel::find_conflict(const Cluster& cluster,
+                                                           bool with_values_only) const {
   for (const Cluster& other : clusters_) {
     if (with_values_only && !other.value) continue;
     if (&other == &cluster || (cluster.call != 0 && other.call == cluster.call)) continue;
@@ -87,19 +87,19 @@ const RegisterModel::Cluster* RegisterModel::find(uint64_t put) const {
   return nullptr;
 }
 
-RegisterModel::Verdict RegisterModel::read_value(uint64_t put, Span span, NowBounds now) {
+RegisterModel::Verdict RegisterModel::read_value(uint64_t put, Span span, ClockBounds now) {
   Cluster* cluster = const_cast<Cluster*>(find(put));
   if (cluster == nullptr || cluster->last_begin > span.end) return Verdict::kNeverWritten;
   cluster->first_end = std::min({cluster->first_end, span.end, cluster->reach});
   cluster->last_begin = std::max(cluster->last_begin, span.begin);
-  if (const Cluster* other = conflict(*cluster, false))
+  if (const Cluster* other = find_conflict(*cluster, false))
     return cluster->unknown || other->unknown ? Verdict::kUnsettled : Verdict::kStale;
   const bool expired =
       cluster->deadline.high_ms != kNever && cluster->deadline.high_ms < now.low_ms;
-  return expired ? Verdict::kExpired : Verdict::kFits;
+  return expired ? Verdict::kExpired : Verdict::kOk;
 }
 
-bool RegisterModel::absent_for_a_reason(Span span) const {
+bool RegisterModel::has_absence_cause(Span span) const {
   Step after = 0;  // lower bound on when the latest value before `span` took effect
   for (const Cluster& cluster : clusters_) {
     if (cluster.value && cluster.first_end < span.begin)
@@ -110,8 +110,8 @@ bool RegisterModel::absent_for_a_reason(Span span) const {
   });
 }
 
-bool RegisterModel::may_be_absent(Span span, NowBounds now) const {
-  if (absent_for_a_reason(span)) return true;
+bool RegisterModel::may_be_absent(Span span, ClockBounds now) const {
+  if (has_absence_cause(span)) return true;
   for (const Cluster& cluster : clusters_) {
     if (!cluster.value || cluster.deadline.low_ms == kNever ||
         cluster.deadline.low_ms > now.high_ms)
@@ -120,34 +120,34 @@ bool RegisterModel::may_be_absent(Span span, NowBounds now) const {
     seen.first_end = std::min({seen.first_end, span.end, seen.reach});
     seen.last_begin = std::max(seen.last_begin, span.begin);
     // Intervening absences are not a conflict: the value had expired by then.
-    if (!conflict(seen, true)) return true;
+    if (!find_conflict(seen, true)) return true;
   }
   return false;
 }
 
-bool RegisterModel::may_be_there(Span span, NowBounds now) const {
+bool RegisterModel::may_be_present(Span span, ClockBounds now) const {
   for (const Cluster& cluster : clusters_) {
     if (!cluster.value) continue;
     if (cluster.deadline.high_ms != kNever && cluster.deadline.high_ms < now.low_ms) continue;
     Cluster seen = cluster;
     seen.first_end = std::min({seen.first_end, span.end, seen.reach});
     seen.last_begin = std::max(seen.last_begin, span.begin);
-    if (!conflict(seen, false)) return true;
+    if (!find_conflict(seen, false)) return true;
   }
   return false;
 }
 
-RegisterModel::Verdict RegisterModel::read_nothing(Span span, NowBounds now) {
-  if (!may_be_absent(span, now)) return Verdict::kNoReason;
+RegisterModel::Verdict RegisterModel::read_absent(Span span, ClockBounds now) {
+  if (!may_be_absent(span, now)) return Verdict::kMissing;
   clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
   // The cause of this absence also applies to later reads, until the next value.
   absences_.push_back({0, span.begin, span.end});
-  const bool stale = conflict(clusters_.back(), false) != nullptr;
-  tidy();
-  return stale ? Verdict::kStale : Verdict::kFits;
+  const bool stale = find_conflict(clusters_.back(), false) != nullptr;
+  compact();
+  return stale ? Verdict::kStale : Verdict::kOk;
 }
 
-bool RegisterModel::last_known(bool value) const {
+bool RegisterModel::is_last_known(bool value) const {
   Step newest = 0;
   bool newest_is_value = false;
   for (const Cluster& cluster : clusters_) {
@@ -167,7 +167,7 @@ bool RegisterModel::has_unknown() const {
                      [](const Cluster& cluster) { return cluster.unknown; });
 }
 
-bool RegisterModel::surely_expired(NowBounds now) const {
+bool RegisterModel::is_certainly_expired(ClockBounds now) const {
   bool any = false;
   for (const Cluster& cluster : clusters_) {
     if (!cluster.value) continue;
@@ -177,13 +177,13 @@ bool RegisterModel::surely_expired(NowBounds now) const {
   return any;
 }
 
-void RegisterModel::forget_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
+void RegisterModel::prune_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
 
-void RegisterModel::tidy() {
-  if (size() <= tidy_above_) return;
+void RegisterModel::compact() {
+  if (size() <= compact_above_) return;
   // Future spans begin at or after the horizon. A cluster is obsolete if another one certainly
   // follows it and both ended before the horizon: any further read of it is a violation.
-  const auto doomed = [&](const Cluster& cluster) {
+  const auto is_obsolete = [&](const Cluster& cluster) {
     const Step start = std::min(cluster.first_end, cluster.reach);
     if (cluster.open || start >= horizon_) return false;
     return std::any_of(clusters_.begin(), clusters_.end(), [&](const Cluster& other) {
@@ -197,7 +197,7 @@ void RegisterModel::tidy() {
   std::erase_if(absences_, [&](const Absence& absence) { return absence.end < after; });
   std::vector<Cluster> kept;
   for (const Cluster& cluster : clusters_) {
-    if (!doomed(cluster)) kept.push_back(cluster);
+    if (!is_obsolete(cluster)) kept.push_back(cluster);
   }
   clusters_ = std::move(kept);
   // Among the absences that ended before the horizon, only the latest is needed.
@@ -205,14 +205,14 @@ void RegisterModel::tidy() {
   for (const Absence& absence : absences_) {
     if (absence.end < horizon_) last = std::max(last, absence.end);
   }
-  bool one = false;
+  bool kept_one = false;
   std::erase_if(absences_, [&](const Absence& absence) {
     if (absence.end >= horizon_) return false;
-    const bool keep = absence.end == last && !one;
-    one |= keep;
+    const bool keep = absence.end == last && !kept_one;
+    kept_one |= keep;
     return !keep;
   });
-  tidy_above_ = std::max(kTidyClustersAbove, 2 * size());
+  compact_above_ = std::max(kCompactClustersAbove, 2 * size());
 }
 
 }  // namespace vordb::sim

@@ -26,43 +26,43 @@ class RegisterModel {
   };
 
   enum class Verdict : uint8_t {
-    kFits,
+    kOk,
     kNeverWritten,  // or rejected, or overwritten and already pruned
     kStale,         // a later value or an absence certainly intervened
     kUnsettled,     // like kStale, but one of the two writes is indeterminate
     kExpired,
-    kNoReason,  // not found, although an acknowledged value must exist
+    kMissing,  // not found, although an acknowledged value must exist
   };
 
-  void put_began(uint64_t call, Step begin, Deadline deadline);
-  void delete_began(uint64_t call, Step begin);
-  void acknowledged(uint64_t call, Span span, Deadline deadline);
+  void on_put_begin(uint64_t call, Step begin, Deadline deadline);
+  void on_delete_begin(uint64_t call, Step begin);
+  void on_acknowledged(uint64_t call, Span span, Deadline deadline);
   // The write had no effect and never will. Returns false if a read has already returned it.
-  bool refused(uint64_t call);
+  bool on_rejected(uint64_t call);
   // Fixes the deadline of a put without a response. The value may still become visible later.
-  void carried_out(uint64_t call, Deadline deadline);
+  void on_drained(uint64_t call, Deadline deadline);
   // The write took effect up to step `end`, or never.
-  void lost_sight(uint64_t call, Step end, Deadline deadline);
+  void on_indeterminate(uint64_t call, Step end, Deadline deadline);
 
   // The register's bucket was certainly or possibly dropped within `span`.
-  void dropped(Span span, bool surely);
+  void on_dropped(Span span, bool certain);
 
-  Verdict read_value(uint64_t put, Span span, NowBounds now);
-  Verdict read_nothing(Span span, NowBounds now);
+  Verdict read_value(uint64_t put, Span span, ClockBounds now);
+  Verdict read_absent(Span span, ClockBounds now);
 
   // Whether a listing within `span` may include the key, or may omit it.
-  bool may_be_there(Span span, NowBounds now) const;
-  bool may_be_absent(Span span, NowBounds now) const;
+  bool may_be_present(Span span, ClockBounds now) const;
+  bool may_be_absent(Span span, ClockBounds now) const;
 
-  void forget_before(Step horizon);
+  void prune_before(Step horizon);
 
   // Whether the latest certain state is a value (an absence if `value` is false), and no opposite
   // write can have followed.
-  bool last_known(bool value) const;
+  bool is_last_known(bool value) const;
   // Whether the retained history includes a put or delete with an unknown outcome.
   bool has_unknown() const;
   // Whether the retained history has values and all of them have certainly expired.
-  bool surely_expired(NowBounds now) const;
+  bool is_certainly_expired(ClockBounds now) const;
 
   size_t size() const { return clusters_.size() + absences_.size(); }
 
@@ -84,15 +84,15 @@ class RegisterModel {
   };
 
   // Returns a cluster that cannot be ordered before or after `cluster`, or null.
-  const Cluster* conflict(const Cluster& cluster, bool with_values_only) const;
+  const Cluster* find_conflict(const Cluster& cluster, bool with_values_only) const;
   const Cluster* find(uint64_t put) const;
-  bool absent_for_a_reason(Span span) const;
-  void tidy();
+  bool has_absence_cause(Span span) const;
+  void compact();
 
   std::vector<Cluster> clusters_;
   std::vector<Absence> absences_{{0, 0, 0}};
   Step horizon_ = 0;
-  size_t tidy_above_ = 16;
+  size_t compact_above_ = 16;
 };
 
 }  // namespace vordb::sim

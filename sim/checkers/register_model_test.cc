@@ -11,31 +11,31 @@ namespace vordb::sim::register_model_test {
 namespace {
 
 using Verdict = RegisterModel::Verdict;
-constexpr NowBounds kNow{1'000, 1'000};
+constexpr ClockBounds kNow{1'000, 1'000};
 
 void put(RegisterModel& model, uint64_t call, Span span, RegisterModel::Deadline deadline = {}) {
-  model.put_began(call, span.begin, deadline);
-  model.acknowledged(call, span, deadline);
+  model.on_put_begin(call, span.begin, deadline);
+  model.on_acknowledged(call, span, deadline);
 }
 
 void erase(RegisterModel& model, uint64_t call, Span span) {
-  model.delete_began(call, span.begin);
-  model.acknowledged(call, span, {});
+  model.on_delete_begin(call, span.begin);
+  model.on_acknowledged(call, span, {});
 }
 
 TEST_CASE("register: only written values can be read") {
   RegisterModel model;
-  CHECK(model.read_nothing({1, 2}, kNow) == Verdict::kFits);
+  CHECK(model.read_absent({1, 2}, kNow) == Verdict::kOk);
   CHECK(model.read_value(7, {3, 4}, kNow) == Verdict::kNeverWritten);
   put(model, 1, {5, 6});
-  CHECK(model.read_value(1, {7, 8}, kNow) == Verdict::kFits);
+  CHECK(model.read_value(1, {7, 8}, kNow) == Verdict::kOk);
 }
 
 TEST_CASE("register: an acknowledged value is not lost") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  CHECK(model.last_known(true));
-  CHECK(model.read_nothing({3, 4}, kNow) == Verdict::kNoReason);
+  CHECK(model.is_last_known(true));
+  CHECK(model.read_absent({3, 4}, kNow) == Verdict::kMissing);
 }
 
 TEST_CASE("register: an overwritten value is stale") {
@@ -48,8 +48,8 @@ TEST_CASE("register: an overwritten value is stale") {
 TEST_CASE("register: reads do not go back in time") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  model.put_began(2, 3, {});
-  CHECK(model.read_value(2, {4, 5}, kNow) == Verdict::kFits);
+  model.on_put_begin(2, 3, {});
+  CHECK(model.read_value(2, {4, 5}, kNow) == Verdict::kOk);
   CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kStale);
 }
 
@@ -57,8 +57,8 @@ TEST_CASE("register: concurrent puts end in one order for all readers") {
   RegisterModel model;
   put(model, 1, {1, 10});
   put(model, 2, {1, 10});
-  CHECK(model.read_value(2, {11, 12}, kNow) == Verdict::kFits);
-  CHECK(model.read_value(2, {13, 14}, kNow) == Verdict::kFits);
+  CHECK(model.read_value(2, {11, 12}, kNow) == Verdict::kOk);
+  CHECK(model.read_value(2, {13, 14}, kNow) == Verdict::kOk);
   CHECK(model.read_value(1, {15, 16}, kNow) == Verdict::kStale);
 }
 
@@ -66,66 +66,66 @@ TEST_CASE("register: a deleted value stays deleted") {
   RegisterModel model;
   put(model, 1, {1, 2});
   erase(model, 2, {3, 4});
-  CHECK(model.last_known(false));
-  CHECK(model.read_nothing({5, 6}, kNow) == Verdict::kFits);
+  CHECK(model.is_last_known(false));
+  CHECK(model.read_absent({5, 6}, kNow) == Verdict::kOk);
   CHECK(model.read_value(1, {7, 8}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: a value cannot reappear after a read found it absent") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  model.delete_began(2, 3);
-  CHECK(model.read_nothing({4, 5}, kNow) == Verdict::kFits);
+  model.on_delete_begin(2, 3);
+  CHECK(model.read_absent({4, 5}, kNow) == Verdict::kOk);
   CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: a put with an unknown outcome may take effect late, but only once") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  model.put_began(2, 3, {});
-  model.lost_sight(2, kNever, {});
+  model.on_put_begin(2, 3, {});
+  model.on_indeterminate(2, kNever, {});
   CHECK(model.has_unknown());
-  CHECK(model.read_value(1, {4, 5}, kNow) == Verdict::kFits);
-  CHECK(model.read_value(2, {6, 7}, kNow) == Verdict::kFits);
+  CHECK(model.read_value(1, {4, 5}, kNow) == Verdict::kOk);
+  CHECK(model.read_value(2, {6, 7}, kNow) == Verdict::kOk);
   CHECK(model.read_value(1, {8, 9}, kNow) == Verdict::kUnsettled);
 }
 
 TEST_CASE("register: a put in flight at a crash took effect before it or never") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  model.put_began(2, 3, {});
-  model.lost_sight(2, 5, {});
-  CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kFits);
+  model.on_put_begin(2, 3, {});
+  model.on_indeterminate(2, 5, {});
+  CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kOk);
   CHECK(model.read_value(2, {8, 9}, kNow) == Verdict::kUnsettled);
 }
 
 TEST_CASE("register: an unknown put cannot overwrite a later acknowledged one") {
   RegisterModel model;
-  model.put_began(1, 1, {});
-  model.lost_sight(1, 3, {});
+  model.on_put_begin(1, 1, {});
+  model.on_indeterminate(1, 3, {});
   put(model, 2, {4, 5});
   CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kUnsettled);
 }
 
 TEST_CASE("register: a rejected value must never be read") {
   RegisterModel model;
-  model.put_began(1, 1, {});
-  CHECK(model.read_value(1, {2, 3}, kNow) == Verdict::kFits);
-  CHECK_FALSE(model.refused(1));
-  model.put_began(2, 4, {});
-  CHECK(model.refused(2));
+  model.on_put_begin(1, 1, {});
+  CHECK(model.read_value(1, {2, 3}, kNow) == Verdict::kOk);
+  CHECK_FALSE(model.on_rejected(1));
+  model.on_put_begin(2, 4, {});
+  CHECK(model.on_rejected(2));
   CHECK(model.read_value(2, {5, 6}, kNow) == Verdict::kNeverWritten);
 }
 
 TEST_CASE("register: a value expires at its deadline and not before") {
   RegisterModel model;
   put(model, 1, {1, 2}, {2'000, 2'001});
-  CHECK(model.read_nothing({3, 4}, {1'000, 1'000}) == Verdict::kNoReason);
-  CHECK(model.read_value(1, {5, 6}, {1'990, 2'010}) == Verdict::kFits);
-  CHECK(model.surely_expired({2'002, 2'010}));
+  CHECK(model.read_absent({3, 4}, {1'000, 1'000}) == Verdict::kMissing);
+  CHECK(model.read_value(1, {5, 6}, {1'990, 2'010}) == Verdict::kOk);
+  CHECK(model.is_certainly_expired({2'002, 2'010}));
   CHECK(RegisterModel(model).read_value(1, {7, 8}, {2'002, 2'010}) == Verdict::kExpired);
-  CHECK(model.read_nothing({9, 10}, {2'002, 2'010}) == Verdict::kFits);
-  CHECK(model.read_nothing({9, 10}, {2'002, 2'010}) == Verdict::kFits);
+  CHECK(model.read_absent({9, 10}, {2'002, 2'010}) == Verdict::kOk);
+  CHECK(model.read_absent({9, 10}, {2'002, 2'010}) == Verdict::kOk);
   // The value stays expired even if the clock is set back.
   CHECK(model.read_value(1, {11, 12}, {1'000, 2'010}) == Verdict::kStale);
 }
@@ -133,71 +133,70 @@ TEST_CASE("register: a value expires at its deadline and not before") {
 TEST_CASE("register: data of a dropped bucket does not reappear") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  model.dropped({3, 4}, true);
+  model.on_dropped({3, 4}, true);
   CHECK(RegisterModel(model).read_value(1, {5, 6}, kNow) == Verdict::kStale);
-  CHECK(model.read_nothing({7, 8}, kNow) == Verdict::kFits);
+  CHECK(model.read_absent({7, 8}, kNow) == Verdict::kOk);
 }
 
 TEST_CASE("register: a listing includes exactly the existing registers") {
   RegisterModel model;
-  CHECK_FALSE(model.may_be_there({1, 2}, kNow));
+  CHECK_FALSE(model.may_be_present({1, 2}, kNow));
   put(model, 1, {3, 4});
-  CHECK(model.may_be_there({5, 6}, kNow));
+  CHECK(model.may_be_present({5, 6}, kNow));
   CHECK_FALSE(model.may_be_absent({5, 6}, kNow));
   erase(model, 2, {7, 8});
-  CHECK_FALSE(model.may_be_there({9, 10}, kNow));
+  CHECK_FALSE(model.may_be_present({9, 10}, kNow));
   CHECK(model.may_be_absent({9, 10}, kNow));
 }
 
 // Runs random calls against a reference register and returns whether the model accepts them. If
 // `faulty`, reads return old values.
-bool play(uint64_t seed, bool lie, size_t& largest) {
+bool run_history(uint64_t seed, bool faulty, size_t& largest) {
   Chooser chooser(seed);
   RegisterModel model;
-  struct Open {
+  struct OpenCall {
     uint64_t call;
     int kind;  // 0 delete, 1 put, 2 read
     Step begin;
     bool done;
     uint64_t seen;
   };
-  std::vector<Open> open;
+  std::vector<OpenCall> open;
   std::vector<uint64_t> past;
-  uint64_t truth = 0;
+  uint64_t actual = 0;
   for (Step step = 1; step <= 300; ++step) {
     if (chooser.below(3) == 0 && open.size() < 5) {
       const int kind = chooser.chance(150'000) ? 0 : int(1 + chooser.below(2));
       open.push_back({step, kind, step, false, 0});
-      if (kind == 1) model.put_began(step, step, {});
-      if (kind == 0) model.delete_began(step, step);
+      if (kind == 1) model.on_put_begin(step, step, {});
+      if (kind == 0) model.on_delete_begin(step, step);
     } else if (!open.empty()) {
       const size_t at = size_t(chooser.below(open.size()));
-      Open& one = open[at];
-      if (!one.done) {
-        one.done = true;
-        if (one.kind < 2) truth = one.kind == 1 ? one.call : 0;
-        if (one.kind == 1) past.push_back(truth);
-        one.seen = truth;
+      OpenCall& op = open[at];
+      if (!op.done) {
+        op.done = true;
+        if (op.kind < 2) actual = op.kind == 1 ? op.call : 0;
+        if (op.kind == 1) past.push_back(actual);
+        op.seen = actual;
       } else {
-        if (one.kind == 2) {
+        if (op.kind == 2) {
           // An old value is certainly overwritten only if later puts have ended, so the model need
           // not detect every stale read.
-          if (lie && past.size() > 12) one.seen = past[past.size() - 12];
-          const Verdict verdict = one.seen == 0
-                                      ? model.read_nothing({one.begin, step}, kNow)
-                                      : model.read_value(one.seen, {one.begin, step}, kNow);
-          if (verdict != Verdict::kFits) return false;
+          if (faulty && past.size() > 12) op.seen = past[past.size() - 12];
+          const Verdict verdict = op.seen == 0 ? model.read_absent({op.begin, step}, kNow)
+                                               : model.read_value(op.seen, {op.begin, step}, kNow);
+          if (verdict != Verdict::kOk) return false;
         } else if (chooser.chance(200'000)) {
-          model.lost_sight(one.call, step, {});
+          model.on_indeterminate(op.call, step, {});
         } else {
-          model.acknowledged(one.call, {one.begin, step}, {});
+          model.on_acknowledged(op.call, {op.begin, step}, {});
         }
         open.erase(open.begin() + long(at));
       }
     }
     Step horizon = step;
-    for (const Open& one : open) horizon = std::min(horizon, one.begin);
-    model.forget_before(horizon);
+    for (const OpenCall& op : open) horizon = std::min(horizon, op.begin);
+    model.prune_before(horizon);
     largest = std::max(largest, model.size());
   }
   return true;
@@ -207,8 +206,8 @@ TEST_CASE("register: accepts 2,000 linearizable histories and rejects most with 
   size_t largest = 0;
   int caught = 0;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {
-    REQUIRE(play(seed, false, largest));
-    caught += !play(seed, true, largest);
+    REQUIRE(run_history(seed, false, largest));
+    caught += !run_history(seed, true, largest);
   }
   CHECK(largest < 80);
   CHECK(caught > 1'900);

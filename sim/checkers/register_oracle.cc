@@ -15,53 +15,55 @@ RegisterModel::Deadline RegisterOracle::deadline_of(const Call& call,
   if (ttl_ms == 0) return {};
   if (reply != nullptr) return {reply->timestamp_ms + ttl_ms, reply->timestamp_ms + ttl_ms + 1};
   // While the call can still be executed, its deadline has no upper bound.
-  const bool ended = call.carried_out || call.span.end != kNever;
+  const bool ended = call.drained || call.span.end != kNever;
   return {call.now.low_ms + ttl_ms, ended ? call.now.high_ms + ttl_ms : kNever};
 }
 
-void RegisterOracle::began(const Call& call) {
+void RegisterOracle::on_begin(const Call& call) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.put_began(call.id, call.span.begin, deadline_of(call, nullptr));
+    key_of(call).model.on_put_begin(call.id, call.span.begin, deadline_of(call, nullptr));
   if (call.operation == Operation::kDelete)
-    key_of(call).model.delete_began(call.id, call.span.begin);
+    key_of(call).model.on_delete_begin(call.id, call.span.begin);
 }
 
-void RegisterOracle::answered(const Call& call, const ClientReply& reply) {
-  key_of(call).model.forget_before(context_->horizon);
+void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
+  key_of(call).model.prune_before(context_->horizon);
   switch (call.operation) {
     case Operation::kPut:
     case Operation::kDelete:
-      key_of(call).model.acknowledged(call.id, call.span, deadline_of(call, &reply));
+      key_of(call).model.on_acknowledged(call.id, call.span, deadline_of(call, &reply));
       key_of(call).last_write = call.span.end;
       key_of(call).last_node = call.node;
       break;
     case Operation::kGet:
       if (reply.kind == ClientReply::Kind::kValue) read_value(call, reply);
-      if (reply.kind == ClientReply::Kind::kNotFound) read_nothing(call);
+      if (reply.kind == ClientReply::Kind::kNotFound) read_absent(call);
       break;
     default:
       break;
   }
 }
 
-Property RegisterOracle::blame(const Call& call, const Key& key, Property own) const {
-  const bool elsewhere = key.last_write > 0 && key.last_node != call.node;
-  return elsewhere && !context_->alone() ? Property::kQuorumReadSeesAck : own;
+Property RegisterOracle::violated_property(const Call& call, const Key& key, Property own) const {
+  const bool via_other_node = key.last_write > 0 && key.last_node != call.node;
+  return via_other_node && !context_->is_single_node() ? Property::kQuorumReadSeesAck : own;
 }
 
 void RegisterOracle::mark_relevance(const Call& call, const Key& key) {
   Findings& findings = context_->findings;
-  const bool has_value = key.model.last_known(true);
+  const bool has_value = key.model.is_last_known(true);
   const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
-  findings.evaluated(Property::kRegisterNotStale, key.last_write > 0);
-  findings.evaluated(Property::kQuorumReadSeesAck,
-                     blame(call, key, Property::kRegisterNotStale) != Property::kRegisterNotStale);
-  findings.evaluated(Property::kRegisterAckedSurvives, has_value && after_crash);
-  findings.evaluated(Property::kRegisterUnknownSettles, key.model.has_unknown());
-  findings.evaluated(Property::kRegisterDeletedStays,
-                     key.last_write > 0 && key.model.last_known(false));
+  findings.record_check(Property::kRegisterLinearizable, key.last_write > 0);
+  findings.record_check(Property::kQuorumReadSeesAck,
+                        violated_property(call, key, Property::kRegisterLinearizable) !=
+                            Property::kRegisterLinearizable);
+  findings.record_check(Property::kRegisterAckedSurvives, has_value && after_crash);
+  findings.record_check(Property::kRegisterUnknownSettles, key.model.has_unknown());
+  findings.record_check(Property::kRegisterDeletedStays,
+                        key.last_write > 0 && key.model.is_last_known(false));
   if (context_->catalogue.bucket(call.bucket).config.ttl_seconds > 0)
-    findings.evaluated(Property::kRegisterExpiredHidden, key.model.surely_expired(call.now));
+    findings.record_check(Property::kRegisterExpiredHidden,
+                          key.model.is_certainly_expired(call.now));
 }
 
 void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
@@ -69,93 +71,94 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   mark_relevance(call, key);
   const auto writer = context_->catalogue.writer_of(call.bucket, call.key, reply.value);
-  findings.evaluated(Property::kRegisterValueWritten, true);
+  findings.record_check(Property::kRegisterValueWritten, true);
   if (!writer.has_value()) {
-    findings.violated(Property::kRegisterValueWritten,
-                      name_of(call) + " read bytes that no call wrote");
+    findings.record_violation(Property::kRegisterValueWritten,
+                              name_of(call) + " read bytes that no call wrote");
     return;
   }
-  const bool deleted = key.model.last_known(false);
+  const bool deleted = key.model.is_last_known(false);
   const bool dropped = context_->dropped_since(call, key.last_write);
-  const std::string shown = name_of(call) + " read the value of call " + std::to_string(*writer);
+  const std::string prefix = name_of(call) + " read the value of call " + std::to_string(*writer);
   switch (key.model.read_value(*writer, call.span, call.now)) {
     case RegisterModel::Verdict::kNeverWritten:
-      findings.violated(Property::kRegisterNotStale,
-                        shown + ", which was rejected or overwritten long ago");
+      findings.record_violation(Property::kRegisterLinearizable,
+                                prefix + ", which was rejected or overwritten long ago");
       break;
     case RegisterModel::Verdict::kStale:
-      findings.violated(
-          blame(call, key,
-                dropped   ? Property::kBucketDroppedStays
-                : deleted ? Property::kRegisterDeletedStays
-                          : Property::kRegisterNotStale),
-          shown + (deleted ? ", which was deleted" : ", which was already overwritten"));
+      findings.record_violation(
+          violated_property(call, key,
+                            dropped   ? Property::kBucketDroppedStays
+                            : deleted ? Property::kRegisterDeletedStays
+                                      : Property::kRegisterLinearizable),
+          prefix + (deleted ? ", which was deleted" : ", which was already overwritten"));
       break;
     case RegisterModel::Verdict::kUnsettled:
-      findings.violated(
-          blame(call, key, Property::kRegisterUnknownSettles),
-          shown + ", which contradicts the observed order of a write with an unknown outcome");
+      findings.record_violation(
+          violated_property(call, key, Property::kRegisterUnknownSettles),
+          prefix + ", which contradicts the observed order of a write with an unknown outcome");
       break;
     case RegisterModel::Verdict::kExpired:
-      findings.violated(Property::kRegisterExpiredHidden, shown + ", which has expired");
+      findings.record_violation(Property::kRegisterExpiredHidden, prefix + ", which has expired");
       break;
     default:
       break;
   }
 }
 
-void RegisterOracle::read_nothing(const Call& call) {
+void RegisterOracle::read_absent(const Call& call) {
   Key& key = key_of(call);
   mark_relevance(call, key);
-  if (key.model.read_nothing(call.span, call.now) == RegisterModel::Verdict::kFits) return;
+  if (key.model.read_absent(call.span, call.now) == RegisterModel::Verdict::kOk) return;
   const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
-  context_->findings->violated(
-      blame(call, key,
-            after_crash ? Property::kRegisterAckedSurvives : Property::kRegisterNotStale),
+  context_->findings->record_violation(
+      violated_property(
+          call, key,
+          after_crash ? Property::kRegisterAckedSurvives : Property::kRegisterLinearizable),
       name_of(call) + " found nothing, but an acknowledged value must exist at time " +
           std::to_string(call.now.low_ms) + ".." + std::to_string(call.now.high_ms));
 }
 
-void RegisterOracle::refused(const Call& call) {
+void RegisterOracle::on_rejected(const Call& call) {
   if (!call.is_mutation()) return;
-  if (!key_of(call).model.refused(call.id))
-    context_->findings->violated(Property::kRegisterNotStale,
-                                 name_of(call) + " was rejected, but its value was read");
+  if (!key_of(call).model.on_rejected(call.id))
+    context_->findings->record_violation(Property::kRegisterLinearizable,
+                                         name_of(call) + " was rejected, but its value was read");
 }
 
-void RegisterOracle::carried_out(const Call& call, Step) {
+void RegisterOracle::on_drained(const Call& call, Step) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.carried_out(call.id, deadline_of(call, nullptr));
+    key_of(call).model.on_drained(call.id, deadline_of(call, nullptr));
 }
 
-void RegisterOracle::lost_sight(const Call& call, Step end) {
+void RegisterOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Call ended = call;
   ended.span.end = end;
-  key_of(call).model.lost_sight(call.id, end, deadline_of(ended, nullptr));
+  key_of(call).model.on_indeterminate(call.id, end, deadline_of(ended, nullptr));
 }
 
-void RegisterOracle::drop_began(const Call& call) {
-  for (Key& key : keys_[call.bucket]) key.model.delete_began(call.id, call.span.begin);
+void RegisterOracle::on_drop_begin(const Call& call) {
+  for (Key& key : keys_[call.bucket]) key.model.on_delete_begin(call.id, call.span.begin);
 }
 
-void RegisterOracle::drop_ended(const Call& call, bool refused) {
+void RegisterOracle::on_drop_end(const Call& call, bool rejected) {
   for (Key& key : keys_[call.bucket]) {
-    if (refused) {
-      key.model.refused(call.id);
+    if (rejected) {
+      key.model.on_rejected(call.id);
     } else {
-      key.model.acknowledged(call.id, call.span, {});
+      key.model.on_acknowledged(call.id, call.span, {});
     }
   }
 }
 
-void RegisterOracle::drop_lost_sight(const Call& call, Step end) {
-  for (Key& key : keys_[call.bucket]) key.model.lost_sight(call.id, end, {});
+void RegisterOracle::on_drop_indeterminate(const Call& call, Step end) {
+  for (Key& key : keys_[call.bucket]) key.model.on_indeterminate(call.id, end, {});
 }
 
 bool RegisterOracle::may_list(const Call& call, uint32_t key) const {
   return key < keys_[call.bucket].size() &&
-         keys_[call.bucket][key].model.may_be_there(call.span, call.now);
+         keys_[call.bucket][key].model.may_be_present(call.span, call.now);
 }
 
 bool RegisterOracle::may_omit(const Call& call, uint32_t key) const {

@@ -15,18 +15,18 @@ class RegisterOracle : public Oracle {
   explicit RegisterOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void began(const Call& call) override;
-  void answered(const Call& call, const ClientReply& reply) override;
-  void refused(const Call& call) override;
-  void lost_sight(const Call& call, Step end) override;
-  void carried_out(const Call& call, Step end) override;
-  void drop_began(const Call& call) override;
-  void drop_ended(const Call& call, bool refused) override;
-  void drop_lost_sight(const Call& call, Step end) override;
+  void on_begin(const Call& call) override;
+  void on_response(const Call& call, const ClientReply& reply) override;
+  void on_rejected(const Call& call) override;
+  void on_indeterminate(const Call& call, Step end) override;
+  void on_drained(const Call& call, Step end) override;
+  void on_drop_begin(const Call& call) override;
+  void on_drop_end(const Call& call, bool rejected) override;
+  void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
-  bool surely_there(uint32_t bucket, uint32_t key) const {
-    return keys_[bucket][key].model.last_known(true);
+  bool is_certainly_present(uint32_t bucket, uint32_t key) const {
+    return keys_[bucket][key].model.is_last_known(true);
   }
 
  private:
@@ -40,12 +40,12 @@ class RegisterOracle : public Oracle {
   RegisterModel::Deadline deadline_of(const Call& call, const ClientReply* reply) const;
   // Returns the property that a wrong result violates: `own`, or kQuorumReadSeesAck if the latest
   // write went through another node.
-  Property blame(const Call& call, const Key& key, Property own) const;
+  Property violated_property(const Call& call, const Key& key, Property own) const;
   void mark_relevance(const Call& call, const Key& key);
   void read_value(const Call& call, const ClientReply& reply);
-  void read_nothing(const Call& call);
+  void read_absent(const Call& call);
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;  // by bucket and key; empty for other types
 };
 

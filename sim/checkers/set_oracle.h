@@ -17,20 +17,20 @@ class SetOracle : public Oracle {
   explicit SetOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void began(const Call& call) override;
-  void answered(const Call& call, const ClientReply& reply) override;
-  void refused(const Call& call) override;
-  void lost_sight(const Call& call, Step end) override;
-  void carried_out(const Call& call, Step end) override;
-  void drop_began(const Call& call) override;
-  void drop_ended(const Call& call, bool refused) override;
-  void drop_lost_sight(const Call& call, Step end) override;
+  void on_begin(const Call& call) override;
+  void on_response(const Call& call, const ClientReply& reply) override;
+  void on_rejected(const Call& call) override;
+  void on_indeterminate(const Call& call, Step end) override;
+  void on_drained(const Call& call, Step end) override;
+  void on_drop_begin(const Call& call) override;
+  void on_drop_end(const Call& call, bool rejected) override;
+  void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
 
  private:
   struct Element {
-    Presence presence;
+    PresenceModel presence;
     bool ever_added = false;
     bool context_removed = false;  // the last acknowledged change was a remove with a context
   };
@@ -51,10 +51,10 @@ class SetOracle : public Oracle {
   void acknowledge(const Call& call, const ClientReply& reply);
   void read_page(const Call& call, const ClientReply& reply);
   void observe(const Call& call, Key& key, uint32_t element, bool present);
-  bool through_another(const Call& call, const Key& key) const;
+  bool is_via_other_node(const Call& call, const Key& key) const;
   void report(const Call& call, const Key& key, uint32_t element, bool present);
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;
 };
 

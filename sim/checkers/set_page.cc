@@ -9,36 +9,36 @@ std::string name_of_element(const Call& call, uint32_t element) {
          std::to_string(element) + ", " + name_of(call);
 }
 
-std::vector<ShownElement> elements_shown(OracleContext& context, const Call& call,
-                                         const ClientReply& reply) {
+std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
+                                                const ClientReply& reply) {
   Findings& findings = context.findings;
   const uint32_t elements = context.catalogue.bucket(call.bucket).elements;
   const auto begin = call.after ? Catalogue::element_index(*call.after) : std::optional<uint32_t>();
   uint32_t next = begin.has_value() ? *begin + 1 : 0;  // the first element not yet accounted for
-  findings.evaluated(Property::kSetPagesOrdered, call.after || reply.next);
+  findings.record_check(Property::kSetPagesOrdered, call.after || reply.next);
   if (call.limit > 0 && reply.items.size() > call.limit)
-    findings.violated(Property::kSetPagesOrdered,
-                      name_of_element(call, next) + ": the page exceeds its limit");
-  std::vector<ShownElement> shown;
+    findings.record_violation(Property::kSetPagesOrdered,
+                              name_of_element(call, next) + ": the page exceeds its limit");
+  std::vector<ElementObservation> observations;
   for (const std::string& name : reply.items) {
     const auto element = Catalogue::element_index(name);
     if (!element.has_value() || *element >= elements) {
-      findings.violated(
+      findings.record_violation(
           Property::kSetMemberAdded,
           name_of_element(call, next) + ": the page has an element that no client adds: " + name);
       return {};
     }
     if (*element < next) {
-      findings.violated(Property::kSetPagesOrdered,
-                        name_of_element(call, *element) + " is out of order or repeated");
+      findings.record_violation(Property::kSetPagesOrdered,
+                                name_of_element(call, *element) + " is out of order or repeated");
       return {};
     }
-    while (next < *element) shown.push_back({next++, false});
-    shown.push_back({next++, true});
+    while (next < *element) observations.push_back({next++, false});
+    observations.push_back({next++, true});
   }
-  if (reply.next) return shown;
-  while (next < elements) shown.push_back({next++, false});
-  return shown;
+  if (reply.next) return observations;
+  while (next < elements) observations.push_back({next++, false});
+  return observations;
 }
 
 }  // namespace vordb::sim

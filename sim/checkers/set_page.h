@@ -8,15 +8,15 @@
 
 namespace vordb::sim {
 
-struct ShownElement {
+struct ElementObservation {
   uint32_t element;
   bool present;
 };
 
 // Returns every element in the page's range, in order. Reports a violation if the page exceeds its
 // limit, has unknown names or is out of order; in the last two cases the result is empty.
-std::vector<ShownElement> elements_shown(OracleContext& context, const Call& call,
-                                         const ClientReply& reply);
+std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
+                                                const ClientReply& reply);
 
 // Calls visit(element) for each element that the mutation names; a delete names all.
 template <typename Elements, typename Visitor>

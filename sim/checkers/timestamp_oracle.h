@@ -16,18 +16,18 @@ class TimestampOracle {
   explicit TimestampOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void answered(const Call& call, const ClientReply& reply);
+  void on_response(const Call& call, const ClientReply& reply);
 
  private:
   struct Key {
-    KnownBefore<uint64_t> shown;
-    std::vector<KnownBefore<uint64_t>> by_node;
+    RunningMax<uint64_t> returned;
+    std::vector<RunningMax<uint64_t>> by_node;
     Step last_end = 0;
   };
 
-  void check_rise(const Call& call, const ClientReply& reply, KnownBefore<uint64_t>& shown);
+  void check_monotonic(const Call& call, const ClientReply& reply, RunningMax<uint64_t>& returned);
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -18,16 +18,16 @@ std::set<std::pair<std::string, uint32_t>> single_rights(const std::vector<Grant
 
 }  // namespace
 
-void UserOracle::asked(const ClusterChange& change, const Configuration& known) {
+void UserOracle::on_request(const ClusterChange& change, const Configuration& known) {
   open_[change.request] = {change.user, known.cluster_hash(), known.epoch};
 }
 
-bool UserOracle::made(const Asked& asked, uint64_t epoch) const {
+bool UserOracle::is_applied_at(const PendingChange& pending, uint64_t epoch) const {
   using Kind = UserChange::Kind;
-  const auto before = chain_.find({asked.cluster, epoch - 1});
-  const auto after = chain_.find({asked.cluster, epoch});
-  if (before == chain_.end() || after == chain_.end()) return false;
-  const UserChange& change = asked.change;
+  const auto before = log_.find({pending.cluster, epoch - 1});
+  const auto after = log_.find({pending.cluster, epoch});
+  if (before == log_.end() || after == log_.end()) return false;
+  const UserChange& change = pending.change;
   Accounts accounts = before->second;
   if (accounts.contains(change.name) == (change.kind == Kind::kCreate)) return false;
   Account& account = accounts[change.name];
@@ -54,38 +54,39 @@ bool UserOracle::made(const Asked& asked, uint64_t epoch) const {
   return accounts == after->second;
 }
 
-void UserOracle::used(const Configuration& configuration, Findings& findings) {
+void UserOracle::on_configuration(const Configuration& configuration, Findings& findings) {
   const uint64_t cluster = configuration.cluster_hash();
-  const auto [entry, is_new] = chain_.try_emplace({cluster, configuration.epoch});
+  const auto [entry, is_new] = log_.try_emplace({cluster, configuration.epoch});
   if (!is_new) return;
   for (const User& user : configuration.users)
     entry->second[user.name] = {user.id, user.secret_hashes, single_rights(user.grants)};
-  const auto before = chain_.find({cluster, configuration.epoch - 1});
-  if (before == chain_.end() || before->second == entry->second) return;
-  findings.evaluated(Property::kUserChangesKept, true);
-  for (const auto& [request, asked] : open_) {
-    if (made(asked, configuration.epoch)) return;
+  const auto before = log_.find({cluster, configuration.epoch - 1});
+  if (before == log_.end() || before->second == entry->second) return;
+  findings.record_check(Property::kUserChangesKept, true);
+  for (const auto& [request, pending] : open_) {
+    if (is_applied_at(pending, configuration.epoch)) return;
   }
-  findings.violated(
+  findings.record_violation(
       Property::kUserChangesKept,
       absl::StrCat("epoch ", configuration.epoch, " changes the users without a matching request"));
 }
 
-void UserOracle::answered(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings) {
+void UserOracle::on_response(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings) {
   const auto found = open_.find(reply.request);
   if (found == open_.end())
-    return findings.violated(Property::kOperatorAnswered, "a user change got two responses");
+    return findings.record_violation(Property::kAdminResponseValid,
+                                     "a user change got two responses");
   if (reply.error && reply.error->outcome == Outcome::kUnknown) return;
-  const Asked asked = std::move(found->second);
+  const PendingChange pending = std::move(found->second);
   open_.erase(found);
   if (reply.error) return;
-  findings.evaluated(Property::kUserChangesKept, true);
-  for (uint64_t epoch = asked.epoch + 1; epoch <= in_use; ++epoch) {
-    if (made(asked, epoch)) return;
+  findings.record_check(Property::kUserChangesKept, true);
+  for (uint64_t epoch = pending.epoch + 1; epoch <= in_use; ++epoch) {
+    if (is_applied_at(pending, epoch)) return;
   }
-  findings.violated(
+  findings.record_violation(
       Property::kUserChangesKept,
-      absl::StrCat("a change of user ", asked.change.name,
+      absl::StrCat("a change of user ", pending.change.name,
                    " was acknowledged, but no entry up to epoch ", in_use, " contains it"));
 }
 

@@ -19,11 +19,11 @@ namespace vordb::sim {
 class UserOracle {
  public:
   // Records that `change` was sent to a node whose configuration is `known`.
-  void asked(const ClusterChange& change, const Configuration& known);
+  void on_request(const ClusterChange& change, const Configuration& known);
   // Records that some shard has switched to `configuration`.
-  void used(const Configuration& configuration, Findings& findings);
+  void on_configuration(const Configuration& configuration, Findings& findings);
   // `in_use` is the lowest epoch that any shard of the responding node uses.
-  void answered(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings);
+  void on_response(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings);
 
  private:
   struct Account {
@@ -33,17 +33,17 @@ class UserOracle {
     bool operator==(const Account&) const = default;
   };
   using Accounts = std::map<std::string, Account>;
-  struct Asked {
+  struct PendingChange {
     UserChange change;
     uint64_t cluster = 0;
     uint64_t epoch = 0;
   };
 
   // Whether the entry of `epoch` equals its predecessor with the change applied.
-  bool made(const Asked& asked, uint64_t epoch) const;
+  bool is_applied_at(const PendingChange& pending, uint64_t epoch) const;
 
-  std::map<std::pair<uint64_t, uint64_t>, Accounts> chain_;  // by cluster and epoch
-  std::map<uint64_t, Asked> open_;  // by request; kept if the outcome is unknown
+  std::map<std::pair<uint64_t, uint64_t>, Accounts> log_;  // by cluster and epoch
+  std::map<uint64_t, PendingChange> open_;  // by request; kept if the outcome is unknown
 };
 
 }  // namespace vordb::sim

@@ -31,48 +31,48 @@ class WeakCounter {
     bool operator<(const Sum& other) const { return calls < other.calls; }
   };
 
-  void add_began(int64_t amount);
-  void add_refused(int64_t amount);
+  void on_add_begin(int64_t amount);
+  void on_add_rejected(int64_t amount);
   // See WeakElement::on_acknowledged() for `node`, `nodes` and `retained`.
-  void add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
-                        uint64_t timestamp_ms, bool counts);
+  void on_add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
+                           uint64_t timestamp_ms, bool retained);
 
-  void reset_began(uint64_t call, uint32_t node);
-  void reset_acknowledged(uint64_t call, Span span, uint32_t node);
-  void reset_refused(uint64_t call);
-  void reset_carried_out(uint64_t call, Step end);
+  void on_reset_begin(uint64_t call, uint32_t node);
+  void on_reset_acknowledged(uint64_t call, Span span, uint32_t node);
+  void on_reset_rejected(uint64_t call);
+  void on_reset_drained(uint64_t call, Step end);
 
   // The increments acknowledged up to step `end` may have been lost, with a disk or by expiry.
-  void doubted(Step end);
+  void on_possible_loss(Step end);
 
   // The floor of a read that began at `begin`: the increments acknowledged before it, by any node
   // or by `node`. Empty while a reset is in flight.
   Sum added_before(Step begin) const;
   Sum added_before(Step begin, uint32_t node) const;
   // Whether no reset can have cleared an acknowledged increment that began at `begin`.
-  bool still_counts(Step begin) const { return open_resets_.empty() && begin > last_reset_end_; }
+  bool survives_resets(Step begin) const { return open_resets_.empty() && begin > last_reset_end_; }
 
   // Whether a read that must include all of `floor` may return `value`, or find no counter.
   // `converged` means that all writes have propagated.
-  bool may_show(int64_t value, const Sum& floor, bool at_last) const;
+  bool may_return(int64_t value, const Sum& floor, bool converged) const;
   bool may_be_missing(const Sum& floor) const { return floor.calls == 0; }
   bool ever_added() const { return all_.calls > 0; }
   // Whether resets have cleared every increment.
-  bool surely_gone() const;
+  bool is_certainly_cleared() const;
 
-  void forget_before(Step horizon);
+  void prune_before(Step horizon);
 
  private:
   struct Node {
-    KnownBefore<Sum> acked;  // running sums since the last reset
+    RunningMax<Sum> acked;  // running sums since the last reset
     Sum sum;
-    Sum ever;   // since the start of the run
-    Sum taken;  // the part of `total` that resets cleared
+    Sum total;    // since the start of the run
+    Sum cleared;  // the part of `total` that resets cleared
   };
   struct Reset {
     uint64_t call;
     uint32_t node;
-    Sum ever;  // its node's total when it began
+    Sum total;  // its node's total when it began
   };
 
   Reset take(uint64_t call);
@@ -80,7 +80,7 @@ class WeakCounter {
 
   Sum all_;  // all increments that were not rejected
   Sum sum_;  // acknowledged since the last reset
-  KnownBefore<Sum> acked_;
+  RunningMax<Sum> acked_;
   std::vector<Node> nodes_;
   std::vector<Reset> open_resets_;
   Step last_reset_end_ = 0;

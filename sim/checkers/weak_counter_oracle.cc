@@ -22,18 +22,18 @@ WeakCounterOracle::WeakCounterOracle(OracleContext& context) : context_(context)
     keys_.emplace_back(plan.config.type == BucketType::kPnCounter ? plan.keys : 0);
 }
 
-void WeakCounterOracle::began(const Call& call) {
+void WeakCounterOracle::on_begin(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.mutation_began(call.id);
+  key.deadline.on_mutation_begin(call.id);
   if (call.operation == Operation::kDelete) {
-    key.model.reset_began(call.id, call.node);
+    key.model.on_reset_begin(call.id, call.node);
   } else {
-    key.model.add_began(amount_of(call));
+    key.model.on_add_begin(amount_of(call));
   }
 }
 
-void WeakCounterOracle::answered(const Call& call, const ClientReply& reply) {
+void WeakCounterOracle::on_response(const Call& call, const ClientReply& reply) {
   if (call.is_mutation()) {
     acknowledge(call, reply);
   } else if (call.operation == Operation::kCounterValue) {
@@ -44,31 +44,31 @@ void WeakCounterOracle::answered(const Call& call, const ClientReply& reply) {
 void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   const uint64_t ttl = context_->ttl_ms(call);
-  const uint32_t node = context_->carried_out_by(call);
-  key.model.forget_before(context_->horizon);
-  key.deadline.mutation_ended(call.id);
-  key.deadline.perhaps_renewed(call.span.end, reply.timestamp_ms + ttl + 1);
+  const uint32_t node = context_->executing_node(call);
+  key.model.prune_before(context_->horizon);
+  key.deadline.on_mutation_end(call.id);
+  key.deadline.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
   if (call.operation == Operation::kDelete) {
-    key.model.reset_acknowledged(call.id, call.span, node);
+    key.model.on_reset_acknowledged(call.id, call.span, node);
     return;
   }
   // An owner that has not received a renewal purges the increments that it has so far.
   if (ttl > 0 && key.oldest_ms != UINT64_MAX && key.oldest_ms + ttl <= call.now.high_ms) {
-    key.model.doubted(call.span.begin - 1);
+    key.model.on_possible_loss(call.span.begin - 1);
     key.oldest_ms = UINT64_MAX;
   }
   key.oldest_ms = std::min(key.oldest_ms, reply.timestamp_ms);
   key.last_add_end = std::max(key.last_add_end, call.span.end);
-  key.model.add_acknowledged(amount_of(call), call.span, node, context_->shape.nodes,
-                             reply.timestamp_ms, !context_->may_be_lost(call));
+  key.model.on_add_acknowledged(amount_of(call), call.span, node, context_->shape.nodes,
+                                reply.timestamp_ms, !context_->may_be_lost(call));
 }
 
 // Sums the increments that the call's causal token covers and that no reset can have cleared.
-Sum WeakCounterOracle::promised(const Call& call) const {
+Sum WeakCounterOracle::session_floor(const Call& call) const {
   Sum sum;
   const WeakCounter& model = keys_[call.bucket][call.key].model;
-  for (const Promise::Part& part : call.promise->parts) {
-    if (model.still_counts(part.begin)) sum.add(part.amount, part.timestamp_ms);
+  for (const SessionGuarantee::Part& part : call.guarantee->parts) {
+    if (model.survives_resets(part.begin)) sum.add(part.amount, part.timestamp_ms);
   }
   return sum;
 }
@@ -76,24 +76,27 @@ Sum WeakCounterOracle::promised(const Call& call) const {
 void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
   Findings& findings = context_->findings;
   Key& key = key_of(call);
-  key.model.forget_before(context_->horizon);
+  key.model.prune_before(context_->horizon);
   if (reply.kind == ClientReply::Kind::kCounter && context_->ttl_ms(call) > 0) {
-    findings.evaluated(Property::kWeakExpiredHidden, true);
-    if (key.deadline.surely_expired(call.now) && key.deadline.last_end() < call.span.begin)
-      return findings.violated(Property::kWeakExpiredHidden,
-                               "counter: " + name_of(call) + " was returned after it expired");
+    findings.record_check(Property::kWeakExpiredHidden, true);
+    if (key.deadline.is_certainly_expired(call.now) && key.deadline.last_end() < call.span.begin)
+      return findings.record_violation(
+          Property::kWeakExpiredHidden,
+          "counter: " + name_of(call) + " was returned after it expired");
   }
   check(call, reply, {}, Property::kWeakValueWritten);
-  const uint32_t node = context_->carried_out_by(call);
+  const uint32_t node = context_->executing_node(call);
   check(call, reply, key.model.added_before(call.span.begin, node), Property::kNodeReadsOwn);
-  if (call.promise != nullptr) check(call, reply, promised(call), Property::kSessionReadsOwn);
-  if (!call.audits) return;
+  if (call.guarantee != nullptr)
+    check(call, reply, session_floor(call), Property::kSessionReadsOwn);
+  if (!call.is_audit) return;
   check(call, reply, key.model.added_before(call.span.begin), Property::kAuditKeepsAcked);
   const bool found = reply.kind == ClientReply::Kind::kCounter;
   const bool gone = key.dropped > 0 && key.last_add_end < key.dropped;
   if (gone && found)
-    findings.violated(Property::kBucketDroppedStays,
-                      "counter: " + name_of(call) + " was returned, but its bucket was dropped");
+    findings.record_violation(
+        Property::kBucketDroppedStays,
+        "counter: " + name_of(call) + " was returned, but its bucket was dropped");
 }
 
 void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum floor,
@@ -102,12 +105,12 @@ void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum fl
   const uint64_t ttl = context_->ttl_ms(call);
   if (ttl > 0 && floor.calls > 0 && floor.oldest_ms + ttl <= call.now.high_ms) floor = Sum{};
   const bool found = reply.kind == ClientReply::Kind::kCounter;
-  context_->findings->evaluated(
+  context_->findings->record_check(
       property, floor.calls > 0 || (found && property == Property::kWeakValueWritten));
-  const bool fits = found ? key.model.may_show(reply.counter, floor, call.audits)
+  const bool fits = found ? key.model.may_return(reply.counter, floor, call.is_audit)
                           : key.model.may_be_missing(floor);
   if (fits) return;
-  context_->findings->violated(
+  context_->findings->record_violation(
       property, "counter: " + name_of(call) +
                     (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
                     "; it must include +" + std::to_string(floor.plus) + " and " +
@@ -115,70 +118,72 @@ void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum fl
                     " acknowledged calls");
 }
 
-void WeakCounterOracle::refused(const Call& call) {
+void WeakCounterOracle::on_rejected(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.mutation_ended(call.id);
+  key.deadline.on_mutation_end(call.id);
   if (call.operation == Operation::kDelete) {
-    key.model.reset_refused(call.id);
+    key.model.on_reset_rejected(call.id);
   } else {
-    key.model.add_refused(amount_of(call));
+    key.model.on_add_rejected(amount_of(call));
   }
 }
 
-void WeakCounterOracle::lost_sight(const Call& call, Step end) {
-  if (call.is_mutation() && !call.carried_out) carried_out(call, end);
+void WeakCounterOracle::on_indeterminate(const Call& call, Step end) {
+  if (call.is_mutation() && !call.drained) on_drained(call, end);
   if (call.is_mutation() && call.operation != Operation::kDelete)
     key_of(call).last_add_end = std::max(key_of(call).last_add_end, end);
 }
 
-void WeakCounterOracle::carried_out(const Call& call, Step end) {
+void WeakCounterOracle::on_drained(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.ended_unknown(call.id, end, call.now.high_ms + context_->ttl_ms(call));
-  if (call.operation == Operation::kDelete) key.model.reset_carried_out(call.id, end);
+  key.deadline.on_unknown_outcome(call.id, end, call.now.high_ms + context_->ttl_ms(call));
+  if (call.operation == Operation::kDelete) key.model.on_reset_drained(call.id, end);
 }
 
 // A session must see its own increments until it resets the counter.
-std::shared_ptr<const Promise> WeakCounterOracle::promise_of(const Call& call,
-                                                             const ClientReply& reply) {
-  auto promise = std::make_shared<Promise>();
-  if (call.promise != nullptr) *promise = *call.promise;
-  if (!call.is_mutation()) return promise;
-  std::vector<Promise::Part>& parts = promise->parts;
+std::shared_ptr<const SessionGuarantee> WeakCounterOracle::guarantee_of(const Call& call,
+                                                                        const ClientReply& reply) {
+  auto guarantee = std::make_shared<SessionGuarantee>();
+  if (call.guarantee != nullptr) *guarantee = *call.guarantee;
+  if (!call.is_mutation()) return guarantee;
+  std::vector<SessionGuarantee::Part>& parts = guarantee->parts;
   if (call.operation == Operation::kDelete) {
     parts.clear();
-    return promise;
+    return guarantee;
   }
   parts.push_back({call.span.begin, reply.timestamp_ms, amount_of(call), 0});
-  if (parts.size() > Promise::kPartsMax) parts.erase(parts.begin());
-  return promise;
+  if (parts.size() > SessionGuarantee::kPartsMax) parts.erase(parts.begin());
+  return guarantee;
 }
 
-void WeakCounterOracle::doubted(uint32_t bucket) {
-  for (Key& key : keys_[bucket]) key.model.doubted(context_->losses[bucket].doubted);
+void WeakCounterOracle::on_possible_loss(uint32_t bucket) {
+  for (Key& key : keys_[bucket]) key.model.on_possible_loss(context_->losses[bucket].disks_lost_at);
 }
 
-void WeakCounterOracle::drop_began(const Call& call) {
-  for (Key& key : keys_[call.bucket]) key.model.reset_began(call.id, kNodeUnknown);
+void WeakCounterOracle::on_drop_begin(const Call& call) {
+  for (Key& key : keys_[call.bucket]) key.model.on_reset_begin(call.id, kNodeUnknown);
 }
 
-void WeakCounterOracle::forget_floors(const Call& call, Step end) {
-  for (Key& key : keys_[call.bucket]) key.model.reset_carried_out(call.id, end);
+void WeakCounterOracle::clear_floors(const Call& call, Step end) {
+  for (Key& key : keys_[call.bucket]) key.model.on_reset_drained(call.id, end);
 }
 
-void WeakCounterOracle::drop_ended(const Call& call, bool refused) {
-  if (!refused) forget_floors(call, call.span.end);
+void WeakCounterOracle::on_drop_end(const Call& call, bool rejected) {
+  if (!rejected) clear_floors(call, call.span.end);
   for (Key& key : keys_[call.bucket]) {
-    if (refused) {
-      key.model.reset_refused(call.id);
+    if (rejected) {
+      key.model.on_reset_rejected(call.id);
     } else {
       key.dropped = std::max(key.dropped, call.span.begin);
     }
   }
 }
 
-void WeakCounterOracle::drop_lost_sight(const Call& call, Step end) { forget_floors(call, end); }
+void WeakCounterOracle::on_drop_indeterminate(const Call& call, Step end) {
+  clear_floors(call, end);
+}
 
 bool WeakCounterOracle::may_list(const Call& call, uint32_t index) const {
   return index < keys_[call.bucket].size() && keys_[call.bucket][index].model.ever_added();

@@ -18,16 +18,17 @@ class WeakCounterOracle : public Oracle {
   explicit WeakCounterOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void began(const Call& call) override;
-  void answered(const Call& call, const ClientReply& reply) override;
-  void refused(const Call& call) override;
-  void lost_sight(const Call& call, Step end) override;
-  void carried_out(const Call& call, Step end) override;
-  std::shared_ptr<const Promise> promise_of(const Call& call, const ClientReply& reply) override;
-  void doubted(uint32_t bucket) override;
-  void drop_began(const Call& call) override;
-  void drop_ended(const Call& call, bool refused) override;
-  void drop_lost_sight(const Call& call, Step end) override;
+  void on_begin(const Call& call) override;
+  void on_response(const Call& call, const ClientReply& reply) override;
+  void on_rejected(const Call& call) override;
+  void on_indeterminate(const Call& call, Step end) override;
+  void on_drained(const Call& call, Step end) override;
+  std::shared_ptr<const SessionGuarantee> guarantee_of(const Call& call,
+                                                       const ClientReply& reply) override;
+  void on_possible_loss(uint32_t bucket) override;
+  void on_drop_begin(const Call& call) override;
+  void on_drop_end(const Call& call, bool rejected) override;
+  void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
 
@@ -45,10 +46,10 @@ class WeakCounterOracle : public Oracle {
   void acknowledge(const Call& call, const ClientReply& reply);
   void read(const Call& call, const ClientReply& reply);
   void check(const Call& call, const ClientReply& reply, WeakCounter::Sum floor, Property property);
-  WeakCounter::Sum promised(const Call& call) const;
-  void forget_floors(const Call& call, Step end);
+  WeakCounter::Sum session_floor(const Call& call) const;
+  void clear_floors(const Call& call, Step end);
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -20,47 +20,47 @@ class WeakElement {
     bool operator<(const Add& other) const { return begin < other.begin; }
   };
 
-  void began(uint64_t call, bool adds, Step begin);
+  void on_begin(uint64_t call, bool adds, Step begin);
   // `node` is the node that certainly executed the call (less than `nodes`), or kNodeUnknown. A
   // removal affects no add that began after `reach`. `retained` is false if the add may have been
   // lost with a dropped bucket or a lost disk.
-  void acknowledged(uint64_t call, bool adds, Span span, Step reach, uint32_t node, uint32_t nodes,
-                    uint64_t timestamp_ms, bool counts);
-  void refused(uint64_t call, bool adds);
-  void carried_out(uint64_t call, bool adds, Step end);
-  void lost_sight(uint64_t call, bool adds, Step end);
+  void on_acknowledged(uint64_t call, bool adds, Span span, Step reach, uint32_t node,
+                       uint32_t nodes, uint64_t timestamp_ms, bool retained);
+  void on_rejected(uint64_t call, bool adds);
+  void on_drained(uint64_t call, bool adds, Step end);
+  void on_indeterminate(uint64_t call, bool adds, Step end);
   // The bucket was dropped: the adds acknowledged before `begin` no longer exist.
-  void dropped(Step begin);
+  void on_dropped(Step begin);
   // The adds acknowledged so far may have been lost.
-  void doubted();
+  void on_possible_loss();
 
   // The floor of a read that began at `begin`: the latest add acknowledged before it, by any node
   // or by `node`.
-  Add added_before(Step begin) const { return acked_.before(begin); }
+  Add added_before(Step begin) const { return acked_.max_before(begin); }
   Add added_before(Step begin, uint32_t node) const;
 
   // Whether the element may be missing although the add `floor` was acknowledged. A `ttl_ms` of 0
   // means that elements do not expire.
-  bool may_be_missing(const Add& floor, uint64_t ttl_ms, NowBounds now) const;
+  bool may_be_missing(const Add& floor, uint64_t ttl_ms, ClockBounds now) const;
   // Whether the element may be present: at any time; after all writes have propagated; or in a read
   // through `node` that began at `begin`.
-  bool may_be_there() const { return standing_ > 0; }
-  bool may_be_there_at_last() const;
-  bool may_be_there(Step begin, uint32_t node) const;
+  bool may_be_present() const { return unrejected_ > 0; }
+  bool may_be_present_at_end() const;
+  bool may_be_present(Step begin, uint32_t node) const;
   // Whether a remove was acknowledged: by any node, or by `node` before `begin`.
   bool ever_removed() const { return last_remove_end_ > 0; }
   bool removed_before(Step begin, uint32_t node) const {
-    return node < nodes_.size() && nodes_[node].removed.before(begin) > 0;
+    return node < nodes_.size() && nodes_[node].removed.max_before(begin) > 0;
   }
   // Whether a bucket drop removed all adds.
-  bool surely_dropped() const { return dropped_ > 0 && last_add_end_ < dropped_; }
+  bool is_certainly_dropped() const { return dropped_ > 0 && last_add_end_ < dropped_; }
 
-  void forget_before(Step horizon);
+  void prune_before(Step horizon);
 
  private:
   struct Node {
-    KnownBefore<Add> acked;
-    KnownBefore<Step> removed;  // begin steps of the removes that it executed
+    RunningMax<Add> acked;
+    RunningMax<Step> removed;  // begin steps of the removes that it executed
     Step last_add_end = 0;
     Step last_remove_begin = 0;
     uint32_t adds = 0;
@@ -68,14 +68,14 @@ class WeakElement {
 
   bool close(uint64_t call);
 
-  KnownBefore<Add> acked_;
+  RunningMax<Add> acked_;
   std::vector<Node> nodes_;
   std::vector<uint64_t> open_removes_;
   Step last_remove_end_ = 0;  // no settled remove observed an add that began later
   Step last_add_end_ = 0;     // latest end of an acknowledged or indeterminate add
   Step dropped_ = 0;
-  uint32_t standing_ = 0;  // adds that were not rejected
-  uint32_t placed_ = 0;    // acknowledged adds with a known executing node
+  uint32_t unrejected_ = 0;  // adds that were not rejected
+  uint32_t attributed_ = 0;  // acknowledged adds with a known executing node
   uint32_t open_adds_ = 0;
 };
 

@@ -16,35 +16,36 @@ namespace vordb::sim {
 class WeakRegister {
  public:
   enum class Verdict : uint8_t {
-    kFits,
+    kOk,
     kNeverWritten,  // or rejected
     kOlder,         // older than the floor
     kExpired,
-    kNoReason,  // not found, although a value at least as new as the floor must exist
-    kDropped,   // written before its bucket was dropped
+    kMissing,  // not found, although a value at least as new as the floor must exist
+    kDropped,  // written before its bucket was dropped
   };
 
-  void began(uint64_t call, bool value, Step begin);
-  void acknowledged(uint64_t call, Step end, uint64_t timestamp_ms);
+  void on_begin(uint64_t call, bool value, Step begin);
+  void on_acknowledged(uint64_t call, Step end, uint64_t timestamp_ms);
   // Returns false if a read has already returned the write.
-  bool refused(uint64_t call);
-  void lost_sight(uint64_t call, uint64_t high_ms);
+  bool on_rejected(uint64_t call);
+  void on_indeterminate(uint64_t call, uint64_t high_ms);
   // The bucket was dropped: the writes acknowledged before `begin` no longer exist.
-  void dropped(Step begin) { dropped_ = std::max(dropped_, begin); }
+  void on_dropped(Step begin) { dropped_ = std::max(dropped_, begin); }
 
   // Check a read that returned the value of `put`, or nothing, and that must reflect a write at
   // `floor_ms` or later (0 means no constraint). A `ttl_ms` of 0 means that values do not expire.
   // `drops_propagated` means that every node has applied all bucket drops.
-  Verdict read_value(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms, NowBounds now, bool drops);
-  Verdict read_nothing(uint64_t floor_ms, uint64_t ttl_ms, NowBounds now) const;
+  Verdict read_value(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now,
+                     bool drops_propagated);
+  Verdict read_absent(uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now) const;
 
   // Returns the timestamp of an acknowledged write, or 0 if it is unknown.
   uint64_t timestamp_of(uint64_t call) const;
   // Whether a write has begun and was not rejected.
-  bool ever_written() const { return standing_ > 0; }
+  bool ever_written() const { return unrejected_ > 0; }
   bool deletes_open() const { return open_deletes_ > 0; }
   // Whether every delete certainly has an earlier timestamp.
-  bool surely_after_deletes(uint64_t timestamp_ms) const {
+  bool is_after_all_deletes(uint64_t timestamp_ms) const {
     return open_deletes_ == 0 && deleted_ms_ < timestamp_ms;
   }
 
@@ -56,8 +57,8 @@ class WeakRegister {
     uint64_t high_ms;
     bool value;
     bool open;
-    bool refused;
-    bool shown;
+    bool rejected;
+    bool observed;
   };
 
   Write* find(uint64_t call);
@@ -67,7 +68,7 @@ class WeakRegister {
   std::vector<Write> writes_;  // sorted by call
   uint64_t deleted_ms_ = 0;    // upper bound on the timestamps of settled deletes
   uint32_t open_deletes_ = 0;
-  uint32_t standing_ = 0;
+  uint32_t unrejected_ = 0;
   Step dropped_ = 0;
 };
 

@@ -18,20 +18,21 @@ class WeakRegisterOracle : public Oracle {
   explicit WeakRegisterOracle(OracleContext& context);
   void attach(OracleContext& context) { context_.bind(context); }
 
-  void began(const Call& call) override;
-  void answered(const Call& call, const ClientReply& reply) override;
-  void refused(const Call& call) override;
-  void lost_sight(const Call& call, Step end) override;
-  void carried_out(const Call& call, Step end) override;
-  std::shared_ptr<const Promise> promise_of(const Call& call, const ClientReply& reply) override;
-  void doubted(uint32_t bucket) override;
-  void drop_began(const Call& call) override;
-  void drop_ended(const Call& call, bool refused) override;
-  void drop_lost_sight(const Call& call, Step end) override;
+  void on_begin(const Call& call) override;
+  void on_response(const Call& call, const ClientReply& reply) override;
+  void on_rejected(const Call& call) override;
+  void on_indeterminate(const Call& call, Step end) override;
+  void on_drained(const Call& call, Step end) override;
+  std::shared_ptr<const SessionGuarantee> guarantee_of(const Call& call,
+                                                       const ClientReply& reply) override;
+  void on_possible_loss(uint32_t bucket) override;
+  void on_drop_begin(const Call& call) override;
+  void on_drop_end(const Call& call, bool rejected) override;
+  void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
   // Whether no delete can have followed the latest acknowledged put.
-  bool surely_there(uint32_t bucket, uint32_t key) const;
+  bool is_certainly_present(uint32_t bucket, uint32_t key) const;
 
  private:
   struct Floor {  // an acknowledged write
@@ -41,8 +42,8 @@ class WeakRegisterOracle : public Oracle {
   };
   struct Key {
     WeakRegister model;
-    KnownBefore<Floor> acked;
-    std::vector<KnownBefore<Floor>> by_node;
+    RunningMax<Floor> acked;
+    std::vector<RunningMax<Floor>> by_node;
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
@@ -50,9 +51,9 @@ class WeakRegisterOracle : public Oracle {
   void read(const Call& call, const ClientReply& reply);
   // `writer` is the call that wrote the returned value, or nullopt if the read found nothing.
   void check(const Call& call, std::optional<uint64_t> writer, Floor floor, Property property);
-  void forget_floors(uint32_t bucket);
+  void clear_floors(uint32_t bucket);
 
-  Bound<OracleContext> context_;
+  BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;  // by bucket and key; empty for other types
 };
 

@@ -6,52 +6,52 @@ namespace vordb::sim::explore {
 
 namespace {
 
-constexpr int kChainSteps = 600;
-constexpr int kChainStepsOfOneSpeed = 60;
-constexpr int kChainTicksMin = 200;
-constexpr int kChainTicksMax = 1200;
+constexpr int kPaxosWalkSteps = 600;
+constexpr int kStepsPerLinkSpeed = 60;
+constexpr int kSettleTicksMin = 200;
+constexpr int kSettleTicksMax = 1200;
 constexpr size_t kNodesMax = 8;
 
 }  // namespace
 
-ChainWalk::ChainWalk(Situation beginning, uint64_t seed)
-    : now_(std::move(beginning)), chooser_(seed) {}
+PaxosWalk::PaxosWalk(SystemState initial, uint64_t seed)
+    : state_(std::move(initial)), chooser_(seed) {}
 
-void ChainWalk::step() {
-  const SmallCluster& cluster = now_.cluster();
-  const uint64_t what = chooser_.below(100);
+void PaxosWalk::step() {
+  const SmallCluster& cluster = state_.cluster();
+  const uint64_t roll = chooser_.below(100);
   const size_t node = chooser_.below(cluster.nodes());
-  if (what < 55) {
-    if (cluster.letters().empty()) return;
-    const size_t index = chooser_.below(cluster.letters().size());
-    const SmallCluster::Letter& letter = cluster.letters()[index];
-    if (chooser_.below(100) < link_speed_[letter.from * kNodesMax + letter.to])
-      take(Step::Kind::kDeliver, letter.to, index);
-  } else if (what < 85) {
+  if (roll < 55) {
+    if (cluster.packets().empty()) return;
+    const size_t index = chooser_.below(cluster.packets().size());
+    const SmallCluster::Packet& packet = cluster.packets()[index];
+    if (chooser_.below(100) < link_speed_[packet.from * kNodesMax + packet.to])
+      take(Step::Kind::kDeliver, packet.to, index);
+  } else if (roll < 85) {
     take(Step::Kind::kDurable, node);
-  } else if (what < 94) {
+  } else if (roll < 94) {
     take(Step::Kind::kTick);
-  } else if (what < 99) {
-    if (now_.operators().has_wishes()) take(Step::Kind::kWish);
-  } else if (now_.crashes() < now_.setup().restarts && cluster.is_up(node)) {
-    take(Step::Kind::kCrash, node, Crash(0, false).what());
+  } else if (roll < 99) {
+    if (state_.operators().has_commands()) take(Step::Kind::kAdmin);
+  } else if (state_.crashes() < state_.model().restarts && cluster.is_up(node)) {
+    take(Step::Kind::kCrash, node, Crash(0, false).encoded());
   }
 }
 
-void ChainWalk::finish() {
-  while (now_.operators().has_wishes()) take(Step::Kind::kWish);
-  for (int ticks = 0; ticks < kChainTicksMax && result_.violation.empty(); ++ticks) {
-    now_.let_pass(result_);
-    if (ticks > kChainTicksMin && now_.why_not_over().empty()) break;
+void PaxosWalk::finish() {
+  while (state_.operators().has_commands()) take(Step::Kind::kAdmin);
+  for (int ticks = 0; ticks < kSettleTicksMax && result_.violation.empty(); ++ticks) {
+    state_.run_tick(result_);
+    if (ticks > kSettleTicksMin && state_.nonterminal_reason().empty()) break;
   }
-  if (const std::string why = now_.why_not_over(); !why.empty())
+  if (const std::string why = state_.nonterminal_reason(); !why.empty())
     return result_.fail(Property::kClusterSettles, why);
-  now_.check_end(result_);
+  state_.check_final_state(result_);
 }
 
-ChainWalkResult ChainWalk::run() {
-  for (int i = 0; i < kChainSteps && result_.violation.empty(); ++i) {
-    if (i % kChainStepsOfOneSpeed == 0) {
+PaxosWalkResult PaxosWalk::run() {
+  for (int i = 0; i < kPaxosWalkSteps && result_.violation.empty(); ++i) {
+    if (i % kStepsPerLinkSpeed == 0) {
       link_speed_.clear();
       for (size_t link = 0; link < kNodesMax * kNodesMax; ++link)
         link_speed_.push_back(chooser_.below(4) == 0 ? 3 : 100);
@@ -59,8 +59,8 @@ ChainWalkResult ChainWalk::run() {
     step();
   }
   if (result_.violation.empty()) finish();
-  result_.done = now_.operators().done();
-  result_.epochs = now_.operators().epochs();
+  result_.succeeded = state_.operators().succeeded();
+  result_.epochs = state_.operators().epochs();
   return std::move(result_);
 }
 

@@ -11,26 +11,26 @@
 
 namespace vordb::sim::explore {
 
-struct ChainWalkResult : WalkReport {
-  size_t done = 0;    // admin commands that succeeded
-  size_t epochs = 0;  // distinct configuration epochs observed
+struct PaxosWalkResult : PathReport {
+  size_t succeeded = 0;  // admin commands that succeeded
+  size_t epochs = 0;     // distinct configuration epochs observed
 };
 
-class ChainWalk {
+class PaxosWalk {
  public:
-  ChainWalk(Situation beginning, uint64_t seed);
-  ChainWalkResult run();
+  PaxosWalk(SystemState initial, uint64_t seed);
+  PaxosWalkResult run();
 
  private:
   void step();
   void finish();
-  void take(Step::Kind kind, size_t node = 0, uint64_t what = 0) {
-    now_.take({kind, node, what}, result_);
+  void take(Step::Kind kind, size_t node = 0, uint64_t arg = 0) {
+    state_.take({kind, node, arg}, result_);
   }
 
-  Situation now_;
+  SystemState state_;
   Chooser chooser_;
-  ChainWalkResult result_;
+  PaxosWalkResult result_;
   std::vector<uint32_t> link_speed_;  // per link: delivery probability in percent
 };
 

@@ -9,7 +9,7 @@ namespace vordb::sim::explore {
 namespace {
 
 constexpr const char* kBucket = "b";
-constexpr int kTicksToAnswer = 40;
+constexpr int kReplyTimeoutTicks = 40;
 
 std::string element(size_t index) { return std::string(1, char('a' + index)); }
 
@@ -25,97 +25,100 @@ ClientRequest request_of(Operation operation) {
   return request;
 }
 
-void Clients::write(size_t node, SmallCluster& cluster, WalkReport& report) {
+void Clients::write(size_t node, SmallCluster& cluster, PathReport& report) {
   VORDB_ASSERT(writes_ < 32, "more elements than bits in Elements");
   ClientRequest request = request_of(Operation::kSetAdd);
   request.elements = {element(writes_)};
-  report.say("client adds '" + element(writes_) + "' via " + SmallCluster::name(node));
+  report.log("client adds '" + element(writes_) + "' via " + SmallCluster::name(node));
   const ClientId client = cluster.submit(node, std::move(request));
   waiting_.push_back({client, node, Elements{1} << writes_++, true});
 }
 
-void Clients::read(size_t node, SmallCluster& cluster, WalkReport& report) {
+void Clients::read(size_t node, SmallCluster& cluster, PathReport& report) {
   ++reads_;
-  report.say("client reads the set via " + SmallCluster::name(node));
+  report.log("client reads the set via " + SmallCluster::name(node));
   const ClientId client = cluster.submit(node, request_of(Operation::kSetMembers));
   waiting_.push_back({client, node, strict_ ? known_ : 0, false});
 }
 
-void Clients::read_in_the_end(size_t node, SmallCluster& cluster, WalkReport& report) {
-  const Waiting last{cluster.submit(node, request_of(Operation::kSetMembers)), node, known_, false};
-  const ClientReply* reply = cluster.await(last.client, kTicksToAnswer);
+void Clients::final_read(size_t node, SmallCluster& cluster, PathReport& report) {
+  const PendingRequest last{cluster.submit(node, request_of(Operation::kSetMembers)), node, known_,
+                            false};
+  const ClientReply* reply = cluster.await(last.client, kReplyTimeoutTicks);
   if (reply && reply->kind != ClientReply::Kind::kError)
-    return check_shown(last, reply->items, report);
+    return check_read(last, reply->items, report);
   report.fail(Property::kAuditAgrees,
               "final read via " + SmallCluster::name(node) +
                   " failed: " + (reply ? reply->error.message : std::string("no response")));
 }
 
-void Clients::look(SmallCluster& cluster, uint64_t newest, WalkReport& report) {
+void Clients::poll(SmallCluster& cluster, uint64_t newest, PathReport& report) {
   for (size_t i = 0; i < waiting_.size();) {
     const ClientReply* reply = cluster.reply(waiting_[i].client);
     if (!reply) {
       ++i;
       continue;
     }
-    const Waiting waiting = waiting_[i];
+    const PendingRequest waiting = waiting_[i];
     waiting_.erase(waiting_.begin() + ptrdiff_t(i));
-    judge(waiting, *reply, report);
-    const bool shows = !waiting.writes && reply->kind != ClientReply::Kind::kError;
-    behind_ += shows && cluster.is_up(waiting.node) && cluster.used(waiting.node).epoch < newest;
+    check_reply(waiting, *reply, report);
+    const bool read_ok = !waiting.is_write && reply->kind != ClientReply::Kind::kError;
+    stale_config_reads_ +=
+        read_ok && cluster.is_up(waiting.node) && cluster.config_of(waiting.node).epoch < newest;
     cluster.forget_reply(waiting.client);
   }
 }
 
-void Clients::judge(const Waiting& waiting, const ClientReply& reply, WalkReport& report) {
+void Clients::check_reply(const PendingRequest& waiting, const ClientReply& reply,
+                          PathReport& report) {
   const bool failed = reply.kind == ClientReply::Kind::kError;
-  if (!waiting.writes) {
-    if (!failed) return check_shown(waiting, reply.items, report);
-    return report.say("read via " + SmallCluster::name(waiting.node) +
+  if (!waiting.is_write) {
+    if (!failed) return check_read(waiting, reply.items, report);
+    return report.log("read via " + SmallCluster::name(waiting.node) +
                       " failed: " + reply.error.message);
   }
   size_t index = 0;
   while (waiting.elements >> index != 1) ++index;
-  report.say("'" + element(index) + "': " + (failed ? reply.error.message : "acknowledged"));
+  report.log("'" + element(index) + "': " + (failed ? reply.error.message : "acknowledged"));
   if (!failed) {
     ++acknowledged_;
     known_ |= waiting.elements;
   } else if (reply.error.outcome == Outcome::kRejected) {
-    refused_ |= waiting.elements;
+    rejected_ |= waiting.elements;
   }
 }
 
-void Clients::check_shown(const Waiting& read, const std::vector<std::string>& items,
-                          WalkReport& report) {
-  ++shown_;
-  held_ += read.elements != 0;
-  Elements shown = 0;
+void Clients::check_read(const PendingRequest& read, const std::vector<std::string>& items,
+                         PathReport& report) {
+  ++completed_reads_;
+  checked_reads_ += read.elements != 0;
+  Elements returned = 0;
   std::string text;
   for (const std::string& item : items) {
-    shown |= Elements{1} << index_of(item);
+    returned |= Elements{1} << index_of(item);
     text += item;
   }
-  report.say("read via " + SmallCluster::name(read.node) + " returns '" + text + "'");
+  report.log("read via " + SmallCluster::name(read.node) + " returns '" + text + "'");
   for (size_t index = 0; index < writes_; ++index) {
     const Elements bit = Elements{1} << index;
-    if ((read.elements & ~shown & bit) != 0) {
+    if ((read.elements & ~returned & bit) != 0) {
       report.fail(
           Property::kQuorumReadSeesAck,
           "read is missing previously acknowledged or observed element '" + element(index) + "'");
     }
-    if ((refused_ & shown & bit) != 0)
+    if ((rejected_ & returned & bit) != 0)
       report.fail(Property::kSetMemberAdded,
                   "read returned element '" + element(index) + "', whose write was rejected");
   }
-  known_ |= shown;
+  known_ |= returned;
 }
 
 void Clients::add_to(Fingerprint& fingerprint) const {
   fingerprint.add(writes_);
   fingerprint.add(reads_);
   fingerprint.add(known_);
-  fingerprint.add(refused_);
-  for (const Waiting& waiting : waiting_) {
+  fingerprint.add(rejected_);
+  for (const PendingRequest& waiting : waiting_) {
     fingerprint.add(waiting.client);
     fingerprint.add(waiting.elements);
   }

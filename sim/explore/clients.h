@@ -24,17 +24,17 @@ class Clients {
   explicit Clients(bool strict) : strict_(strict) {}
 
   // Adds the next element ('a', then 'b', ...) through `node`.
-  void write(size_t node, SmallCluster& cluster, WalkReport& report);
-  void read(size_t node, SmallCluster& cluster, WalkReport& report);
+  void write(size_t node, SmallCluster& cluster, PathReport& report);
+  void read(size_t node, SmallCluster& cluster, PathReport& report);
   // Checks that a read returns all acknowledged or observed elements, regardless of the quorums.
   // Advances time until the read completes.
-  void read_in_the_end(size_t node, SmallCluster& cluster, WalkReport& report);
+  void final_read(size_t node, SmallCluster& cluster, PathReport& report);
   // Checks the responses that have arrived. `newest` is the latest committed configuration epoch.
-  void look(SmallCluster& cluster, uint64_t newest, WalkReport& report);
+  void poll(SmallCluster& cluster, uint64_t newest, PathReport& report);
 
   // Stops waiting for the requests submitted through `node`, which has crashed.
-  void lose_answers(size_t node) {
-    std::erase_if(waiting_, [&](const Waiting& waiting) { return waiting.node == node; });
+  void abandon_requests(size_t node) {
+    std::erase_if(waiting_, [&](const PendingRequest& waiting) { return waiting.node == node; });
   }
 
   size_t waiting() const { return waiting_.size(); }
@@ -43,35 +43,36 @@ class Clients {
   size_t acknowledged() const { return acknowledged_; }
   // Coverage counters: successful reads; those that had to return at least one element; and those
   // coordinated by a node with a stale configuration.
-  size_t shown() const { return shown_; }
-  size_t held() const { return held_; }
-  size_t behind() const { return behind_; }
+  size_t completed_reads() const { return completed_reads_; }
+  size_t checked_reads() const { return checked_reads_; }
+  size_t stale_config_reads() const { return stale_config_reads_; }
 
   void add_to(Fingerprint& fingerprint) const;
 
  private:
   using Elements = uint32_t;  // one bit per element
 
-  struct Waiting {
+  struct PendingRequest {
     ClientId client = 0;
     size_t node = 0;
     Elements elements = 0;  // write: the element added; read: the required elements
-    bool writes = false;
+    bool is_write = false;
   };
 
-  void judge(const Waiting& waiting, const ClientReply& reply, WalkReport& report);
-  void check_shown(const Waiting& read, const std::vector<std::string>& items, WalkReport& report);
+  void check_reply(const PendingRequest& waiting, const ClientReply& reply, PathReport& report);
+  void check_read(const PendingRequest& read, const std::vector<std::string>& items,
+                  PathReport& report);
 
   bool strict_;
   size_t writes_ = 0;
   size_t reads_ = 0;
   size_t acknowledged_ = 0;
-  size_t shown_ = 0;
-  size_t held_ = 0;
-  size_t behind_ = 0;
-  std::vector<Waiting> waiting_;
+  size_t completed_reads_ = 0;
+  size_t checked_reads_ = 0;
+  size_t stale_config_reads_ = 0;
+  std::vector<PendingRequest> waiting_;
   Elements known_ = 0;  // acknowledged or observed
-  Elements refused_ = 0;
+  Elements rejected_ = 0;
 };
 
 }  // namespace vordb::sim::explore

@@ -15,7 +15,7 @@
 
 namespace vordb::sim::explore {
 
-struct Entry {
+struct ConfigEntry {
   enum class Kind : uint8_t {
     kMove,     // starts a move to `owners`; aborts the move if they are the current owners
     kCutOver,  // completes the move once enough pending owners have caught up
@@ -29,9 +29,9 @@ struct Entry {
   bool removes_node() const { return kind == Kind::kLeave || kind == Kind::kLost; }
 };
 
-class EntryChain {
+class ConfigLog {
  public:
-  explicit EntryChain(const Configuration& first) : chosen_(std::vector{first}) {}
+  explicit ConfigLog(const Configuration& first) : chosen_(std::vector{first}) {}
 
   const Configuration& newest() const { return chosen_->back(); }
   const Configuration& at(uint64_t epoch) const {
@@ -41,15 +41,16 @@ class EntryChain {
   void append(Configuration next) { chosen_.edit().push_back(std::move(next)); }
   // Returns the configuration that results from `entry`, or nullopt if the entry is not yet
   // enabled.
-  std::optional<Configuration> with(const Entry& entry, const SmallCluster& cluster) const;
+  std::optional<Configuration> next_with(const ConfigEntry& entry,
+                                         const SmallCluster& cluster) const;
   // Returns the configuration that records the handoffs completed by former owners, or nullopt if
   // there are none.
-  std::optional<Configuration> with_drained(const SmallCluster& cluster) const;
+  std::optional<Configuration> next_with_drained(const SmallCluster& cluster) const;
   // Returns false if `next` is nullopt.
   bool try_append(std::optional<Configuration> next);
 
  private:
-  bool may_cut_over(const SmallCluster& cluster) const;
+  bool can_cut_over(const SmallCluster& cluster) const;
 
   Cow<std::vector<Configuration>> chosen_;  // consecutive epochs
 };

@@ -4,61 +4,62 @@ namespace vordb::sim::explore {
 
 namespace {
 
-SetUp three_owners(size_t writes, size_t reads, size_t crashes, uint8_t w = 2, uint8_t r = 2) {
-  SetUp setup;
-  setup.nodes = 3;
-  setup.owners = {0, 1, 2};
-  setup.w = w;
-  setup.r = r;
-  setup.writes = writes;
-  setup.reads = reads;
-  setup.restarts = crashes;
-  return setup;
+Model three_owners(size_t writes, size_t reads, size_t crashes, uint8_t w = 2, uint8_t r = 2) {
+  Model model;
+  model.nodes = 3;
+  model.owners = {0, 1, 2};
+  model.w = w;
+  model.r = r;
+  model.writes = writes;
+  model.reads = reads;
+  model.restarts = crashes;
+  return model;
 }
 
 // Returns the named model with the given numbers of client requests and no crashes.
-SetUp few_calls(std::string_view name, size_t writes, size_t reads) {
-  SetUp setup = named(setups(), name);
-  setup.writes = writes;
-  setup.reads = reads;
-  setup.restarts = 0;
-  return setup;
+Model with_requests(std::string_view name, size_t writes, size_t reads) {
+  Model model = find_by_name(models(), name);
+  model.writes = writes;
+  model.reads = reads;
+  model.restarts = 0;
+  return model;
 }
 
 // Explores the named model without clients and with at most one deviation.
-Exploration one_departure(std::string_view name, std::string_view setup, std::string_view text) {
+Exploration one_deviation(std::string_view name, std::string_view model,
+                          std::string_view description) {
   Exploration exploration;
   exploration.name = name;
-  exploration.text = text;
-  exploration.setup = few_calls(setup, 0, 0);
-  exploration.all_orders = false;
-  exploration.departures = 1;
+  exploration.description = description;
+  exploration.model = with_requests(model, 0, 0);
+  exploration.exhaustive = false;
+  exploration.deviations = 1;
   // Subsets of nodes 1 to 4: the outgoing or the incoming owner, alone or with others.
   exploration.groups = {0b00010, 0b00110, 0b01010, 0b01110, 0b10000, 0b11000, 0b10100};
   return exploration;
 }
 
 Exploration grow() {
-  Exploration exploration = one_departure("grow", "grow", "one owner grows to three");
-  exploration.setup.w = exploration.setup.r = 1;  // the partition starts with a single owner
+  Exploration exploration = one_deviation("grow", "grow", "one owner grows to three");
+  exploration.model.w = exploration.model.r = 1;  // the partition starts with a single owner
   return exploration;
 }
 
 // A partition moves from its only owner to another node.
-Exploration one_owner(std::string_view name, std::string_view text, size_t writes, size_t reads,
-                      size_t departures) {
+Exploration one_owner(std::string_view name, std::string_view description, size_t writes,
+                      size_t reads, size_t deviations) {
   Exploration exploration;
   exploration.name = name;
-  exploration.text = text;
-  SetUp& setup = exploration.setup;
-  setup.nodes = 3;
-  setup.owners = {1};
-  setup.n = setup.w = setup.r = 1;
-  setup.entries = {{Entry::Kind::kMove, {2}, 0}, {Entry::Kind::kCutOver, {}, 0}};
-  setup.writes = writes;
-  setup.reads = reads;
-  exploration.all_orders = false;
-  exploration.departures = departures;
+  exploration.description = description;
+  Model& model = exploration.model;
+  model.nodes = 3;
+  model.owners = {1};
+  model.n = model.w = model.r = 1;
+  model.entries = {{ConfigEntry::Kind::kMove, {2}, 0}, {ConfigEntry::Kind::kCutOver, {}, 0}};
+  model.writes = writes;
+  model.reads = reads;
+  exploration.exhaustive = false;
+  exploration.deviations = deviations;
   exploration.groups = {0b010, 0b100};
   exploration.writers = exploration.readers = {1, 2};
   return exploration;
@@ -68,8 +69,8 @@ Exploration one_owner(std::string_view name, std::string_view text, size_t write
 Exploration lost_write() {
   Exploration exploration = one_owner(
       "move-one-lost", "a write through the old owner, then a read through the new one", 1, 1, 0);
-  exploration.departures = 1;
-  exploration.departure_kinds = {Step::Kind::kLose, Step::Kind::kPart, Step::Kind::kMiss};
+  exploration.deviations = 1;
+  exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kIsolate, Step::Kind::kWithhold};
   exploration.writers = {1};
   exploration.readers = {2};
   return exploration;
@@ -77,16 +78,17 @@ Exploration lost_write() {
 
 // One of two owners is replaced, with one deviation: it is isolated, or (without reads) a node
 // crashes.
-Exploration one_of_two(std::string_view name, std::string_view text, uint8_t r, size_t reads) {
-  Exploration exploration = one_owner(name, text, 1, reads, 0);
-  SetUp& setup = exploration.setup;
-  setup.nodes = 4;
-  setup.owners = {1, 2};
-  setup.n = 2;
-  setup.r = r;
-  setup.entries[0].owners = {2, 3};
-  exploration.departures = 1;
-  exploration.departure_kinds = {reads > 0 ? Step::Kind::kPart : Step::Kind::kCrash};
+Exploration one_of_two(std::string_view name, std::string_view description, uint8_t r,
+                       size_t reads) {
+  Exploration exploration = one_owner(name, description, 1, reads, 0);
+  Model& model = exploration.model;
+  model.nodes = 4;
+  model.owners = {1, 2};
+  model.n = 2;
+  model.r = r;
+  model.entries[0].owners = {2, 3};
+  exploration.deviations = 1;
+  exploration.deviation_kinds = {reads > 0 ? Step::Kind::kIsolate : Step::Kind::kCrash};
   exploration.groups = {0b0010};
   exploration.writers = {1};
   exploration.readers = {3};
@@ -95,94 +97,95 @@ Exploration one_of_two(std::string_view name, std::string_view text, uint8_t r, 
 
 // Admin commands are issued at arbitrary points and the members run Paxos, with at most one
 // deviation.
-Exploration operators(std::string_view name, std::string_view setup, std::string_view text) {
+Exploration admin_exploration(std::string_view name, std::string_view model,
+                              std::string_view description) {
   Exploration exploration;
   exploration.name = name;
-  exploration.text = text;
-  exploration.setup = named(chain_setups(), setup);
-  exploration.setup.restarts = 0;
-  exploration.all_orders = false;
-  exploration.departures = 1;
-  exploration.departure_kinds = {Step::Kind::kLose, Step::Kind::kDelay, Step::Kind::kCrash,
-                                 Step::Kind::kPart};
+  exploration.description = description;
+  exploration.model = find_by_name(paxos_models(), model);
+  exploration.model.restarts = 0;
+  exploration.exhaustive = false;
+  exploration.deviations = 1;
+  exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kDelay, Step::Kind::kCrash,
+                                 Step::Kind::kIsolate};
   exploration.groups = {0b0001, 0b0010};
   return exploration;
 }
 
 // Like admin_exploration(), but explores all interleavings.
-Exploration operators_in_any_order(std::string_view name, std::string_view setup,
-                                   std::string_view text, size_t crashes) {
-  Exploration exploration = operators(name, setup, text);
-  exploration.all_orders = true;
-  exploration.departures = 0;
-  exploration.departure_kinds.clear();
-  exploration.setup.restarts = crashes;
+Exploration exhaustive_admin_exploration(std::string_view name, std::string_view model,
+                                         std::string_view description, size_t crashes) {
+  Exploration exploration = admin_exploration(name, model, description);
+  exploration.exhaustive = true;
+  exploration.deviations = 0;
+  exploration.deviation_kinds.clear();
+  exploration.model.restarts = crashes;
   return exploration;
 }
 
-SetUp canary() {
-  SetUp setup = three_owners(1, 1, 0, 1, 1);
-  setup.canary = true;
-  return setup;
+Model canary() {
+  Model model = three_owners(1, 1, 0, 1, 1);
+  model.canary = true;
+  return model;
 }
 
 }  // namespace
 
 const std::vector<Exploration>& explorations() {
   static const std::vector<Exploration> all = {
-      {.name = "write", .text = "a write", .setup = three_owners(1, 0, 0), .writers = {0}},
+      {.name = "write", .description = "a write", .model = three_owners(1, 0, 0), .writers = {0}},
       {.name = "write-lost",
-       .text = "a write, with up to two lost messages",
-       .setup = three_owners(1, 0, 0),
+       .description = "a write, with up to two lost messages",
+       .model = three_owners(1, 0, 0),
        .losses = 2,
        .writers = {0}},
       {.name = "write-crash",
-       .text = "a write, and a crash of any node",
-       .setup = three_owners(1, 0, 1),
+       .description = "a write, and a crash of any node",
+       .model = three_owners(1, 0, 1),
        .writers = {0}},
       {.name = "write-read",
-       .text = "a write and a read through another node",
-       .setup = three_owners(1, 1, 0),
+       .description = "a write and a read through another node",
+       .model = three_owners(1, 1, 0),
        .writers = {0},
        .readers = {2}},
       {.name = "write-read-crash",
-       .text = "a write, a read through another node, and a crash of any node",
-       .setup = three_owners(1, 1, 1),
+       .description = "a write, a read through another node, and a crash of any node",
+       .model = three_owners(1, 1, 1),
        .writers = {0},
        .readers = {2}},
       {.name = "write-one-read-all",
-       .text = "a write with W=1, a read with R=3, and a crash of any node",
-       .setup = three_owners(1, 1, 1, 1, 3),
+       .description = "a write with W=1, a read with R=3, and a crash of any node",
+       .model = three_owners(1, 1, 1, 1, 3),
        .writers = {0},
        .readers = {2}},
       {.name = "two-writes-read",
-       .text = "two writes through one node and a read through another",
-       .setup = three_owners(2, 1, 0),
+       .description = "two writes through one node and a read through another",
+       .model = three_owners(2, 1, 0),
        .writers = {0},
        .readers = {2}},
       {.name = "two-writes-crash",
-       .text = "two writes through one node, and a crash of any node",
-       .setup = three_owners(2, 0, 1),
+       .description = "two writes through one node, and a crash of any node",
+       .model = three_owners(2, 0, 1),
        .writers = {0}},
       {.name = "write-ticks",
-       .text = "a write, with up to two ticks",
-       .setup = three_owners(1, 0, 0),
+       .description = "a write, with up to two ticks",
+       .model = three_owners(1, 0, 0),
        .ticks = 2,
        .writers = {0}},
       {.name = "canary",
-       .text = "requires strict reads with W=1 and R=1, so a violation must be found",
-       .setup = canary(),
+       .description = "requires strict reads with W=1 and R=1, so a violation must be found",
+       .model = canary(),
        .writers = {0},
        .readers = {2}},
-      one_departure("move", "move-234", "one of three owners is replaced"),
-      one_departure("move-back", "aba", "an owner is replaced and then restored"),
-      one_departure("move-called-off", "abort", "a move is aborted and restarted"),
-      one_departure("move-twice", "twice", "two owners are replaced in sequence"),
-      one_departure("shrink", "shrink", "three owners shrink to two, then one is lost"),
+      one_deviation("move", "move-234", "one of three owners is replaced"),
+      one_deviation("move-back", "aba", "an owner is replaced and then restored"),
+      one_deviation("move-called-off", "abort", "a move is aborted and restarted"),
+      one_deviation("move-twice", "twice", "two owners are replaced in sequence"),
+      one_deviation("shrink", "shrink", "three owners shrink to two, then one is lost"),
       grow(),
-      one_departure("leave", "leave", "an owner is replaced and leaves the cluster"),
-      one_departure("replace-wiped", "wipe-one", "an owner loses its disk and is replaced"),
-      one_departure("replace-dead", "replace-dead", "two owners are lost in sequence"),
+      one_deviation("leave", "leave", "an owner is replaced and leaves the cluster"),
+      one_deviation("replace-wiped", "wipe-one", "an owner loses its disk and is replaced"),
+      one_deviation("replace-dead", "replace-dead", "two owners are lost in sequence"),
       one_owner("move-one", "the only owner is replaced; a write and a read through either node", 1,
                 1, 0),
       lost_write(),
@@ -192,26 +195,26 @@ const std::vector<Exploration>& explorations() {
                  1),
       one_of_two("move-two-write", "one of two owners is replaced; a write with W=1 and R=1", 1, 0),
       {.name = "move-calls",
-       .text = "an owner is replaced; a write and a read through the old and new owners",
-       .setup = few_calls("move-234", 1, 1),
-       .all_orders = false,
+       .description = "an owner is replaced; a write and a read through the old and new owners",
+       .model = with_requests("move-234", 1, 1),
+       .exhaustive = false,
        .writers = {1, 4},
        .readers = {1, 4}},
       {.name = "move-write",
-       .text = "an owner is replaced; a write through the outgoing owner, and one deviation",
-       .setup = few_calls("move-234", 1, 0),
-       .all_orders = false,
-       .departures = 1,
+       .description = "an owner is replaced; a write through the outgoing owner, and one deviation",
+       .model = with_requests("move-234", 1, 0),
+       .exhaustive = false,
+       .deviations = 1,
        .writers = {1}},
-      operators_in_any_order("create", "chain-create", "a bucket is created", 0),
-      operators_in_any_order("create-crash", "chain-create",
-                             "a bucket is created, and any node crashes", 1),
-      operators("two-create", "chain-two-create", "two members each create a bucket"),
-      operators("join-and-remove", "chain-2prop", "a node joins while another is removed"),
-      operators("two-join", "chain-grow", "two nodes join a single-node cluster"),
-      operators("leave-and-create", "chain-leave",
-                "one of two members leaves while a bucket is created"),
-      operators("two-leave", "chain-leave-two", "two of four members leave concurrently"),
+      exhaustive_admin_exploration("create", "chain-create", "a bucket is created", 0),
+      exhaustive_admin_exploration("create-crash", "chain-create",
+                                   "a bucket is created, and any node crashes", 1),
+      admin_exploration("two-create", "chain-two-create", "two members each create a bucket"),
+      admin_exploration("join-and-remove", "chain-2prop", "a node joins while another is removed"),
+      admin_exploration("two-join", "chain-grow", "two nodes join a single-node cluster"),
+      admin_exploration("leave-and-create", "chain-leave",
+                        "one of two members leaves while a bucket is created"),
+      admin_exploration("two-leave", "chain-leave-two", "two of four members leave concurrently"),
   };
   return all;
 }

@@ -23,14 +23,14 @@ namespace vordb::sim::explore {
 //   scheduling", POPL 2011.
 struct Exploration {
   std::string_view name;
-  std::string_view text;
-  SetUp setup;  // `restarts` bounds the crashes, of any node at any point
+  std::string_view description;
+  Model model;  // `restarts` bounds the crashes, of any node at any point
   size_t losses = 0;
   size_t ticks = 0;
-  bool letters_overtake = false;  // also reorder messages within a link
-  bool all_orders = true;
-  size_t departures = 0;
-  std::vector<Step::Kind> departure_kinds;  // allowed kinds; empty: all
+  bool reorder_within_link = false;  // also reorder messages within a link
+  bool exhaustive = true;
+  size_t deviations = 0;
+  std::vector<Step::Kind> deviation_kinds;  // allowed kinds; empty: all
   std::vector<uint64_t> groups;             // node groups that may be isolated, as bit masks
   std::vector<size_t> writers;              // nodes through which clients write
   std::vector<size_t> readers;

@@ -9,23 +9,23 @@ namespace vordb::sim::explore {
 
 namespace {
 
-constexpr int kTicksToChange = 100;
+constexpr int kChangeTimeoutTicks = 100;
 
-std::string text_of(const Wish& wish) {
-  switch (wish.kind) {
-    case Wish::Kind::kJoin:
+std::string text_of(const AdminCommand& command) {
+  switch (command.kind) {
+    case AdminCommand::Kind::kJoin:
       return "add a node";
-    case Wish::Kind::kLeave:
-      return "decommission " + SmallCluster::name(wish.node);
-    case Wish::Kind::kRemove:
-      return "remove " + SmallCluster::name(wish.node);
-    case Wish::Kind::kCreateBucket:
-      return "create bucket " + wish.bucket;
+    case AdminCommand::Kind::kLeave:
+      return "decommission " + SmallCluster::name(command.node);
+    case AdminCommand::Kind::kRemove:
+      return "remove " + SmallCluster::name(command.node);
+    case AdminCommand::Kind::kCreateBucket:
+      return "create bucket " + command.bucket;
   }
   return "";
 }
 
-ClientRequest creation_of(const std::string& bucket) {
+ClientRequest create_bucket_request(const std::string& bucket) {
   ClientRequest request;
   request.operation = Operation::kCreateBucket;
   request.config.name = bucket;
@@ -41,144 +41,147 @@ const Member* member_named(const Configuration& configuration, const std::string
 
 // Returns null if the node is down, not yet admitted, or removed.
 const Member* as_member(const SmallCluster& cluster, size_t node) {
-  return cluster.is_up(node) ? member_named(cluster.used(node), SmallCluster::name(node)) : nullptr;
+  return cluster.is_up(node) ? member_named(cluster.config_of(node), SmallCluster::name(node))
+                             : nullptr;
 }
 
 }  // namespace
 
-void Operators::ask(SmallCluster& cluster, WalkReport& report) {
-  const Wish& wish = next();
-  Asked& asked = asked_.emplace_back();
-  if (!cluster.is_up(wish.through)) {
-    asked.answered = true;
+void Operators::issue_next(SmallCluster& cluster, PathReport& report) {
+  const AdminCommand& command = next();
+  Issued& issued = issued_.emplace_back();
+  if (!cluster.is_up(command.via)) {
+    issued.finished = true;
     return;
   }
-  report.say(SmallCluster::name(wish.through) + " receives admin command: " + text_of(wish));
-  if (wish.kind == Wish::Kind::kJoin) {
-    asked.joiner = cluster.nodes();
-    cluster.add(wish.through);
-  } else if (wish.kind == Wish::Kind::kCreateBucket) {
-    asked.request = cluster.submit(wish.through, creation_of(wish.bucket));
+  report.log(SmallCluster::name(command.via) + " receives admin command: " + text_of(command));
+  if (command.kind == AdminCommand::Kind::kJoin) {
+    issued.joiner = cluster.nodes();
+    cluster.add_node(command.via);
+  } else if (command.kind == AdminCommand::Kind::kCreateBucket) {
+    issued.request = cluster.submit(command.via, create_bucket_request(command.bucket));
   } else {
     ClusterChange change;
-    const bool leaves = wish.kind == Wish::Kind::kLeave;
+    const bool leaves = command.kind == AdminCommand::Kind::kLeave;
     change.kind = leaves ? ClusterChange::Kind::kLeave : ClusterChange::Kind::kRemove;
-    change.node = SmallCluster::name(wish.node);
+    change.node = SmallCluster::name(command.node);
     change.accept_loss = true;
-    asked.request = cluster.change(wish.through, std::move(change));
+    issued.request = cluster.change(command.via, std::move(change));
   }
 }
 
-void Operators::look(SmallCluster& cluster, WalkReport& report) {
-  for (size_t wish = 0; wish < asked_.size(); ++wish) {
-    if (!asked_[wish].answered) judge(wish, cluster, report);
+void Operators::poll(SmallCluster& cluster, PathReport& report) {
+  for (size_t index = 0; index < issued_.size(); ++index) {
+    if (!issued_[index].finished) poll_command(index, cluster, report);
   }
-  compare(cluster, report);
+  check_agreement(cluster, report);
 }
 
-void Operators::judge(size_t index, SmallCluster& cluster, WalkReport& report) {
-  const Wish& wish = (*wishes_)[index];
-  Asked& asked = asked_[index];
-  if (wish.kind == Wish::Kind::kJoin) {
-    const Member* self = as_member(cluster, asked.joiner);
-    asked.answered = asked.done = self && self->status == MemberStatus::kUp;
-  } else if (wish.kind == Wish::Kind::kCreateBucket) {
-    const ClientReply* reply = cluster.reply(asked.request);
-    asked.answered = reply != nullptr;
-    asked.done = reply && reply->kind != ClientReply::Kind::kError;
+void Operators::poll_command(size_t index, SmallCluster& cluster, PathReport& report) {
+  const AdminCommand& command = (*commands_)[index];
+  Issued& issued = issued_[index];
+  if (command.kind == AdminCommand::Kind::kJoin) {
+    const Member* self = as_member(cluster, issued.joiner);
+    issued.finished = issued.succeeded = self && self->status == MemberStatus::kUp;
+  } else if (command.kind == AdminCommand::Kind::kCreateBucket) {
+    const ClientReply* reply = cluster.reply(issued.request);
+    issued.finished = reply != nullptr;
+    issued.succeeded = reply && reply->kind != ClientReply::Kind::kError;
   } else {
-    const std::optional<ClientError>* answer = cluster.answer(asked.request);
-    asked.answered = answer != nullptr;
-    asked.done = answer && !*answer;
+    const std::optional<ClientError>* result = cluster.change_result(issued.request);
+    issued.finished = result != nullptr;
+    issued.succeeded = result && !*result;
   }
-  if (!asked.done) return;
-  ++done_;
-  report.say("admin command succeeded: " + text_of(wish));
-  if (!holds_anywhere(index, cluster))
-    report.fail(Property::kOperatorAnswered, "success reported too early: " + text_of(wish));
+  if (!issued.succeeded) return;
+  ++succeeded_;
+  report.log("admin command succeeded: " + text_of(command));
+  if (!is_applied_anywhere(index, cluster))
+    report.fail(Property::kAdminResponseValid, "success reported too early: " + text_of(command));
   // An operator may shut down a removed node immediately.
-  if (wish.kind == Wish::Kind::kLeave || wish.kind == Wish::Kind::kRemove)
-    cluster.destroy(wish.node);
+  if (command.kind == AdminCommand::Kind::kLeave || command.kind == AdminCommand::Kind::kRemove)
+    cluster.destroy(command.node);
 }
 
-void Operators::compare(const SmallCluster& cluster, WalkReport& report) {
-  used_.resize(cluster.nodes());
+void Operators::check_agreement(const SmallCluster& cluster, PathReport& report) {
+  checked_epoch_.resize(cluster.nodes());
   for (size_t node = 0; node < cluster.nodes(); ++node) {
     if (!cluster.is_up(node)) continue;
-    const Configuration& used = cluster.used(node);
-    if (used.epoch == used_[node]) continue;
-    used_[node] = used.epoch;
-    const auto [at, fresh] = chosen_.try_emplace(used.epoch, checksum(used));
-    if (fresh) report.say(SmallCluster::name(node) + " uses epoch " + std::to_string(used.epoch));
-    compared_ += !fresh;
-    if (at->second != checksum(used)) {
+    const Configuration& config = cluster.config_of(node);
+    if (config.epoch == checked_epoch_[node]) continue;
+    checked_epoch_[node] = config.epoch;
+    const auto [at, inserted] = chosen_.try_emplace(config.epoch, checksum(config));
+    if (inserted)
+      report.log(SmallCluster::name(node) + " uses epoch " + std::to_string(config.epoch));
+    compared_ += !inserted;
+    if (at->second != checksum(config)) {
       report.fail(Property::kOneConfiguration,
-                  "epoch " + std::to_string(used.epoch) + " has two configurations");
+                  "epoch " + std::to_string(config.epoch) + " has two configurations");
     }
   }
 }
 
-void Operators::lose_answers(size_t node) {
-  for (size_t wish = 0; wish < asked_.size(); ++wish) {
-    const Wish& asked = (*wishes_)[wish];
-    if (asked.kind != Wish::Kind::kJoin && asked.through == node) asked_[wish].answered = true;
+void Operators::abandon_requests(size_t node) {
+  for (size_t index = 0; index < issued_.size(); ++index) {
+    const AdminCommand& command = (*commands_)[index];
+    if (command.kind != AdminCommand::Kind::kJoin && command.via == node)
+      issued_[index].finished = true;
   }
 }
 
-std::string Operators::why_unsettled(const SmallCluster& cluster) const {
-  for (size_t wish = 0; wish < asked_.size(); ++wish) {
-    if (!asked_[wish].answered)
-      return "admin command does not finish: " + text_of((*wishes_)[wish]);
+std::string Operators::unsettled_reason(const SmallCluster& cluster) const {
+  for (size_t index = 0; index < issued_.size(); ++index) {
+    if (!issued_[index].finished)
+      return "admin command does not finish: " + text_of((*commands_)[index]);
   }
   uint64_t epoch = 0;
   for (size_t node = 0; node < cluster.nodes(); ++node) {
     if (!cluster.is_up(node)) continue;
-    const Configuration& used = cluster.used(node);
-    if (used.epoch == 0) return SmallCluster::name(node) + " is not admitted";
+    const Configuration& config = cluster.config_of(node);
+    if (config.epoch == 0) return SmallCluster::name(node) + " is not admitted";
     if (!as_member(cluster, node)) continue;
-    if (epoch != 0 && used.epoch != epoch) return "members do not converge on one configuration";
-    for (const Member& m : used.members) {
+    if (epoch != 0 && config.epoch != epoch) return "members do not converge on one configuration";
+    for (const Member& m : config.members) {
       if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kLeaving)
         return m.node_id + " is stuck joining or leaving";
     }
-    epoch = used.epoch;
+    epoch = config.epoch;
   }
   return epoch != 0 ? "" : "no members remain";
 }
 
 // Returns whether `configuration` reflects the command at `index`.
-bool Operators::holds(size_t wish, const Configuration& configuration) const {
-  const Wish& asked = (*wishes_)[wish];
-  switch (asked.kind) {
-    case Wish::Kind::kJoin:
-      return member_named(configuration, SmallCluster::name(asked_[wish].joiner)) != nullptr;
-    case Wish::Kind::kLeave:
-    case Wish::Kind::kRemove:
-      return member_named(configuration, SmallCluster::name(asked.node)) == nullptr;
-    case Wish::Kind::kCreateBucket:
-      return configuration.bucket(asked.bucket) != nullptr;
+bool Operators::is_applied(size_t index, const Configuration& configuration) const {
+  const AdminCommand& command = (*commands_)[index];
+  switch (command.kind) {
+    case AdminCommand::Kind::kJoin:
+      return member_named(configuration, SmallCluster::name(issued_[index].joiner)) != nullptr;
+    case AdminCommand::Kind::kLeave:
+    case AdminCommand::Kind::kRemove:
+      return member_named(configuration, SmallCluster::name(command.node)) == nullptr;
+    case AdminCommand::Kind::kCreateBucket:
+      return configuration.bucket(command.bucket) != nullptr;
   }
   return false;
 }
 
-bool Operators::holds_anywhere(size_t wish, const SmallCluster& cluster) const {
+bool Operators::is_applied_anywhere(size_t index, const SmallCluster& cluster) const {
   for (size_t node = 0; node < cluster.nodes(); ++node) {
-    if (cluster.is_up(node) && holds(wish, cluster.used(node))) return true;
+    if (cluster.is_up(node) && is_applied(index, cluster.config_of(node))) return true;
   }
   return false;
 }
 
-void Operators::check_end(SmallCluster& cluster, WalkReport& report) const {
+void Operators::check_final_state(SmallCluster& cluster, PathReport& report) const {
   size_t member = 0;
   while (!as_member(cluster, member)) ++member;
-  for (size_t wish = 0; wish < asked_.size(); ++wish) {
-    if (asked_[wish].done && !holds(wish, cluster.used(member))) {
-      report.fail(Property::kOperatorAnswered,
-                  "successful admin command was undone: " + text_of((*wishes_)[wish]));
+  for (size_t index = 0; index < issued_.size(); ++index) {
+    if (issued_[index].succeeded && !is_applied(index, cluster.config_of(member))) {
+      report.fail(Property::kAdminResponseValid,
+                  "successful admin command was undone: " + text_of((*commands_)[index]));
     }
   }
   const ClientReply* reply =
-      cluster.await(cluster.submit(member, creation_of("last")), kTicksToChange);
+      cluster.await(cluster.submit(member, create_bucket_request("last")), kChangeTimeoutTicks);
   if (!reply || reply->kind == ClientReply::Kind::kError) {
     report.fail(Property::kClusterSettles, "remaining members cannot change the configuration: " +
                                                (reply ? reply->error.message : "no response"));
@@ -186,9 +189,9 @@ void Operators::check_end(SmallCluster& cluster, WalkReport& report) const {
 }
 
 void Operators::add_to(Fingerprint& fingerprint) const {
-  for (const Asked& asked : asked_) {
-    fingerprint.add(asked.joiner);
-    fingerprint.add(uint64_t(asked.answered) << 1 | uint64_t(asked.done));
+  for (const Issued& issued : issued_) {
+    fingerprint.add(issued.joiner);
+    fingerprint.add(uint64_t(issued.finished) << 1 | uint64_t(issued.succeeded));
   }
   for (const auto& [epoch, digest] : chosen_) {
     fingerprint.add(epoch);

@@ -15,59 +15,59 @@
 
 namespace vordb::sim::explore {
 
-struct Wish {
+struct AdminCommand {
   enum class Kind : uint8_t { kJoin, kLeave, kRemove, kCreateBucket };
   Kind kind = Kind::kJoin;
-  size_t through = 0;  // the member that receives the command
-  size_t node = 0;     // the node that leaves or is removed
+  size_t via = 0;   // the member that receives the command
+  size_t node = 0;  // the node that leaves or is removed
   std::string bucket;
 };
 
 class Operators {
  public:
   // `commands` must outlive this object.
-  explicit Operators(const std::vector<Wish>& wishes) : wishes_(&wishes) {}
+  explicit Operators(const std::vector<AdminCommand>& commands) : commands_(&commands) {}
 
-  bool has_wishes() const { return asked_.size() < wishes_->size(); }
-  const Wish& next() const { return (*wishes_)[asked_.size()]; }
+  bool has_commands() const { return issued_.size() < commands_->size(); }
+  const AdminCommand& next() const { return (*commands_)[issued_.size()]; }
   // Issues the next command. It is dropped if the target member is down.
-  void ask(SmallCluster& cluster, WalkReport& report);
+  void issue_next(SmallCluster& cluster, PathReport& report);
   // Checks the responses that have arrived and the configurations that the members use.
-  void look(SmallCluster& cluster, WalkReport& report);
+  void poll(SmallCluster& cluster, PathReport& report);
   // Stops waiting for the commands issued through `node`, which has crashed.
-  void lose_answers(size_t node);
+  void abandon_requests(size_t node);
 
   // Returns why the cluster has not settled, or an empty string if it has: all commands have
   // finished, and all members use the same configuration, with no node joining or leaving.
-  std::string why_unsettled(const SmallCluster& cluster) const;
+  std::string unsettled_reason(const SmallCluster& cluster) const;
   // Requires a settled cluster. Advances time.
-  void check_end(SmallCluster& cluster, WalkReport& report) const;
+  void check_final_state(SmallCluster& cluster, PathReport& report) const;
 
-  size_t done() const { return done_; }
+  size_t succeeded() const { return succeeded_; }
   size_t epochs() const { return chosen_.size(); }
   // How often a node's configuration was compared with that of another node for the same epoch.
   size_t compared() const { return compared_; }
   void add_to(Fingerprint& fingerprint) const;
 
  private:
-  struct Asked {
+  struct Issued {
     uint64_t request = 0;  // ID of the cluster change, or the client ID for kCreateBucket
     size_t joiner = 0;
-    bool answered = false;
-    bool done = false;
+    bool finished = false;
+    bool succeeded = false;
   };
 
-  void judge(size_t wish, SmallCluster& cluster, WalkReport& report);
-  void compare(const SmallCluster& cluster, WalkReport& report);
-  bool holds(size_t wish, const Configuration& configuration) const;
-  bool holds_anywhere(size_t wish, const SmallCluster& cluster) const;
+  void poll_command(size_t command, SmallCluster& cluster, PathReport& report);
+  void check_agreement(const SmallCluster& cluster, PathReport& report);
+  bool is_applied(size_t command, const Configuration& configuration) const;
+  bool is_applied_anywhere(size_t command, const SmallCluster& cluster) const;
 
-  const std::vector<Wish>* wishes_;
-  std::vector<Asked> asked_;  // parallel to a prefix of commands_
-  size_t done_ = 0;
+  const std::vector<AdminCommand>* commands_;
+  std::vector<Issued> issued_;  // parallel to a prefix of commands_
+  size_t succeeded_ = 0;
   size_t compared_ = 0;
   std::map<uint64_t, uint64_t> chosen_;  // epoch -> checksum
-  std::vector<uint64_t> used_;           // per node: the last epoch checked
+  std::vector<uint64_t> checked_epoch_;  // per node: the last epoch checked
 };
 
 }  // namespace vordb::sim::explore

@@ -23,10 +23,11 @@
 
 namespace vordb::sim::explore {
 
-class Retracing {
+class CounterexampleReplay {
  public:
   // `exploration` and `listener` (if not null) must outlive this object.
-  Retracing(const Exploration& exploration, Chooser chooser, TraceListener* listener = nullptr);
+  CounterexampleReplay(const Exploration& exploration, Chooser chooser,
+                       TraceListener* listener = nullptr);
 
   // The sink receives one line per event, followed by the event's payload.
   void set_sink(Trace::Sink sink) { trace_.set_sink(std::move(sink)); }
@@ -35,11 +36,11 @@ class Retracing {
   bool advance();
   // Overrides the chooser's next decision: take the enabled step with index `choice`, or follow the
   // default schedule from now on.
-  void choose(uint64_t choice) { chooser_.decide(Decision::kNext, choice); }
-  void choose_plain_way();
+  void choose(uint64_t choice) { chooser_.force_next(Decision::kNext, choice); }
+  void choose_default_schedule();
 
   // A human-readable description of the last step.
-  const std::vector<std::string>& said() const { return said_; }
+  const std::vector<std::string>& step_log() const { return step_log_; }
   const Chooser& decisions() const { return chooser_; }
   const Trace& trace() const { return trace_; }
   // Empty if no violation has occurred.
@@ -51,7 +52,7 @@ class Retracing {
     bool same = false;
     std::string text;
   };
-  Verdict verdict(const Record& record) const;
+  Verdict verdict(const Recording& recording) const;
 
  private:
   // Returns nullopt at the end of the path.
@@ -59,37 +60,39 @@ class Retracing {
   void take(const Step& step);
   // Starts the next trace event. `node` is nullopt for a cluster-wide event.
   void begin_event(EventKind kind, std::optional<size_t> node, uint64_t cause = 0);
-  void tell(const Step& step, const std::string& what, const SmallCluster& before);
-  void tell_changes(size_t node, const SmallCluster& before);
-  void tell_passage(const SmallCluster::Letter& letter, Fate fate);
-  void say(const WalkReport& report);
+  void trace_step(const Step& step, const std::string& description, const SmallCluster& before);
+  void trace_changes(size_t node, const SmallCluster& before);
+  void trace_delivery(const SmallCluster::Packet& packet, DeliveryResult result);
+  void trace_report(const PathReport& report);
 
-  const ThrownAssertions thrown_;
+  const ScopedThrowOnAssert thrown_;
   Chooser chooser_;
   Trace trace_;
   SearchState state_;
-  bool then_plain_ = false;
-  bool over_ = false;
-  std::vector<std::string> said_;
+  bool on_default_schedule_ = false;
+  bool finished_ = false;
+  std::vector<std::string> step_log_;
   std::string violation_;
   Property violated_ = Property::kClusterSettles;
   uint64_t now_us_ = 0;
-  std::map<size_t, uint64_t> last_of_node_;  // per node: its last event
-  uint64_t last_entry_ = 0;                  // the event that last changed the configuration
+  std::map<size_t, uint64_t> last_event_;  // per node: its last event
+  uint64_t last_entry_ = 0;                // the event that last changed the configuration
   // The event that sent each message. The key keeps the message alive so that its address is not
   // reused.
   std::map<std::shared_ptr<const pb::PeerMessage>, uint64_t> sent_by_;
 };
 
-struct RecordedWay {
-  std::string bytes;  // the encoded recording
-  std::string story;  // human-readable, with numbered steps
+struct RecordedCounterexample {
+  std::string bytes;     // the encoded recording
+  std::string timeline;  // human-readable, with numbered steps
 };
-RecordedWay record_of(const Exploration& exploration, const Violation& violation);
+RecordedCounterexample record_counterexample(const Exploration& exploration,
+                                             const Counterexample& counterexample);
 // Returns the exploration that a recording belongs to, or nullopt if it is a recording of a
 // scenario run. Returns InvalidArgument if the model is unknown or a bound is missing or invalid.
-absl::StatusOr<std::optional<Exploration>> exploration_of(const Record& record);
+absl::StatusOr<std::optional<Exploration>> exploration_of(const Recording& recording);
 // Replays the recording up to `bounds.until` and returns its timeline.
-Story tell_story(const Record& record, const Exploration& exploration, const StoryBounds& bounds);
+Timeline build_timeline(const Recording& recording, const Exploration& exploration,
+                        const TimelineBounds& bounds);
 
 }  // namespace vordb::sim::explore

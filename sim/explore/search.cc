@@ -9,85 +9,87 @@ namespace vordb::sim::explore {
 namespace {
 
 // The number of states expanded between two calls of `stop`.
-constexpr size_t kStatesUnasked = 256;
+constexpr size_t kStopPollInterval = 256;
 
 }  // namespace
 
-void SearchFigures::add(const SearchFigures& other) {
+void SearchStats::add(const SearchStats& other) {
   states += other.states;
   steps += other.steps;
   for (size_t kind = 0; kind < taken.size(); ++kind) taken[kind] += other.taken[kind];
   for (size_t p = 0; p < relevant.size(); ++p) relevant[p] += other.relevant[p];
 }
 
-std::vector<std::string> never_seen(const Exploration& exploration, const SearchFigures& figures,
-                                    bool check_ends) {
+std::vector<std::string> coverage_gaps(const Exploration& exploration, const SearchStats& stats,
+                                       bool check_termination) {
   std::vector<std::string> missing;
   for (const Step::Kind kind : expected_steps(exploration)) {
-    if (figures.taken[size_t(kind)] == 0)
+    if (stats.taken[size_t(kind)] == 0)
       missing.push_back("step kind " + std::string(name_of(kind)) + " was never taken");
   }
-  const std::vector<Promise> promises = promises_of(exploration, check_ends);
-  for (const Promise promise : promises) {
-    if (figures.relevant[size_t(promise)] == 0)
-      missing.push_back("property was never checked: " + std::string(text_of(promise)));
+  const std::vector<CheckedProperty> properties =
+      checked_properties(exploration, check_termination);
+  for (const CheckedProperty property : properties) {
+    if (stats.relevant[size_t(property)] == 0)
+      missing.push_back("property was never checked: " + std::string(text_of(property)));
   }
-  if (promises.empty()) missing.push_back("no property was checked");
+  if (properties.empty()) missing.push_back("no property was checked");
   return missing;
 }
 
-Search::Search(const SearchState& first, VisitedStates& visited) : visited_(visited) {
-  first_slot_ = *visited.add(first.key(), 0, 0);
-  layer_.push_back({first, first_slot_});
-  figures_.states = 1;
+Search::Search(const SearchState& initial, VisitedStates& visited) : visited_(visited) {
+  initial_slot_ = *visited.add(initial.key(), 0, 0);
+  frontier_.push_back({initial, initial_slot_});
+  stats_.states = 1;
 }
 
 void Search::keep_share(size_t share, size_t shares) {
   std::vector<Reached> kept;
-  for (size_t i = share; i < layer_.size(); i += shares) kept.push_back(std::move(layer_[i]));
-  layer_ = std::move(kept);
-  if (share > 0) figures_ = {};
+  for (size_t i = share; i < frontier_.size(); i += shares) kept.push_back(std::move(frontier_[i]));
+  frontier_ = std::move(kept);
+  if (share > 0) stats_ = {};
 }
 
-void Search::violated(const Reached& from, const WalkReport& report) {
-  violation_.what = report.violation;
-  violation_.choices = visited_.path(first_slot_, from.slot);
+void Search::record_violation(const Reached& from, const PathReport& report) {
+  counterexample_.violation = report.violation;
+  counterexample_.choices = visited_.path(initial_slot_, from.slot);
 }
 
-void Search::expand(VisitedStates* ending, const std::function<bool()>& stop) {
-  const ThrownAssertions thrown;
+void Search::expand(VisitedStates* terminating, const std::function<bool()>& stop) {
+  const ScopedThrowOnAssert thrown;
   std::vector<Reached> next;
-  for (size_t i = 0; i < layer_.size(); ++i) {
-    if (i % kStatesUnasked == 0 && stop()) return;
-    const Reached from = std::move(layer_[i]);  // freed at the end of this iteration
-    if (ending && !leads_to_end(from, *ending)) return;
+  for (size_t i = 0; i < frontier_.size(); ++i) {
+    if (i % kStopPollInterval == 0 && stop()) return;
+    const Reached from = std::move(frontier_[i]);  // freed at the end of this iteration
+    if (terminating && !check_terminates(from, *terminating)) return;
     if (!expand(from, next)) return;
   }
-  layer_ = std::move(next);
+  frontier_ = std::move(next);
 }
 
 // Returns false on a violation.
 bool Search::expand(const Reached& from, std::vector<Reached>& next) {
-  const auto [steps, over] = from.state.choices();
-  if (over && from.state.goes_plain_way() && !ends_well(from, from.state)) return false;
+  const auto [steps, terminal] = from.state.choices();
+  if (terminal && from.state.on_default_schedule() && !check_terminal(from, from.state))
+    return false;
   for (size_t choice = 0; choice < steps.size(); ++choice) {
     SearchState state = from.state;
-    WalkReport report;
+    PathReport report;
     state.take(steps[choice], report);
-    ++figures_.steps;
-    ++figures_.taken[size_t(steps[choice].kind)];
-    figures_.relevant[size_t(Promise::kReadShowsAll)] +=
-        state.now().clients().held() > from.state.now().clients().held();
-    figures_.relevant[size_t(Promise::kOneConfiguration)] +=
-        state.now().operators().compared() > from.state.now().operators().compared();
+    ++stats_.steps;
+    ++stats_.taken[size_t(steps[choice].kind)];
+    stats_.relevant[size_t(CheckedProperty::kReadSeesAcked)] +=
+        state.system().clients().checked_reads() > from.state.system().clients().checked_reads();
+    stats_.relevant[size_t(CheckedProperty::kOneConfiguration)] +=
+        state.system().operators().compared() > from.state.system().operators().compared();
     if (!report.violation.empty()) {
-      violated(from, report);
-      violation_.choices.push_back(choice);
+      record_violation(from, report);
+      counterexample_.choices.push_back(choice);
       return false;
     }
     const std::optional<uint32_t> slot = visited_.add(state.key(), from.slot, choice);
     if (!slot) continue;
-    ++figures_.states;
+    ++stats_.states;
     next.push_back({std::move(state), *slot});
   }
   return true;
@@ -95,30 +97,30 @@ bool Search::expand(const Reached& from, std::vector<Reached>& next) {
 
 // Follows the default schedule from `from` and returns false on a violation. States on the path are
 // added to `terminating`, so later paths can stop as soon as they reach one.
-bool Search::leads_to_end(const Reached& from, VisitedStates& ending) {
+bool Search::check_terminates(const Reached& from, VisitedStates& terminating) {
   SearchState state = from.state;
-  state.go_plain_way();
-  WalkReport report;
-  while (ending.add(state.key(), 0, 0)) {
-    const std::optional<Step> step = state.plain_step();
-    if (!step) return ends_well(from, state);
+  state.use_default_schedule();
+  PathReport report;
+  while (terminating.add(state.key(), 0, 0)) {
+    const std::optional<Step> step = state.default_step();
+    if (!step) return check_terminal(from, state);
     state.take(*step, report);
     if (report.violation.empty()) continue;
-    violated(from, report);
-    violation_.then_plain = true;
+    record_violation(from, report);
+    counterexample_.then_default = true;
     return false;
   }
   return true;
 }
 
 // `end` is the terminal state that the default schedule reaches from `from`.
-bool Search::ends_well(const Reached& from, const SearchState& end) {
-  ++figures_.relevant[size_t(promise_of_ends(end.exploration()))];
-  WalkReport report;
-  end.check_end(report);
+bool Search::check_terminal(const Reached& from, const SearchState& end) {
+  ++stats_.relevant[size_t(terminal_property(end.exploration()))];
+  PathReport report;
+  end.check_final_state(report);
   if (report.violation.empty()) return true;
-  violated(from, report);
-  violation_.then_plain = true;
+  record_violation(from, report);
+  counterexample_.then_default = true;
   return false;
 }
 

@@ -16,46 +16,46 @@
 namespace vordb::sim::explore {
 
 // Search statistics. Those of several worker processes can be summed.
-struct SearchFigures {
+struct SearchStats {
   uint64_t states = 0;
   uint64_t steps = 0;
-  std::array<uint64_t, kStepKinds> taken = {};    // transitions per step kind
-  std::array<uint64_t, kPromises> relevant = {};  // non-vacuous checks per property
+  std::array<uint64_t, kStepKinds> taken = {};             // transitions per step kind
+  std::array<uint64_t, kCheckedProperties> relevant = {};  // non-vacuous checks per property
 
-  void add(const SearchFigures& other);
+  void add(const SearchStats& other);
 };
 
 // Vacuity check. Returns one message for each step kind that the bounds allow but that was never
 // taken, and for each property that was never checked.
-std::vector<std::string> never_seen(const Exploration& exploration, const SearchFigures& figures,
-                                    bool check_ends);
+std::vector<std::string> coverage_gaps(const Exploration& exploration, const SearchStats& stats,
+                                       bool check_termination);
 
 // A path from the initial state to a violation. Each choice is an index into the enabled steps.
-struct Violation {
-  std::string what;
+struct Counterexample {
+  std::string violation;
   std::vector<size_t> choices;
-  bool then_plain = false;  // the path continues with the default schedule
+  bool then_default = false;  // the path continues with the default schedule
 };
 
 class Search {
  public:
   // `visited` must be empty or shared only with other workers of the same search.
-  Search(const SearchState& first, VisitedStates& visited);
+  Search(const SearchState& initial, VisitedStates& visited);
 
   // Expands every state of the frontier; the newly discovered states become the next frontier.
   // Returns early on a violation or if `stop`, which is polled periodically, returns true.
   //
   // If `terminating` is not null, also checks that the default schedule leads from each state to a
   // valid terminal state. The table caches the states for which this was already checked.
-  void expand(VisitedStates* ending, const std::function<bool()>& stop);
+  void expand(VisitedStates* terminating, const std::function<bool()>& stop);
   // Splits the frontier into `shares` parts and keeps part `share`. Other workers take the rest.
   void keep_share(size_t share, size_t shares);
 
-  size_t layer_size() const { return layer_.size(); }
-  const SearchFigures& figures() const { return figures_; }
+  size_t frontier_size() const { return frontier_.size(); }
+  const SearchStats& stats() const { return stats_; }
   // Empty if no violation was found.
-  const std::string& violation() const { return violation_.what; }
-  Violation found() const { return violation_; }
+  const std::string& violation() const { return counterexample_.violation; }
+  Counterexample counterexample() const { return counterexample_; }
 
  private:
   struct Reached {
@@ -64,15 +64,15 @@ class Search {
   };
 
   bool expand(const Reached& from, std::vector<Reached>& next);
-  bool leads_to_end(const Reached& from, VisitedStates& ending);
-  bool ends_well(const Reached& from, const SearchState& end);
-  void violated(const Reached& from, const WalkReport& report);
+  bool check_terminates(const Reached& from, VisitedStates& terminating);
+  bool check_terminal(const Reached& from, const SearchState& end);
+  void record_violation(const Reached& from, const PathReport& report);
 
   VisitedStates& visited_;
-  uint32_t first_slot_ = 0;
-  std::vector<Reached> layer_;
-  SearchFigures figures_;
-  Violation violation_;
+  uint32_t initial_slot_ = 0;
+  std::vector<Reached> frontier_;
+  SearchStats stats_;
+  Counterexample counterexample_;
 };
 
 }  // namespace vordb::sim::explore

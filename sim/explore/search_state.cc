@@ -12,113 +12,115 @@ namespace {
 
 // How long an isolation or a withheld configuration lasts once no other step is enabled: twice the
 // duration of a move.
-constexpr size_t kTicksParted = 14;
+constexpr size_t kFaultDurationTicks = 14;
 
 // Calls visit(index, receiver, is_first_on_its_link) for each in-flight message.
 template <typename Visit>
-void for_each_letter(const SmallCluster& cluster, Visit visit) {
+void for_each_packet(const SmallCluster& cluster, Visit visit) {
   uint64_t links = 0;  // bit mask of the links seen so far
-  for (size_t i = 0; i < cluster.letters().size(); ++i) {
-    const SmallCluster::Letter& letter = cluster.letters()[i];
-    const uint64_t link = uint64_t{1} << (letter.from * 8 + letter.to);
-    visit(i, letter.to, (links & link) == 0);
+  for (size_t i = 0; i < cluster.packets().size(); ++i) {
+    const SmallCluster::Packet& packet = cluster.packets()[i];
+    const uint64_t link = uint64_t{1} << (packet.from * 8 + packet.to);
+    visit(i, packet.to, (links & link) == 0);
     links |= link;
   }
 }
 
 // Runs `act` and reports a failed assertion as a violation.
 template <typename Act>
-void report_broken_assertions(WalkReport& report, Act act) {
+void report_broken_assertions(PathReport& report, Act act) {
   try {
     act();
-  } catch (const BrokenAssertion& broken) {
-    const std::string what = "assertion failed: " + broken.text;
-    report.say(what);
-    report.fail(Property::kAssertionsHold, what);
+  } catch (const AssertionFailure& broken) {
+    const std::string message = "assertion failed: " + broken.text;
+    report.log(message);
+    report.fail(Property::kAssertionsHold, message);
   }
 }
 
-bool is_departure(Step::Kind kind) {
+bool is_deviation(Step::Kind kind) {
   return kind == Step::Kind::kLose || kind == Step::Kind::kDelay || kind == Step::Kind::kCrash ||
-         kind == Step::Kind::kPart || kind == Step::Kind::kMiss;
+         kind == Step::Kind::kIsolate || kind == Step::Kind::kWithhold;
 }
 
 // Returns whether the exploration allows deviations of this kind.
-bool departs_by(const Exploration& exploration, Step::Kind kind) {
-  const std::vector<Step::Kind>& only = exploration.departure_kinds;
-  return !exploration.all_orders && is_departure(kind) &&
+bool allows_deviation(const Exploration& exploration, Step::Kind kind) {
+  const std::vector<Step::Kind>& only = exploration.deviation_kinds;
+  return !exploration.exhaustive && is_deviation(kind) &&
          (only.empty() || std::find(only.begin(), only.end(), kind) != only.end());
 }
 
 }  // namespace
 
 SearchState::SearchState(const Exploration& exploration)
-    : exploration_(&exploration), now_(exploration.setup), plain_(!exploration.all_orders) {
-  if (exploration.setup.wishes.empty()) now_.add_first_element();
-  first_writes_ = now_.clients().writes();
+    : exploration_(&exploration),
+      system_(exploration.model),
+      default_schedule_(!exploration.exhaustive) {
+  if (exploration.model.commands.empty()) system_.add_first_element();
+  initial_writes_ = system_.clients().writes();
 }
 
-const char* text_of(Promise promise) {
-  switch (promise) {
-    case Promise::kReadShowsAll:
+const char* text_of(CheckedProperty property) {
+  switch (property) {
+    case CheckedProperty::kReadSeesAcked:
       return "a read returns every element acknowledged or observed before it started";
-    case Promise::kEnds:
+    case CheckedProperty::kConverges:
       return "the cluster quiesces with byte-identical owners, and all members return all data";
-    case Promise::kOneConfiguration:
+    case CheckedProperty::kOneConfiguration:
       return "each epoch has exactly one configuration";
-    case Promise::kSettles:
+    case CheckedProperty::kSettles:
       return "admin commands finish, successful ones take effect, and all members agree";
   }
   return "";
 }
 
-std::string kind_of(const Exploration& exploration) {
-  const SetUp& setup = exploration.setup;
-  std::string text = counted(setup.nodes, "node");
-  if (setup.wishes.empty())
-    text += ", N=" + std::to_string(setup.n) + ", W=" + std::to_string(setup.w) +
-            ", R=" + std::to_string(setup.r);
+std::string describe_search(const Exploration& exploration) {
+  const Model& model = exploration.model;
+  std::string text = pluralize(model.nodes, "node");
+  if (model.commands.empty())
+    text += ", N=" + std::to_string(model.n) + ", W=" + std::to_string(model.w) +
+            ", R=" + std::to_string(model.r);
   text += "; ";
-  text += exploration.all_orders
+  text += exploration.exhaustive
               ? "all interleavings"
-              : "default schedule with at most " + counted(exploration.departures, "deviation");
-  if (exploration.departures > 0) {
+              : "default schedule with at most " + pluralize(exploration.deviations, "deviation");
+  if (exploration.deviations > 0) {
     const char* separator = " (";
-    for (const Step::Kind kind : exploration.departure_kinds)
+    for (const Step::Kind kind : exploration.deviation_kinds)
       text += std::exchange(separator, " or ") + std::string(name_of(kind));
-    if (!exploration.departure_kinds.empty()) text += ")";
+    if (!exploration.deviation_kinds.empty()) text += ")";
   }
   const std::pair<size_t, const char*> bounds[] = {
-      {setup.writes, "write"},   {setup.reads, "read"},        {setup.wishes.size(), "command"},
-      {setup.restarts, "crash"}, {exploration.losses, "loss"}, {exploration.ticks, "tick"}};
+      {model.writes, "write"},   {model.reads, "read"},        {model.commands.size(), "command"},
+      {model.restarts, "crash"}, {exploration.losses, "loss"}, {exploration.ticks, "tick"}};
   for (const auto& [count, name] : bounds) {
-    if (count > 0) text += ", " + counted(count, name);
+    if (count > 0) text += ", " + pluralize(count, name);
   }
   return text;
 }
 
 std::vector<Step::Kind> expected_steps(const Exploration& exploration) {
   using Kind = Step::Kind;
-  const SetUp& setup = exploration.setup;
-  const auto departs = [&](Kind kind) {
-    return exploration.departures > 0 && departs_by(exploration, kind);
+  const Model& model = exploration.model;
+  const auto deviates = [&](Kind kind) {
+    return exploration.deviations > 0 && allows_deviation(exploration, kind);
   };
-  const bool parts = departs(Kind::kPart) && !exploration.groups.empty();
+  const bool isolates = deviates(Kind::kIsolate) && !exploration.groups.empty();
   const std::pair<Kind, bool> kinds[] = {
       {Kind::kDeliver, true},
       {Kind::kDurable, true},
-      {Kind::kWrite, setup.writes > 0},
-      {Kind::kRead, setup.reads > 0},
-      {Kind::kWish, !setup.wishes.empty()},
-      {Kind::kCrash, departs(Kind::kCrash) || (exploration.all_orders && setup.restarts > 0)},
-      {Kind::kLose, departs(Kind::kLose) || exploration.losses > 0},
-      {Kind::kDelay, departs(Kind::kDelay)},
-      {Kind::kPart, parts},
-      {Kind::kMiss, departs(Kind::kMiss)},
-      {Kind::kHeal, parts || departs(Kind::kMiss)},
-      {Kind::kTick, !exploration.all_orders || exploration.ticks > 0},
-      {Kind::kEntry, !setup.entries.empty()},
-      {Kind::kTell, !setup.entries.empty()},
+      {Kind::kWrite, model.writes > 0},
+      {Kind::kRead, model.reads > 0},
+      {Kind::kAdmin, !model.commands.empty()},
+      {Kind::kCrash, deviates(Kind::kCrash) || (exploration.exhaustive && model.restarts > 0)},
+      {Kind::kLose, deviates(Kind::kLose) || exploration.losses > 0},
+      {Kind::kDelay, deviates(Kind::kDelay)},
+      {Kind::kIsolate, isolates},
+      {Kind::kWithhold, deviates(Kind::kWithhold)},
+      {Kind::kHeal, isolates || deviates(Kind::kWithhold)},
+      {Kind::kTick, !exploration.exhaustive || exploration.ticks > 0},
+      {Kind::kEntry, !model.entries.empty()},
+      {Kind::kNotify, !model.entries.empty()},
   };
   std::vector<Kind> expected;
   for (const auto& [kind, possible] : kinds) {
@@ -127,30 +129,34 @@ std::vector<Step::Kind> expected_steps(const Exploration& exploration) {
   return expected;
 }
 
-Promise promise_of_ends(const Exploration& exploration) {
-  return exploration.setup.wishes.empty() ? Promise::kEnds : Promise::kSettles;
+CheckedProperty terminal_property(const Exploration& exploration) {
+  return exploration.model.commands.empty() ? CheckedProperty::kConverges
+                                            : CheckedProperty::kSettles;
 }
 
-std::vector<Promise> promises_of(const Exploration& exploration, bool check_ends) {
-  std::vector<Promise> promises;
-  const SetUp& setup = exploration.setup;
+std::vector<CheckedProperty> checked_properties(const Exploration& exploration,
+                                                bool check_termination) {
+  std::vector<CheckedProperty> properties;
+  const Model& model = exploration.model;
   // Even without writes, reads must return the initial element.
-  if (setup.reads > 0 && setup.holds_reads()) promises.push_back(Promise::kReadShowsAll);
-  if (!setup.wishes.empty()) promises.push_back(Promise::kOneConfiguration);
-  if (check_ends || !exploration.all_orders) promises.push_back(promise_of_ends(exploration));
-  return promises;
+  if (model.reads > 0 && model.has_strict_reads())
+    properties.push_back(CheckedProperty::kReadSeesAcked);
+  if (!model.commands.empty()) properties.push_back(CheckedProperty::kOneConfiguration);
+  if (check_termination || !exploration.exhaustive)
+    properties.push_back(terminal_property(exploration));
+  return properties;
 }
 
-void SearchState::add_calls(std::vector<Step>& steps) const {
-  const SetUp& setup = exploration_->setup;
-  if (now_.operators().has_wishes())
-    steps.push_back({Step::Kind::kWish, now_.operators().next().through});
-  const size_t writes = now_.clients().writes() - first_writes_;
-  if (writes < setup.writes) {
+void SearchState::add_requests(std::vector<Step>& steps) const {
+  const Model& model = exploration_->model;
+  if (system_.operators().has_commands())
+    steps.push_back({Step::Kind::kAdmin, system_.operators().next().via});
+  const size_t writes = system_.clients().writes() - initial_writes_;
+  if (writes < model.writes) {
     for (const size_t node : exploration_->writers) steps.push_back({Step::Kind::kWrite, node});
   }
-  const bool writes_are_over = writes == setup.writes && now_.clients().waiting() == 0;
-  if (now_.clients().reads() < setup.reads && (exploration_->all_orders || writes_are_over)) {
+  const bool writes_done = writes == model.writes && system_.clients().waiting() == 0;
+  if (system_.clients().reads() < model.reads && (exploration_->exhaustive || writes_done)) {
     for (const size_t node : exploration_->readers) steps.push_back({Step::Kind::kRead, node});
   }
 }
@@ -158,137 +164,138 @@ void SearchState::add_calls(std::vector<Step>& steps) const {
 // Enumerates the outcomes of a crash: any prefix of the pending batches may have become durable,
 // and in-flight messages may be lost with the connections.
 void SearchState::add_crashes(size_t node, std::vector<Step>& steps) const {
-  if (!now_.cluster().is_up(node)) return;
-  const auto& letters = now_.cluster().letters();
-  const bool under_way = std::any_of(letters.begin(), letters.end(), [&](const auto& letter) {
-    return letter.from == node || letter.to == node;
+  if (!system_.cluster().is_up(node)) return;
+  const auto& packets = system_.cluster().packets();
+  const bool in_flight = std::any_of(packets.begin(), packets.end(), [&](const auto& packet) {
+    return packet.from == node || packet.to == node;
   });
-  for (size_t kept = 0; kept <= now_.cluster().pending(node); ++kept) {
+  for (size_t kept = 0; kept <= system_.cluster().pending(node); ++kept) {
     for (const bool loses : {false, true}) {
-      if (under_way || !loses)
-        steps.push_back({Step::Kind::kCrash, node, Crash(kept, loses).what()});
+      if (in_flight || !loses)
+        steps.push_back({Step::Kind::kCrash, node, Crash(kept, loses).encoded()});
     }
   }
 }
 
-void SearchState::add_any_order(std::vector<Step>& steps) const {
-  const SmallCluster& cluster = now_.cluster();
-  for_each_letter(cluster, [&](size_t index, size_t to, bool next_on_link) {
-    if (!next_on_link && !exploration_->letters_overtake) return;
+void SearchState::add_enabled_steps(std::vector<Step>& steps) const {
+  const SmallCluster& cluster = system_.cluster();
+  for_each_packet(cluster, [&](size_t index, size_t to, bool next_on_link) {
+    if (!next_on_link && !exploration_->reorder_within_link) return;
     steps.push_back({Step::Kind::kDeliver, to, index});
     if (losses_ < exploration_->losses) steps.push_back({Step::Kind::kLose, to, index});
   });
   for (size_t node = 0; node < cluster.nodes(); ++node) {
     if (cluster.pending(node) > 0) steps.push_back({Step::Kind::kDurable, node});
-    if (now_.crashes() < exploration_->setup.restarts) add_crashes(node, steps);
+    if (system_.crashes() < exploration_->model.restarts) add_crashes(node, steps);
   }
   if (ticks_ < exploration_->ticks) steps.push_back({Step::Kind::kTick});
 }
 
-void SearchState::add_departures(std::vector<Step>& steps) const {
-  const SmallCluster& cluster = now_.cluster();
-  const auto may = [this](Step::Kind kind) { return departs_by(*exploration_, kind); };
-  if (may(Step::Kind::kLose)) {
-    for_each_letter(cluster, [&](size_t index, size_t to, bool next_on_link) {
+void SearchState::add_deviations(std::vector<Step>& steps) const {
+  const SmallCluster& cluster = system_.cluster();
+  const auto allows = [this](Step::Kind kind) { return allows_deviation(*exploration_, kind); };
+  if (allows(Step::Kind::kLose)) {
+    for_each_packet(cluster, [&](size_t index, size_t to, bool next_on_link) {
       if (next_on_link) steps.push_back({Step::Kind::kLose, to, index});
     });
   }
-  const std::optional<size_t> next = next_letter();
-  if (may(Step::Kind::kDelay) && next && cluster.letters().size() > 1)
+  const std::optional<size_t> next = next_packet();
+  if (allows(Step::Kind::kDelay) && next && cluster.packets().size() > 1)
     steps.push_back({Step::Kind::kDelay, 0, *next});
   for (size_t node = 0; node < cluster.nodes(); ++node) {
-    if (may(Step::Kind::kCrash)) add_crashes(node, steps);
+    if (allows(Step::Kind::kCrash)) add_crashes(node, steps);
   }
-  if (now_.has_parted()) return;
-  if (may(Step::Kind::kPart)) {
+  if (system_.has_active_fault()) return;
+  if (allows(Step::Kind::kIsolate)) {
     for (const uint64_t group : exploration_->groups)
-      steps.push_back({Step::Kind::kPart, 0, group});
+      steps.push_back({Step::Kind::kIsolate, 0, group});
   }
-  if (may(Step::Kind::kMiss)) {
+  if (allows(Step::Kind::kWithhold)) {
     for (size_t node = 1; node < cluster.nodes(); ++node) {
-      if (cluster.is_up(node)) steps.push_back({Step::Kind::kMiss, node});
+      if (cluster.is_up(node)) steps.push_back({Step::Kind::kWithhold, node});
     }
   }
 }
 
 // Returns the oldest message whose sender and receiver are not isolated from each other.
-std::optional<size_t> SearchState::next_letter() const {
-  const auto& letters = now_.cluster().letters();
-  for (size_t i = 0; i < letters.size(); ++i) {
-    if (now_.is_cut_off(letters[i].from) == now_.is_cut_off(letters[i].to)) return i;
+std::optional<size_t> SearchState::next_packet() const {
+  const auto& packets = system_.cluster().packets();
+  for (size_t i = 0; i < packets.size(); ++i) {
+    if (system_.is_isolated(packets[i].from) == system_.is_isolated(packets[i].to)) return i;
   }
   return std::nullopt;
 }
 
-std::optional<Step> SearchState::plain_step() const {
-  const SmallCluster& cluster = now_.cluster();
+std::optional<Step> SearchState::default_step() const {
+  const SmallCluster& cluster = system_.cluster();
   for (size_t node = 0; node < cluster.nodes(); ++node) {
     if (cluster.pending(node) > 0) return Step{Step::Kind::kDurable, node};
   }
-  if (const std::optional<size_t> letter = next_letter())
-    return Step{Step::Kind::kDeliver, cluster.letters()[*letter].to, *letter};
-  if (const std::optional<Step> next = now_.chain_step()) return next;
-  if (now_.has_parted())
-    return Step{ticks_parted_ < kTicksParted ? Step::Kind::kTick : Step::Kind::kHeal};
-  if (now_.why_not_over().empty()) return std::nullopt;
+  if (const std::optional<size_t> packet = next_packet())
+    return Step{Step::Kind::kDeliver, cluster.packets()[*packet].to, *packet};
+  if (const std::optional<Step> next = system_.config_step()) return next;
+  if (system_.has_active_fault())
+    return Step{fault_ticks_ < kFaultDurationTicks ? Step::Kind::kTick : Step::Kind::kHeal};
+  if (system_.nonterminal_reason().empty()) return std::nullopt;
   return Step{Step::Kind::kTick};
 }
 
 SearchState::Choices SearchState::choices() const {
   Choices choices;
-  if (!plain_) {
-    add_any_order(choices.steps);
-    choices.over = choices.steps.empty();
+  if (!default_schedule_) {
+    add_enabled_steps(choices.steps);
+    choices.terminal = choices.steps.empty();
   } else {
-    const std::optional<Step> plain = plain_step();
-    choices.over = !plain;
-    if (plain) choices.steps.push_back(*plain);
-    if (departures_ < exploration_->departures) add_departures(choices.steps);
+    const std::optional<Step> step = default_step();
+    choices.terminal = !step;
+    if (step) choices.steps.push_back(*step);
+    if (deviations_ < exploration_->deviations) add_deviations(choices.steps);
   }
-  add_calls(choices.steps);
+  add_requests(choices.steps);
   return choices;
 }
 
-void SearchState::check_end(WalkReport& report) const {
-  Situation end = now_;
-  report_broken_assertions(report, [&] { end.check_end(report); });
+void SearchState::check_final_state(PathReport& report) const {
+  SystemState end = system_;
+  report_broken_assertions(report, [&] { end.check_final_state(report); });
 }
 
-void SearchState::take(const Step& step, WalkReport& report) {
+void SearchState::take(const Step& step, PathReport& report) {
   using Kind = Step::Kind;
   losses_ += step.kind == Kind::kLose;
   ticks_ += step.kind == Kind::kTick;
-  ticks_parted_ = !now_.has_parted() ? 0 : ticks_parted_ + (step.kind == Kind::kTick);
-  if (plain_) {
-    departures_ += is_departure(step.kind);
+  fault_ticks_ = !system_.has_active_fault() ? 0 : fault_ticks_ + (step.kind == Kind::kTick);
+  if (default_schedule_) {
+    deviations_ += is_deviation(step.kind);
     if (ticks_ > size_t(kTicksToEnd))
-      report.fail(Property::kClusterSettles, "cluster does not quiesce: " + now_.why_not_over());
+      report.fail(Property::kClusterSettles,
+                  "cluster does not quiesce: " + system_.nonterminal_reason());
   }
-  report_broken_assertions(report, [&] { now_.take(step, report); });
+  report_broken_assertions(report, [&] { system_.take(step, report); });
 }
 
-void SearchState::go_plain_way() {
-  plain_ = true;
-  losses_ = ticks_ = ticks_parted_ = departures_ = 0;
+void SearchState::use_default_schedule() {
+  default_schedule_ = true;
+  losses_ = ticks_ = fault_ticks_ = deviations_ = 0;
 }
 
 uint64_t SearchState::key() const {
   Fingerprint all;
-  using Order = SmallCluster::LetterOrder;
-  const Order order = plain_                           ? Order::kMatters
-                      : exploration_->letters_overtake ? Order::kMattersNot
-                                                       : Order::kMattersWithinLink;
-  const auto [high, low] = now_.cluster().fingerprint(order);
+  using Order = SmallCluster::PacketOrder;
+  const Order order = default_schedule_                   ? Order::kTotal
+                      : exploration_->reorder_within_link ? Order::kIgnored
+                                                          : Order::kPerLink;
+  const auto [high, low] = system_.cluster().fingerprint(order);
   all.add(high);
   all.add(low);
-  now_.clients().add_to(all);
-  now_.operators().add_to(all);
+  system_.clients().add_to(all);
+  system_.operators().add_to(all);
   for (const size_t number :
-       {now_.entries(), now_.crashes(), losses_, ticks_, ticks_parted_, departures_})
+       {system_.entries(), system_.crashes(), losses_, ticks_, fault_ticks_, deviations_})
     all.add(number);
-  all.add(now_.chain().newest().epoch);
-  all.add(now_.group());
-  all.add(now_.misses_chain());
+  all.add(system_.config_log().newest().epoch);
+  all.add(system_.isolated());
+  all.add(system_.stale_node());
   return all.digest().first;
 }
 

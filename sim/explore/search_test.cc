@@ -21,67 +21,68 @@ using namespace vordb::sim::explore;
 namespace {
 
 // Returns a copy, so that the test can change its bounds.
-Exploration exploration(std::string_view name) { return named(explorations(), name); }
+Exploration exploration(std::string_view name) { return find_by_name(explorations(), name); }
 
 // Runs a search to completion or to the first violation.
-struct Searched {
-  std::vector<VisitedStates::Slot> slots, ending_slots;
-  VisitedStates visited, ending;
+struct CompletedSearch {
+  std::vector<VisitedStates::Slot> slots, terminating_slots;
+  VisitedStates visited, terminating;
   Search search;
 
-  explicit Searched(const Exploration& exploration)
+  explicit CompletedSearch(const Exploration& exploration)
       : slots(1 << 18),
-        ending_slots(1 << 18),
+        terminating_slots(1 << 18),
         visited(slots),
-        ending(ending_slots),
+        terminating(terminating_slots),
         search(SearchState(exploration), visited) {
-    while (search.layer_size() > 0 && search.violation().empty())
-      search.expand(&ending, [] { return false; });
+    while (search.frontier_size() > 0 && search.violation().empty())
+      search.expand(&terminating, [] { return false; });
   }
 };
 
 // An abstract model of a write through n0, independent of the production code. n0 persists the
 // write and sends it to the two other owners, which each persist and acknowledge it. The first
 // acknowledgement completes the write and the second is ignored.
-struct ModelState {
-  int own = 0;  // 0: not submitted, 1: being persisted, 2: persisted and sent
-  struct Other {
-    int at = 0;  // 0: idle, 1: write in flight, 2: being persisted, 3: acknowledgement in flight
+struct AbstractState {
+  int local_phase = 0;  // 0: not submitted, 1: being persisted, 2: persisted and sent
+  struct Replica {
+    int phase = 0;  // 0: idle, 1: write in flight, 2: being persisted, 3: acknowledgement in flight
     bool holds = false;
-    auto operator<=>(const Other&) const = default;
+    auto operator<=>(const Replica&) const = default;
   };
-  Other others[2];
+  Replica replicas[2];
   bool settled = false;
   int losses = 0;
-  auto operator<=>(const ModelState&) const = default;
+  auto operator<=>(const AbstractState&) const = default;
 };
 
-std::vector<ModelState> successors(const ModelState& state, int losses) {
-  std::vector<ModelState> next;
+std::vector<AbstractState> successors(const AbstractState& state, int losses) {
+  std::vector<AbstractState> next;
   const auto add = [&](auto change) {
     next.push_back(state);
     change(next.back());
   };
-  if (state.own == 0) add([](ModelState& s) { s.own = 1; });
-  if (state.own == 1) add([](ModelState& s) { s.own = 2, s.others[0].at = s.others[1].at = 1; });
+  if (state.local_phase == 0) add([](AbstractState& s) { s.local_phase = 1; });
+  if (state.local_phase == 1)
+    add([](AbstractState& s) { s.local_phase = 2, s.replicas[0].phase = s.replicas[1].phase = 1; });
   for (int i = 0; i < 2; ++i) {
-    const int at = state.others[i].at;
-    if (at == 1) add([i](ModelState& s) { s.others[i].at = 2; });
-    if (at == 2) add([i](ModelState& s) { s.others[i] = {3, true}; });
-    if (at == 3) add([i](ModelState& s) { s.others[i].at = 0, s.settled = true; });
+    const int at = state.replicas[i].phase;
+    if (at == 1) add([i](AbstractState& s) { s.replicas[i].phase = 2; });
+    if (at == 2) add([i](AbstractState& s) { s.replicas[i] = {3, true}; });
+    if (at == 3) add([i](AbstractState& s) { s.replicas[i].phase = 0, s.settled = true; });
     if ((at == 1 || at == 3) && state.losses < losses)
-      add([i](ModelState& s) { s.others[i].at = 0, ++s.losses; });
+      add([i](AbstractState& s) { s.replicas[i].phase = 0, ++s.losses; });
   }
   return next;
 }
 
-size_t states_of_model(int losses) {
-  std::set<ModelState> seen = {{}};
-  std::vector<ModelState> open = {{}};
+size_t count_abstract_states(int losses) {
+  std::set<AbstractState> seen = {{}};
+  std::vector<AbstractState> open = {{}};
   while (!open.empty()) {
-    const ModelState state = open.back();
+    const AbstractState state = open.back();
     open.pop_back();
-    for (const ModelState& next : successors(state, losses)) {
+    for (const AbstractState& next : successors(state, losses)) {
       if (seen.insert(next).second) open.push_back(next);
     }
   }
@@ -89,11 +90,11 @@ size_t states_of_model(int losses) {
 }
 
 // Returns the fingerprints of a state's successors.
-std::multiset<std::pair<Step::Kind, uint64_t>> futures(const SearchState& state) {
+std::multiset<std::pair<Step::Kind, uint64_t>> successor_keys(const SearchState& state) {
   std::multiset<std::pair<Step::Kind, uint64_t>> keys;
   for (const Step& step : state.choices().steps) {
     SearchState next = state;
-    WalkReport report;
+    PathReport report;
     next.take(step, report);
     keys.emplace(step.kind, next.key());
   }
@@ -107,11 +108,11 @@ TEST_CASE("search: the state count of a write matches an independent abstract mo
     CAPTURE(losses);
     Exploration write = exploration("write");
     write.losses = size_t(losses);
-    const Searched searched(write);
-    CHECK(searched.search.layer_size() == 0);
-    CHECK(searched.search.figures().states == states_of_model(losses));
+    const CompletedSearch searched(write);
+    CHECK(searched.search.frontier_size() == 0);
+    CHECK(searched.search.stats().states == count_abstract_states(losses));
   }
-  CHECK(states_of_model(0) == 18);
+  CHECK(count_abstract_states(0) == 18);
 }
 
 TEST_CASE("search: states with the same fingerprint have the same successors") {
@@ -119,68 +120,68 @@ TEST_CASE("search: states with the same fingerprint have the same successors") {
     CAPTURE(std::string(name));
     const Exploration all = exploration(name);
     std::map<uint64_t, SearchState> seen;
-    std::vector<SearchState> layer = {SearchState(all)};
-    seen.emplace(layer[0].key(), layer[0]);
-    size_t twins = 0;
-    while (!layer.empty() && seen.size() < 3000) {
+    std::vector<SearchState> frontier = {SearchState(all)};
+    seen.emplace(frontier[0].key(), frontier[0]);
+    size_t revisits = 0;
+    while (!frontier.empty() && seen.size() < 3000) {
       std::vector<SearchState> next;
-      for (const SearchState& state : layer) {
+      for (const SearchState& state : frontier) {
         for (const Step& step : state.choices().steps) {
           SearchState reached = state;
-          WalkReport report;
+          PathReport report;
           reached.take(step, report);
-          const auto [at, fresh] = seen.emplace(reached.key(), reached);
-          if (fresh) {
+          const auto [at, inserted] = seen.emplace(reached.key(), reached);
+          if (inserted) {
             next.push_back(std::move(reached));
           } else {
-            ++twins;
-            REQUIRE(futures(reached) == futures(at->second));
+            ++revisits;
+            REQUIRE(successor_keys(reached) == successor_keys(at->second));
           }
         }
       }
-      layer = std::move(next);
+      frontier = std::move(next);
     }
-    CHECK(twins > 100);
+    CHECK(revisits > 100);
   }
 }
 
 TEST_CASE("search: a counterexample is minimal and can be replayed") {
   const Exploration canary = exploration("canary");
-  const Searched searched(canary);
-  const Violation found = searched.search.found();
-  CHECK(found.what == "read is missing previously acknowledged or observed element 'b'");
+  const CompletedSearch searched(canary);
+  const Counterexample found = searched.search.counterexample();
+  CHECK(found.violation == "read is missing previously acknowledged or observed element 'b'");
   CHECK(found.choices.size() == 3);  // write, persist, read
   SearchState state(canary);
-  WalkReport report;
+  PathReport report;
   for (const size_t choice : found.choices) {
     CHECK(report.violation.empty());
     state.take(state.choices().steps[choice], report);
   }
-  CHECK(report.violation == found.what);
+  CHECK(report.violation == found.violation);
 }
 
 TEST_CASE("search: a path is recorded with its default-schedule suffix and replayed") {
   const Exploration move = exploration("move-write");
-  Violation way;  // a path without a violation
-  way.choices = {0, 0, 0};
-  way.then_plain = true;
-  const RecordedWay recorded = record_of(move, way);
-  CHECK(recorded.story.find("\n   4  switching to the default schedule\n") != std::string::npos);
-  const auto record = vordb::sim::read_record(recorded.bytes);
-  REQUIRE(record.ok());
-  const auto again = exploration_of(*record);
-  REQUIRE(again.ok());
-  REQUIRE(again->has_value());
-  const vordb::sim::Story story = tell_story(*record, **again, {});
-  CHECK(story.parting == "");
-  CHECK(story.over);
-  CHECK(story.events.size() > 150);
-  CHECK(record->end->events == story.events.size());
+  Counterexample path;  // a path without a violation
+  path.choices = {0, 0, 0};
+  path.then_default = true;
+  const RecordedCounterexample recorded = record_counterexample(move, path);
+  CHECK(recorded.timeline.find("\n   4  switching to the default schedule\n") != std::string::npos);
+  const auto recording = vordb::sim::read_recording(recorded.bytes);
+  REQUIRE(recording.ok());
+  const auto decoded = exploration_of(*recording);
+  REQUIRE(decoded.ok());
+  REQUIRE(decoded->has_value());
+  const vordb::sim::Timeline timeline = build_timeline(*recording, **decoded, {});
+  CHECK(timeline.divergence == "");
+  CHECK(timeline.complete);
+  CHECK(timeline.events.size() > 150);
+  CHECK(recording->end->events == timeline.events.size());
   // A different bound enables different steps.
-  Exploration other = **again;
-  other.departures = 0;
-  CHECK(tell_story(*record, other, {})
-            .parting.starts_with("diverges from the recording at decision 0"));
+  Exploration other = **decoded;
+  other.deviations = 0;
+  CHECK(build_timeline(*recording, other, {})
+            .divergence.starts_with("diverges from the recording at decision 0"));
 }
 
 TEST_CASE("search: a full visited table marks the search as incomplete") {
@@ -188,28 +189,28 @@ TEST_CASE("search: a full visited table marks the search as incomplete") {
   VisitedStates visited(slots);
   const Exploration all = exploration("write-crash");
   Search search(SearchState(all), visited);
-  while (search.layer_size() > 0 && !visited.overflowed())
+  while (search.frontier_size() > 0 && !visited.overflowed())
     search.expand(nullptr, [] { return false; });
   CHECK(visited.overflowed());
-  CHECK(search.figures().states == 16);
+  CHECK(search.stats().states == 16);
 }
 
 TEST_CASE(
     "search: every state leads to a terminal state in which all owners hold acknowledged writes") {
-  const Searched searched(exploration("write-crash"));
+  const CompletedSearch searched(exploration("write-crash"));
   CHECK(searched.search.violation() == "");
-  CHECK(searched.search.figures().relevant[size_t(Promise::kEnds)] > 10);
+  CHECK(searched.search.stats().relevant[size_t(CheckedProperty::kConverges)] > 10);
 
   // The final check fails if the only disk that held an acknowledged element is lost.
   const Exploration canary = exploration("canary");
-  Situation lost(canary.setup);
-  WalkReport report;
+  SystemState lost(canary.model);
+  PathReport report;
   lost.take({Step::Kind::kWrite, 0}, report);
   lost.take({Step::Kind::kDurable, 0}, report);
   CHECK(lost.clients().acknowledged() == 1);
-  while (!lost.cluster().letters().empty()) lost.take({Step::Kind::kLose, 0, 0}, report);
+  while (!lost.cluster().packets().empty()) lost.take({Step::Kind::kLose, 0, 0}, report);
   lost.cluster().destroy(0);
-  lost.check_end(report);
+  lost.check_final_state(report);
   CHECK(report.violation == "read is missing previously acknowledged or observed element 'a'");
 }
 

@@ -4,32 +4,36 @@ namespace vordb::sim::explore {
 
 namespace {
 
-Entry move(std::vector<size_t> owners) { return {Entry::Kind::kMove, std::move(owners), 0}; }
-Entry cut_over() { return {Entry::Kind::kCutOver, {}, 0}; }
-Entry leave(size_t node) { return {Entry::Kind::kLeave, {}, node}; }
-Entry lose(size_t node) { return {Entry::Kind::kLost, {}, node}; }
+ConfigEntry move(std::vector<size_t> owners) {
+  return {ConfigEntry::Kind::kMove, std::move(owners), 0};
+}
+ConfigEntry cut_over() { return {ConfigEntry::Kind::kCutOver, {}, 0}; }
+ConfigEntry leave(size_t node) { return {ConfigEntry::Kind::kLeave, {}, node}; }
+ConfigEntry lose(size_t node) { return {ConfigEntry::Kind::kLost, {}, node}; }
 
-Wish join(size_t through) { return {Wish::Kind::kJoin, through, 0, ""}; }
-Wish leave(size_t through, size_t node) { return {Wish::Kind::kLeave, through, node, ""}; }
-Wish remove(size_t through, size_t node) { return {Wish::Kind::kRemove, through, node, ""}; }
-Wish create(size_t through, std::string bucket) {
-  return {Wish::Kind::kCreateBucket, through, 0, std::move(bucket)};
+AdminCommand join(size_t via) { return {AdminCommand::Kind::kJoin, via, 0, ""}; }
+AdminCommand leave(size_t via, size_t node) { return {AdminCommand::Kind::kLeave, via, node, ""}; }
+AdminCommand remove(size_t via, size_t node) {
+  return {AdminCommand::Kind::kRemove, via, node, ""};
+}
+AdminCommand create(size_t via, std::string bucket) {
+  return {AdminCommand::Kind::kCreateBucket, via, 0, std::move(bucket)};
 }
 
-SetUp members(std::string_view name, size_t nodes, std::vector<Wish> wishes) {
-  SetUp setup;
-  setup.name = name;
-  setup.nodes = nodes;
-  setup.wishes = std::move(wishes);
-  setup.writes = setup.reads = 0;
-  setup.restarts = 2;
-  return setup;
+Model paxos_model(std::string_view name, size_t nodes, std::vector<AdminCommand> commands) {
+  Model model;
+  model.name = name;
+  model.nodes = nodes;
+  model.commands = std::move(commands);
+  model.writes = model.reads = 0;
+  model.restarts = 2;
+  return model;
 }
 
 }  // namespace
 
-const std::vector<SetUp>& setups() {
-  static const std::vector<SetUp> all = {
+const std::vector<Model>& models() {
+  static const std::vector<Model> all = {
       {.name = "read-two", .owners = {1, 2, 3}, .writes = 1, .reads = 2, .restarts = 1},
       {.name = "wipe-one", .owners = {1, 2, 3}, .entries = {lose(1), move({4, 2, 3}), cut_over()}},
       {.name = "move-234",
@@ -74,16 +78,17 @@ const std::vector<SetUp>& setups() {
   return all;
 }
 
-const std::vector<SetUp>& chain_setups() {
-  static const std::vector<SetUp> all = {
-      members("chain-create", 3, {create(0, "a")}),
-      members("chain-two-create", 3, {create(0, "a"), create(1, "b")}),
-      members("chain-2prop", 3, {join(0), remove(1, 2)}),
-      members("chain-grow", 1, {join(0), join(0)}),
-      members("chain-2epochs", 3, {create(0, "a"), create(1, "b"), create(2, "c"), create(0, "d")}),
-      members("chain-leave", 2, {leave(0, 0), create(1, "a")}),
-      members("chain-leave-two", 4, {leave(0, 0), leave(1, 1)}),
-      members("chain-bucket", 3, {create(0, "a"), join(1), create(2, "a"), leave(1, 2)}),
+const std::vector<Model>& paxos_models() {
+  static const std::vector<Model> all = {
+      paxos_model("chain-create", 3, {create(0, "a")}),
+      paxos_model("chain-two-create", 3, {create(0, "a"), create(1, "b")}),
+      paxos_model("chain-2prop", 3, {join(0), remove(1, 2)}),
+      paxos_model("chain-grow", 1, {join(0), join(0)}),
+      paxos_model("chain-2epochs", 3,
+                  {create(0, "a"), create(1, "b"), create(2, "c"), create(0, "d")}),
+      paxos_model("chain-leave", 2, {leave(0, 0), create(1, "a")}),
+      paxos_model("chain-leave-two", 4, {leave(0, 0), leave(1, 1)}),
+      paxos_model("chain-bucket", 3, {create(0, "a"), join(1), create(2, "a"), leave(1, 2)}),
   };
   return all;
 }

@@ -17,31 +17,31 @@
 
 namespace vordb::sim::explore {
 
-struct SetUp {
+struct Model {
   std::string_view name;
   size_t nodes = 6;
   std::vector<size_t> owners;  // initial owners; must exclude node 0 if the partition moves
   uint8_t n = 3;               // the bucket's replication factor and quorums
   uint8_t w = 2;
   uint8_t r = 2;
-  std::vector<Entry> entries;
-  std::vector<Wish> wishes;  // replaces `entries`: the members run Paxos
+  std::vector<ConfigEntry> entries;
+  std::vector<AdminCommand> commands;  // replaces `entries`: the members run Paxos
   size_t writes = 8;
   size_t reads = 12;
   size_t restarts = 0;
   bool canary = false;  // require strict reads even if the quorums do not overlap
 
   // Whether reads must include all writes acknowledged before they started.
-  bool holds_reads() const { return canary || quorums_meet(w, r, n); }
+  bool has_strict_reads() const { return canary || quorums_overlap(w, r, n); }
 };
 
-const std::vector<SetUp>& setups();
+const std::vector<Model>& models();
 // Models in which several members concurrently receive conflicting admin commands.
-const std::vector<SetUp>& chain_setups();
+const std::vector<Model>& paxos_models();
 
 // Returns the element of `all` with the given name, which must exist.
 template <typename Any>
-const Any& named(const std::vector<Any>& all, std::string_view name) {
+const Any& find_by_name(const std::vector<Any>& all, std::string_view name) {
   for (const Any& each : all) {
     if (each.name == name) return each;
   }

@@ -15,22 +15,22 @@ using namespace vordb::sim::explore;
 
 namespace {
 
-std::string text_of(const std::vector<std::string>& story) {
+std::string text_of(const std::vector<std::string>& timeline) {
   std::string text;
-  for (const std::string& line : story) text += "\n  " + line;
+  for (const std::string& line : timeline) text += "\n  " + line;
   return text;
 }
 
 // Runs `walk` for each seed, requires that it finds no violation, and passes its result to `count`.
 // Returns the number of walks.
 template <typename Walk, typename Count>
-uint64_t go_through(Walk walk, Count count) {
-  const uint64_t asked = vordb::sim::number_from_environment("VORDB_WALK", 0, 1);
-  const uint64_t first = asked != 0 ? asked : vordb::sim::first_fresh_seed();
+uint64_t run_walks(Walk walk, Count count) {
+  const uint64_t requested = vordb::sim::number_from_environment("VORDB_WALK", 0, 1);
+  const uint64_t first = requested != 0 ? requested : vordb::sim::first_fresh_seed();
   const uint64_t walks = vordb::sim::number_from_environment("VORDB_WALKS", 200, 1);
   for (uint64_t seed = first; seed < first + walks; ++seed) {
     const auto result = walk(seed);
-    INFO("VORDB_WALKS=1 VORDB_WALK=" << seed << ":" << text_of(result.story));
+    INFO("VORDB_WALKS=1 VORDB_WALK=" << seed << ":" << text_of(result.timeline));
     REQUIRE(result.violation == "");
     count(result);
   }
@@ -38,30 +38,30 @@ uint64_t go_through(Walk walk, Count count) {
 }
 
 void walk(std::string_view name) {
-  const SetUp& setup = named(setups(), name);
-  const Situation beginning(setup);
-  size_t acknowledged = 0, shown = 0, behind = 0;
-  const uint64_t walks = go_through([&](uint64_t seed) { return Walk(beginning, seed).run(); },
-                                    [&](const WalkResult& result) {
-                                      acknowledged += result.acknowledged;
-                                      shown += result.shown;
-                                      behind += result.behind;
-                                    });
+  const Model& model = find_by_name(models(), name);
+  const SystemState initial(model);
+  size_t acknowledged = 0, reads = 0, stale_config_reads = 0;
+  const uint64_t walks = run_walks([&](uint64_t seed) { return RandomWalk(initial, seed).run(); },
+                                   [&](const RandomWalkResult& result) {
+                                     acknowledged += result.acknowledged;
+                                     reads += result.completed_reads;
+                                     stale_config_reads += result.stale_config_reads;
+                                   });
   if (walks < 100) return;
   CHECK(acknowledged > walks / 10);
-  CHECK(shown > walks / 10);
-  CHECK((behind > 0 || setup.entries.empty()));
+  CHECK(reads > walks / 10);
+  CHECK((stale_config_reads > 0 || model.entries.empty()));
 }
 
-void walk_chain(std::string_view name) {
-  const Situation founded(named(chain_setups(), name));
-  size_t done = 0, epochs = 0;
-  const uint64_t walks = go_through([&](uint64_t seed) { return ChainWalk(founded, seed).run(); },
-                                    [&](const ChainWalkResult& result) {
-                                      done += result.done;
-                                      epochs += result.epochs;
-                                    });
-  CHECK(done > walks / 2);
+void walk_paxos(std::string_view name) {
+  const SystemState initial(find_by_name(paxos_models(), name));
+  size_t succeeded = 0, epochs = 0;
+  const uint64_t walks = run_walks([&](uint64_t seed) { return PaxosWalk(initial, seed).run(); },
+                                   [&](const PaxosWalkResult& result) {
+                                     succeeded += result.succeeded;
+                                     epochs += result.epochs;
+                                   });
+  CHECK(succeeded > walks / 2);
   CHECK(epochs > 2 * walks);
 }
 
@@ -81,18 +81,18 @@ TEST_CASE("model replace-dead: two owners are lost in sequence") { walk("replace
 TEST_CASE("model twice: two consecutive moves") { walk("twice"); }
 
 TEST_CASE("model chain-2prop: a node is admitted while another is removed") {
-  walk_chain("chain-2prop");
+  walk_paxos("chain-2prop");
 }
-TEST_CASE("model chain-grow: one member grows to three") { walk_chain("chain-grow"); }
+TEST_CASE("model chain-grow: one member grows to three") { walk_paxos("chain-grow"); }
 TEST_CASE("model chain-2epochs: all members create buckets concurrently") {
-  walk_chain("chain-2epochs");
+  walk_paxos("chain-2epochs");
 }
-TEST_CASE("model chain-leave: the first of two members leaves") { walk_chain("chain-leave"); }
+TEST_CASE("model chain-leave: the first of two members leaves") { walk_paxos("chain-leave"); }
 TEST_CASE("model chain-leave-two: two of four members leave concurrently") {
-  walk_chain("chain-leave-two");
+  walk_paxos("chain-leave-two");
 }
 TEST_CASE("model chain-bucket: concurrent bucket and membership changes") {
-  walk_chain("chain-bucket");
+  walk_paxos("chain-bucket");
 }
 
 }  // namespace setups_test

@@ -12,9 +12,9 @@ namespace vordb::sim::explore {
 namespace {
 
 // Shorter than an isolation lasts, so that the search reaches writes with an unknown outcome.
-constexpr uint64_t kPatienceMs = 500;
+constexpr uint64_t kRequestTimeoutMs = 500;
 // A configuration change takes longer than a write.
-constexpr uint64_t kPatienceOfOperatorsMs = 1000;
+constexpr uint64_t kAdminTimeoutMs = 1000;
 
 std::string text_of(const Partition& partition) {
   const auto list = [](const std::vector<NodeNumber>& nodes) {
@@ -35,19 +35,19 @@ bool are_owners(const std::vector<size_t>& nodes, const Partition& partition) {
          });
 }
 
-EntryChain first_chain(const SetUp& setup, const Configuration& founded) {
-  EntryChain chain(founded);
-  if (!setup.wishes.empty()) return chain;  // such models have no data requests
+ConfigLog initial_config_log(const Model& model, const Configuration& bootstrapped) {
+  ConfigLog config_log(bootstrapped);
+  if (!model.commands.empty()) return config_log;  // such models have no data requests
   BucketConfig bucket;
   bucket.name = "b";
   bucket.type = BucketType::kOrswot;
-  bucket.replication_n = setup.n;
-  bucket.write_quorum = setup.w;
-  bucket.read_quorum = setup.r;
-  absl::StatusOr<Configuration> with_bucket = create_bucket(chain.newest(), bucket);
+  bucket.replication_n = model.n;
+  bucket.write_quorum = model.w;
+  bucket.read_quorum = model.r;
+  absl::StatusOr<Configuration> with_bucket = create_bucket(config_log.newest(), bucket);
   VORDB_ASSERT(with_bucket.ok(), "the model's bucket configuration is invalid");
-  chain.append(*std::move(with_bucket));
-  return chain;
+  config_log.append(*std::move(with_bucket));
+  return config_log;
 }
 
 }  // namespace
@@ -66,7 +66,7 @@ const char* name_of(Step::Kind kind) {
       return "crash";
     case Step::Kind::kTick:
       return "tick";
-    case Step::Kind::kTell:
+    case Step::Kind::kNotify:
       return "tell";
     case Step::Kind::kEntry:
       return "entry";
@@ -76,11 +76,11 @@ const char* name_of(Step::Kind kind) {
       return "write";
     case Step::Kind::kRead:
       return "read";
-    case Step::Kind::kWish:
+    case Step::Kind::kAdmin:
       return "wish";
-    case Step::Kind::kPart:
+    case Step::Kind::kIsolate:
       return "part";
-    case Step::Kind::kMiss:
+    case Step::Kind::kWithhold:
       return "miss";
     case Step::Kind::kHeal:
       return "heal";
@@ -88,62 +88,63 @@ const char* name_of(Step::Kind kind) {
   return "";
 }
 
-Situation::Situation(const SetUp& setup)
-    : setup_(&setup),
-      cluster_(setup.nodes, setup.wishes.empty() ? kPatienceMs : kPatienceOfOperatorsMs),
-      chain_(first_chain(setup, cluster_.used(0))),
-      clients_(setup.holds_reads()),
-      operators_(setup.wishes) {
-  if (members_keep_chain()) return;
-  cluster_.keep_chain();
-  SetUp to_owners;
-  if (!are_owners(setup.owners, chain_.newest().partitions[0]))
-    to_owners.entries = {{Entry::Kind::kMove, setup.owners, 0}, {Entry::Kind::kCutOver, {}, 0}};
-  setup_ = &to_owners;
-  const bool there = come_to_rest();
-  VORDB_ASSERT(there, "the empty partition did not move to the model's initial owners");
+SystemState::SystemState(const Model& model)
+    : model_(&model),
+      cluster_(model.nodes, model.commands.empty() ? kRequestTimeoutMs : kAdminTimeoutMs),
+      config_log_(initial_config_log(model, cluster_.config_of(0))),
+      clients_(model.has_strict_reads()),
+      operators_(model.commands) {
+  if (runs_paxos()) return;
+  cluster_.use_external_config_log();
+  Model to_owners;
+  if (!are_owners(model.owners, config_log_.newest().partitions[0]))
+    to_owners.entries = {{ConfigEntry::Kind::kMove, model.owners, 0},
+                         {ConfigEntry::Kind::kCutOver, {}, 0}};
+  model_ = &to_owners;
+  const bool reached = run_until_stable();
+  VORDB_ASSERT(reached, "the empty partition did not move to the model's initial owners");
   cluster_.run(kQuietTicks);
-  setup_ = &setup;
+  model_ = &model;
   entries_ = 0;
 }
 
-bool Situation::take(const Step& step, WalkReport& report) {
+bool SystemState::take(const Step& step, PathReport& report) {
   switch (step.kind) {
     case Step::Kind::kDeliver:
-      cluster_.deliver(step.what);
+      cluster_.deliver(step.arg);
       break;
     case Step::Kind::kLose:
-      cluster_.lose(step.what);
+      cluster_.lose(step.arg);
       break;
     case Step::Kind::kDelay:
-      cluster_.delay(step.what);
+      cluster_.delay(step.arg);
       break;
     case Step::Kind::kDurable:
       if (cluster_.pending(step.node) == 0) return false;
       cluster_.make_durable(step.node);
       break;
     case Step::Kind::kCrash: {
-      const Crash crash(step.what);
+      const Crash crash(step.arg);
       ++crashes_;
-      clients_.lose_answers(step.node);
-      operators_.lose_answers(step.node);
-      report.say(SmallCluster::name(step.node) + " crashes" +
+      clients_.abandon_requests(step.node);
+      operators_.abandon_requests(step.node);
+      report.log(SmallCluster::name(step.node) + " crashes" +
                  (crash.kept > 0 ? " just after a batch became durable" : "") +
-                 (crash.loses_letters ? ", loses its in-flight messages," : "") + " and restarts");
-      cluster_.restart(step.node, crash.kept, crash.loses_letters);
+                 (crash.loses_packets ? ", loses its in-flight messages," : "") + " and restarts");
+      cluster_.restart(step.node, crash.kept, crash.loses_packets);
       break;
     }
     case Step::Kind::kTick:
       cluster_.tick();
       break;
-    case Step::Kind::kTell:
-      if (!tell(step.node, step.what, report)) return false;
+    case Step::Kind::kNotify:
+      if (!notify(step.node, step.arg, report)) return false;
       break;
     case Step::Kind::kEntry:
-      if (!choose_next_entry(report)) return false;
+      if (!commit_next_entry(report)) return false;
       break;
     case Step::Kind::kDrained:
-      if (!chain_.try_append(chain_.with_drained(cluster_))) return false;
+      if (!config_log_.try_append(config_log_.next_with_drained(cluster_))) return false;
       break;
     case Step::Kind::kWrite:
       clients_.write(step.node, cluster_, report);
@@ -151,56 +152,56 @@ bool Situation::take(const Step& step, WalkReport& report) {
     case Step::Kind::kRead:
       clients_.read(step.node, cluster_, report);
       break;
-    case Step::Kind::kWish:
-      operators_.ask(cluster_, report);
+    case Step::Kind::kAdmin:
+      operators_.issue_next(cluster_, report);
       break;
-    case Step::Kind::kPart:
-      group_ = step.what;
+    case Step::Kind::kIsolate:
+      isolated_ = step.arg;
       break;
-    case Step::Kind::kMiss:
-      misses_chain_ = step.node;
+    case Step::Kind::kWithhold:
+      stale_node_ = step.node;
       break;
     case Step::Kind::kHeal:
-      group_ = 0;
-      misses_chain_ = 0;
+      isolated_ = 0;
+      stale_node_ = 0;
       break;
   }
-  look(report);
+  poll(report);
   return true;
 }
 
-void Situation::look(WalkReport& report) {
-  clients_.look(cluster_, chain_.newest().epoch, report);
-  if (members_keep_chain()) operators_.look(cluster_, report);
+void SystemState::poll(PathReport& report) {
+  clients_.poll(cluster_, config_log_.newest().epoch, report);
+  if (runs_paxos()) operators_.poll(cluster_, report);
 }
 
-std::string Situation::describe(const Step& step) const {
-  const auto letter = [&] {
-    const SmallCluster::Letter& letter = cluster_.letters()[step.what];
-    return "the " + name_of_message(letter.message->SerializeAsString()) + " from " +
-           SmallCluster::name(letter.from) + " to " + SmallCluster::name(letter.to);
+std::string SystemState::describe(const Step& step) const {
+  const auto packet = [&] {
+    const SmallCluster::Packet& packet = cluster_.packets()[step.arg];
+    return "the " + name_of_message(packet.message->SerializeAsString()) + " from " +
+           SmallCluster::name(packet.from) + " to " + SmallCluster::name(packet.to);
   };
   switch (step.kind) {
     case Step::Kind::kDeliver:
-      return letter() + " arrives";
+      return packet() + " arrives";
     case Step::Kind::kLose:
-      return letter() + " is lost";
+      return packet() + " is lost";
     case Step::Kind::kDelay:
-      return letter() + " is delayed behind all other messages";
+      return packet() + " is delayed behind all other messages";
     case Step::Kind::kDurable:
       return "a batch of " + SmallCluster::name(step.node) + " becomes durable";
     case Step::Kind::kTick:
       return "the clock ticks";
     case Step::Kind::kDrained:
       return "committed: former owners have completed their handoff";
-    case Step::Kind::kPart: {
+    case Step::Kind::kIsolate: {
       std::string nodes;
       for (size_t node = 0; node < cluster_.nodes(); ++node) {
-        if ((step.what >> node & 1) != 0) nodes += " " + SmallCluster::name(node);
+        if ((step.arg >> node & 1) != 0) nodes += " " + SmallCluster::name(node);
       }
       return "isolated from the other nodes:" + nodes;
     }
-    case Step::Kind::kMiss:
+    case Step::Kind::kWithhold:
       return SmallCluster::name(step.node) + " stops receiving configuration updates";
     case Step::Kind::kHeal:
       return "all faults heal: no node is isolated and all receive configuration updates";
@@ -209,99 +210,101 @@ std::string Situation::describe(const Step& step) const {
   }
 }
 
-bool Situation::tell(size_t node, uint64_t epoch, WalkReport& report) {
-  if (!cluster_.is_up(node) || epoch <= cluster_.used(node).epoch) return false;
-  const Configuration& told = chain_.at(epoch);
-  report.say(SmallCluster::name(node) + " receives configuration " + text_of(told.partitions[0]));
-  cluster_.tell(node, told);
+bool SystemState::notify(size_t node, uint64_t epoch, PathReport& report) {
+  if (!cluster_.is_up(node) || epoch <= cluster_.config_of(node).epoch) return false;
+  const Configuration& config = config_log_.at(epoch);
+  report.log(SmallCluster::name(node) + " receives configuration " + text_of(config.partitions[0]));
+  cluster_.send_config(node, config);
   return true;
 }
 
-bool Situation::choose_next_entry(WalkReport& report) {
+bool SystemState::commit_next_entry(PathReport& report) {
   if (!has_entries()) return false;
-  const Entry& entry = setup_->entries[entries_];
-  if (!chain_.try_append(chain_.with(entry, cluster_))) return false;
+  const ConfigEntry& entry = model_->entries[entries_];
+  if (!config_log_.try_append(config_log_.next_with(entry, cluster_))) return false;
   ++entries_;
   if (entry.removes_node()) {
     cluster_.destroy(entry.node);
-    report.say(SmallCluster::name(entry.node) + " is removed and its disk is destroyed");
+    report.log(SmallCluster::name(entry.node) + " is removed and its disk is destroyed");
   }
-  report.say("committed: " + text_of(chain_.newest().partitions[0]));
+  report.log("committed: " + text_of(config_log_.newest().partitions[0]));
   return true;
 }
 
-std::optional<Step> Situation::chain_step() const {
-  if (members_keep_chain()) return std::nullopt;
-  if (has_entries() && chain_.with(setup_->entries[entries_], cluster_))
+std::optional<Step> SystemState::config_step() const {
+  if (runs_paxos()) return std::nullopt;
+  if (has_entries() && config_log_.next_with(model_->entries[entries_], cluster_))
     return Step{Step::Kind::kEntry};
-  if (chain_.with_drained(cluster_)) return Step{Step::Kind::kDrained};
-  const uint64_t newest = chain_.newest().epoch;
+  if (config_log_.next_with_drained(cluster_)) return Step{Step::Kind::kDrained};
+  const uint64_t newest = config_log_.newest().epoch;
   for (size_t node = 0; node < cluster_.nodes(); ++node) {
-    const bool hears = !is_cut_off(node) && (node == 0 || node != misses_chain_);
-    if (hears && cluster_.is_up(node) && cluster_.used(node).epoch < newest)
-      return Step{Step::Kind::kTell, node, newest};
+    const bool reachable = !is_isolated(node) && (node == 0 || node != stale_node_);
+    if (reachable && cluster_.is_up(node) && cluster_.config_of(node).epoch < newest)
+      return Step{Step::Kind::kNotify, node, newest};
   }
   return std::nullopt;
 }
 
-std::string Situation::why_not_over() const {
-  if (members_keep_chain()) return operators_.why_unsettled(cluster_);
+std::string SystemState::nonterminal_reason() const {
+  if (runs_paxos()) return operators_.unsettled_reason(cluster_);
   if (has_entries()) return "a configuration entry of the model never becomes enabled";
-  if (chain_.newest().partitions[0].move != 0) return "the partition move is still in progress";
-  if (!at_rest()) return "former owners have not completed their handoff";
+  if (config_log_.newest().partitions[0].move != 0)
+    return "the partition move is still in progress";
+  if (!is_config_stable()) return "former owners have not completed their handoff";
   if (clients_.waiting() > 0) return "a client request is still pending";
-  return cluster_.why_owners_differ(chain_.newest());
+  return cluster_.owner_difference(config_log_.newest());
 }
 
-bool Situation::at_rest() const {
-  const Partition& partition = chain_.newest().partitions[0];
+bool SystemState::is_config_stable() const {
+  const Partition& partition = config_log_.newest().partitions[0];
   return !has_entries() && partition.move == 0 && partition.draining.empty();
 }
 
-void Situation::tell_all() {
+void SystemState::notify_all() {
   cluster_.settle();  // a node that is still persisting a configuration ignores newer ones
   for (size_t node = 0; node < cluster_.nodes(); ++node) {
-    if (cluster_.is_up(node) && cluster_.used(node).epoch < chain_.newest().epoch)
-      cluster_.tell(node, chain_.newest());
+    if (cluster_.is_up(node) && cluster_.config_of(node).epoch < config_log_.newest().epoch)
+      cluster_.send_config(node, config_log_.newest());
   }
   cluster_.settle();
 }
 
-void Situation::let_pass(WalkReport& report) {
-  if (!members_keep_chain()) {
-    chain_.try_append(chain_.with_drained(cluster_));
-    tell_all();
+void SystemState::run_tick(PathReport& report) {
+  if (!runs_paxos()) {
+    config_log_.try_append(config_log_.next_with_drained(cluster_));
+    notify_all();
   }
   cluster_.run(1);
-  look(report);
+  poll(report);
 }
 
-bool Situation::come_to_rest() {
-  WalkReport unheard;
+bool SystemState::run_until_stable() {
+  PathReport ignored;
   for (int ticks = 0; ticks < kTicksToEnd; ++ticks) {
-    choose_next_entry(unheard);
-    chain_.try_append(chain_.with_drained(cluster_));
-    tell_all();
-    if (at_rest()) return true;
+    commit_next_entry(ignored);
+    config_log_.try_append(config_log_.next_with_drained(cluster_));
+    notify_all();
+    if (is_config_stable()) return true;
     cluster_.run(1);
   }
   return false;
 }
 
-void Situation::add_first_element() {
-  WalkReport report;
+void SystemState::add_first_element() {
+  PathReport report;
   clients_.write(0, cluster_, report);
   cluster_.run(kQuietTicks);
-  clients_.look(cluster_, chain_.newest().epoch, report);
-  VORDB_ASSERT(clients_.acknowledged() == 1 && cluster_.why_owners_differ(chain_.newest()).empty(),
-               "a fault-free write did not reach all owners");
+  clients_.poll(cluster_, config_log_.newest().epoch, report);
+  VORDB_ASSERT(
+      clients_.acknowledged() == 1 && cluster_.owner_difference(config_log_.newest()).empty(),
+      "a fault-free write did not reach all owners");
 }
 
-void Situation::check_end(WalkReport& report) {
-  if (members_keep_chain()) return operators_.check_end(cluster_, report);
+void SystemState::check_final_state(PathReport& report) {
+  if (runs_paxos()) return operators_.check_final_state(cluster_, report);
   for (size_t node = 0; node < cluster_.nodes(); ++node) {
-    if (cluster_.is_up(node) && cluster_.used(node).is_member(SmallCluster::number(node)))
-      clients_.read_in_the_end(node, cluster_, report);
+    if (cluster_.is_up(node) && cluster_.config_of(node).is_member(SmallCluster::number(node)))
+      clients_.final_read(node, cluster_, report);
   }
 }
 

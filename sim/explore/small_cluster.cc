@@ -13,23 +13,23 @@ namespace vordb::sim::explore {
 namespace {
 
 // Far more rounds than any model needs. Exceeding it indicates a livelock.
-constexpr size_t kSmallMovesMax = 100'000;
-constexpr int kFoundingTicks = 200;
+constexpr size_t kSettleRoundsMax = 100'000;
+constexpr int kBootstrapTicks = 200;
 
 std::string address_of(size_t node) { return SmallCluster::name(node) + ":1"; }
 
 // Nodes report move progress immediately, and always to node 0. A starting node serves without
 // delay, because its disk is never a stale clone.
-Knobs eager() {
+Knobs eager_knobs() {
   Knobs knobs;
-  knobs.report_ticks = knobs.report_look_ticks = 1;
+  knobs.report_ticks = knobs.report_check_ticks = 1;
   knobs.move_report_us = 0;
   knobs.hold_intervals = 0;
-  knobs.move_next_one_us = UINT64_MAX;
+  knobs.move_failover_us = UINT64_MAX;
   return knobs;
 }
 
-const Knobs kKnobs = eager();
+const Knobs kKnobs = eager_knobs();
 
 }  // namespace
 
@@ -50,10 +50,10 @@ class SmallCluster::Interfaces final : public Clock,
   void send(NodeNumber to, const pb::PeerMessage& message) override {
     const auto& addresses = cluster_.nodes_[node_]->addresses;
     const auto at = addresses.find(to);
-    if (at != addresses.end()) cluster_.post(node_, at->second, to, in_full_form(message));
+    if (at != addresses.end()) cluster_.enqueue(node_, at->second, to, in_full_form(message));
   }
   void send_to(std::string_view address, const pb::PeerMessage& message) override {
-    cluster_.post(node_, address, 0, message);
+    cluster_.enqueue(node_, address, 0, message);
   }
   void set_peers(const Peers& peers) override {
     cluster_.nodes_[node_].edit().addresses = peers.addresses;
@@ -62,12 +62,13 @@ class SmallCluster::Interfaces final : public Clock,
     VORDB_ASSERT(false, "a single-shard node sent a cross-shard message");
   }
   void reply(ClientId client, ClientReply&& reply) override {
-    VORDB_ASSERT(std::erase(cluster_.unanswered_, client) == 1,
+    VORDB_ASSERT(std::erase(cluster_.pending_clients_, client) == 1,
                  "reply to a request that is not pending");
     cluster_.replies_.emplace(client, std::move(reply));
   }
   void reply_to_operator(ClusterChangeReply&& reply) override {
-    const bool first = cluster_.answers_.emplace(reply.request, std::move(reply.error)).second;
+    const bool first =
+        cluster_.change_results_.emplace(reply.request, std::move(reply.error)).second;
     VORDB_ASSERT(first, "duplicate reply to an admin request");
   }
 
@@ -85,7 +86,7 @@ class SmallCluster::Interfaces final : public Clock,
 };
 
 template <typename Use>
-void SmallCluster::with(size_t node, Use use) {
+void SmallCluster::with_shard(size_t node, Use use) {
   if (!is_up(node)) return;
   Interfaces interfaces(*this, node);
   Env env = interfaces.env();
@@ -93,22 +94,22 @@ void SmallCluster::with(size_t node, Use use) {
   nodes_[node].edit().shard->end_turn(env);
 }
 
-SmallCluster::SmallCluster(size_t nodes, uint64_t patience_ms) : patience_ms_(patience_ms) {
+SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms) : timeout_ms_(timeout_ms) {
   std::vector<std::string> members;
   for (size_t i = 0; i < nodes; ++i) {
     members.push_back(name(i) + "=" + address_of(i));
   }
-  for (size_t i = 0; i < nodes; ++i) place(members, {});
-  run(kFoundingTicks);
+  for (size_t i = 0; i < nodes; ++i) create_node(members, {});
+  run(kBootstrapTicks);
   for (size_t i = 0; i < nodes; ++i) {
-    VORDB_ASSERT(used(i).members.size() == nodes,
+    VORDB_ASSERT(config_of(i).members.size() == nodes,
                  "the initial members did not bootstrap a cluster");
   }
 }
 
-void SmallCluster::add(size_t seed) { place({}, {address_of(seed)}); }
+void SmallCluster::add_node(size_t seed) { create_node({}, {address_of(seed)}); }
 
-void SmallCluster::place(std::vector<std::string> members, std::vector<std::string> seeds) {
+void SmallCluster::create_node(std::vector<std::string> members, std::vector<std::string> seeds) {
   const size_t index = nodes_.size();
   Node& node = nodes_.emplace_back().edit();
   NodeOptions& options = node.options.edit();
@@ -122,7 +123,7 @@ void SmallCluster::place(std::vector<std::string> members, std::vector<std::stri
   options.sync_interval_ms = 100;
   options.ttl_sweep_interval_ms = 200;
   options.ring_gossip_interval_ms = 2500;
-  options.write_quorum_timeout_ms = options.read_quorum_timeout_ms = patience_ms_;
+  options.write_quorum_timeout_ms = options.read_quorum_timeout_ms = timeout_ms_;
   node.random = uint64_t(index) << 32;
   start(index);
 }
@@ -135,11 +136,11 @@ void SmallCluster::start(size_t node) {
   VORDB_ASSERT(started.ok(), "a node failed to start from its own disk");
 }
 
-void SmallCluster::restart(size_t node, size_t kept, bool loses_letters) {
+void SmallCluster::restart(size_t node, size_t kept, bool loses_packets) {
   if (!is_up(node)) return;
   for (; kept > 0; --kept) nodes_[node].edit().disk.make_durable();
-  if (loses_letters)
-    std::erase_if(letters_, [&](const Letter& l) { return l.from == node || l.to == node; });
+  if (loses_packets)
+    std::erase_if(packets_, [&](const Packet& l) { return l.from == node || l.to == node; });
   nodes_[node].edit().disk.crash();
   start(node);
 }
@@ -150,19 +151,19 @@ void SmallCluster::destroy(size_t node) {
 }
 
 uint64_t SmallCluster::draining_vnodes(size_t node) const {
-  return is_up(node) ? nodes_[node]->shard->figures(now_ms_).draining_vnodes : 0;
+  return is_up(node) ? nodes_[node]->shard->stats(now_ms_).draining_vnodes : 0;
 }
 
-std::string SmallCluster::why_owners_differ(const Configuration& configuration) const {
+std::string SmallCluster::owner_difference(const Configuration& configuration) const {
   for (uint8_t n = 1; n <= kReplicationMax; ++n) {
     const bool in_use = configuration.replication_since[n - 1] != 0;
-    if (in_use && !owners_hold_the_same(configuration, {n, 0}))
+    if (in_use && !are_owners_identical(configuration, {n, 0}))
       return "owners hold different entries";
   }
   return "";
 }
 
-bool SmallCluster::owners_hold_the_same(const Configuration& configuration,
+bool SmallCluster::are_owners_identical(const Configuration& configuration,
                                         PlacementId placement) const {
   const std::string begin = vnode::table_begin(placement, vnode::Table::kEntries);
   const std::string end = vnode::table_end(placement, vnode::Table::kEntries);
@@ -179,41 +180,42 @@ bool SmallCluster::owners_hold_the_same(const Configuration& configuration,
   return true;
 }
 
-void SmallCluster::post(size_t from, std::string_view address, NodeNumber member,
-                        const pb::PeerMessage& message) {
+void SmallCluster::enqueue(size_t from, std::string_view address, NodeNumber member,
+                           const pb::PeerMessage& message) {
   size_t to = 0;
   while (to < nodes_.size() && address_of(to) != address) ++to;
   if (to == nodes_.size()) return;
-  if (chain_is_kept_ && message.has_cluster_message()) {
+  if (external_config_log_ && message.has_cluster_message()) {
     const pb::ClusterMessage& body = message.cluster_message();
     if (body.has_moves()) reports_.edit()[from] = body.moves();
     if (!body.has_heartbeat()) return;
   }
   Fingerprint digest;
   digest.add(message.SerializeAsString());
-  letters_.push_back(
+  packets_.push_back(
       {from, to, member, std::make_shared<const pb::PeerMessage>(message), digest.digest()});
 }
 
-void SmallCluster::deliver(size_t letter) {
-  const Letter taken = std::move(letters_[letter]);
-  lose(letter);
-  with(taken.to,
-       [&](Shard& shard, Env& env) { shard.on_peer_message({taken.member}, *taken.message, env); });
+void SmallCluster::deliver(size_t packet) {
+  const Packet taken = std::move(packets_[packet]);
+  lose(packet);
+  with_shard(taken.to, [&](Shard& shard, Env& env) {
+    shard.on_peer_message({taken.member}, *taken.message, env);
+  });
 }
 
 void SmallCluster::make_durable(size_t node) {
   const DiskEvent event = nodes_[node].edit().disk.make_durable();
-  with(node, [&](Shard& shard, Env& env) { shard.on_disk(event, env); });
+  with_shard(node, [&](Shard& shard, Env& env) { shard.on_disk(event, env); });
 }
 
 void SmallCluster::tick() {
   now_ms_ += kTickMs;
   for (size_t node = 0; node < nodes_.size(); ++node) {
-    with(node, [](Shard& shard, Env& env) { shard.tick(env); });
+    with_shard(node, [](Shard& shard, Env& env) { shard.tick(env); });
   }
-  for (size_t i = 0; i < letters_.size();) {
-    if (letters_[i].message->cluster_message().has_heartbeat()) {
+  for (size_t i = 0; i < packets_.size();) {
+    if (packets_[i].message->cluster_message().has_heartbeat()) {
       deliver(i);
     } else {
       ++i;
@@ -221,16 +223,18 @@ void SmallCluster::tick() {
   }
 }
 
-void SmallCluster::tell(size_t node, const Configuration& configuration) {
+void SmallCluster::send_config(size_t node, const Configuration& configuration) {
   pb::PeerMessage message;
   message.set_from_node(number((node + 1) % nodes()));
   message.set_cluster(configuration.cluster_hash());
   message.set_epoch(configuration.epoch);
-  to_pb(configuration, message.mutable_cluster_message()->mutable_news()->mutable_configuration());
-  with(node, [&](Shard& shard, Env& env) { shard.on_peer_message({number(node)}, message, env); });
+  to_pb(configuration,
+        message.mutable_cluster_message()->mutable_config_update()->mutable_configuration());
+  with_shard(node,
+             [&](Shard& shard, Env& env) { shard.on_peer_message({number(node)}, message, env); });
 }
 
-std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(LetterOrder order) const {
+std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(PacketOrder order) const {
   Fingerprint all;
   const auto add = [&](const std::pair<uint64_t, uint64_t>& digest) {
     all.add(digest.first);
@@ -239,18 +243,18 @@ std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(LetterOrder order) const
   all.add(now_ms_);
   for (const Cow<Node>& node : nodes_) add(node.digest(digest_of));
   add(reports_.digest([](const auto& reports) { return digest_of_fields(reports); }));
-  std::vector<const Letter*> sorted;
-  for (const Letter& letter : letters_) sorted.push_back(&letter);
-  if (order != LetterOrder::kMatters) {
-    std::stable_sort(sorted.begin(), sorted.end(), [&](const Letter* a, const Letter* b) {
+  std::vector<const Packet*> sorted;
+  for (const Packet& packet : packets_) sorted.push_back(&packet);
+  if (order != PacketOrder::kTotal) {
+    std::stable_sort(sorted.begin(), sorted.end(), [&](const Packet* a, const Packet* b) {
       if (std::pair(a->from, a->to) != std::pair(b->from, b->to))
         return std::pair(a->from, a->to) < std::pair(b->from, b->to);
-      return order == LetterOrder::kMattersNot && a->digest < b->digest;
+      return order == PacketOrder::kIgnored && a->digest < b->digest;
     });
   }
-  for (const Letter* letter : sorted) {
-    all.add(letter->from << 8 | letter->to);
-    add(letter->digest);
+  for (const Packet* packet : sorted) {
+    all.add(packet->from << 8 | packet->to);
+    add(packet->digest);
   }
   return all.digest();
 }
@@ -269,14 +273,14 @@ std::pair<uint64_t, uint64_t> SmallCluster::digest_of(const Node& node) {
 }
 
 void SmallCluster::settle() {
-  for (size_t moves = 0;; ++moves) {
-    VORDB_ASSERT(moves < kSmallMovesMax, "livelock: the cluster does not quiesce");
-    bool moved = false;
+  for (size_t rounds = 0;; ++rounds) {
+    VORDB_ASSERT(rounds < kSettleRoundsMax, "livelock: the cluster does not quiesce");
+    bool progressed = false;
     for (size_t node = 0; node < nodes_.size(); ++node) {
-      for (; pending(node) > 0; moved = true) make_durable(node);
+      for (; pending(node) > 0; progressed = true) make_durable(node);
     }
-    for (; !letters_.empty(); moved = true) deliver(0);
-    if (!moved) return;
+    for (; !packets_.empty(); progressed = true) deliver(0);
+    if (!progressed) return;
   }
 }
 
@@ -290,20 +294,20 @@ void SmallCluster::run(int ticks) {
 ClientId SmallCluster::submit(size_t node, ClientRequest request) {
   request.client = next_client_++;
   const ClientId client = request.client;
-  unanswered_.push_back(client);
-  with(node, [&](Shard& shard, Env& env) { shard.submit(std::move(request), env); });
+  pending_clients_.push_back(client);
+  with_shard(node, [&](Shard& shard, Env& env) { shard.submit(std::move(request), env); });
   return client;
 }
 
 uint64_t SmallCluster::change(size_t node, ClusterChange change) {
   change.request = ++last_request_;
-  with(node, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
+  with_shard(node, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
   return last_request_;
 }
 
-const std::optional<ClientError>* SmallCluster::answer(uint64_t request) const {
-  const auto at = answers_.find(request);
-  return at == answers_.end() ? nullptr : &at->second;
+const std::optional<ClientError>* SmallCluster::change_result(uint64_t request) const {
+  const auto at = change_results_.find(request);
+  return at == change_results_.end() ? nullptr : &at->second;
 }
 
 const ClientReply* SmallCluster::reply(ClientId client) const {

@@ -27,12 +27,12 @@ namespace vordb::sim::explore {
 class SmallCluster {
  public:
   // Bootstraps a cluster of nodes 0 to `nodes` - 1. Requests time out after `timeout_ms`.
-  explicit SmallCluster(size_t nodes, uint64_t patience_ms = 1000);
+  explicit SmallCluster(size_t nodes, uint64_t timeout_ms = 1000);
   // From now on, drops all membership messages except heartbeats. Node 0 must not own the
   // partition, because it is the recipient of move reports.
-  void keep_chain() { chain_is_kept_ = true; }
+  void use_external_config_log() { external_config_log_ = true; }
   // Starts one more node, which joins through `seed`.
-  void add(size_t seed);
+  void add_node(size_t seed);
 
   size_t nodes() const { return nodes_.size(); }
   static NodeNumber number(size_t node) { return NodeNumber(node + 1); }
@@ -41,26 +41,28 @@ class SmallCluster {
   // Returns null if the node was destroyed.
   const Shard* shard(size_t node) const { return is_up(node) ? &*nodes_[node]->shard : nullptr; }
   // The configuration that the node currently uses.
-  const Configuration& used(size_t node) const { return *nodes_[node]->shard->configuration(); }
+  const Configuration& config_of(size_t node) const {
+    return *nodes_[node]->shard->configuration();
+  }
   uint64_t draining_vnodes(size_t node) const;
   // Describes how the owners' data differs, or returns an empty string if it is byte-identical.
-  std::string why_owners_differ(const Configuration& configuration) const;
+  std::string owner_difference(const Configuration& configuration) const;
 
   // ---- transitions
-  struct Letter {
+  struct Packet {
     size_t from = 0;
     size_t to = 0;
     NodeNumber member = 0;  // the addressee; 0: any node at the destination address
     std::shared_ptr<const pb::PeerMessage> message;
     std::pair<uint64_t, uint64_t> digest;  // of the message
   };
-  const std::vector<Letter>& letters() const { return letters_; }
-  void deliver(size_t letter);
-  void lose(size_t letter) { letters_.erase(letters_.begin() + ptrdiff_t(letter)); }
+  const std::vector<Packet>& packets() const { return packets_; }
+  void deliver(size_t packet);
+  void lose(size_t packet) { packets_.erase(packets_.begin() + ptrdiff_t(packet)); }
   // Moves the message behind all other in-flight messages.
-  void delay(size_t letter) {
-    std::rotate(letters_.begin() + ptrdiff_t(letter), letters_.begin() + ptrdiff_t(letter) + 1,
-                letters_.end());
+  void delay(size_t packet) {
+    std::rotate(packets_.begin() + ptrdiff_t(packet), packets_.begin() + ptrdiff_t(packet) + 1,
+                packets_.end());
   }
   size_t pending(size_t node) const { return nodes_[node]->disk.pending(); }
   // Makes the node's oldest pending batch durable.
@@ -69,10 +71,10 @@ class SmallCluster {
   // suspected.
   void tick();
   // Delivers a configuration as if a member had sent it. The node persists it before using it.
-  void tell(size_t node, const Configuration& configuration);
+  void send_config(size_t node, const Configuration& configuration);
   // Crashes the process and restarts it from its durable state. The oldest `kept` pending batches
   // survive the crash. If `loses_packets`, in-flight messages to and from the node are dropped.
-  void restart(size_t node, size_t kept = 0, bool loses_letters = false);
+  void restart(size_t node, size_t kept = 0, bool loses_packets = false);
   // Permanently stops the node and wipes its disk.
   void destroy(size_t node);
   // Runs until no message is in flight and all batches are durable.
@@ -81,9 +83,9 @@ class SmallCluster {
   void run(int ticks);
 
   // Whether states that differ only in the order of in-flight messages are distinct.
-  enum class LetterOrder : uint8_t { kMatters, kMattersWithinLink, kMattersNot };
+  enum class PacketOrder : uint8_t { kTotal, kPerLink, kIgnored };
   // A hash of all state that affects future behavior.
-  std::pair<uint64_t, uint64_t> fingerprint(LetterOrder order) const;
+  std::pair<uint64_t, uint64_t> fingerprint(PacketOrder order) const;
 
   // ---- clients
   ClientId submit(size_t node, ClientRequest request);
@@ -95,7 +97,7 @@ class SmallCluster {
   // Submits an admin request and returns its ID. change_result() returns null while the request is
   // pending, and afterwards a pointer to its error (nullopt on success).
   uint64_t change(size_t node, ClusterChange change);
-  const std::optional<ClientError>* answer(uint64_t request) const;
+  const std::optional<ClientError>* change_result(uint64_t request) const;
 
   // ---- moves
   // The latest move report of each node.
@@ -111,26 +113,26 @@ class SmallCluster {
   };
   class Interfaces;
 
-  bool owners_hold_the_same(const Configuration& configuration, PlacementId placement) const;
+  bool are_owners_identical(const Configuration& configuration, PlacementId placement) const;
   static std::pair<uint64_t, uint64_t> digest_of(const Node& node);
   template <typename Use>
-  void with(size_t node, Use use);
-  void place(std::vector<std::string> members, std::vector<std::string> seeds);
+  void with_shard(size_t node, Use use);
+  void create_node(std::vector<std::string> members, std::vector<std::string> seeds);
   void start(size_t node);
-  void post(size_t from, std::string_view address, NodeNumber member,
-            const pb::PeerMessage& message);
+  void enqueue(size_t from, std::string_view address, NodeNumber member,
+               const pb::PeerMessage& message);
 
   std::vector<Cow<Node>> nodes_;
-  std::vector<Letter> letters_;
+  std::vector<Packet> packets_;
   Cow<std::map<size_t, pb::MoveReport>> reports_;
-  std::vector<ClientId> unanswered_;
+  std::vector<ClientId> pending_clients_;
   std::map<ClientId, ClientReply> replies_;
   ClientId next_client_ = 1;
-  std::map<uint64_t, std::optional<ClientError>> answers_;
+  std::map<uint64_t, std::optional<ClientError>> change_results_;
   uint64_t last_request_ = 0;
   uint64_t now_ms_ = 1'700'000'000'000;
-  uint64_t patience_ms_;
-  bool chain_is_kept_ = false;
+  uint64_t timeout_ms_;
+  bool external_config_log_ = false;
 };
 
 }  // namespace vordb::sim::explore

@@ -17,14 +17,14 @@ namespace {
 
 // Delivers all messages among `nodes` and makes their batches durable. Drops all other messages.
 void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
-  for (bool moved = true; moved;) {
-    moved = false;
+  for (bool progressed = true; progressed;) {
+    progressed = false;
     for (const size_t node : nodes) {
-      for (; cluster.pending(node) > 0; moved = true) cluster.make_durable(node);
+      for (; cluster.pending(node) > 0; progressed = true) cluster.make_durable(node);
     }
-    for (; !cluster.letters().empty(); moved = true) {
-      const auto& letter = cluster.letters().front();
-      if (nodes.contains(letter.from) && nodes.contains(letter.to)) {
+    for (; !cluster.packets().empty(); progressed = true) {
+      const auto& packet = cluster.packets().front();
+      if (nodes.contains(packet.from) && nodes.contains(packet.to)) {
         cluster.deliver(0);
       } else {
         cluster.lose(0);
@@ -40,18 +40,20 @@ void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
 TEST_CASE(
     "C14: a coordinator that still sees a move in progress does not read only from the old "
     "owners") {
-  const SetUp& setup = named(setups(), "move-234");
-  Situation beginning(setup);
-  SmallCluster& cluster = beginning.cluster();
-  EntryChain chain = beginning.chain();
-  REQUIRE(chain.try_append(chain.with(setup.entries[0], cluster)));
-  for (size_t node = 0; node < cluster.nodes(); ++node) cluster.tell(node, chain.newest());
-  for (int ticks = 0; ticks < 100 && !chain.try_append(chain.with(setup.entries[1], cluster));
+  const Model& model = find_by_name(models(), "move-234");
+  SystemState initial(model);
+  SmallCluster& cluster = initial.cluster();
+  ConfigLog config_log = initial.config_log();
+  REQUIRE(config_log.try_append(config_log.next_with(model.entries[0], cluster)));
+  for (size_t node = 0; node < cluster.nodes(); ++node)
+    cluster.send_config(node, config_log.newest());
+  for (int ticks = 0;
+       ticks < 100 && !config_log.try_append(config_log.next_with(model.entries[1], cluster));
        ++ticks) {
     cluster.run(1);
   }
-  REQUIRE(chain.newest().partitions[0].move == 0);
-  for (const size_t node : {3, 4}) cluster.tell(node, chain.newest());
+  REQUIRE(config_log.newest().partitions[0].move == 0);
+  for (const size_t node : {3, 4}) cluster.send_config(node, config_log.newest());
   settle_among(cluster, {3, 4});
 
   ClientRequest add = request_of(Operation::kSetAdd);
@@ -64,7 +66,7 @@ TEST_CASE(
   const ClientId read = cluster.submit(1, request_of(Operation::kSetMembers));
   settle_among(cluster, {1, 2});
   CHECK(cluster.reply(read) == nullptr);  // n1 and n2 lack the element
-  for (const size_t node : {0, 1, 2, 5}) cluster.tell(node, chain.newest());
+  for (const size_t node : {0, 1, 2, 5}) cluster.send_config(node, config_log.newest());
   cluster.run(20);
   REQUIRE(cluster.reply(read));
   CHECK(cluster.reply(read)->items == std::vector<std::string>{"a"});

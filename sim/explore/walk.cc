@@ -10,147 +10,149 @@ namespace vordb::sim::explore {
 namespace {
 
 constexpr int kSteps = 800;
-constexpr int kStepsParted = 100;  // mean number of steps between fault changes
+constexpr int kStepsPerFaultChange = 100;  // mean number of steps between fault changes
 
 }  // namespace
 
-Walk::Walk(Situation beginning, uint64_t seed)
-    : now_(std::move(beginning)),
+RandomWalk::RandomWalk(SystemState initial, uint64_t seed)
+    : state_(std::move(initial)),
       chooser_(seed),
-      group_(now_.cluster().nodes()),
-      slow_disk_(now_.cluster().nodes()) {
+      group_(state_.cluster().nodes()),
+      slow_disk_(state_.cluster().nodes()) {
   // All lagging nodes stop at the same epoch, so that they can keep operating together.
   const uint64_t last =
-      now_.chain().newest().epoch + chooser_.below(now_.setup().entries.size() + 1);
-  for (size_t node = 0; node < now_.cluster().nodes(); ++node) {
-    last_heard_.push_back(chooser_.below(5) < 2 ? last : UINT64_MAX);
+      state_.config_log().newest().epoch + chooser_.below(state_.model().entries.size() + 1);
+  for (size_t node = 0; node < state_.cluster().nodes(); ++node) {
+    max_epoch_.push_back(chooser_.below(5) < 2 ? last : UINT64_MAX);
   }
 }
 
-size_t Walk::any_node() {
+size_t RandomWalk::any_node() {
   for (;;) {
-    const size_t node = chooser_.below(now_.cluster().nodes());
-    if (now_.cluster().is_up(node)) return node;
+    const size_t node = chooser_.below(state_.cluster().nodes());
+    if (state_.cluster().is_up(node)) return node;
   }
 }
 
 // With probability 1/2, partitions the network into two groups, either at random or into lagging
 // and current nodes. Otherwise heals the network. Also picks the slow disks.
-void Walk::part() {
-  const bool parted = chooser_.below(2) == 0;
-  const bool by_chance = chooser_.below(2) == 0;
-  for (size_t node = 0; node < now_.cluster().nodes(); ++node) {
+void RandomWalk::choose_faults() {
+  const bool partitioned = chooser_.below(2) == 0;
+  const bool at_random = chooser_.below(2) == 0;
+  for (size_t node = 0; node < state_.cluster().nodes(); ++node) {
     const size_t drawn = chooser_.below(2);
-    group_[node] = !parted ? 0 : by_chance ? drawn : size_t(last_heard_[node] == UINT64_MAX);
+    group_[node] = !partitioned ? 0 : at_random ? drawn : size_t(max_epoch_[node] == UINT64_MAX);
     slow_disk_[node] = chooser_.below(5) == 0;
   }
   one_way_ = chooser_.below(3) == 0;
   if (chooser_.below(2) == 0) {
-    lose_letters([&](size_t from, size_t to) { return parted_from(from, to); });
+    lose_packets([&](size_t from, size_t to) { return is_blocked(from, to); });
   }
 }
 
-bool Walk::parted_from(size_t from, size_t to) const {
+bool RandomWalk::is_blocked(size_t from, size_t to) const {
   return group_[from] != group_[to] && (!one_way_ || group_[from] == 0);
 }
 
 template <typename Lost>
-void Walk::lose_letters(Lost lost) {
-  for (size_t i = 0; i < now_.cluster().letters().size();) {
-    if (lost(now_.cluster().letters()[i].from, now_.cluster().letters()[i].to)) {
-      now_.cluster().lose(i);
+void RandomWalk::lose_packets(Lost lost) {
+  for (size_t i = 0; i < state_.cluster().packets().size();) {
+    if (lost(state_.cluster().packets()[i].from, state_.cluster().packets()[i].to)) {
+      state_.cluster().lose(i);
     } else {
       ++i;
     }
   }
 }
 
-void Walk::deliver() {
-  if (now_.cluster().letters().empty()) return;
-  const size_t first = chooser_.below(now_.cluster().letters().size());
-  const size_t from = now_.cluster().letters()[first].from, to = now_.cluster().letters()[first].to;
-  if (parted_from(from, to)) return;
+void RandomWalk::deliver() {
+  if (state_.cluster().packets().empty()) return;
+  const size_t first = chooser_.below(state_.cluster().packets().size());
+  const size_t from = state_.cluster().packets()[first].from,
+               to = state_.cluster().packets()[first].to;
+  if (is_blocked(from, to)) return;
   if (chooser_.below(4) == 0) return take(Step::Kind::kDeliver, 0, first);  // out of order
   // Deliver all messages now in flight on this link, in order.
   size_t count = 0;
-  for (const auto& letter : now_.cluster().letters())
-    count += letter.from == from && letter.to == to;
+  for (const auto& packet : state_.cluster().packets())
+    count += packet.from == from && packet.to == to;
   for (size_t i = 0; count > 0; --count) {
-    while (now_.cluster().letters()[i].from != from || now_.cluster().letters()[i].to != to) ++i;
+    while (state_.cluster().packets()[i].from != from || state_.cluster().packets()[i].to != to)
+      ++i;
     take(Step::Kind::kDeliver, 0, i);
   }
 }
 
-void Walk::make_durable() {
-  const size_t node = chooser_.below(now_.cluster().nodes());
+void RandomWalk::make_durable() {
+  const size_t node = chooser_.below(state_.cluster().nodes());
   if (!slow_disk_[node]) take(Step::Kind::kDurable, node);
 }
 
-void Walk::tell() {
+void RandomWalk::notify() {
   const size_t node = any_node();
-  const uint64_t newest = std::min(now_.chain().newest().epoch, last_heard_[node]);
-  const uint64_t used = now_.cluster().used(node).epoch;
-  if (newest > used) take(Step::Kind::kTell, node, chooser_.between(used + 1, newest));
+  const uint64_t newest = std::min(state_.config_log().newest().epoch, max_epoch_[node]);
+  const uint64_t current = state_.cluster().config_of(node).epoch;
+  if (newest > current) take(Step::Kind::kNotify, node, chooser_.between(current + 1, newest));
 }
 
-void Walk::next_entry() {
-  if (!now_.has_entries()) return;
-  const Entry& entry = now_.setup().entries[now_.entries()];
-  if (!now_.take({Step::Kind::kEntry}, result_) || !entry.removes_node()) return;
+void RandomWalk::next_entry() {
+  if (!state_.has_entries()) return;
+  const ConfigEntry& entry = state_.model().entries[state_.entries()];
+  if (!state_.take({Step::Kind::kEntry}, result_) || !entry.removes_node()) return;
   if (chooser_.below(2) == 0) return;
-  lose_letters([&](size_t from, size_t) { return from == entry.node; });
-  result_.say("in-flight messages from " + SmallCluster::name(entry.node) + " are lost");
+  lose_packets([&](size_t from, size_t) { return from == entry.node; });
+  result_.log("in-flight messages from " + SmallCluster::name(entry.node) + " are lost");
 }
 
-void Walk::write() {
-  if (now_.clients().writes() < now_.setup().writes) take(Step::Kind::kWrite, any_node());
+void RandomWalk::write() {
+  if (state_.clients().writes() < state_.model().writes) take(Step::Kind::kWrite, any_node());
 }
 
-void Walk::read() {
-  if (now_.clients().reads() < now_.setup().reads) take(Step::Kind::kRead, any_node());
+void RandomWalk::read() {
+  if (state_.clients().reads() < state_.model().reads) take(Step::Kind::kRead, any_node());
 }
 
-void Walk::step() {
-  const uint64_t what = chooser_.below(100);
-  if (what < 47) return deliver();
-  if (what < 79) return make_durable();
-  if (what < 83) return take(Step::Kind::kTick);
-  if (what < 90) return tell();
-  if (what < 92) return next_entry();
-  if (what < 95) return read();
-  if (what < 97) return write();
-  if (what < 98) return take(Step::Kind::kDrained);
-  if (what < 99 && now_.crashes() < now_.setup().restarts) take(Step::Kind::kCrash, any_node());
+void RandomWalk::step() {
+  const uint64_t roll = chooser_.below(100);
+  if (roll < 47) return deliver();
+  if (roll < 79) return make_durable();
+  if (roll < 83) return take(Step::Kind::kTick);
+  if (roll < 90) return notify();
+  if (roll < 92) return next_entry();
+  if (roll < 95) return read();
+  if (roll < 97) return write();
+  if (roll < 98) return take(Step::Kind::kDrained);
+  if (roll < 99 && state_.crashes() < state_.model().restarts) take(Step::Kind::kCrash, any_node());
 }
 
-void Walk::finish() {
-  while (now_.has_entries() && result_.violation.empty()) {
-    const size_t before = now_.entries();
-    for (int ticks = 0; ticks < kTicksToEnd && now_.entries() == before; ++ticks) {
+void RandomWalk::finish() {
+  while (state_.has_entries() && result_.violation.empty()) {
+    const size_t before = state_.entries();
+    for (int ticks = 0; ticks < kTicksToEnd && state_.entries() == before; ++ticks) {
       next_entry();
       if (chooser_.below(10) == 0) write();
       if (chooser_.below(10) == 0) read();
-      now_.let_pass(result_);
+      state_.run_tick(result_);
     }
-    if (now_.entries() == before)
+    if (state_.entries() == before)
       result_.fail(Property::kClusterSettles,
                    "no progress: the next configuration entry never becomes enabled");
   }
-  if (!now_.come_to_rest())
+  if (!state_.run_until_stable())
     result_.fail(Property::kClusterSettles, "former owners never complete their handoff");
-  for (int ticks = 0; ticks < kQuietTicks; ++ticks) now_.let_pass(result_);
-  now_.check_end(result_);
+  for (int ticks = 0; ticks < kQuietTicks; ++ticks) state_.run_tick(result_);
+  state_.check_final_state(result_);
 }
 
-WalkResult Walk::run() {
+RandomWalkResult RandomWalk::run() {
   for (int i = 0; i < kSteps && result_.violation.empty(); ++i) {
-    if (chooser_.below(kStepsParted) == 0) part();
+    if (chooser_.below(kStepsPerFaultChange) == 0) choose_faults();
     step();
   }
   if (result_.violation.empty()) finish();
-  result_.acknowledged = now_.clients().acknowledged();
-  result_.shown = now_.clients().shown();
-  result_.behind = now_.clients().behind();
+  result_.acknowledged = state_.clients().acknowledged();
+  result_.completed_reads = state_.clients().completed_reads();
+  result_.stale_config_reads = state_.clients().stale_config_reads();
   return std::move(result_);
 }
 

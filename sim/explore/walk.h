@@ -14,42 +14,42 @@
 
 namespace vordb::sim::explore {
 
-struct WalkResult : WalkReport {
+struct RandomWalkResult : PathReport {
   size_t acknowledged = 0;
-  size_t shown = 0;   // reads that succeeded
-  size_t behind = 0;  // of those, reads via a node with a stale configuration
+  size_t completed_reads = 0;     // reads that succeeded
+  size_t stale_config_reads = 0;  // of those, reads via a node with a stale configuration
 };
 
-class Walk {
+class RandomWalk {
  public:
-  Walk(Situation beginning, uint64_t seed);
-  WalkResult run();
+  RandomWalk(SystemState initial, uint64_t seed);
+  RandomWalkResult run();
 
  private:
-  void part();
-  bool parted_from(size_t from, size_t to) const;
+  void choose_faults();
+  bool is_blocked(size_t from, size_t to) const;
   template <typename Lost>
-  void lose_letters(Lost lost);
+  void lose_packets(Lost lost);
   void step();
   void deliver();
   void make_durable();
-  void tell();
+  void notify();
   void next_entry();
   void write();
   void read();
   void finish();
-  void take(Step::Kind kind, size_t node = 0, uint64_t what = 0) {
-    now_.take({kind, node, what}, result_);
+  void take(Step::Kind kind, size_t node = 0, uint64_t arg = 0) {
+    state_.take({kind, node, arg}, result_);
   }
   size_t any_node();
 
-  Situation now_;
+  SystemState state_;
   Chooser chooser_;
-  WalkResult result_;
+  RandomWalkResult result_;
   std::vector<size_t> group_;  // per node: its side of the network partition
   bool one_way_ = false;       // only messages from group 0 are blocked
   std::vector<bool> slow_disk_;
-  std::vector<uint64_t> last_heard_;  // per node: the last epoch that it may receive
+  std::vector<uint64_t> max_epoch_;  // per node: the last epoch that it may receive
 };
 
 }  // namespace vordb::sim::explore

@@ -9,15 +9,15 @@
 
 namespace vordb::sim::explore {
 
-struct WalkReport {
+struct PathReport {
   std::string violation;                          // empty if there is none
   Property property = Property::kClusterSettles;  // the violated property
-  std::vector<std::string> story;
+  std::vector<std::string> timeline;
 
-  void say(std::string line) { story.push_back(std::move(line)); }
-  void fail(Property violated, std::string what) {
+  void log(std::string line) { timeline.push_back(std::move(line)); }
+  void fail(Property violated, std::string message) {
     if (!violation.empty()) return;
-    violation = std::move(what);
+    violation = std::move(message);
     property = violated;
   }
 };

@@ -26,57 +26,57 @@ void check_sample(const std::string& name, const std::string& text) {
 }
 
 TEST_CASE("export: the sample timeline in Perfetto format") {
-  const std::string text = perfetto_of(sample_story());
+  const std::string text = to_perfetto(sample_timeline());
   CHECK_FALSE(nlohmann::json::parse(text, nullptr, false).is_discarded());
   check_sample("sample.json", text);
 }
 
 TEST_CASE("export: the sample timeline in ShiViz format") {
-  check_sample("sample.log", shiviz_of(sample_story()));
+  check_sample("sample.log", to_shiviz(sample_timeline()));
 }
 
 TEST_CASE("export: the sample timeline in Mermaid format") {
-  const absl::StatusOr<std::string> text = mermaid_of(sample_story());
+  const absl::StatusOr<std::string> text = to_mermaid(sample_timeline());
   REQUIRE(text.ok());
   check_sample("sample.mmd", *text);
 }
 
 TEST_CASE("export: non-text bytes do not break any format") {
-  Story story = sample_story();
-  story.events[5].brought = "a\xff\x01\n{b";
-  story.events[5].arrived[0].name = "a\xff\x01\n;b";
-  CHECK_FALSE(nlohmann::json::parse(perfetto_of(story), nullptr, false).is_discarded());
-  CHECK(shiviz_of(story).find("peer_message: a???{b from n0;") != std::string::npos);
-  CHECK(mermaid_of(story)->find("n0->>n1: [6] 0.001201 s a???#59;b\n") != std::string::npos);
+  Timeline timeline = sample_timeline();
+  timeline.events[5].input = "a\xff\x01\n{b";
+  timeline.events[5].arrived[0].name = "a\xff\x01\n;b";
+  CHECK_FALSE(nlohmann::json::parse(to_perfetto(timeline), nullptr, false).is_discarded());
+  CHECK(to_shiviz(timeline).find("peer_message: a???{b from n0;") != std::string::npos);
+  CHECK(to_mermaid(timeline)->find("n0->>n1: [6] 0.001201 s a???#59;b\n") != std::string::npos);
 }
 
 TEST_CASE("export: an oversized diagram is rejected with a remedy") {
-  Story story = sample_story();
-  const std::vector<StoryMessage> lost(kMermaidArrowsMax - 4, story.events[5].lost[0]);
-  story.events[5].lost = lost;
-  story.events[5].lost.push_back(lost[0]);
-  CHECK(mermaid_of(story).ok());
-  story.events[5].lost.push_back(lost[0]);
-  const absl::Status status = mermaid_of(story).status();
+  Timeline timeline = sample_timeline();
+  const std::vector<TimelineMessage> lost(kMermaidArrowsMax - 4, timeline.events[5].lost[0]);
+  timeline.events[5].lost = lost;
+  timeline.events[5].lost.push_back(lost[0]);
+  CHECK(to_mermaid(timeline).ok());
+  timeline.events[5].lost.push_back(lost[0]);
+  const absl::Status status = to_mermaid(timeline).status();
   CHECK(status.code() == absl::StatusCode::kInvalidArgument);
   CHECK(status.message().find("has 401 messages") == 0);
   CHECK(status.message().find("--from-event and --until") != std::string::npos);
 }
 
 TEST_CASE("export: two client notes in one event both appear") {
-  Story story = sample_story();
-  story.events[1].notes.push_back({Voice::client(0), "call 0 abandoned"});
-  const std::string diagram = *mermaid_of(story);
+  Timeline timeline = sample_timeline();
+  timeline.events[1].notes.push_back({EventSource::client(0), "call 0 abandoned"});
+  const std::string diagram = *to_mermaid(timeline);
   CHECK(diagram.find("c0->>n0: [3] 0.001100 s register_put of client 0\n") != std::string::npos);
   CHECK(diagram.find("Note over c0: [2] call 1 register_put 1/1") != std::string::npos);
   CHECK(diagram.find("Note over c0: [2] call 0 abandoned\n") != std::string::npos);
 }
 
 TEST_CASE("export: a partial timeline includes ongoing faults and no incomplete flows") {
-  Story story = sample_story();
-  story.events.erase(story.events.begin(), story.events.begin() + 5);
-  CHECK(perfetto_of(story).find("\"id\":6") == std::string::npos);
-  const std::string diagram = *mermaid_of(story);
+  Timeline timeline = sample_timeline();
+  timeline.events.erase(timeline.events.begin(), timeline.events.begin() + 5);
+  CHECK(to_perfetto(timeline).find("\"id\":6") == std::string::npos);
+  const std::string diagram = *to_mermaid(timeline);
   CHECK(diagram.find("since 0.001200 s, until 0.006200 s: partition") != std::string::npos);
   CHECK(diagram.find("n0->>n1: [6]") != std::string::npos);
   // The sender of the response is unknown.

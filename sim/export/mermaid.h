@@ -10,11 +10,11 @@
 
 namespace vordb::sim {
 
-struct Story;
+struct Timeline;
 
 inline constexpr size_t kMermaidArrowsMax = 400;
 
 // Returns InvalidArgument if the diagram would have more than kMermaidArrowsMax arrows.
-absl::StatusOr<std::string> mermaid_of(const Story& story);
+absl::StatusOr<std::string> to_mermaid(const Timeline& timeline);
 
 }  // namespace vordb::sim

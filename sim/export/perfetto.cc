@@ -15,38 +15,38 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr uint64_t kNs = 1000;  // nanoseconds per microsecond
+constexpr uint64_t kNsPerUs = 1000;  // nanoseconds per microsecond
 
 // Simulated events take no time, but a slice of length zero would be invisible.
-constexpr uint64_t kSliceNs = 20 * kNs;
+constexpr uint64_t kSliceNs = 20 * kNsPerUs;
 
 // Thread IDs are unique across processes, because viewers sort and select by them.
-constexpr uint64_t kThreads = 100'000;
+constexpr uint64_t kThreadsPerProcess = 100'000;
 constexpr uint64_t kRunProcess = 1;
 constexpr uint64_t kClientProcess = 2;
 constexpr uint64_t kFirstNodeProcess = 3;
 
 struct Track {
   uint64_t process = kRunProcess;
-  uint64_t thread = kRunProcess * kThreads;
+  uint64_t thread = kRunProcess * kThreadsPerProcess;
 };
-constexpr Track kPhases{kRunProcess, kRunProcess* kThreads + 1};
+constexpr Track kPhases{kRunProcess, kRunProcess* kThreadsPerProcess + 1};
 
-Track track_of(const StoryEvent& event) {
+Track track_of(const TimelineEvent& event) {
   switch (event.lane.kind) {
     case Lane::Kind::kNode: {
       const uint64_t process = kFirstNodeProcess + event.lane.index;
-      return {process, process * kThreads + event.shard};
+      return {process, process * kThreadsPerProcess + event.shard};
     }
     case Lane::Kind::kClient:
-      return {kClientProcess, kClientProcess * kThreads + event.lane.index};
+      return {kClientProcess, kClientProcess * kThreadsPerProcess + event.lane.index};
     case Lane::Kind::kRun:
       break;
   }
   return {};
 }
 
-std::string process_name(const StoryEvent& event) {
+std::string process_name(const TimelineEvent& event) {
   switch (event.lane.kind) {
     case Lane::Kind::kNode:
       return absl::StrCat("node ", event.lane.index);
@@ -58,7 +58,7 @@ std::string process_name(const StoryEvent& event) {
   return "run";
 }
 
-std::string thread_name(const StoryEvent& event) {
+std::string thread_name(const TimelineEvent& event) {
   switch (event.lane.kind) {
     case Lane::Kind::kNode:
       return absl::StrCat("shard ", event.shard);
@@ -70,9 +70,9 @@ std::string thread_name(const StoryEvent& event) {
   return "faults and checks";
 }
 
-Json notes_of(const std::vector<StoryNote>& notes) {
+Json notes_of(const std::vector<TimelineNote>& notes) {
   Json result = Json::array();
-  for (const StoryNote& note : notes) result.push_back(note.who.text() + ": " + note.what);
+  for (const TimelineNote& note : notes) result.push_back(note.source.text() + ": " + note.text);
   return result;
 }
 
@@ -83,26 +83,26 @@ struct Slice {
 
 std::string microseconds(uint64_t ns) {
   char text[40];
-  std::snprintf(text, sizeof text, "%llu.%03llu", static_cast<unsigned long long>(ns / kNs),
-                static_cast<unsigned long long>(ns % kNs));
+  std::snprintf(text, sizeof text, "%llu.%03llu", static_cast<unsigned long long>(ns / kNsPerUs),
+                static_cast<unsigned long long>(ns % kNsPerUs));
   return text;
 }
 
 // Slices of one thread must not overlap. Events with the same thread and timestamp, of which there
 // may be hundreds, are spread in order over that microsecond, and each slice ends no later than the
 // next one starts.
-std::vector<Slice> slices_of(const Story& story) {
-  std::map<std::pair<uint64_t, uint64_t>, uint64_t> crowds;  // by thread and timestamp
-  std::vector<uint64_t> places;                              // each event's rank in its group
-  for (const StoryEvent& event : story.events)
-    places.push_back(crowds[{track_of(event).thread, event.time_us}]++);
-  std::vector<Slice> slices(story.events.size());
+std::vector<Slice> slices_of(const Timeline& timeline) {
+  std::map<std::pair<uint64_t, uint64_t>, uint64_t> group_sizes;  // by thread and timestamp
+  std::vector<uint64_t> ranks;                                    // each event's rank in its group
+  for (const TimelineEvent& event : timeline.events)
+    ranks.push_back(group_sizes[{track_of(event).thread, event.time_us}]++);
+  std::vector<Slice> slices(timeline.events.size());
   std::map<uint64_t, uint64_t> next_ns;  // by thread
   for (size_t i = slices.size(); i-- > 0;) {
-    const StoryEvent& event = story.events[i];
+    const TimelineEvent& event = timeline.events[i];
     const uint64_t thread = track_of(event).thread;
-    const uint64_t crowd = crowds[{thread, event.time_us}];
-    slices[i] = {event.time_us * kNs + places[i] * kNs / crowd, kSliceNs};
+    const uint64_t group_size = group_sizes[{thread, event.time_us}];
+    slices[i] = {event.time_us * kNsPerUs + ranks[i] * kNsPerUs / group_size, kSliceNs};
     if (const auto next = next_ns.find(thread); next != next_ns.end())
       slices[i].length_ns = std::min(kSliceNs, next->second - slices[i].begin_ns);
     next_ns[thread] = slices[i].begin_ns;
@@ -112,33 +112,34 @@ std::vector<Slice> slices_of(const Story& story) {
 
 class Document {
  public:
-  explicit Document(const Story& story)
-      : story_(story),
-        arrows_(arrows_of(story)),
-        sent_(story.events.size()),
-        ended_(story.events.size()) {
+  explicit Document(const Timeline& timeline)
+      : timeline_(timeline),
+        arrows_(arrows_of(timeline)),
+        sent_(timeline.events.size()),
+        ended_(timeline.events.size()) {
     for (const Arrow& arrow : arrows_) {
-      ended_[index_of(story, *arrow.ended)].push_back(&arrow);
-      if (arrow.sent && arrow.fate == Fate::kArrived)
-        sent_[index_of(story, *arrow.sent)].push_back(&arrow);
+      ended_[index_of(timeline, *arrow.ended)].push_back(&arrow);
+      if (arrow.sent && arrow.result == DeliveryResult::kArrived)
+        sent_[index_of(timeline, *arrow.sent)].push_back(&arrow);
     }
   }
 
   std::string text() {
     name_tracks();
-    for (const StoryPhase& phase : phases_of(story_))
-      add_slice({phase.first->time_us * kNs, (phase.end_us - phase.first->time_us) * kNs}, kPhases,
-                {{"cat", "phase"}, {"name", phase.name}});
+    for (const TimelinePhase& phase : phases_of(timeline_))
+      add_slice({phase.first->time_us * kNsPerUs, (phase.end_us - phase.first->time_us) * kNsPerUs},
+                kPhases, {{"cat", "phase"}, {"name", phase.name}});
     add_faults();
-    const std::vector<Slice> slices = slices_of(story_);
-    for (size_t i = 0; i < story_.events.size(); ++i) add_event(i, slices[i]);
-    for (const Violation& violation : story_.violations)
-      add("i", violation.time_us * kNs, {},
+    const std::vector<Slice> slices = slices_of(timeline_);
+    for (size_t i = 0; i < timeline_.events.size(); ++i) add_event(i, slices[i]);
+    for (const Violation& violation : timeline_.violations)
+      add("i", violation.time_us * kNsPerUs, {},
           {{"cat", "violation"},
            {"name", absl::StrCat("violated ", to_string(violation.property))},
            {"s", "g"},
            {"args", {{"event", violation.step}, {"text", violation.text}}}});
-    const Json about = {{"run", title_of(story_)}, {"beginning", notes_of(story_.beginning)}};
+    const Json about = {{"run", title_of(timeline_)},
+                        {"beginning", notes_of(timeline_.initial_notes)}};
     return absl::StrCat("{\"traceEvents\":[\n", lines_, "\n],\n\"displayTimeUnit\":\"ns\",\n",
                         "\"otherData\":", dump(about), "}\n");
   }
@@ -153,26 +154,26 @@ class Document {
   }
 
   // `json` must not be empty. Times are prepended as text to keep their decimal fractions exact.
-  void add(const char* what, uint64_t time_ns, const Track& track, Json json) {
-    place(absl::StrCat("\"ts\":", microseconds(time_ns)), what, track, std::move(json));
+  void add(const char* type, uint64_t time_ns, const Track& track, Json json) {
+    append(absl::StrCat("\"ts\":", microseconds(time_ns)), type, track, std::move(json));
   }
 
   void add_slice(const Slice& slice, const Track& track, Json json) {
-    place(absl::StrCat("\"ts\":", microseconds(slice.begin_ns),
-                       ",\"dur\":", microseconds(slice.length_ns)),
-          "X", track, std::move(json));
+    append(absl::StrCat("\"ts\":", microseconds(slice.begin_ns),
+                        ",\"dur\":", microseconds(slice.length_ns)),
+           "X", track, std::move(json));
   }
 
-  void place(const std::string& times, const char* what, const Track& track, Json json) {
-    json["ph"] = what;
+  void append(const std::string& times, const char* type, const Track& track, Json json) {
+    json["ph"] = type;
     json["pid"] = track.process;
     json["tid"] = track.thread;
     add_line(absl::StrCat("{", times, ",", dump(json).substr(1)));
   }
 
-  void name(const char* what, const Track& track, const std::string& name) {
+  void name(const char* type, const Track& track, const std::string& name) {
     add_line(dump({{"ph", "M"},
-                   {"name", what},
+                   {"name", type},
                    {"pid", track.process},
                    {"tid", track.thread},
                    {"args", {{"name", name}}}}));
@@ -180,8 +181,9 @@ class Document {
 
   // Names only the tracks that have events.
   void name_tracks() {
-    std::map<uint64_t, const StoryEvent*> first;
-    for (const StoryEvent& event : story_.events) first.emplace(track_of(event).thread, &event);
+    std::map<uint64_t, const TimelineEvent*> first;
+    for (const TimelineEvent& event : timeline_.events)
+      first.emplace(track_of(event).thread, &event);
     name("process_name", kPhases, "run");
     name("thread_name", kPhases, "phases");
     uint64_t process = kRunProcess;
@@ -195,41 +197,43 @@ class Document {
 
   void add_faults() {
     uint64_t id = 0;
-    for (const StoryFault* fault : faults_within(story_)) {
+    for (const TimelineFault* fault : faults_within(timeline_)) {
       const Json key = {
           {"cat", "fault"}, {"name", fault->kind}, {"id", absl::StrCat("fault", ++id)}};
       Json begin = key;
-      begin["args"] = {{"event", fault->event}, {"what", fault->what}};
-      add("b", fault->begin_us * kNs, {}, std::move(begin));
-      add("e", fault->end_us * kNs, {}, key);
+      begin["args"] = {{"event", fault->event}, {"what", fault->text}};
+      add("b", fault->begin_us * kNsPerUs, {}, std::move(begin));
+      add("e", fault->end_us * kNsPerUs, {}, key);
     }
   }
 
   // Flow events must directly follow their slice, because viewers bind them to the open slice.
   void add_event(size_t index, const Slice& slice) {
-    const StoryEvent& event = story_.events[index];
+    const TimelineEvent& event = timeline_.events[index];
     const Track track = track_of(event);
     Json args = {{"number", event.number},
                  {"cause", event.cause},
                  {"phase", event.phase},
                  {"draws", event.draws},
-                 {"life", event.life}};
-    if (!event.brought.empty()) args["brought"] = event.brought;
+                 {"life", event.start_id}};
+    if (!event.input.empty()) args["brought"] = event.input;
     if (!event.arrived.empty()) args["message"] = event.arrived[0].body;
     if (!event.notes.empty()) args["notes"] = notes_of(event.notes);
     const std::string kind = to_string(event.kind);
     add_slice(slice, track,
               {{"cat", kind},
-               {"name", event.brought.empty() ? kind : event.brought},
+               {"name", event.input.empty() ? kind : event.input},
                {"args", std::move(args)}});
-    const auto is_lost = [](const Arrow* arrow) { return arrow->fate != Fate::kArrived; };
+    const auto is_lost = [](const Arrow* arrow) {
+      return arrow->result != DeliveryResult::kArrived;
+    };
     const auto lost = uint64_t(std::count_if(ended_[index].begin(), ended_[index].end(), is_lost));
-    uint64_t told = 0;
+    uint64_t lost_index = 0;
     for (const Arrow* arrow : ended_[index]) {
       if (is_lost(arrow)) {
         // Place it inside the slice: viewers do not draw an instant event at a slice's start.
-        const uint64_t behind_ns = slice.length_ns * ++told / (lost + 1);
-        add_lost(*arrow, track, slice.begin_ns + std::max<uint64_t>(behind_ns, 1));
+        const uint64_t offset_ns = slice.length_ns * ++lost_index / (lost + 1);
+        add_lost(*arrow, track, slice.begin_ns + std::max<uint64_t>(offset_ns, 1));
       } else if (arrow->sent) {
         Json flow = flow_of(*arrow);
         flow["bp"] = "e";
@@ -248,17 +252,17 @@ class Document {
 
   void add_lost(const Arrow& arrow, const Track& track, uint64_t time_ns) {
     Json args = {
-        {"from", arrow.from.name()}, {"to", arrow.to.name()}, {"why", to_string(arrow.fate)}};
+        {"from", arrow.from.name()}, {"to", arrow.to.name()}, {"why", to_string(arrow.result)}};
     if (arrow.message) args["message"] = arrow.message->body;
     if (arrow.sent) args["sent"] = arrow.sent->number;
     add("i", time_ns, track,
         {{"cat", "lost"},
-         {"name", absl::StrCat("lost: ", arrow.what)},
+         {"name", absl::StrCat("lost: ", arrow.label)},
          {"s", "t"},
          {"args", std::move(args)}});
   }
 
-  const Story& story_;
+  const Timeline& timeline_;
   std::vector<Arrow> arrows_;
   std::vector<std::vector<const Arrow*>> sent_;   // per event: arrows it sent that arrive
   std::vector<std::vector<const Arrow*>> ended_;  // per event: arrows that end there
@@ -267,6 +271,6 @@ class Document {
 
 }  // namespace
 
-std::string perfetto_of(const Story& story) { return Document(story).text(); }
+std::string to_perfetto(const Timeline& timeline) { return Document(timeline).text(); }
 
 }  // namespace vordb::sim

@@ -8,8 +8,8 @@
 
 namespace vordb::sim {
 
-struct Story;
+struct Timeline;
 
-std::string perfetto_of(const Story& story);
+std::string to_perfetto(const Timeline& timeline);
 
 }  // namespace vordb::sim

@@ -10,71 +10,73 @@ namespace vordb::sim {
 namespace {
 
 // A paused machine defers incoming events: the same event recurs later.
-bool is_put_off(const StoryEvent& event, const StoryEvent& cause) {
+bool is_deferred(const TimelineEvent& event, const TimelineEvent& cause) {
   return event.kind == cause.kind && event.lane == cause.lane;
 }
 
-const StoryEvent* sender_of(const Story& story, const StoryEvent& event) {
-  const StoryEvent* cause = story.find(event.cause);
-  while (cause && is_put_off(event, *cause)) cause = story.find(cause->cause);
+const TimelineEvent* sender_of(const Timeline& timeline, const TimelineEvent& event) {
+  const TimelineEvent* cause = timeline.find(event.cause);
+  while (cause && is_deferred(event, *cause)) cause = timeline.find(cause->cause);
   return cause;
 }
 
 // Whether an event caused other events, and whether one of them is its own deferral.
 struct Consequence {
   bool any = false;
-  bool put_off = false;
+  bool deferred = false;
 };
 
-std::vector<Consequence> consequences_of(const Story& story) {
-  std::vector<Consequence> result(story.events.size());
-  for (const StoryEvent& event : story.events) {
-    const StoryEvent* cause = story.find(event.cause);
+std::vector<Consequence> consequences_of(const Timeline& timeline) {
+  std::vector<Consequence> result(timeline.events.size());
+  for (const TimelineEvent& event : timeline.events) {
+    const TimelineEvent* cause = timeline.find(event.cause);
     if (!cause) continue;
-    Consequence& of_cause = result[index_of(story, *cause)];
+    Consequence& of_cause = result[index_of(timeline, *cause)];
     of_cause.any = true;
-    const bool comes_from_outside =
+    const bool is_external =
         event.kind == EventKind::kRequest || event.kind == EventKind::kPeerMessage;
-    if (comes_from_outside && is_put_off(event, *cause)) of_cause.put_off = true;
+    if (is_external && is_deferred(event, *cause)) of_cause.deferred = true;
   }
   return result;
 }
 
 // Returns the event's client note, or null unless there is exactly one.
-const std::string* word_of_client(const StoryEvent& event) {
-  const std::string* word = nullptr;
-  for (const StoryNote& note : event.notes) {
-    if (note.who.kind != Voice::Kind::kClient) continue;
-    if (word) return nullptr;
-    word = &note.what;
+const std::string* client_note(const TimelineEvent& event) {
+  const std::string* text = nullptr;
+  for (const TimelineNote& note : event.notes) {
+    if (note.source.kind != EventSource::Kind::kClient) continue;
+    if (text) return nullptr;
+    text = &note.text;
   }
-  return word;
+  return text;
 }
 
-Arrow message_of(const StoryMessage& message, const StoryEvent* sent, const StoryEvent& ended) {
+Arrow message_arrow(const TimelineMessage& message, const TimelineEvent* sent,
+                    const TimelineEvent& ended) {
   return {Arrow::Kind::kMessage,
           {Lane::Kind::kNode, message.from},
           {Lane::Kind::kNode, message.to},
           sent,
           &ended,
-          message.fate,
+          message.result,
           message.name,
           &message};
 }
 
-Arrow call_of(const StoryEvent& sent, const StoryEvent& ended, const Consequence& consequence) {
-  Arrow arrow{Arrow::Kind::kCall, sent.lane, ended.lane, &sent, &ended};
-  const std::string* word = word_of_client(sent);
-  arrow.what = word ? *word : ended.brought.empty() ? "request" : ended.brought;
+Arrow request_arrow(const TimelineEvent& sent, const TimelineEvent& ended,
+                    const Consequence& consequence) {
+  Arrow arrow{Arrow::Kind::kRequest, sent.lane, ended.lane, &sent, &ended};
+  const std::string* text = client_note(sent);
+  arrow.label = text ? *text : ended.input.empty() ? "request" : ended.input;
   // A node that is down, or has restarted since the request was sent, does not receive it.
-  if (ended.brought.empty() && !consequence.any) arrow.fate = Fate::kNobody;
+  if (ended.input.empty() && !consequence.any) arrow.result = DeliveryResult::kNoListener;
   return arrow;
 }
 
-Arrow answer_of(const StoryEvent& sent, const StoryEvent& ended) {
-  Arrow arrow{Arrow::Kind::kAnswer, sent.lane, ended.lane, &sent, &ended};
-  const std::string* word = word_of_client(ended);
-  arrow.what = word ? *word : "response";
+Arrow response_arrow(const TimelineEvent& sent, const TimelineEvent& ended) {
+  Arrow arrow{Arrow::Kind::kResponse, sent.lane, ended.lane, &sent, &ended};
+  const std::string* text = client_note(ended);
+  arrow.label = text ? *text : "response";
   return arrow;
 }
 
@@ -85,36 +87,36 @@ const char* to_string(Arrow::Kind kind) {
   return kNames[int(kind)];
 }
 
-std::vector<Arrow> arrows_of(const Story& story) {
-  const std::vector<Consequence> consequences = consequences_of(story);
+std::vector<Arrow> arrows_of(const Timeline& timeline) {
+  const std::vector<Consequence> consequences = consequences_of(timeline);
   std::vector<Arrow> arrows;
-  for (const StoryEvent& event : story.events) {
-    const Consequence& consequence = consequences[index_of(story, event)];
-    const StoryEvent* sent = sender_of(story, event);
-    for (const StoryMessage& message : event.arrived)
-      arrows.push_back(message_of(message, sent, event));
-    if (sent && event.kind == EventKind::kRequest && !consequence.put_off)
-      arrows.push_back(call_of(*sent, event, consequence));
-    if (sent && event.kind == EventKind::kReply) arrows.push_back(answer_of(*sent, event));
-    for (const StoryMessage& message : event.lost)
-      arrows.push_back(message_of(message, &event, event));
+  for (const TimelineEvent& event : timeline.events) {
+    const Consequence& consequence = consequences[index_of(timeline, event)];
+    const TimelineEvent* sent = sender_of(timeline, event);
+    for (const TimelineMessage& message : event.arrived)
+      arrows.push_back(message_arrow(message, sent, event));
+    if (sent && event.kind == EventKind::kRequest && !consequence.deferred)
+      arrows.push_back(request_arrow(*sent, event, consequence));
+    if (sent && event.kind == EventKind::kReply) arrows.push_back(response_arrow(*sent, event));
+    for (const TimelineMessage& message : event.lost)
+      arrows.push_back(message_arrow(message, &event, event));
   }
   return arrows;
 }
 
-std::vector<const StoryFault*> faults_within(const Story& story) {
-  std::vector<const StoryFault*> faults;
-  if (story.events.empty()) return faults;
-  const StoryEvent& first = story.events.front();
-  for (const StoryFault& fault : story.faults) {
+std::vector<const TimelineFault*> faults_within(const Timeline& timeline) {
+  std::vector<const TimelineFault*> faults;
+  if (timeline.events.empty()) return faults;
+  const TimelineEvent& first = timeline.events.front();
+  for (const TimelineFault& fault : timeline.faults) {
     if (fault.event >= first.number || fault.end_us > first.time_us) faults.push_back(&fault);
   }
   return faults;
 }
 
-std::vector<StoryPhase> phases_of(const Story& story) {
-  std::vector<StoryPhase> phases;
-  for (const StoryEvent& event : story.events) {
+std::vector<TimelinePhase> phases_of(const Timeline& timeline) {
+  std::vector<TimelinePhase> phases;
+  for (const TimelineEvent& event : timeline.events) {
     if (phases.empty() || phases.back().name != event.phase)
       phases.push_back({event.phase, &event, event.time_us});
     if (phases.size() > 1) phases[phases.size() - 2].end_us = phases.back().first->time_us;
@@ -123,12 +125,12 @@ std::vector<StoryPhase> phases_of(const Story& story) {
   return phases;
 }
 
-std::string title_of(const Story& story) {
-  std::string title = absl::StrCat(story.scenario, " seed ", story.seed);
-  if (!story.events.empty())
-    absl::StrAppend(&title, ", events ", story.events.front().number, " to ",
-                    story.events.back().number);
-  if (story.over) absl::StrAppend(&title, ": ", to_string(story.outcome));
+std::string title_of(const Timeline& timeline) {
+  std::string title = absl::StrCat(timeline.scenario, " seed ", timeline.seed);
+  if (!timeline.events.empty())
+    absl::StrAppend(&title, ", events ", timeline.events.front().number, " to ",
+                    timeline.events.back().number);
+  if (timeline.complete) absl::StrAppend(&title, ": ", to_string(timeline.outcome));
   return title;
 }
 

@@ -8,10 +8,10 @@
 
 namespace vordb::sim {
 
-struct Story;
+struct Timeline;
 
 inline constexpr const char* kShivizExpression = R"re((?<host>\S*) (?<clock>{.*})\n(?<event>.*))re";
 
-std::string shiviz_of(const Story& story);
+std::string to_shiviz(const Timeline& timeline);
 
 }  // namespace vordb::sim

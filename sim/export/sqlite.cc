@@ -56,59 +56,59 @@ CREATE INDEX violations_time ON violations(time_us);
 
 using Database = std::unique_ptr<sqlite3, CloseDatabase>;
 
-void write_run(SqliteStatement& run, const Story& story) {
-  run.text(story.scenario).text(absl::StrCat(story.seed));
-  story.over ? run.text(to_string(story.outcome)) : run.nothing();
-  run.number(story.nodes).number(story.clients).number(story.shards);
-  if (story.events.empty()) return run.nothing().nothing().write();
-  run.number(story.events.front().number).number(story.events.back().number).write();
+void write_run(SqliteStatement& run, const Timeline& timeline) {
+  run.text(timeline.scenario).text(absl::StrCat(timeline.seed));
+  timeline.complete ? run.text(to_string(timeline.outcome)) : run.null();
+  run.number(timeline.nodes).number(timeline.clients).number(timeline.shards);
+  if (timeline.events.empty()) return run.null().null().write();
+  run.number(timeline.events.front().number).number(timeline.events.back().number).write();
 }
 
-void write_event(SqliteStatement& events, const StoryEvent& event) {
+void write_event(SqliteStatement& events, const TimelineEvent& event) {
   char digest[17];
   std::snprintf(digest, sizeof digest, "%016llx", static_cast<unsigned long long>(event.digest));
   events.number(event.number).number(event.cause).number(event.time_us);
-  events.text(event.lane.name()).number(event.shard).number(event.life);
+  events.text(event.lane.name()).number(event.shard).number(event.start_id);
   events.text(to_string(event.kind)).text(event.phase);
-  event.brought.empty() ? events.nothing() : events.text(event.brought);
+  event.input.empty() ? events.null() : events.text(event.input);
   events.number(event.draws).text(digest).write();
 }
 
-void write_notes(SqliteStatement& rows, const std::vector<StoryNote>& notes,
+void write_notes(SqliteStatement& rows, const std::vector<TimelineNote>& notes,
                  std::optional<uint64_t> event) {
-  for (const StoryNote& note : notes)
-    rows.nothing().number(event).text(note.who.text()).text(note.what).write();
+  for (const TimelineNote& note : notes)
+    rows.null().number(event).text(note.source.text()).text(note.text).write();
 }
 
 void write_arrow(SqliteStatement& messages, const Arrow& arrow) {
-  const bool arrived = arrow.fate == Fate::kArrived;
-  messages.nothing().text(to_string(arrow.kind)).text(arrow.from.name()).text(arrow.to.name());
-  messages.text(arrow.what);
-  arrow.sent ? messages.number(arrow.sent->number) : messages.nothing();
-  arrived ? messages.number(arrow.ended->number) : messages.nothing();
-  arrived ? messages.nothing() : messages.number(arrow.ended->number);
-  messages.text(to_string(arrow.fate));
-  if (!arrow.message) return messages.nothing().nothing().write();
+  const bool arrived = arrow.result == DeliveryResult::kArrived;
+  messages.null().text(to_string(arrow.kind)).text(arrow.from.name()).text(arrow.to.name());
+  messages.text(arrow.label);
+  arrow.sent ? messages.number(arrow.sent->number) : messages.null();
+  arrived ? messages.number(arrow.ended->number) : messages.null();
+  arrived ? messages.null() : messages.number(arrow.ended->number);
+  messages.text(to_string(arrow.result));
+  if (!arrow.message) return messages.null().null().write();
   messages.number(arrow.message->bytes).text(arrow.message->body).write();
 }
 
-bool write_all(sqlite3* database, const Story& story) {
+bool write_all(sqlite3* database, const Timeline& timeline) {
   SqliteStatement run(database, "run", 8), events(database, "events", 11),
       notes(database, "notes", 4), messages(database, "messages", 11),
       faults(database, "faults", 6), violations(database, "violations", 5);
-  write_run(run, story);
-  write_notes(notes, story.beginning, std::nullopt);
-  for (const StoryEvent& event : story.events) {
+  write_run(run, timeline);
+  write_notes(notes, timeline.initial_notes, std::nullopt);
+  for (const TimelineEvent& event : timeline.events) {
     write_event(events, event);
     write_notes(notes, event.notes, event.number);
   }
-  for (const Arrow& arrow : arrows_of(story)) write_arrow(messages, arrow);
-  for (const StoryFault& fault : story.faults) {
-    faults.nothing().text(fault.kind).text(fault.what).number(fault.event);
+  for (const Arrow& arrow : arrows_of(timeline)) write_arrow(messages, arrow);
+  for (const TimelineFault& fault : timeline.faults) {
+    faults.null().text(fault.kind).text(fault.text).number(fault.event);
     faults.number(fault.begin_us).number(fault.end_us).write();
   }
-  for (const Violation& violation : story.violations) {
-    violations.nothing().text(to_string(violation.property)).text(violation.text);
+  for (const Violation& violation : timeline.violations) {
+    violations.null().text(to_string(violation.property)).text(violation.text);
     violations.number(violation.step).number(violation.time_us).write();
   }
   return run.ok() && events.ok() && notes.ok() && messages.ok() && faults.ok() && violations.ok();
@@ -116,12 +116,12 @@ bool write_all(sqlite3* database, const Story& story) {
 
 }  // namespace
 
-absl::StatusOr<std::string> sqlite_of(const Story& story) {
+absl::StatusOr<std::string> to_sqlite(const Timeline& timeline) {
   sqlite3* opened = nullptr;
   const int code = sqlite3_open(":memory:", &opened);
   const Database database(opened);
   const bool written = code == SQLITE_OK && execute(opened, kSchema) && execute(opened, "BEGIN") &&
-                       write_all(opened, story) && execute(opened, "COMMIT") &&
+                       write_all(opened, timeline) && execute(opened, "COMMIT") &&
                        execute(opened, kIndices);
   if (!written)
     return absl::ResourceExhaustedError(

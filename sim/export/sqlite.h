@@ -8,10 +8,10 @@
 
 namespace vordb::sim {
 
-struct Story;
+struct Timeline;
 
 // Returns ResourceExhausted if the database does not fit in memory or exceeds SQLite's 2 GB
 // allocation limit.
-absl::StatusOr<std::string> sqlite_of(const Story& story);
+absl::StatusOr<std::string> to_sqlite(const Timeline& timeline);
 
 }  // namespace vordb::sim

@@ -26,22 +26,20 @@ class SqliteStatement {
   SqliteStatement& operator=(const SqliteStatement&) = delete;
 
   SqliteStatement& number(uint64_t value) {
-    return bound(sqlite3_bind_int64(statement_, ++at_, sqlite3_int64(value)));
+    return check_bind(sqlite3_bind_int64(statement_, ++parameter_index_, sqlite3_int64(value)));
   }
-  SqliteStatement& number(std::optional<uint64_t> value) {
-    return value ? number(*value) : nothing();
-  }
+  SqliteStatement& number(std::optional<uint64_t> value) { return value ? number(*value) : null(); }
   SqliteStatement& text(std::string_view value) {
-    return bound(sqlite3_bind_text64(statement_, ++at_, value.data(), value.size(),
-                                     SQLITE_TRANSIENT, SQLITE_UTF8));
+    return check_bind(sqlite3_bind_text64(statement_, ++parameter_index_, value.data(),
+                                          value.size(), SQLITE_TRANSIENT, SQLITE_UTF8));
   }
-  SqliteStatement& nothing() { return bound(sqlite3_bind_null(statement_, ++at_)); }
+  SqliteStatement& null() { return check_bind(sqlite3_bind_null(statement_, ++parameter_index_)); }
 
   // Executes the statement and resets it for new bindings.
   void write() {
     ok_ = ok_ && sqlite3_step(statement_) == SQLITE_DONE;
     sqlite3_reset(statement_);
-    at_ = 0;
+    parameter_index_ = 0;
   }
 
   // Advances to the next row. Returns false at the end or on an error.
@@ -65,13 +63,13 @@ class SqliteStatement {
     for (int i = 1; i < columns; ++i) sql += ",?";
     return sql + ")";
   }
-  SqliteStatement& bound(int code) {
+  SqliteStatement& check_bind(int code) {
     ok_ = ok_ && code == SQLITE_OK;
     return *this;
   }
 
   sqlite3_stmt* statement_ = nullptr;
-  int at_ = 0;
+  int parameter_index_ = 0;
   bool ok_ = false;
 };
 

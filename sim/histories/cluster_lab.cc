@@ -13,19 +13,19 @@ namespace vordb::sim {
 namespace {
 
 // Far more deliveries than any test needs. Exceeding it indicates a livelock.
-constexpr size_t kMovesMax = 200'000;
+constexpr size_t kSettleDeliveriesMax = 200'000;
 
 std::string address_of_node(size_t index) { return "n" + std::to_string(index + 1) + ":7001"; }
 
 }  // namespace
 
 // The environment that the shards of one node share, except for the disk.
-class ClusterLab::Interfaces : public Clock, public Network, public Random, public Telemetry {
+class ClusterHarness::Interfaces : public Clock, public Network, public Random, public Telemetry {
  public:
-  Interfaces(ClusterLab& lab, Node& node);
+  Interfaces(ClusterHarness& harness, Node& node);
 
-  uint64_t wall_ms() override { return lab_.now_ms_; }
-  uint64_t monotonic_us() override { return lab_.now_ms_ * 1000; }
+  uint64_t wall_ms() override { return harness_.now_ms_; }
+  uint64_t monotonic_us() override { return harness_.now_ms_ * 1000; }
 
   void send(NodeNumber to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
@@ -33,8 +33,8 @@ class ClusterLab::Interfaces : public Clock, public Network, public Random, publ
   void reply_to_operator(ClusterChangeReply&&) override {}
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override {
-    const bool first = lab_.replies_.emplace(client, std::move(reply)).second;
-    VORDB_ASSERT(first && client < lab_.next_client_,
+    const bool first = harness_.replies_.emplace(client, std::move(reply)).second;
+    VORDB_ASSERT(first && client < harness_.next_client_,
                  "duplicate reply, or reply to an unknown request");
   }
 
@@ -47,21 +47,21 @@ class ClusterLab::Interfaces : public Clock, public Network, public Random, publ
   void log(LogLevel, std::string_view) override {}
 
  private:
-  ClusterLab& lab_;
+  ClusterHarness& harness_;
   Node& node_;
   std::map<NodeNumber, std::string> addresses_;
   uint64_t last_;
 };
 
-struct ClusterLab::Node {
+struct ClusterHarness::Node {
   size_t index = 0;
   NodeOptions options;
   MemoryDisk disk;
   std::unique_ptr<Interfaces> interfaces;
   std::vector<Shard> shards;
   std::deque<std::pair<ActorId, Message>> local;
-  uint64_t refused = 0;
-  std::string last_refusal;
+  uint64_t rejected = 0;
+  std::string last_rejection;
 
   Env env() { return {*interfaces, *interfaces, disk, *interfaces, *interfaces}; }
 
@@ -79,28 +79,28 @@ struct ClusterLab::Node {
 };
 
 // Each node has its own random sequence.
-ClusterLab::Interfaces::Interfaces(ClusterLab& lab, Node& node)
-    : lab_(lab), node_(node), last_(uint64_t(node.index) << 32) {}
+ClusterHarness::Interfaces::Interfaces(ClusterHarness& harness, Node& node)
+    : harness_(harness), node_(node), last_(uint64_t(node.index) << 32) {}
 
-void ClusterLab::Interfaces::send(NodeNumber to, const pb::PeerMessage& message) {
+void ClusterHarness::Interfaces::send(NodeNumber to, const pb::PeerMessage& message) {
   const auto at = addresses_.find(to);
-  if (at != addresses_.end()) lab_.send(node_.index, at->second, to, in_full_form(message));
+  if (at != addresses_.end()) harness_.send(node_.index, at->second, to, in_full_form(message));
 }
 
-void ClusterLab::Interfaces::send_to(std::string_view address, const pb::PeerMessage& message) {
-  lab_.send(node_.index, std::string(address), 0, message);
+void ClusterHarness::Interfaces::send_to(std::string_view address, const pb::PeerMessage& message) {
+  harness_.send(node_.index, std::string(address), 0, message);
 }
 
-void ClusterLab::Interfaces::send_local(Envelope&& envelope) {
+void ClusterHarness::Interfaces::send_local(Envelope&& envelope) {
   node_.local.emplace_back(envelope.to, std::move(envelope.message));
 }
 
-void ClusterLab::Interfaces::violated(std::string_view constraint) {
-  ++node_.refused;
-  node_.last_refusal = constraint;
+void ClusterHarness::Interfaces::violated(std::string_view constraint) {
+  ++node_.rejected;
+  node_.last_rejection = constraint;
 }
 
-ClusterLab::ClusterLab() {
+ClusterHarness::ClusterHarness() {
   options.ring_size = 8;
   options.column_families = 4;
   options.shards = kShards;
@@ -109,9 +109,9 @@ ClusterLab::ClusterLab() {
   options.ring_gossip_interval_ms = 500;
 }
 
-ClusterLab::~ClusterLab() = default;
+ClusterHarness::~ClusterHarness() = default;
 
-void ClusterLab::add() {
+void ClusterHarness::add_node() {
   auto node = std::make_unique<Node>();
   node->index = nodes_.size();
   node->interfaces = std::make_unique<Interfaces>(*this, *node);
@@ -125,7 +125,7 @@ void ClusterLab::add() {
   VORDB_ASSERT(started.ok(), "a node failed to start on an empty disk");
 }
 
-absl::Status ClusterLab::start(Node& node) {
+absl::Status ClusterHarness::start(Node& node) {
   node.shards.clear();
   node.local.clear();
   Env env = node.env();
@@ -136,19 +136,21 @@ absl::Status ClusterLab::start(Node& node) {
   return absl::OkStatus();
 }
 
-absl::Status ClusterLab::restart(size_t node) {
+absl::Status ClusterHarness::restart(size_t node) {
   nodes_.at(node)->disk.crash();
   return start(*nodes_.at(node));
 }
 
-Shard& ClusterLab::shard(size_t node, uint16_t index) { return nodes_.at(node)->shards.at(index); }
-MemoryDisk& ClusterLab::disk(size_t node) { return nodes_.at(node)->disk; }
-uint64_t ClusterLab::refused(size_t node) const { return nodes_.at(node)->refused; }
-const std::string& ClusterLab::last_refusal(size_t node) const {
-  return nodes_.at(node)->last_refusal;
+Shard& ClusterHarness::shard(size_t node, uint16_t index) {
+  return nodes_.at(node)->shards.at(index);
+}
+MemoryDisk& ClusterHarness::disk(size_t node) { return nodes_.at(node)->disk; }
+uint64_t ClusterHarness::rejected(size_t node) const { return nodes_.at(node)->rejected; }
+const std::string& ClusterHarness::last_rejection(size_t node) const {
+  return nodes_.at(node)->last_rejection;
 }
 
-ClientId ClusterLab::submit(size_t node, ClientRequest request) {
+ClientId ClusterHarness::submit(size_t node, ClientRequest request) {
   request.client = next_client_++;
   const ClientId client = request.client;
   Env env = nodes_.at(node)->env();
@@ -156,47 +158,47 @@ ClientId ClusterLab::submit(size_t node, ClientRequest request) {
   return client;
 }
 
-const ClientReply* ClusterLab::reply(ClientId client) const {
+const ClientReply* ClusterHarness::reply(ClientId client) const {
   const auto at = replies_.find(client);
   return at == replies_.end() ? nullptr : &at->second;
 }
 
-const ClientReply* ClusterLab::ask(size_t node, ClientRequest request) {
+const ClientReply* ClusterHarness::execute(size_t node, ClientRequest request) {
   const ClientId client = submit(node, std::move(request));
   settle();
   return reply(client);
 }
 
-void ClusterLab::full_sync(size_t node) {
+void ClusterHarness::full_sync(size_t node) {
   Env env = nodes_.at(node)->env();
   for (Shard& shard : nodes_.at(node)->shards) shard.full_sync(env);
   settle();
 }
 
-void ClusterLab::change(size_t node, ClusterChange change) {
+void ClusterHarness::change(size_t node, ClusterChange change) {
   Env env = nodes_.at(node)->env();
   nodes_.at(node)->shards[0].change_cluster(change, env);
   settle();
 }
 
-void ClusterLab::send(size_t from, const std::string& address, NodeNumber member,
-                      const pb::PeerMessage& message) {
+void ClusterHarness::send(size_t from, const std::string& address, NodeNumber member,
+                          const pb::PeerMessage& message) {
   for (size_t to = 0; to < nodes_.size(); ++to) {
     if (address_of_node(to) != address) continue;
     sent.push_back({from, to, message.SerializeAsString(), member});
-    if (!loses || !loses(message)) under_way_.push_back(sent.back());
+    if (!drop_filter || !drop_filter(message)) in_flight_.push_back(sent.back());
   }
 }
 
-void ClusterLab::lose_data_of(size_t node) {
-  loses = [from = number(node)](const pb::PeerMessage& message) {
+void ClusterHarness::drop_data_from(size_t node) {
+  drop_filter = [from = number(node)](const pb::PeerMessage& message) {
     const bool data = message.has_delta() || message.has_gossip() || message.has_push() ||
                       message.has_snapshot_part();
     return data && message.from_node() == from;
   };
 }
 
-bool ClusterLab::feed(size_t node, NodeNumber to, const pb::PeerMessage& message) {
+bool ClusterHarness::inject(size_t node, NodeNumber to, const pb::PeerMessage& message) {
   auto& shards = nodes_.at(node)->shards;
   Env env = nodes_.at(node)->env();
   if (message.has_digest()) {
@@ -212,15 +214,15 @@ bool ClusterLab::feed(size_t node, NodeNumber to, const pb::PeerMessage& message
   return true;
 }
 
-bool ClusterLab::settle(Node& node) {
-  bool moved = false;
+bool ClusterHarness::settle(Node& node) {
+  bool progressed = false;
   Env env = node.env();
   for (;;) {
     for (Shard& shard : node.shards) shard.end_turn(env);
     std::vector<DiskEvent> events = node.disk.take_reads();
     while (node.disk.pending() > 0) events.push_back(node.disk.make_durable());
-    if (events.empty() && node.local.empty()) return moved;
-    moved = true;
+    if (events.empty() && node.local.empty()) return progressed;
+    progressed = true;
     for (DiskEvent& event : events) {
       Shard& shard = node.shard_of(event.actor);
       shard.on_disk(std::move(event), env);
@@ -233,23 +235,23 @@ bool ClusterLab::settle(Node& node) {
   }
 }
 
-void ClusterLab::settle() {
-  size_t moves = 0;
-  for (bool moved = true; moved;) {
-    moved = false;
-    for (const auto& node : nodes_) moved |= settle(*node);
-    for (; !under_way_.empty(); moved = true) {
-      const Sent next = std::move(under_way_.front());
-      under_way_.pop_front();
+void ClusterHarness::settle() {
+  size_t deliveries = 0;
+  for (bool progressed = true; progressed;) {
+    progressed = false;
+    for (const auto& node : nodes_) progressed |= settle(*node);
+    for (; !in_flight_.empty(); progressed = true) {
+      const Sent next = std::move(in_flight_.front());
+      in_flight_.pop_front();
       pb::PeerMessage message;
       VORDB_ASSERT(message.ParseFromString(next.bytes), "an encoded peer message failed to decode");
-      feed(next.to, next.member, message);
-      VORDB_ASSERT(++moves < kMovesMax, "livelock: the cluster does not quiesce");
+      inject(next.to, next.member, message);
+      VORDB_ASSERT(++deliveries < kSettleDeliveriesMax, "livelock: the cluster does not quiesce");
     }
   }
 }
 
-void ClusterLab::run_for(uint64_t ms) {
+void ClusterHarness::run_for(uint64_t ms) {
   for (uint64_t passed = 0; passed < ms; passed += kTickMs) {
     now_ms_ += kTickMs;
     for (const auto& node : nodes_) {

@@ -17,14 +17,14 @@
 
 namespace vordb::sim {
 
-class ClusterLab {
+class ClusterHarness {
  public:
   static constexpr uint16_t kShards = 2;
 
-  ClusterLab();
-  ~ClusterLab();
-  ClusterLab(const ClusterLab&) = delete;
-  ClusterLab& operator=(const ClusterLab&) = delete;
+  ClusterHarness();
+  ~ClusterHarness();
+  ClusterHarness(const ClusterHarness&) = delete;
+  ClusterHarness& operator=(const ClusterHarness&) = delete;
 
   // Options for nodes added from now on; the name, address and seed nodes are set per node. The
   // background intervals default to short values.
@@ -32,7 +32,7 @@ class ClusterLab {
 
   // Adds a node. The first bootstraps the cluster, and each later one joins through its
   // predecessor.
-  void add();
+  void add_node();
   size_t nodes() const { return nodes_.size(); }
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
   Shard& shard(size_t node, uint16_t index = 0);
@@ -45,7 +45,7 @@ class ClusterLab {
   // Returns null while the request is pending.
   const ClientReply* reply(ClientId client) const;
   // Submits the request, settles, and returns reply().
-  const ClientReply* ask(size_t node, ClientRequest request);
+  const ClientReply* execute(size_t node, ClientRequest request);
 
   // Admin requests. Both settle afterwards. The result of a membership change is discarded.
   void full_sync(size_t node);
@@ -60,18 +60,18 @@ class ClusterLab {
   };
   std::vector<Sent> sent;  // all peer messages since the test last cleared this
   // If set, messages for which it returns true are dropped.
-  std::function<bool(const pb::PeerMessage&)> loses;
+  std::function<bool(const pb::PeerMessage&)> drop_filter;
   // From now on, drops all data-carrying messages from this node.
-  void lose_data_of(size_t node);
+  void drop_data_from(size_t node);
   // Injects a message as if it had arrived from the network. Returns false if it addresses a shard
   // that the node does not have.
-  bool feed(size_t node, const pb::PeerMessage& message) {
-    return feed(node, number(node), message);
+  bool inject(size_t node, const pb::PeerMessage& message) {
+    return inject(node, number(node), message);
   }
   // The number of messages that violated a schema constraint, over all shards, and the latest error
   // text.
-  uint64_t refused(size_t node) const;
-  const std::string& last_refusal(size_t node) const;
+  uint64_t rejected(size_t node) const;
+  const std::string& last_rejection(size_t node) const;
 
   // ---- time
   // Delivers all messages and makes all batches durable, until the cluster is quiescent.
@@ -86,11 +86,11 @@ class ClusterLab {
   absl::Status start(Node& node);
   bool settle(Node& node);
   void send(size_t from, const std::string& address, NodeNumber to, const pb::PeerMessage& message);
-  bool feed(size_t node, NodeNumber to, const pb::PeerMessage& message);
+  bool inject(size_t node, NodeNumber to, const pb::PeerMessage& message);
 
   uint64_t now_ms_ = 1'700'000'000'000;
   std::vector<std::unique_ptr<Node>> nodes_;
-  std::deque<Sent> under_way_;
+  std::deque<Sent> in_flight_;
   std::map<ClientId, ClientReply> replies_;
   ClientId next_client_ = 1;
 };

@@ -31,9 +31,9 @@
 namespace hostile_peer_test {
 
 using namespace vordb;
-using vordb::sim::ClusterLab;
-using vordb::sim::PeerMutations;
-using vordb::sim::Watch;
+using vordb::sim::ClusterHarness;
+using vordb::sim::PeerMessageFuzzer;
+using vordb::sim::VictimChecker;
 using Kind = ClientReply::Kind;
 
 namespace {
@@ -41,8 +41,8 @@ namespace {
 constexpr size_t kVictim = 0;
 constexpr size_t kSamplesMax = 60;  // per message type
 constexpr int kRounds = kSanitized ? 1 : 4;
-constexpr int kMutations = 2500;  // per round
-constexpr int kEach = 25;         // mutations between two checks of the victim
+constexpr int kMutations = 2500;    // per round
+constexpr int kCheckInterval = 25;  // mutations between two checks of the victim
 
 ClientRequest request_of(Operation operation, const std::string& bucket, const std::string& key) {
   ClientRequest request;
@@ -77,9 +77,9 @@ std::set<std::string> all_bodies() {
 }
 
 // Identifies one generation of the vnode for the message's placement.
-std::string life_of(const pb::PeerMessage& message, const pb::ReplicaId& life) {
+std::string generation_key(const pb::PeerMessage& message, const pb::ReplicaId& replica) {
   return std::to_string(message.replication_n()) + " " + std::to_string(message.partition()) + " " +
-         life.SerializeAsString();
+         replica.SerializeAsString();
 }
 
 // A four-node cluster with buckets of every type and several replication factors. It runs a
@@ -87,29 +87,29 @@ std::string life_of(const pb::PeerMessage& message, const pb::ReplicaId& life) {
 class Cluster {
  public:
   Cluster() {
-    for (int i = 0; i < 3; ++i) lab.add();
-    lab.run_for(15'000);
+    for (int i = 0; i < 3; ++i) harness.add_node();
+    harness.run_for(15'000);
     create("one", BucketType::kLww, 1, 1, 1);
     create("pair", BucketType::kOrswot, 2, 1, 1);
     create("strict", BucketType::kLww, 3, 2, 2);
     create("counts", BucketType::kPnCounter, 3, 1, 1);
     create("short", BucketType::kOrswot, 3, 1, 1, 2);
-    work("a");
+    run_workload("a");
     // Without deltas, data travels in pushes and later in gossip.
-    lab.loses = [](const pb::PeerMessage& m) { return m.has_delta() || m.has_gossip(); };
-    work("b");
-    lab.run_for(1'500);
-    lab.loses = nullptr;
-    lab.run_for(10'000);
+    harness.drop_filter = [](const pb::PeerMessage& m) { return m.has_delta() || m.has_gossip(); };
+    run_workload("b");
+    harness.run_for(1'500);
+    harness.drop_filter = nullptr;
+    harness.run_for(10'000);
     // A node that joins later receives a snapshot.
-    lab.add();
-    lab.run_for(40'000);
-    work("c");
-    lab.run_for(2'000);
-    for (size_t node = 0; node < lab.nodes(); ++node) lab.full_sync(node);
-    keep_samples();
-    make_founding_samples();
-    make_call_sample();
+    harness.add_node();
+    harness.run_for(40'000);
+    run_workload("c");
+    harness.run_for(2'000);
+    for (size_t node = 0; node < harness.nodes(); ++node) harness.full_sync(node);
+    collect_samples();
+    make_bootstrap_samples();
+    make_handshake_sample();
   }
 
   // One vnode per placement of every configuration that the victim has used. A forged configuration
@@ -122,12 +122,12 @@ class Cluster {
     return uint32_t(replications_.size()) * configuration().ring_size;
   }
   const Configuration& configuration() const { return *victim().configuration(); }
-  Shard& victim() const { return const_cast<ClusterLab&>(lab).shard(kVictim); }
+  Shard& victim() const { return const_cast<ClusterHarness&>(harness).shard(kVictim); }
 
-  ClusterLab lab;
+  ClusterHarness harness;
   std::map<std::string, std::vector<pb::PeerMessage>>
-      samples;                      // by message type; not from the victim
-  std::set<std::string> own_lives;  // of the victim's vnodes, taken from its messages
+      samples;                            // by message type; not from the victim
+  std::set<std::string> own_generations;  // of the victim's vnodes, taken from its messages
 
  private:
   void create(const std::string& name, BucketType type, uint8_t n, uint8_t w, uint8_t r,
@@ -140,14 +140,14 @@ class Cluster {
     request.config.write_quorum = w;
     request.config.read_quorum = r;
     request.config.ttl_seconds = ttl_seconds;
-    const ClientId client = lab.submit(0, request);
-    lab.run_for(3'000);
-    REQUIRE(lab.reply(client) != nullptr);
-    REQUIRE(lab.reply(client)->kind == Kind::kOk);
+    const ClientId client = harness.submit(0, request);
+    harness.run_for(3'000);
+    REQUIRE(harness.reply(client) != nullptr);
+    REQUIRE(harness.reply(client)->kind == Kind::kOk);
   }
 
-  void work(const std::string& prefix) {
-    for (size_t node = 0; node < lab.nodes(); ++node) {
+  void run_workload(const std::string& prefix) {
+    for (size_t node = 0; node < harness.nodes(); ++node) {
       for (int i = 0; i < 6; ++i) {
         const std::string key = prefix + std::to_string(node) + std::to_string(i);
         for (const auto& [operation, bucket] : std::vector<std::pair<Operation, std::string>>{
@@ -163,47 +163,47 @@ class Cluster {
                  {Operation::kSetMembers, "pair"}}) {
           ClientRequest request = request_of(operation, bucket, key);
           if (operation == Operation::kPut) request.request_token = "token " + bucket + key;
-          lab.submit(node, request);
+          harness.submit(node, request);
         }
-        lab.run_for(50);
+        harness.run_for(50);
       }
-      lab.submit(node, request_of(Operation::kListKeys, "one", ""));
-      lab.run_for(300);
+      harness.submit(node, request_of(Operation::kListKeys, "one", ""));
+      harness.run_for(300);
     }
   }
 
-  void keep_samples() {
-    const NodeNumber own = lab.number(kVictim);
-    for (size_t i = lab.sent.size(); i > 0; --i) {  // newest first: current configuration
+  void collect_samples() {
+    const NodeNumber own = harness.number(kVictim);
+    for (size_t i = harness.sent.size(); i > 0; --i) {  // newest first: current configuration
       pb::PeerMessage message;
-      REQUIRE(message.ParseFromString(lab.sent[i - 1].bytes));
+      REQUIRE(message.ParseFromString(harness.sent[i - 1].bytes));
       if (message.from_node() == own) {
         if (message.has_from_replica()) {
-          own_lives.insert(life_of(message, message.from_replica()));
+          own_generations.insert(generation_key(message, message.from_replica()));
         }
         continue;
       }
       auto& kept = samples[body_name(message)];
       if (kept.size() < kSamplesMax) kept.push_back(std::move(message));
     }
-    lab.sent.clear();
+    harness.sent.clear();
   }
 
   // No member was ever unreachable, so the workload produced no handshake.
-  void make_call_sample() {
+  void make_handshake_sample() {
     pb::PeerMessage message = samples.at("heartbeat").front();
     const pb::Heartbeat heartbeat = message.cluster_message().heartbeat();
-    pb::Call* call = message.mutable_cluster_message()->mutable_call();
+    pb::Handshake* call = message.mutable_cluster_message()->mutable_handshake();
     call->set_address("n9:7001");
     *call->mutable_heartbeat() = heartbeat;
-    call->set_asks(1);
+    call->set_nonce(1);
     call->add_member_addresses("n1:7001");
     samples["call"].push_back(std::move(message));
   }
 
   // This cluster was not bootstrapped from a member list, so build those messages by hand, as sent
   // by a non-member.
-  void make_founding_samples() {
+  void make_bootstrap_samples() {
     const std::string disk_id(16, 'd');
     const auto keep = [&](pb::ClusterMessage body) {
       pb::PeerMessage message;
@@ -211,50 +211,50 @@ class Cluster {
       samples[body_name(message)].push_back(std::move(message));
     };
     pb::ClusterMessage body;
-    pb::FoundingHello* hello = body.mutable_founding_hello();
+    pb::BootstrapHello* hello = body.mutable_bootstrap_hello();
     hello->set_node_id("n1");
     hello->set_disk_id(disk_id);
-    hello->set_founder(disk_id);
-    hello->set_text("initial_members = n1=n1:7001");
+    hello->set_leader_disk_id(disk_id);
+    hello->set_settings("initial_members = n1=n1:7001");
     hello->set_reply_address("n1:7001");
     keep(body);
-    keep(cluster::founding_refusal(body.founding_hello(), "lost"));
-    pb::SeedCall* call = body.mutable_seed_call();
+    keep(cluster::make_bootstrap_rejection(body.bootstrap_hello(), "lost"));
+    pb::DiscoveryProbe* call = body.mutable_discovery_probe();
     call->set_seed_address("n0:7001");
     call->set_node_id("n9");
     call->set_address("n9:7001");
     call->set_disk_id(disk_id);
     keep(body);
-    pb::FoundingEntry* entry = body.mutable_founding_entry();
-    entry->set_founder(disk_id);
+    pb::BootstrapEntry* entry = body.mutable_bootstrap_entry();
+    entry->set_leader_disk_id(disk_id);
     to_pb(configuration(), entry->mutable_configuration());
     entry->set_reply_address("n1:7001");
     keep(body);
-    body.mutable_founding_stored()->set_founder(disk_id);
-    body.mutable_founding_stored()->set_disk_id(disk_id);
+    body.mutable_bootstrap_stored()->set_leader_disk_id(disk_id);
+    body.mutable_bootstrap_stored()->set_disk_id(disk_id);
     keep(body);
   }
 
   std::set<size_t> replications_;  // of all configurations that the victim has used
 };
 
-struct Figures {
-  uint64_t fed = 0;
-  uint64_t refused = 0;   // by schema validation or by a vnode
-  uint64_t no_bytes = 0;  // mutations that no longer parsed
-  uint64_t answered = 0;  // valid writes that were acknowledged and read back
+struct FuzzStats {
+  uint64_t injected = 0;
+  uint64_t rejected = 0;    // by schema validation or by a vnode
+  uint64_t unparsable = 0;  // mutations that no longer parsed
+  uint64_t served = 0;      // valid writes that were acknowledged and read back
   uint64_t failed = 0;
 };
 
 // Which messages a round may forge.
-enum class Lies { kOfData, kAny };
+enum class Forgery { kDataOnly, kAny };
 
 // The victim accepts a claim that one of its vnodes has a newer generation elsewhere, and stops
 // serving.
-bool ends_the_victim(const pb::PeerMessage& message, const Cluster& cluster) {
+bool fences_victim(const pb::PeerMessage& message, const Cluster& cluster) {
   for (const pb::ReplicaId& latest : message.announcement().fence()) {
-    if (latest.node() == cluster.lab.number(kVictim) &&
-        !cluster.own_lives.contains(life_of(message, latest)))
+    if (latest.node() == cluster.harness.number(kVictim) &&
+        !cluster.own_generations.contains(generation_key(message, latest)))
       return true;
   }
   return false;
@@ -263,7 +263,7 @@ bool ends_the_victim(const pb::PeerMessage& message, const Cluster& cluster) {
 // Returns a new key in the default bucket, owned by the victim if possible.
 std::string own_key(const Cluster& cluster, int count) {
   const Configuration& configuration = cluster.configuration();
-  const NodeNumber own = cluster.lab.number(kVictim);
+  const NodeNumber own = cluster.harness.number(kVictim);
   for (int i = 0;; ++i) {
     const std::string key = "genuine " + std::to_string(count) + " " + std::to_string(i);
     const uint16_t partition =
@@ -273,52 +273,53 @@ std::string own_key(const Cluster& cluster, int count) {
   }
 }
 
-void serve(Cluster& cluster, Lies lies, int count, Figures& figures) {
-  ClusterLab& lab = cluster.lab;
+void check_service(Cluster& cluster, Forgery forgery, int count, FuzzStats& stats) {
+  ClusterHarness& harness = cluster.harness;
   const std::string key = own_key(cluster, count);
-  const ClientReply* put = lab.ask(kVictim, request_of(Operation::kPut, "", key));
-  const ClientReply* got = lab.ask(kVictim, request_of(Operation::kGet, "", key));
+  const ClientReply* put = harness.execute(kVictim, request_of(Operation::kPut, "", key));
+  const ClientReply* got = harness.execute(kVictim, request_of(Operation::kGet, "", key));
   const bool done = put && put->kind == Kind::kOk && got && got->kind == Kind::kValue &&
                     got->value == "value of " + key && put->timestamp_ms <= Hlc::kMsMax;
-  ++(done ? figures.answered : figures.failed);
-  if (lies == Lies::kOfData) {
+  ++(done ? stats.served : stats.failed);
+  if (forgery == Forgery::kDataOnly) {
     const std::string put_error = put ? put->error.message : "no response";
     const std::string get_error = got ? got->error.message : "no response";
     CHECK_MESSAGE(done, put_error, "; ", get_error);
   }
 }
 
-Figures play(uint64_t seed, Lies lies, int mutations) {
+FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
   CAPTURE(seed);
   const google::protobuf::LogSilencer silence;  // suppresses invalid UTF-8 errors
   Cluster cluster;
-  ClusterLab& lab = cluster.lab;
-  CHECK(lab.refused(kVictim) == 0);  // correct peers violate no constraint
-  PeerMutations hostile(seed);
+  ClusterHarness& harness = cluster.harness;
+  CHECK(harness.rejected(kVictim) == 0);  // correct peers violate no constraint
+  PeerMessageFuzzer fuzzer(seed);
   std::vector<std::string> bodies;
   for (const auto& [body, messages] : cluster.samples) {
-    for (const pb::PeerMessage& message : messages) hostile.learn(message);
-    const bool of_cluster = all_bodies().contains(body) && messages.front().has_cluster_message();
-    if (lies == Lies::kAny || !of_cluster) bodies.push_back(body);
+    for (const pb::PeerMessage& message : messages) fuzzer.add_to_corpus(message);
+    const bool is_cluster_message =
+        all_bodies().contains(body) && messages.front().has_cluster_message();
+    if (forgery == Forgery::kAny || !is_cluster_message) bodies.push_back(body);
   }
-  Watch watch(lab, kVictim);
-  Figures figures;
+  VictimChecker checker(harness, kVictim);
+  FuzzStats stats;
   std::vector<ClientId> waiting;
   for (int i = 0; i < mutations; ++i) {
-    const std::string& body = bodies[hostile.choose().below(bodies.size())];
+    const std::string& body = bodies[fuzzer.chooser().below(bodies.size())];
     const auto& messages = cluster.samples.at(body);
-    pb::PeerMessage message = messages[hostile.choose().below(messages.size())];
-    if (!hostile.mutate(&message)) {
-      ++figures.no_bytes;
+    pb::PeerMessage message = messages[fuzzer.chooser().below(messages.size())];
+    if (!fuzzer.mutate(&message)) {
+      ++stats.unparsable;
       continue;
     }
-    if (lies == Lies::kOfData &&
-        (message.has_cluster_message() || ends_the_victim(message, cluster)))
+    if (forgery == Forgery::kDataOnly &&
+        (message.has_cluster_message() || fences_victim(message, cluster)))
       continue;
-    const uint64_t before = lab.refused(kVictim);
-    figures.fed += lab.feed(kVictim, message);
-    figures.refused += lab.refused(kVictim) != before;
-    if (i % kEach != 0) continue;
+    const uint64_t before = harness.rejected(kVictim);
+    stats.injected += harness.inject(kVictim, message);
+    stats.rejected += harness.rejected(kVictim) != before;
+    if (i % kCheckInterval != 0) continue;
     // Start requests that wait for peers, so that forged responses can match their operation IDs.
     std::vector<uint64_t> operations;
     for (const auto& [operation, bucket] :
@@ -326,37 +327,38 @@ Figures play(uint64_t seed, Lies lies, int mutations) {
                                                         {Operation::kListKeys, "one"},
                                                         {Operation::kGet, "pair"},
                                                         {Operation::kGet, "strict"}}) {
-      waiting.push_back(lab.submit(kVictim, request_of(operation, bucket, "w")));
+      waiting.push_back(harness.submit(kVictim, request_of(operation, bucket, "w")));
     }
-    for (const ClusterLab::Sent& sent : lab.sent) {
-      pb::PeerMessage asked;
-      if (sent.from != kVictim || !asked.ParseFromString(sent.bytes)) continue;
-      if (asked.has_list()) operations.push_back(asked.list().origin().op());
-      if (asked.has_read()) operations.push_back(asked.read().origin().op());
-      if (asked.has_mutate()) operations.push_back(asked.mutate().origin().op());
+    for (const ClusterHarness::Sent& sent : harness.sent) {
+      pb::PeerMessage request;
+      if (sent.from != kVictim || !request.ParseFromString(sent.bytes)) continue;
+      if (request.has_list()) operations.push_back(request.list().origin().op());
+      if (request.has_read()) operations.push_back(request.read().origin().op());
+      if (request.has_mutate()) operations.push_back(request.mutate().origin().op());
     }
-    hostile.set_operations(std::move(operations));
-    lab.run_for(kTickMs);
-    serve(cluster, lies, i, figures);
-    watch.look(cluster.expected_vnodes_max());
+    fuzzer.set_operations(std::move(operations));
+    harness.run_for(kTickMs);
+    check_service(cluster, forgery, i, stats);
+    checker.check(cluster.expected_vnodes_max());
   }
-  lab.run_for(15'000);
-  for (const ClientId client : waiting) CHECK(lab.reply(client) != nullptr);
-  const absl::Status restarted = lab.restart(kVictim);
+  harness.run_for(15'000);
+  for (const ClientId client : waiting) CHECK(harness.reply(client) != nullptr);
+  const absl::Status restarted = harness.restart(kVictim);
   CHECK_MESSAGE(restarted.ok(), restarted.message());
   if (restarted.ok()) {
-    lab.run_for(1'000);
-    watch.look(cluster.expected_vnodes_max());
+    harness.run_for(1'000);
+    checker.check(cluster.expected_vnodes_max());
   }
-  return figures;
+  return stats;
 }
 
-void check_engaged(const Figures& figures, const std::string& what) {
-  MESSAGE(what, ": ", figures.fed, " injected, ", figures.refused, " rejected, ", figures.no_bytes,
-          " unparsable, ", figures.answered, " valid requests served, ", figures.failed, " failed");
-  CHECK(figures.refused > figures.fed / 20);
-  CHECK(figures.fed - figures.refused > figures.fed / 20);
-  CHECK(figures.answered > 0);
+void check_coverage(const FuzzStats& stats, const std::string& label) {
+  MESSAGE(label, ": ", stats.injected, " injected, ", stats.rejected, " rejected, ",
+          stats.unparsable, " unparsable, ", stats.served, " valid requests served, ", stats.failed,
+          " failed");
+  CHECK(stats.rejected > stats.injected / 20);
+  CHECK(stats.injected - stats.rejected > stats.injected / 20);
+  CHECK(stats.served > 0);
 }
 
 }  // namespace
@@ -367,25 +369,25 @@ TEST_CASE("hostile peer: the samples cover every message type") {
     CAPTURE(body);
     CHECK(cluster.samples[body].size() > 0);
   }
-  CHECK(cluster.lab.refused(kVictim) == 0);
+  CHECK(cluster.harness.rejected(kVictim) == 0);
 }
 
 TEST_CASE("hostile peer: fuzzed data messages neither break a node nor stop its service") {
   for (int round = 0; round < kRounds; ++round) {
-    check_engaged(play(uint64_t(round + 1), Lies::kOfData, kMutations), "fixed seed");
+    check_coverage(run_fuzzer(uint64_t(round + 1), Forgery::kDataOnly, kMutations), "fixed seed");
   }
 }
 
 TEST_CASE("hostile peer: no fuzzed message of any type breaks a node") {
   for (int round = 0; round < kRounds; ++round) {
-    check_engaged(play(uint64_t(round + 101), Lies::kAny, kMutations), "fixed seed");
+    check_coverage(run_fuzzer(uint64_t(round + 101), Forgery::kAny, kMutations), "fixed seed");
   }
 }
 
 TEST_CASE("hostile peer: fuzzing with fresh seeds breaks no node") {
   const uint64_t first = sim::first_fresh_seed();
-  check_engaged(play(first, Lies::kOfData, kMutations), "fresh seed");
-  check_engaged(play(first + 1, Lies::kAny, kMutations), "fresh seed");
+  check_coverage(run_fuzzer(first, Forgery::kDataOnly, kMutations), "fresh seed");
+  check_coverage(run_fuzzer(first + 1, Forgery::kAny, kMutations), "fresh seed");
 }
 
 // VORDB_HOSTILE sets the number of rounds. VORDB_HOSTILE_SEED overrides the first seed.
@@ -396,7 +398,7 @@ TEST_CASE("hostile peer: long run configured by the environment") {
       sim::number_from_environment("VORDB_HOSTILE_SEED", sim::first_fresh_seed());
   for (uint64_t seed = begin; seed - begin < rounds; ++seed) {
     CAPTURE(seed);
-    play(seed, seed % 2 == 0 ? Lies::kOfData : Lies::kAny, kMutations);
+    run_fuzzer(seed, seed % 2 == 0 ? Forgery::kDataOnly : Forgery::kAny, kMutations);
   }
 }
 

@@ -16,7 +16,7 @@ using google::protobuf::Reflection;
 
 namespace {
 
-constexpr size_t kPartsMax = 64;  // corpus entries per type
+constexpr size_t kCorpusMax = 64;  // corpus entries per type
 constexpr size_t kHugeBytes = 70'000;
 
 constexpr uint64_t kExtremes[] = {0,
@@ -58,85 +58,87 @@ void collect(AnyMessage* message, std::vector<AnyMessage*>& all) {
 
 }  // namespace
 
-void PeerMutations::learn(const pb::PeerMessage& message) {
+void PeerMessageFuzzer::add_to_corpus(const pb::PeerMessage& message) {
   pb::PeerMessage copy = message;
   std::vector<AnyMessage*> all;
   collect(&copy, all);
   for (AnyMessage* part : all) {
-    auto& known = parts_[part->GetDescriptor()->full_name()];
+    auto& known = corpus_[part->GetDescriptor()->full_name()];
     std::unique_ptr<AnyMessage> kept(part->New());
     kept->CopyFrom(*part);
-    if (known.size() < kPartsMax) {
+    if (known.size() < kCorpusMax) {
       known.push_back(std::move(kept));
     } else {
-      known[choose_.below(kPartsMax)] = std::move(kept);
+      known[chooser_.below(kCorpusMax)] = std::move(kept);
     }
   }
 }
 
-const AnyMessage* PeerMutations::known_part(const Descriptor* type) {
-  const auto known = parts_.find(type->full_name());
-  return known == parts_.end() ? nullptr : known->second[choose_.below(known->second.size())].get();
+const AnyMessage* PeerMessageFuzzer::pick_from_corpus(const Descriptor* type) {
+  const auto known = corpus_.find(type->full_name());
+  return known == corpus_.end() ? nullptr
+                                : known->second[chooser_.below(known->second.size())].get();
 }
 
-bool PeerMutations::mutate(pb::PeerMessage* message) {
-  if (choose_.below(8) == 0) return flip_bytes(message);
-  for (uint64_t changes = 1 + choose_.below(3); changes > 0; --changes) {
+bool PeerMessageFuzzer::mutate(pb::PeerMessage* message) {
+  if (chooser_.below(8) == 0) return flip_bytes(message);
+  for (uint64_t changes = 1 + chooser_.below(3); changes > 0; --changes) {
     std::vector<AnyMessage*> all;
     collect(message, all);
-    change_field(all[choose_.below(all.size())]);
+    mutate_field(all[chooser_.below(all.size())]);
   }
   // Round-trip through the wire format, which rejects strings that are not valid UTF-8.
   return message->ParseFromString(message->SerializeAsString());
 }
 
-bool PeerMutations::flip_bytes(pb::PeerMessage* message) {
+bool PeerMessageFuzzer::flip_bytes(pb::PeerMessage* message) {
   std::string encoded = message->SerializeAsString();
   if (encoded.empty()) return false;
-  for (uint64_t flips = 1 + choose_.below(3); flips > 0; --flips) {
-    const size_t at = choose_.below(encoded.size());
-    encoded[at] = char(encoded[at] ^ (1 << choose_.below(8)));
+  for (uint64_t flips = 1 + chooser_.below(3); flips > 0; --flips) {
+    const size_t at = chooser_.below(encoded.size());
+    encoded[at] = char(encoded[at] ^ (1 << chooser_.below(8)));
   }
   return message->ParseFromString(encoded);
 }
 
-void PeerMutations::change_field(AnyMessage* message) {
+void PeerMessageFuzzer::mutate_field(AnyMessage* message) {
   const Descriptor* type = message->GetDescriptor();
   if (type->field_count() == 0) return;
-  const FieldDescriptor* field = type->field(int(choose_.below(uint64_t(type->field_count()))));
+  const FieldDescriptor* field = type->field(int(chooser_.below(uint64_t(type->field_count()))));
   // In a oneof, prefer the field that is set.
-  if (field->containing_oneof() && choose_.below(8) != 0) {
+  if (field->containing_oneof() && chooser_.below(8) != 0) {
     const FieldDescriptor* set =
         message->GetReflection()->GetOneofFieldDescriptor(*message, field->containing_oneof());
     if (set) field = set;
   }
-  if (field->is_repeated()) return change_list(message, field);
+  if (field->is_repeated()) return mutate_list(message, field);
   const Reflection& reflection = *message->GetReflection();
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_MESSAGE:
-      return change_part(message, field);
+      return mutate_submessage(message, field);
     case FieldDescriptor::CPPTYPE_BOOL:
       return reflection.SetBool(message, field, !reflection.GetBool(*message, field));
     case FieldDescriptor::CPPTYPE_STRING:
-      return reflection.SetString(message, field, bytes(reflection.GetString(*message, field)));
+      return reflection.SetString(message, field,
+                                  mutated_bytes(reflection.GetString(*message, field)));
     default:
       return set_number(message, field, -1);
   }
 }
 
-void PeerMutations::change_part(AnyMessage* message, const FieldDescriptor* field) {
+void PeerMessageFuzzer::mutate_submessage(AnyMessage* message, const FieldDescriptor* field) {
   const Reflection& reflection = *message->GetReflection();
-  const AnyMessage* other = known_part(field->message_type());
-  if (other == nullptr || choose_.below(3) == 0) return reflection.ClearField(message, field);
+  const AnyMessage* other = pick_from_corpus(field->message_type());
+  if (other == nullptr || chooser_.below(3) == 0) return reflection.ClearField(message, field);
   reflection.MutableMessage(message, field)->CopyFrom(*other);
 }
 
-void PeerMutations::change_list(AnyMessage* message, const FieldDescriptor* field) {
+void PeerMessageFuzzer::mutate_list(AnyMessage* message, const FieldDescriptor* field) {
   const Reflection& reflection = *message->GetReflection();
   const int size = reflection.FieldSize(*message, field);
-  const auto some = [&] { return int(choose_.below(uint64_t(size))); };
-  if (size == 0 || choose_.below(6) == 0) return grow_list(message, field, 1);
-  switch (choose_.below(6)) {
+  const auto some = [&] { return int(chooser_.below(uint64_t(size))); };
+  if (size == 0 || chooser_.below(6) == 0) return grow_list(message, field, 1);
+  switch (chooser_.below(6)) {
     case 0:
       return reflection.ClearField(message, field);
     case 1:
@@ -147,16 +149,16 @@ void PeerMutations::change_list(AnyMessage* message, const FieldDescriptor* fiel
       return reflection.SwapElements(message, field, a, b);
     }
     case 3:
-      return grow_list(message, field, choose_.below(40) == 0 ? 2000 : 30);
+      return grow_list(message, field, chooser_.below(40) == 0 ? 2000 : 30);
     default:
       break;
   }
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_MESSAGE:
-      return change_field(reflection.MutableRepeatedMessage(message, field, some()));
+      return mutate_field(reflection.MutableRepeatedMessage(message, field, some()));
     case FieldDescriptor::CPPTYPE_STRING: {
       const int at = some();
-      std::string changed = bytes(reflection.GetRepeatedString(*message, field, at));
+      std::string changed = mutated_bytes(reflection.GetRepeatedString(*message, field, at));
       return reflection.SetRepeatedString(message, field, at, std::move(changed));
     }
     default:
@@ -165,14 +167,14 @@ void PeerMutations::change_list(AnyMessage* message, const FieldDescriptor* fiel
 }
 
 // Appends `by` elements: copies of the last one, corpus entries or mutated numbers.
-void PeerMutations::grow_list(AnyMessage* message, const FieldDescriptor* field, size_t by) {
+void PeerMessageFuzzer::grow_list(AnyMessage* message, const FieldDescriptor* field, size_t by) {
   const Reflection& reflection = *message->GetReflection();
   const int size = reflection.FieldSize(*message, field);
   for (size_t i = 0; i < by; ++i) {
     switch (field->cpp_type()) {
       case FieldDescriptor::CPPTYPE_MESSAGE: {
-        const AnyMessage* part = size == 0 || choose_.below(2) == 0
-                                     ? known_part(field->message_type())
+        const AnyMessage* part = size == 0 || chooser_.below(2) == 0
+                                     ? pick_from_corpus(field->message_type())
                                      : &reflection.GetRepeatedMessage(*message, field, size - 1);
         if (part == nullptr) return;
         std::unique_ptr<AnyMessage> copy(part->New());  // growth may invalidate `part`
@@ -181,9 +183,9 @@ void PeerMutations::grow_list(AnyMessage* message, const FieldDescriptor* field,
         break;
       }
       case FieldDescriptor::CPPTYPE_STRING:
-        reflection.AddString(
-            message, field,
-            size == 0 ? bytes("") : reflection.GetRepeatedString(*message, field, size - 1));
+        reflection.AddString(message, field,
+                             size == 0 ? mutated_bytes("")
+                                       : reflection.GetRepeatedString(*message, field, size - 1));
         break;
       case FieldDescriptor::CPPTYPE_UINT32:
         reflection.AddUInt32(message, field, 0);
@@ -200,26 +202,27 @@ void PeerMutations::grow_list(AnyMessage* message, const FieldDescriptor* field,
 }
 
 // Mutates element `index` of a repeated field, or a singular field if `index` is negative.
-void PeerMutations::set_number(AnyMessage* message, const FieldDescriptor* field, int index) {
+void PeerMessageFuzzer::set_number(AnyMessage* message, const FieldDescriptor* field, int index) {
   const Reflection& r = *message->GetReflection();
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_UINT32:
       if (index < 0) {
-        const uint64_t now = number(field, r.GetUInt32(*message, field));
+        const uint64_t now = mutated_number(field, r.GetUInt32(*message, field));
         return r.SetUInt32(message, field, uint32_t(now));
       }
       return r.SetRepeatedUInt32(
           message, field, index,
-          uint32_t(number(field, r.GetRepeatedUInt32(*message, field, index))));
+          uint32_t(mutated_number(field, r.GetRepeatedUInt32(*message, field, index))));
     case FieldDescriptor::CPPTYPE_UINT64:
       if (index < 0) {
-        return r.SetUInt64(message, field, number(field, r.GetUInt64(*message, field)));
+        return r.SetUInt64(message, field, mutated_number(field, r.GetUInt64(*message, field)));
       }
-      return r.SetRepeatedUInt64(message, field, index,
-                                 number(field, r.GetRepeatedUInt64(*message, field, index)));
+      return r.SetRepeatedUInt64(
+          message, field, index,
+          mutated_number(field, r.GetRepeatedUInt64(*message, field, index)));
     case FieldDescriptor::CPPTYPE_INT64:
       if (index < 0) {
-        const uint64_t now = number(field, uint64_t(r.GetInt64(*message, field)));
+        const uint64_t now = mutated_number(field, uint64_t(r.GetInt64(*message, field)));
         r.SetInt64(message, field, int64_t(now));
       }
       return;
@@ -228,41 +231,41 @@ void PeerMutations::set_number(AnyMessage* message, const FieldDescriptor* field
   }
 }
 
-uint64_t PeerMutations::number(const FieldDescriptor* field, uint64_t before) {
-  if (field->name() == "op" && !operations_.empty() && choose_.below(2) == 0) {
-    return operations_[choose_.below(operations_.size())];
+uint64_t PeerMessageFuzzer::mutated_number(const FieldDescriptor* field, uint64_t before) {
+  if (field->name() == "op" && !operations_.empty() && chooser_.below(2) == 0) {
+    return operations_[chooser_.below(operations_.size())];
   }
-  switch (choose_.below(8)) {
+  switch (chooser_.below(8)) {
     case 0:
       return before + 1;
     case 1:
       return before - 1;
     case 2:
-      return choose_.below(20);
+      return chooser_.below(20);
     case 3:
-      return choose_.bits();
+      return chooser_.bits();
     default:
-      return kExtremes[choose_.below(std::size(kExtremes))];
+      return kExtremes[chooser_.below(std::size(kExtremes))];
   }
 }
 
-std::string PeerMutations::bytes(std::string before) {
-  switch (choose_.below(7)) {
+std::string PeerMessageFuzzer::mutated_bytes(std::string before) {
+  switch (chooser_.below(7)) {
     case 0:
       return "";
     case 1:
-      return std::string(choose_.below(4) == 0 ? kHugeBytes * 16 : kHugeBytes, 'x');
+      return std::string(chooser_.below(4) == 0 ? kHugeBytes * 16 : kHugeBytes, 'x');
     case 2:
       return before + before;
     case 3:
-      return std::string(1, char(choose_.below(4)));
+      return std::string(1, char(chooser_.below(4)));
     case 4:
-      return std::string(1, char(choose_.below(4))) + before;
+      return std::string(1, char(chooser_.below(4))) + before;
     case 5:
       return before.substr(0, before.size() / 2);
     default:
       if (before.empty()) return std::string(1, '\xff');
-      before[choose_.below(before.size())] ^= char(1 + choose_.below(255));
+      before[chooser_.below(before.size())] ^= char(1 + chooser_.below(255));
       return before;
   }
 }

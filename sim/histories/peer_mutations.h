@@ -18,37 +18,37 @@ class PeerMessage;
 
 namespace vordb::sim {
 
-class PeerMutations {
+class PeerMessageFuzzer {
  public:
-  explicit PeerMutations(uint64_t seed) : choose_(seed) {}
+  explicit PeerMessageFuzzer(uint64_t seed) : chooser_(seed) {}
 
   // Adds the message's submessages to the corpus from which replacements are drawn.
-  void learn(const pb::PeerMessage& message);
+  void add_to_corpus(const pb::PeerMessage& message);
   // Sets the IDs of pending operations. A mutated `op` field sometimes takes one of these values.
   void set_operations(std::vector<uint64_t> operations) { operations_ = std::move(operations); }
 
   // Applies one to three mutations. Returns false if the result no longer parses.
   bool mutate(pb::PeerMessage* message);
 
-  Chooser& choose() { return choose_; }
+  Chooser& chooser() { return chooser_; }
 
  private:
   using Message = google::protobuf::Message;
   using Field = google::protobuf::FieldDescriptor;
 
   bool flip_bytes(pb::PeerMessage* message);
-  void change_field(Message* message);
-  void change_part(Message* message, const Field* field);
-  void change_list(Message* message, const Field* field);
+  void mutate_field(Message* message);
+  void mutate_submessage(Message* message, const Field* field);
+  void mutate_list(Message* message, const Field* field);
   void grow_list(Message* message, const Field* field, size_t by);
   void set_number(Message* message, const Field* field, int index);
-  uint64_t number(const Field* field, uint64_t before);
-  std::string bytes(std::string before);
-  const Message* known_part(const google::protobuf::Descriptor* type);
+  uint64_t mutated_number(const Field* field, uint64_t before);
+  std::string mutated_bytes(std::string before);
+  const Message* pick_from_corpus(const google::protobuf::Descriptor* type);
 
-  Chooser choose_;
+  Chooser chooser_;
   std::vector<uint64_t> operations_;
-  std::map<std::string, std::vector<std::unique_ptr<Message>>> parts_;  // the corpus, by type name
+  std::map<std::string, std::vector<std::unique_ptr<Message>>> corpus_;  // the corpus, by type name
 };
 
 }  // namespace vordb::sim

@@ -21,25 +21,25 @@ namespace shard_copy_test {
 
 using namespace vordb;
 using vordb::sim::Chooser;
-using vordb::sim::ClusterLab;
+using vordb::sim::ClusterHarness;
 using vordb::sim::digest_of;
 using vordb::sim::MemoryDisk;
 
 namespace {
 
 // The side effects of a shard, in order.
-using Deeds = std::vector<std::pair<char, uint64_t>>;
+using Effects = std::vector<std::pair<char, uint64_t>>;
 
 class RecordingDisk : public MemoryDisk {
  public:
-  Deeds deeds;
+  Effects effects;
 
   void commit(ActorId actor, OpId op, Batch batch) override {
-    deeds.emplace_back('w', digest_of(batch.rep()) + op);
+    effects.emplace_back('w', digest_of(batch.rep()) + op);
     MemoryDisk::commit(actor, op, std::move(batch));
   }
   std::optional<ReadResult> read(ActorId actor, OpId op, const ReadRequest& request) override {
-    deeds.emplace_back('r', digest_of(request.begin + '/' + request.end) + op);
+    effects.emplace_back('r', digest_of(request.begin + '/' + request.end) + op);
     return MemoryDisk::read(actor, op, request);
   }
 };
@@ -69,7 +69,7 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     request.client = ++clients_;
     shard.submit(std::move(request), env);
   }
-  void pass(uint64_t ms) { now_ms_ += ms; }
+  void advance(uint64_t ms) { now_ms_ += ms; }
   void tick() {
     Env env = interfaces();
     shard.tick(env);
@@ -78,35 +78,35 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     Env env = interfaces();
     shard.end_turn(env);
   }
-  void one_durable() {
+  void make_one_durable() {
     Env env = interfaces();
     if (disk.pending() > 0) shard.on_disk(disk.make_durable(), env);
   }
-  void reads_arrive() {
+  void complete_reads() {
     Env env = interfaces();
     for (DiskEvent& event : disk.take_reads()) shard.on_disk(std::move(event), env);
   }
 
   uint64_t wall_ms() override { return now_ms_; }
   uint64_t monotonic_us() override { return now_ms_ * 1000; }
-  uint64_t next() override { return chance_ += 0x9e3779b97f4a7c15; }
+  uint64_t next() override { return random_state_ += 0x9e3779b97f4a7c15; }
   void send(NodeNumber to, const pb::PeerMessage& message) override {
-    disk.deeds.emplace_back('p', digest_of(message.SerializeAsString()) + to);
+    disk.effects.emplace_back('p', digest_of(message.SerializeAsString()) + to);
   }
   void send_to(std::string_view, const pb::PeerMessage& message) override { send(0, message); }
-  void set_peers(const Peers& peers) override { disk.deeds.emplace_back('c', peers.epoch); }
+  void set_peers(const Peers& peers) override { disk.effects.emplace_back('c', peers.epoch); }
   void send_local(Envelope&& envelope) override {
-    disk.deeds.emplace_back('l', digest_of(envelope.message));
+    disk.effects.emplace_back('l', digest_of(envelope.message));
   }
   void reply(ClientId client, ClientReply&& reply) override {
     std::string text = reply.value + '/' + reply.context + '/' + reply.error.message + '/' +
                        std::to_string(reply.counter);
     for (const std::string& item : reply.items) text += '/' + item;
-    disk.deeds.emplace_back('a', digest_of(text) + uint64_t(reply.kind) + client);
+    disk.effects.emplace_back('a', digest_of(text) + uint64_t(reply.kind) + client);
   }
   void reply_to_operator(ClusterChangeReply&&) override {}
   void received(ActorKind kind, uint8_t tag) override {
-    disk.deeds.emplace_back('e', uint64_t(kind) << 8 | tag);
+    disk.effects.emplace_back('e', uint64_t(kind) << 8 | tag);
   }
   void sent(ActorKind, uint8_t) override {}
   void transition(ActorKind, uint8_t) override {}
@@ -118,93 +118,94 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
 
  private:
   uint64_t now_ms_ = 1'700'000'000'000;
-  uint64_t chance_ = 0;
+  uint64_t random_state_ = 0;
   ClientId clients_ = 0;
 };
 
-ClientRequest random_request(Chooser& choose) {
-  constexpr Operation kOperationsAsked[] = {
+ClientRequest random_request(Chooser& chooser) {
+  constexpr Operation kOperationMix[] = {
       Operation::kPut,         Operation::kPut,          Operation::kGet,
       Operation::kGet,         Operation::kDelete,       Operation::kSetAdd,
       Operation::kSetAdd,      Operation::kSetRemove,    Operation::kSetMembers,
       Operation::kListKeys,    Operation::kCounterValue, Operation::kCounterIncrement,
       Operation::kCreateBucket};
   ClientRequest request;
-  request.operation = kOperationsAsked[choose.below(std::size(kOperationsAsked))];
-  request.connection = 1 + choose.below(2);
-  request.key = "k" + std::to_string(choose.below(12));
-  request.value = std::string(choose.below(200), char('a' + choose.below(20)));
-  request.elements = {"e" + std::to_string(choose.below(6))};
-  request.config.name = "b" + std::to_string(choose.below(100));
-  request.config.ttl_seconds = choose.below(2);
-  if (request.operation == Operation::kPut && choose.chance(300'000)) request.bucket = "b0";
+  request.operation = kOperationMix[chooser.below(std::size(kOperationMix))];
+  request.connection = 1 + chooser.below(2);
+  request.key = "k" + std::to_string(chooser.below(12));
+  request.value = std::string(chooser.below(200), char('a' + chooser.below(20)));
+  request.elements = {"e" + std::to_string(chooser.below(6))};
+  request.config.name = "b" + std::to_string(chooser.below(100));
+  request.config.ttl_seconds = chooser.below(2);
+  if (request.operation == Operation::kPut && chooser.chance(300'000)) request.bucket = "b0";
   if (request.operation == Operation::kListKeys)
     request.bucket = row_of(BucketType::kLww).default_bucket;
   return request;
 }
 
 // Applies the same random event to each machine.
-void happen(Chooser& choose, std::vector<Machine*> machines) {
-  const uint64_t kind = choose.below(10);
-  const ClientRequest request = random_request(choose);
-  const uint64_t ms = choose.below(100);
+void apply_random_event(Chooser& chooser, std::vector<Machine*> machines) {
+  const uint64_t kind = chooser.below(10);
+  const ClientRequest request = random_request(chooser);
+  const uint64_t ms = chooser.below(100);
   for (Machine* machine : machines) {
     if (kind < 4) machine->submit(request);
-    if (kind == 4) machine->pass(ms);
+    if (kind == 4) machine->advance(ms);
     if (kind == 5) machine->tick();
     if (kind == 6) machine->end_turn();
-    if (kind == 7 || kind == 8) machine->one_durable();
-    if (kind == 9) machine->reads_arrive();
+    if (kind == 7 || kind == 8) machine->make_one_durable();
+    if (kind == 9) machine->complete_reads();
   }
 }
 
-bool same(const Machine& a, const Machine& b) {
-  const ShardFigures x = a.shard.figures(0);
-  const ShardFigures y = b.shard.figures(0);
-  return a.shard == b.shard && a.disk.deeds == b.disk.deeds &&
+bool are_equal(const Machine& a, const Machine& b) {
+  const ShardStats x = a.shard.stats(0);
+  const ShardStats y = b.shard.stats(0);
+  return a.shard == b.shard && a.disk.effects == b.disk.effects &&
          a.disk.records() == b.disk.records() && x.cache_hits == y.cache_hits &&
          x.cache_misses == y.cache_misses && x.cache_bytes == y.cache_bytes &&
-         a.shard.idle() == b.shard.idle() && a.shard.turn_has_work() == b.shard.turn_has_work();
+         a.shard.is_idle() == b.shard.is_idle() &&
+         a.shard.turn_has_work() == b.shard.turn_has_work();
 }
 
 }  // namespace
 
 TEST_CASE("a copy of a shard behaves exactly like the original") {
-  size_t deeds = 0;
+  size_t effects = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
-    Chooser choose(seed);
+    Chooser chooser(seed);
     Machine machine;
-    machine.disk.reads_wait = choose.chance(700'000);
-    const uint64_t until = choose.below(300);
-    for (uint64_t i = 0; i < until; ++i) happen(choose, {&machine});
+    machine.disk.async_reads = chooser.chance(700'000);
+    const uint64_t until = chooser.below(300);
+    for (uint64_t i = 0; i < until; ++i) apply_random_event(chooser, {&machine});
     Machine copy = machine;
     const Machine before = machine;
     const auto fingerprint = before.shard.fingerprint();
-    deeds -= machine.disk.deeds.size();
+    effects -= machine.disk.effects.size();
     for (int i = 0; i < 200; ++i) {
-      happen(choose, {&machine, &copy});
-      REQUIRE(same(machine, copy));
+      apply_random_event(chooser, {&machine, &copy});
+      REQUIRE(are_equal(machine, copy));
       REQUIRE(before.shard.fingerprint() == fingerprint);
     }
-    deeds += machine.disk.deeds.size();
+    effects += machine.disk.effects.size();
 
     // Copies of an old state also behave identically.
     Machine again = before;
     Machine twin = before;
-    for (int i = 0; i < 50; ++i) happen(choose, {&again, &twin});
-    CHECK(same(again, twin));
+    for (int i = 0; i < 50; ++i) apply_random_event(chooser, {&again, &twin});
+    CHECK(are_equal(again, twin));
     CHECK(before.shard.fingerprint() == fingerprint);
   }
-  CHECK(deeds > 10'000);
+  CHECK(effects > 10'000);
 }
 
 TEST_CASE("two copies of a shard are independent") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
-    Chooser choose(seed);
+    Chooser chooser(seed);
     Machine machine;
-    for (int i = 0; i < 100; ++i) happen(choose, {&machine});
+    for (int i = 0; i < 100; ++i) apply_random_event(chooser, {&machine});
     Machine copy = machine;
     const Machine before = machine;
     ClientRequest put;
@@ -217,13 +218,13 @@ TEST_CASE("two copies of a shard are independent") {
     machine.end_turn();
     copy.end_turn();
     CHECK_FALSE(machine.shard.fingerprint() == copy.shard.fingerprint());
-    CHECK_FALSE(machine.disk.deeds == copy.disk.deeds);
+    CHECK_FALSE(machine.disk.effects == copy.disk.effects);
     CHECK_FALSE(machine.shard.fingerprint() == before.shard.fingerprint());
     // Assignment replaces the entire state.
     copy = machine;
-    CHECK(same(copy, machine));
+    CHECK(are_equal(copy, machine));
     machine = before;
-    CHECK(same(machine, before));
+    CHECK(are_equal(machine, before));
   }
 }
 
@@ -237,31 +238,31 @@ std::pair<std::vector<uint64_t>, std::vector<std::pair<uint64_t, uint64_t>>> clu
     Shard shard;
     std::pair<uint64_t, uint64_t> fingerprint;
   };
-  Chooser choose(1);
-  ClusterLab lab;
+  Chooser chooser(1);
+  ClusterHarness harness;
   std::deque<Kept> kept;
   for (int step = 0; step < 300; ++step) {
-    if (step % 40 == 0 && lab.nodes() < 3) lab.add();
-    const size_t node = choose.below(lab.nodes());
-    lab.submit(node, random_request(choose));
-    if (choose.chance(500'000)) lab.run_for(kTickMs);
-    const size_t at = choose.below(lab.nodes());
-    const uint16_t index = uint16_t(choose.below(ClusterLab::kShards));
+    if (step % 40 == 0 && harness.nodes() < 3) harness.add_node();
+    const size_t node = chooser.below(harness.nodes());
+    harness.submit(node, random_request(chooser));
+    if (chooser.chance(500'000)) harness.run_for(kTickMs);
+    const size_t at = chooser.below(harness.nodes());
+    const uint16_t index = uint16_t(chooser.below(ClusterHarness::kShards));
     if (!copying) continue;
-    Shard copy = lab.shard(at, index);
-    std::swap(copy, lab.shard(at, index));
-    kept.push_back({std::move(copy), lab.shard(at, index).fingerprint()});
+    Shard copy = harness.shard(at, index);
+    std::swap(copy, harness.shard(at, index));
+    kept.push_back({std::move(copy), harness.shard(at, index).fingerprint()});
     if (kept.size() < 8) continue;
     CHECK(kept.front().shard.fingerprint() == kept.front().fingerprint);
     kept.pop_front();
   }
-  lab.run_for(20'000);
+  harness.run_for(20'000);
   std::vector<uint64_t> sent;
-  for (const ClusterLab::Sent& message : lab.sent) sent.push_back(digest_of(message.bytes));
+  for (const ClusterHarness::Sent& message : harness.sent) sent.push_back(digest_of(message.bytes));
   std::vector<std::pair<uint64_t, uint64_t>> fingerprints;
-  for (size_t node = 0; node < lab.nodes(); ++node) {
-    for (uint16_t index = 0; index < ClusterLab::kShards; ++index) {
-      fingerprints.push_back(lab.shard(node, index).fingerprint());
+  for (size_t node = 0; node < harness.nodes(); ++node) {
+    for (uint16_t index = 0; index < ClusterHarness::kShards; ++index) {
+      fingerprints.push_back(harness.shard(node, index).fingerprint());
     }
   }
   return {std::move(sent), std::move(fingerprints)};

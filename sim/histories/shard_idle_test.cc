@@ -16,7 +16,7 @@
 namespace shard_idle_test {
 
 using namespace vordb;
-using vordb::sim::ClusterLab;
+using vordb::sim::ClusterHarness;
 using Kind = ClientReply::Kind;
 
 namespace {
@@ -28,32 +28,32 @@ constexpr uint64_t kLaterMs = 2'000'000'000'000;  // later than any time in thes
 struct Idle {
   explicit Idle(size_t nodes = kNodes) {
     const NodeOptions defaults;
-    lab.options.ring_size = defaults.ring_size;
-    lab.options.sync_interval_ms = defaults.sync_interval_ms;
-    lab.options.ring_gossip_interval_ms = defaults.ring_gossip_interval_ms;
-    lab.options.ttl_sweep_interval_ms = defaults.ttl_sweep_interval_ms;
-    for (size_t i = 0; i < nodes; ++i) lab.add();
-    lab.run_for(30'000);
-    REQUIRE(lab.shard(0).configuration()->members.size() == nodes);
+    harness.options.ring_size = defaults.ring_size;
+    harness.options.sync_interval_ms = defaults.sync_interval_ms;
+    harness.options.ring_gossip_interval_ms = defaults.ring_gossip_interval_ms;
+    harness.options.ttl_sweep_interval_ms = defaults.ttl_sweep_interval_ms;
+    for (size_t i = 0; i < nodes; ++i) harness.add_node();
+    harness.run_for(30'000);
+    REQUIRE(harness.shard(0).configuration()->members.size() == nodes);
   }
 
-  void ask(size_t node, Operation operation, const std::string& key, const char* bucket = "") {
+  void execute(size_t node, Operation operation, const std::string& key, const char* bucket = "") {
     ClientRequest request;
     request.bucket = bucket;
     request.operation = operation;
     request.key = key;
     request.value = "value";
-    const ClientReply* reply = lab.ask(node, request);
+    const ClientReply* reply = harness.execute(node, request);
     REQUIRE(reply);
     REQUIRE(reply->kind != Kind::kError);
   }
 
-  template <typename Figure>
-  uint64_t sum(Figure figure) {
+  template <typename Stat>
+  uint64_t sum(Stat stat) {
     uint64_t sum = 0;
-    for (size_t node = 0; node < lab.nodes(); ++node) {
-      for (uint16_t shard = 0; shard < ClusterLab::kShards; ++shard) {
-        sum += lab.shard(node, shard).figures(kLaterMs).*figure;
+    for (size_t node = 0; node < harness.nodes(); ++node) {
+      for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard) {
+        sum += harness.shard(node, shard).stats(kLaterMs).*stat;
       }
     }
     return sum;
@@ -63,19 +63,19 @@ struct Idle {
   LagHistogram convergence() {
     LagHistogram sum;
     for (size_t node = 0; node < kNodes; ++node) {
-      for (uint16_t shard = 0; shard < ClusterLab::kShards; ++shard)
-        sum.add(lab.shard(node, shard).figures(kLaterMs).convergence);
+      for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard)
+        sum.add(harness.shard(node, shard).stats(kLaterMs).convergence);
     }
     return sum;
   }
 
   uint64_t bytes_sent() const {
     uint64_t bytes = 0;
-    for (const ClusterLab::Sent& sent : lab.sent) bytes += sent.bytes.size();
+    for (const ClusterHarness::Sent& sent : harness.sent) bytes += sent.bytes.size();
     return bytes;
   }
 
-  ClusterLab lab;
+  ClusterHarness harness;
 };
 
 }  // namespace
@@ -83,82 +83,84 @@ struct Idle {
 TEST_CASE("idle: three nodes commit nothing and each send less than 2 KB per second") {
   Idle idle;
   for (int key = 0; key < 40; ++key) {
-    idle.ask(size_t(key) % kNodes, Operation::kPut, "k" + std::to_string(key));
+    idle.execute(size_t(key) % kNodes, Operation::kPut, "k" + std::to_string(key));
   }
-  idle.lab.run_for(10'000);
-  const uint64_t commits = idle.sum(&ShardFigures::commits);
+  idle.harness.run_for(10'000);
+  const uint64_t commits = idle.sum(&ShardStats::commits);
   REQUIRE(commits > 0);
   const LagHistogram lags = idle.convergence();
-  const uint64_t followed = std::accumulate(lags.buckets.begin(), lags.buckets.end(), uint64_t{0});
-  CHECK(followed > 20);
-  CHECK(lags.sum_ms < followed * 2500);
-  idle.lab.sent.clear();
-  idle.lab.run_for(120'000);
-  CHECK(idle.sum(&ShardFigures::commits) == commits);
-  CHECK(idle.sum(&ShardFigures::stable_lag_ms) == 0);
-  const uint64_t bytes_a_second = idle.bytes_sent() / kNodes / 120;
-  CHECK(bytes_a_second < 1000);
-  CHECK(bytes_a_second > 10);
+  const uint64_t sampled = std::accumulate(lags.buckets.begin(), lags.buckets.end(), uint64_t{0});
+  CHECK(sampled > 20);
+  CHECK(lags.sum_ms < sampled * 2500);
+  idle.harness.sent.clear();
+  idle.harness.run_for(120'000);
+  CHECK(idle.sum(&ShardStats::commits) == commits);
+  CHECK(idle.sum(&ShardStats::stable_lag_ms) == 0);
+  const uint64_t bytes_per_s = idle.bytes_sent() / kNodes / 120;
+  CHECK(bytes_per_s < 1000);
+  CHECK(bytes_per_s > 10);
 }
 
 TEST_CASE("idle: all owners purge a deleted key and then stop writing") {
   Idle idle;
   for (int key = 0; key < 10; ++key) {
     const std::string name = "k" + std::to_string(key);
-    idle.ask(0, Operation::kPut, name);
-    idle.ask(1, Operation::kDelete, name);
+    idle.execute(0, Operation::kPut, name);
+    idle.execute(1, Operation::kDelete, name);
   }
-  CHECK(idle.sum(&ShardFigures::keys_purged) == 0);
-  idle.lab.run_for(65'000);
-  CHECK(idle.sum(&ShardFigures::due_entries) == 10 * kNodes);
-  idle.lab.run_for(65'000);
-  CHECK(idle.sum(&ShardFigures::keys_purged) == 10 * kNodes);
-  idle.lab.run_for(65'000);
-  CHECK(idle.sum(&ShardFigures::due_entries) == 0);
-  const uint64_t commits = idle.sum(&ShardFigures::commits);
-  idle.lab.run_for(120'000);
-  CHECK(idle.sum(&ShardFigures::commits) == commits);
+  CHECK(idle.sum(&ShardStats::keys_purged) == 0);
+  idle.harness.run_for(65'000);
+  CHECK(idle.sum(&ShardStats::due_entries) == 10 * kNodes);
+  idle.harness.run_for(65'000);
+  CHECK(idle.sum(&ShardStats::keys_purged) == 10 * kNodes);
+  idle.harness.run_for(65'000);
+  CHECK(idle.sum(&ShardStats::due_entries) == 0);
+  const uint64_t commits = idle.sum(&ShardStats::commits);
+  idle.harness.run_for(120'000);
+  CHECK(idle.sum(&ShardStats::commits) == commits);
 }
 
 // Counters are purged based on the stable time of all their owners.
 TEST_CASE("idle: an unreachable owner delays garbage collection only in its own partitions") {
   Idle idle(kNodes + 1);
-  ClusterLab& lab = idle.lab;
-  const NodeNumber away = lab.number(kNodes);
-  const Configuration& configuration = *lab.shard(0).configuration();
-  std::vector<std::string> of_others;
-  for (int key = 0; of_others.size() < 5; ++key) {
+  ClusterHarness& harness = idle.harness;
+  const NodeNumber unreachable = harness.number(kNodes);
+  const Configuration& configuration = *harness.shard(0).configuration();
+  std::vector<std::string> unaffected_keys;
+  for (int key = 0; unaffected_keys.size() < 5; ++key) {
     const std::string name = "k" + std::to_string(key);
     const uint64_t hash = cluster::ring_hash(default_bucket(BucketType::kPnCounter), name);
     const uint16_t partition = cluster::partition_of(hash, configuration.ring_size);
     const auto owners = configuration.owners(PlacementId{3, partition});
-    if (std::find(owners.begin(), owners.end(), away) != owners.end()) continue;
-    of_others.push_back(name);
-    idle.ask(0, Operation::kCounterIncrement, name);
+    if (std::find(owners.begin(), owners.end(), unreachable) != owners.end()) continue;
+    unaffected_keys.push_back(name);
+    idle.execute(0, Operation::kCounterIncrement, name);
   }
-  lab.loses = [&](const pb::PeerMessage& message) {
-    return message.from_node() == away && !message.has_cluster_message();
+  harness.drop_filter = [&](const pb::PeerMessage& message) {
+    return message.from_node() == unreachable && !message.has_cluster_message();
   };
   const char* bucket = row_of(BucketType::kPnCounter).default_bucket;
-  for (const std::string& name : of_others) idle.ask(0, Operation::kDelete, name, bucket);
-  lab.run_for(200'000);
-  CHECK(idle.sum(&ShardFigures::keys_purged) == of_others.size() * kNodes);
+  for (const std::string& name : unaffected_keys) idle.execute(0, Operation::kDelete, name, bucket);
+  harness.run_for(200'000);
+  CHECK(idle.sum(&ShardStats::keys_purged) == unaffected_keys.size() * kNodes);
 }
 
 // Idle digests are five seconds apart, so end the message loss at each offset within that period.
 TEST_CASE("idle: a lost update is retransmitted promptly because the owners disagree") {
-  for (const uint64_t away_ms : {30'000, 31'000, 32'000, 33'000, 34'000}) {
-    CAPTURE(away_ms);
+  for (const uint64_t outage_ms : {30'000, 31'000, 32'000, 33'000, 34'000}) {
+    CAPTURE(outage_ms);
     Idle idle;
-    idle.lab.run_for(10'000);
+    idle.harness.run_for(10'000);
     // Drop the mutation and all later announcements.
-    idle.lab.loses = [](const pb::PeerMessage& message) { return !message.has_cluster_message(); };
-    idle.ask(0, Operation::kPut, "k");
-    idle.lab.run_for(away_ms);
-    CHECK(idle.sum(&ShardFigures::unacknowledged_dots) > 0);
-    idle.lab.loses = nullptr;
-    idle.lab.run_for(2500);
-    CHECK(idle.sum(&ShardFigures::unacknowledged_dots) == 0);
+    idle.harness.drop_filter = [](const pb::PeerMessage& message) {
+      return !message.has_cluster_message();
+    };
+    idle.execute(0, Operation::kPut, "k");
+    idle.harness.run_for(outage_ms);
+    CHECK(idle.sum(&ShardStats::unacknowledged_dots) > 0);
+    idle.harness.drop_filter = nullptr;
+    idle.harness.run_for(2500);
+    CHECK(idle.sum(&ShardStats::unacknowledged_dots) == 0);
   }
 }
 
@@ -166,13 +168,13 @@ TEST_CASE("idle: a lost update is retransmitted promptly because the owners disa
 // other owners.
 TEST_CASE("idle: divergence between two owners is detected without any traffic") {
   Idle idle;
-  idle.ask(0, Operation::kPut, "k");
-  idle.lab.run_for(30'000);
-  sim::falsify(idle.lab.disk(1), "value", "eulav");
-  idle.lab.full_sync(0);
-  CHECK(idle.sum(&ShardFigures::scrub_differences) == 0);
-  idle.lab.run_for(15'000);
-  CHECK(idle.sum(&ShardFigures::scrub_differences) == 1);
+  idle.execute(0, Operation::kPut, "k");
+  idle.harness.run_for(30'000);
+  sim::corrupt_register(idle.harness.disk(1), "value", "eulav");
+  idle.harness.full_sync(0);
+  CHECK(idle.sum(&ShardStats::scrub_differences) == 0);
+  idle.harness.run_for(15'000);
+  CHECK(idle.sum(&ShardStats::scrub_differences) == 1);
 }
 
 }  // namespace shard_idle_test

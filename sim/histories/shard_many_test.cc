@@ -13,50 +13,52 @@
 namespace shard_many_test {
 
 using namespace vordb;
-using vordb::sim::ClusterLab;
+using vordb::sim::ClusterHarness;
 
 namespace {
 
-constexpr size_t kFew = 10;
-constexpr uint64_t kSignOfLifeBytes = 85;  // per peer and second
+constexpr size_t kSmallClusterNodes = 10;
+constexpr uint64_t kHeartbeatBytes = 85;  // per peer and second
 
-size_t many() { return vordb::sim::number_from_environment("VORDB_NODES", 30, kFew + 1); }
+size_t large_cluster_nodes() {
+  return vordb::sim::number_from_environment("VORDB_NODES", 30, kSmallClusterNodes + 1);
+}
 
-bool at_rest(ClusterLab& lab) {
-  const Configuration& first = *lab.shard(0).configuration();
-  for (size_t node = 0; node < lab.nodes(); ++node) {
-    if (lab.shard(node).configuration()->epoch != first.epoch) return false;
+bool is_stable(ClusterHarness& harness) {
+  const Configuration& first = *harness.shard(0).configuration();
+  for (size_t node = 0; node < harness.nodes(); ++node) {
+    if (harness.shard(node).configuration()->epoch != first.epoch) return false;
   }
-  return first.members.size() == lab.nodes() &&
+  return first.members.size() == harness.nodes() &&
          std::all_of(first.partitions.begin(), first.partitions.end(),
                      [](const Partition& p) { return p.move == 0 && p.draining.empty(); });
 }
 
-void grow(ClusterLab& lab, size_t nodes) {
-  while (lab.nodes() < nodes) lab.add();
+void grow(ClusterHarness& harness, size_t nodes) {
+  while (harness.nodes() < nodes) harness.add_node();
   uint64_t waited_ms = 0;
-  for (; waited_ms < 120'000 && !at_rest(lab); waited_ms += 1000) lab.run_for(1000);
-  REQUIRE(at_rest(lab));
-  MESSAGE(nodes, " nodes stable after ", waited_ms, " ms, ", lab.shard(0).configuration()->epoch,
-          " configuration log entries");
+  for (; waited_ms < 120'000 && !is_stable(harness); waited_ms += 1000) harness.run_for(1000);
+  REQUIRE(is_stable(harness));
+  MESSAGE(nodes, " nodes stable after ", waited_ms, " ms, ",
+          harness.shard(0).configuration()->epoch, " configuration log entries");
 }
 
-uint64_t idle_bytes_a_second(ClusterLab& lab) {
-  lab.run_for(5'000);
-  lab.sent.clear();
-  lab.run_for(10'000);
+uint64_t idle_bytes_per_s(ClusterHarness& harness) {
+  harness.run_for(5'000);
+  harness.sent.clear();
+  harness.run_for(10'000);
   uint64_t bytes = 0;
-  for (const ClusterLab::Sent& sent : lab.sent) bytes += sent.bytes.size();
-  lab.sent.clear();
-  return bytes / lab.nodes() / 10;
+  for (const ClusterHarness::Sent& sent : harness.sent) bytes += sent.bytes.size();
+  harness.sent.clear();
+  return bytes / harness.nodes() / 10;
 }
 
-ClientReply::Kind ask(ClusterLab& lab, size_t node, Operation operation, int key) {
+ClientReply::Kind execute(ClusterHarness& harness, size_t node, Operation operation, int key) {
   ClientRequest request;
   request.operation = operation;
   request.key = "k" + std::to_string(key);
   request.value = "v";
-  const ClientReply* reply = lab.ask(node, request);
+  const ClientReply* reply = harness.execute(node, request);
   REQUIRE(reply);
   return reply->kind;
 }
@@ -64,23 +66,23 @@ ClientReply::Kind ask(ClusterLab& lab, size_t node, Operation operation, int key
 }  // namespace
 
 TEST_CASE("many nodes: they converge and serve, and only heartbeats add to the idle traffic") {
-  ClusterLab lab;
+  ClusterHarness harness;
   const NodeOptions defaults;
-  lab.options.ring_size = defaults.ring_size;
-  lab.options.sync_interval_ms = defaults.sync_interval_ms;
-  lab.options.ring_gossip_interval_ms = defaults.ring_gossip_interval_ms;
-  lab.options.ttl_sweep_interval_ms = defaults.ttl_sweep_interval_ms;
-  grow(lab, kFew);
-  const uint64_t few = idle_bytes_a_second(lab);
-  grow(lab, many());
-  const uint64_t idle = idle_bytes_a_second(lab);
-  MESSAGE("idle bytes per second per node: ", few, " at cluster size ", kFew, ", ", idle,
-          " at cluster size ", lab.nodes());
-  CHECK(few > 0);
-  CHECK(idle < few + kSignOfLifeBytes * (lab.nodes() - kFew));
-  for (size_t node = 0; node < lab.nodes(); ++node) {
-    CHECK(ask(lab, node, Operation::kPut, int(node)) == ClientReply::Kind::kOk);
-    CHECK(ask(lab, lab.nodes() - 1 - node, Operation::kGet, int(node)) ==
+  harness.options.ring_size = defaults.ring_size;
+  harness.options.sync_interval_ms = defaults.sync_interval_ms;
+  harness.options.ring_gossip_interval_ms = defaults.ring_gossip_interval_ms;
+  harness.options.ttl_sweep_interval_ms = defaults.ttl_sweep_interval_ms;
+  grow(harness, kSmallClusterNodes);
+  const uint64_t baseline = idle_bytes_per_s(harness);
+  grow(harness, large_cluster_nodes());
+  const uint64_t idle = idle_bytes_per_s(harness);
+  MESSAGE("idle bytes per second per node: ", baseline, " at cluster size ", kSmallClusterNodes,
+          ", ", idle, " at cluster size ", harness.nodes());
+  CHECK(baseline > 0);
+  CHECK(idle < baseline + kHeartbeatBytes * (harness.nodes() - kSmallClusterNodes));
+  for (size_t node = 0; node < harness.nodes(); ++node) {
+    CHECK(execute(harness, node, Operation::kPut, int(node)) == ClientReply::Kind::kOk);
+    CHECK(execute(harness, harness.nodes() - 1 - node, Operation::kGet, int(node)) ==
           ClientReply::Kind::kValue);
   }
 }

@@ -12,7 +12,7 @@
 namespace shard_storm_test {
 
 using namespace vordb;
-using vordb::sim::ClusterLab;
+using vordb::sim::ClusterHarness;
 
 namespace {
 
@@ -25,10 +25,10 @@ bool carries_data(const pb::PeerMessage& message) {
 
 struct Storm {
   Storm() {
-    lab.options.ring_size = 64;
-    for (int i = 0; i < 3; ++i) lab.add();
-    lab.run_for(20'000);
-    REQUIRE(lab.shard(0).configuration()->members.size() == 3);
+    harness.options.ring_size = 64;
+    for (int i = 0; i < 3; ++i) harness.add_node();
+    harness.run_for(20'000);
+    REQUIRE(harness.shard(0).configuration()->members.size() == 3);
   }
 
   // Each node coordinates a third of the writes.
@@ -38,7 +38,7 @@ struct Storm {
       request.operation = Operation::kPut;
       request.key = "k" + std::to_string(key);
       request.value = std::string(100, 'v');
-      const ClientReply* reply = lab.ask(size_t(key) % 3, request);
+      const ClientReply* reply = harness.execute(size_t(key) % 3, request);
       REQUIRE(reply);
       REQUIRE(reply->kind == ClientReply::Kind::kOk);
     }
@@ -47,7 +47,7 @@ struct Storm {
   // The size of all messages that carried entries since `sent` was cleared.
   uint64_t data_bytes() const {
     uint64_t bytes = 0;
-    for (const ClusterLab::Sent& sent : lab.sent) {
+    for (const ClusterHarness::Sent& sent : harness.sent) {
       pb::PeerMessage message;
       REQUIRE(message.ParseFromString(sent.bytes));
       if (carries_data(message)) bytes += sent.bytes.size();
@@ -55,7 +55,7 @@ struct Storm {
     return bytes;
   }
 
-  ClusterLab lab;
+  ClusterHarness harness;
 };
 
 }  // namespace
@@ -63,28 +63,28 @@ struct Storm {
 TEST_CASE("storm: nodes that all restart at once exchange no data") {
   Storm storm;
   storm.write();
-  storm.lab.run_for(5'000);
+  storm.harness.run_for(5'000);
   CHECK(storm.data_bytes() > 0);
-  storm.lab.sent.clear();
-  for (size_t node = 0; node < 3; ++node) REQUIRE(storm.lab.restart(node).ok());
-  storm.lab.run_for(20'000);
-  CHECK(storm.lab.sent.size() > 0);
+  storm.harness.sent.clear();
+  for (size_t node = 0; node < 3; ++node) REQUIRE(storm.harness.restart(node).ok());
+  storm.harness.run_for(20'000);
+  CHECK(storm.harness.sent.size() > 0);
   CHECK(storm.data_bytes() == 0);
 }
 
 TEST_CASE("storm: owners that all miss writes receive each about once") {
   Storm quiet;
-  quiet.lab.sent.clear();
+  quiet.harness.sent.clear();
   quiet.write();
-  quiet.lab.run_for(5'000);
+  quiet.harness.run_for(5'000);
 
   Storm storm;
-  storm.lab.loses = carries_data;
+  storm.harness.drop_filter = carries_data;
   storm.write();
-  storm.lab.loses = nullptr;
-  storm.lab.sent.clear();
-  storm.lab.run_for(20'000);
-  const uint64_t unacknowledged = storm.lab.shard(0).figures(0).unacknowledged_dots;
+  storm.harness.drop_filter = nullptr;
+  storm.harness.sent.clear();
+  storm.harness.run_for(20'000);
+  const uint64_t unacknowledged = storm.harness.shard(0).stats(0).unacknowledged_dots;
   CHECK(unacknowledged == 0);
   CHECK(storm.data_bytes() > quiet.data_bytes() / 2);
   CHECK(storm.data_bytes() < quiet.data_bytes() * 3 / 2);
@@ -93,22 +93,22 @@ TEST_CASE("storm: owners that all miss writes receive each about once") {
 TEST_CASE("storm: a shard receives eight snapshots at a time") {
   Storm storm;
   storm.write();
-  storm.lab.run_for(20'000);  // the dot logs are truncated, so gossip cannot send this data
-  storm.lab.options.handoff_bytes_per_s = 20'000;
-  storm.lab.add();
-  uint64_t most = 0;
+  storm.harness.run_for(20'000);  // the dot logs are truncated, so gossip cannot send this data
+  storm.harness.options.handoff_bytes_per_s = 20'000;
+  storm.harness.add_node();
+  uint64_t peak = 0;
   uint64_t received = 0;
   for (int passed_ms = 0; passed_ms < 30'000; passed_ms += 100) {
-    storm.lab.run_for(100);
-    for (uint16_t shard = 0; shard < ClusterLab::kShards; ++shard) {
-      const ShardFigures figures = storm.lab.shard(3, shard).figures(0);
-      most = std::max(most, figures.fetching_vnodes);
-      received = std::max(received, figures.handoff_received_entries);
+    storm.harness.run_for(100);
+    for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard) {
+      const ShardStats stats = storm.harness.shard(3, shard).stats(0);
+      peak = std::max(peak, stats.fetching_vnodes);
+      received = std::max(received, stats.handoff_received_entries);
     }
   }
-  CHECK(most == 8);
+  CHECK(peak == 8);
   CHECK(received > 0);
-  const Configuration& configuration = *storm.lab.shard(0).configuration();
+  const Configuration& configuration = *storm.harness.shard(0).configuration();
   CHECK(std::all_of(configuration.partitions.begin(), configuration.partitions.end(),
                     [](const Partition& p) { return p.move == 0 && p.draining.empty(); }));
 }

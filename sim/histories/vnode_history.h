@@ -19,20 +19,20 @@
 
 namespace vordb::sim {
 
-enum class HistoryAct : uint8_t {
+enum class HistoryAction : uint8_t {
   kMutate,
   kSettle,
-  kFlush,         // submits a batch; may make one durable
-  kNetwork,       // delivers, duplicates or drops a message
-  kPart,          // removes one entry from an in-flight message
-  kPass,          // advances time briefly and ticks one owner
-  kPassTtl,       // advances time past the TTL
-  kStepClock,     // steps one owner's clock by seconds
-  kStepClockFar,  // steps it by up to an hour
-  kRestart,       // may lose pending batches
+  kFlush,           // submits a batch; may make one durable
+  kNetwork,         // delivers, duplicates or drops a message
+  kDropEntry,       // removes one entry from an in-flight message
+  kAdvance,         // advances time briefly and ticks one owner
+  kAdvancePastTtl,  // advances time past the TTL
+  kStepClock,       // steps one owner's clock by seconds
+  kStepClockFar,    // steps it by up to an hour
+  kRestart,         // may lose pending batches
   kRepair,
-  kMeet,         // all owners synchronize and collect garbage
-  kMeetWithout,  // likewise, but one misses messages or has a slow disk
+  kSync,             // all owners synchronize and collect garbage
+  kSyncWithLaggard,  // likewise, but one misses messages or has a slow disk
   kSweep,
   kPurge,       // one owner sweeps once all its writes are durable
   kPurgeAlone,  // likewise, repeatedly, while the others do not
@@ -40,17 +40,17 @@ enum class HistoryAct : uint8_t {
   kFailReads,
   kWipe,     // only if both other owners are healthy
   kWipeTwo,  // only if the third owner is healthy
-  kCopyDisk,
+  kCloneDisk,
   kRestoreDisk,
   kCreateBucket,
   kDropBucket,
-  kLearn,    // an owner receives the newest configuration
-  kKeep,     // saves a message for late delivery
-  kDeliver,  // delivers a saved message
-  kHostile,  // delivers a saved message, fuzzed, if the receiver has retired its sender
+  kLearnConfig,    // an owner receives the newest configuration
+  kSaveMessage,    // saves a message for late delivery
+  kDeliverSaved,   // delivers a saved message
+  kDeliverFuzzed,  // delivers a saved message, fuzzed, if the receiver has retired its sender
 };
 
-enum class HistorySubject : uint8_t {
+enum class HistoryTarget : uint8_t {
   kRegister,        // never deleted
   kErasedRegister,  // written and deleted
   kSet,             // each element is added once and may be removed
@@ -61,35 +61,35 @@ enum class HistorySubject : uint8_t {
   kTtlSet,
   kRenewedSet,  // in a bucket with a TTL; each element is added once
   kTtlCounter,
-  kOwnBucket,  // sets in buckets that are created and dropped
+  kTransientBucket,  // sets in buckets that are created and dropped
 };
 
 struct HistoryProfile {
-  template <typename What>
-  using Weights = std::vector<std::pair<What, uint32_t>>;
+  template <typename Item>
+  using Weights = std::vector<std::pair<Item, uint32_t>>;
 
   const char* name = "";
-  Weights<HistoryAct> acts;
-  Weights<HistorySubject> subjects;
+  Weights<HistoryAction> actions;
+  Weights<HistoryTarget> targets;
 
-  template <typename What>
-  static What pick(const Weights<What>& weights, Chooser& choose) {
+  template <typename Item>
+  static Item pick(const Weights<Item>& weights, Chooser& chooser) {
     uint64_t sum = 0;
-    for (const auto& [what, weight] : weights) sum += weight;
-    uint64_t drawn = choose.below(sum);
+    for (const auto& [item, weight] : weights) sum += weight;
+    uint64_t drawn = chooser.below(sum);
     size_t at = 0;
     for (; drawn >= weights[at].second; ++at) drawn -= weights[at].second;
     return weights[at].first;
   }
 
-  bool has(HistoryAct act) const;
+  bool has(HistoryAction action) const;
   bool loses_disks() const;
 };
 
 const std::vector<HistoryProfile>& history_profiles();
 
 // Coverage counters of a history, which reveal a profile that exercises nothing.
-struct HistoryFigures {
+struct HistoryStats {
   uint64_t additions = 0;
   uint64_t lost_packets = 0;
   uint64_t restarts = 0;
@@ -97,7 +97,7 @@ struct HistoryFigures {
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
   uint64_t late = 0;      // saved messages that were delivered
-  uint64_t hostile = 0;   // of those, the fuzzed ones
+  uint64_t fuzzed = 0;    // of those, the fuzzed ones
   uint64_t renewals = 0;  // of expired sets
 };
 
@@ -111,40 +111,40 @@ class VnodeHistory {
   // violation, or an empty string.
   std::string run(uint32_t steps);
 
-  const HistoryFigures& figures() const { return figures_; }
+  const HistoryStats& stats() const { return stats_; }
 
  private:
   static constexpr NodeNumber kOwners = 3;
   static constexpr size_t kDeliveriesMax = 500;  // per all-to-all round
   static constexpr int64_t kHourMs = 3'600'000;
 
-  enum class Hears : uint8_t { kNothing, kAnnouncements, kAll };
-  struct Meeting {
-    NodeNumber apart;
-    Hears hears;
+  enum class Receives : uint8_t { kNothing, kAnnouncements, kAll };
+  struct SyncRound {
+    NodeNumber laggard;
+    Receives receives;
     bool writes_wait = false;  // its disk writes stall
     bool reads_wait = false;
   };
 
-  NodeNumber any_node() { return NodeNumber(1 + choose_.below(kOwners)); }
-  bool whole(NodeNumber node);
-  bool others_whole(NodeNumber node);
+  NodeNumber any_node() { return NodeNumber(1 + chooser_.below(kOwners)); }
+  bool is_healthy(NodeNumber node);
+  bool are_others_healthy(NodeNumber node);
 
   void step(bool mutates);
-  void act(HistoryAct what, NodeNumber at);
-  void network();
-  void lose_an_entry();
+  void perform(HistoryAction action, NodeNumber at);
+  void network_step();
+  void drop_entry();
   void wipe(NodeNumber node);
   void restart(NodeNumber node);
   void repair(NodeNumber from);
-  void deliver_kept(bool hostile);
+  void deliver_saved(bool fuzzed);
   void create_bucket();
   void drop_bucket();
 
   // Lagging owners.
-  void meet_without(NodeNumber apart);
-  void meet(const Meeting& meeting);
-  void fill_from_one(NodeNumber node, NodeNumber giver);
+  void sync_with_laggard(NodeNumber laggard);
+  void run_sync(const SyncRound& round);
+  void rebuild_from(NodeNumber node, NodeNumber source);
   void announce();
   void purge_alone(NodeNumber at);
 
@@ -154,41 +154,41 @@ class VnodeHistory {
   std::set<std::string> known_puts(NodeNumber at);
   void add_new(NodeNumber at, const std::string& key, BucketId bucket);
   void change_busy_set(NodeNumber at, const std::string& key, BucketId bucket);
-  void remove_shown(NodeNumber at, const std::string& key, BucketId bucket);
+  void remove_observed(NodeNumber at, const std::string& key, BucketId bucket);
   void erase_collection(NodeNumber at, const std::string& key, BucketId bucket);
   void renew(NodeNumber at);
   void purge(NodeNumber at);
-  void look(NodeNumber at, const std::string& key, BucketId bucket);
+  void save_context(NodeNumber at, const std::string& key, BucketId bucket);
 
   // Healing and final checks.
   std::string heal();
-  std::string come_to_rest();
-  void go_on();
-  void deliver_all_kept();
-  std::string ended_well();
-  std::string left_behind();
+  std::string converge();
+  void mutate_after_convergence();
+  void deliver_all_saved();
+  std::string check_final_state();
+  std::string find_garbage();
 
   const HistoryProfile& profile_;
-  Chooser choose_;
+  Chooser chooser_;
   const std::shared_ptr<const Knobs> knobs_;
-  VnodeLab lab_;
-  std::unique_ptr<PeerMutations> mutations_;
-  HistoryRecord record_;
-  HistoryFigures figures_;
-  std::vector<VnodeLab::Packet> kept_;
-  struct Copy {
+  VnodeHarness harness_;
+  std::unique_ptr<PeerMessageFuzzer> fuzzer_;
+  HistoryChecker record_;
+  HistoryStats stats_;
+  std::vector<VnodeHarness::Packet> saved_;
+  struct DiskClone {
     NodeNumber node;
     MemoryDisk::Records records;
   };
-  std::vector<Copy> copies_;
+  std::vector<DiskClone> clones_;
   // The causal context of an earlier read, for use in a later removal.
-  struct Look {
+  struct SavedContext {
     std::string key;
     BucketId bucket;
-    VnodeLab::Seen seen;
+    VnodeHarness::TokenPtr seen;
     uint64_t time;
   };
-  std::vector<Look> looks_;
+  std::vector<SavedContext> contexts_;
   // Per element: the value of "q" that the client had observed when it added the element.
   std::map<std::string, std::string> put_before_;
   // Per node: the elements of the renewed set that its current generation has purged.
@@ -197,12 +197,12 @@ class VnodeHistory {
   std::vector<BucketId> dropped_;
   uint64_t serial_ = 0;
   uint32_t bits_ = 0;  // bits used so far; each increment of the reset counter has its own
-  std::string wrong_;
+  std::string error_;
 };
 
 // Runs one history. Returns an empty string on success; otherwise describes the violation in the
 // shortest failing prefix.
-std::string run_history(const HistoryProfile& profile, uint64_t seed, HistoryFigures* figures);
+std::string run_history(const HistoryProfile& profile, uint64_t seed, HistoryStats* stats);
 
 inline constexpr uint32_t kHistorySteps = 250;
 

@@ -7,93 +7,94 @@ namespace vordb::sim {
 
 // Exposes rules that discard state or rely on it too early: the error shows when the laggard
 // resumes.
-void VnodeHistory::meet_without(NodeNumber apart) {
-  const Meeting meeting{.apart = apart,
-                        .hears = Hears(choose_.below(3)),
-                        .writes_wait = choose_.below(2) == 0,
-                        .reads_wait = choose_.below(4) == 0};
-  if (choose_.below(2) == 0) lab_.lose_all();
-  if (choose_.below(4) == 0) {
+void VnodeHistory::sync_with_laggard(NodeNumber laggard) {
+  const SyncRound round{.laggard = laggard,
+                        .receives = Receives(chooser_.below(3)),
+                        .writes_wait = chooser_.below(2) == 0,
+                        .reads_wait = chooser_.below(4) == 0};
+  if (chooser_.below(2) == 0) harness_.drop_packets();
+  if (chooser_.below(4) == 0) {
     // Only the node's next generation can propagate its last mutation.
     const NodeNumber other = any_node();
-    if (choose_.below(2) == 0) {
+    if (chooser_.below(2) == 0) {
       mutate(other);
-      lab_.settle(other);
-      lab_.lose_from(other, 0);
+      harness_.settle(other);
+      harness_.drop_packets_from(other, 0);
     }
     restart(other);
   }
-  if (choose_.below(2) == 0) {
-    mutate(apart);
-    lab_.advance(1 + choose_.below(10));
+  if (chooser_.below(2) == 0) {
+    mutate(laggard);
+    harness_.advance(1 + chooser_.below(10));
     mutate(any_node());
   }
-  if (meeting.reads_wait) lab_.disk(apart).reads_wait = true;
-  meet(meeting);
-  if (choose_.below(4) == 0) {
-    if (choose_.below(2) == 0) lab_.skew(apart, -int64_t(choose_.below(kHourMs)));
-    restart(apart);
-    if (choose_.below(2) == 0) mutate(apart);
+  if (round.reads_wait) harness_.disk(laggard).async_reads = true;
+  run_sync(round);
+  if (chooser_.below(4) == 0) {
+    if (chooser_.below(2) == 0) harness_.skew(laggard, -int64_t(chooser_.below(kHourMs)));
+    restart(laggard);
+    if (chooser_.below(2) == 0) mutate(laggard);
   }
 }
 
-void VnodeHistory::meet(const Meeting& meeting) {
-  const NodeNumber apart = meeting.apart;
-  const auto rest = [&](NodeNumber node) {
-    if (node != apart || !(meeting.writes_wait || meeting.reads_wait)) return lab_.settle(node);
-    lab_.flush(node);
-    while (!meeting.writes_wait && lab_.disk(node).pending() > 0) lab_.make_one_durable(node);
+void VnodeHistory::run_sync(const SyncRound& round) {
+  const NodeNumber laggard = round.laggard;
+  const auto drain = [&](NodeNumber node) {
+    if (node != laggard || !(round.writes_wait || round.reads_wait)) return harness_.settle(node);
+    harness_.flush(node);
+    while (!round.writes_wait && harness_.disk(node).pending() > 0) harness_.make_one_durable(node);
   };
-  for (uint64_t rounds = 1 + choose_.below(4); rounds > 0; --rounds) {
-    lab_.advance(1000);
+  for (uint64_t rounds = 1 + chooser_.below(4); rounds > 0; --rounds) {
+    harness_.advance(1000);
     for (NodeNumber node = 1; node <= kOwners; ++node) {
-      lab_.tick(node);
-      rest(node);
+      harness_.tick(node);
+      drain(node);
     }
     for (size_t left = kDeliveriesMax; left > 0; --left) {
-      if (meeting.hears == Hears::kNothing) lab_.lose_to(apart);
-      if (meeting.hears == Hears::kAnnouncements) lab_.lose_data_to(apart);
-      if (lab_.packets.empty()) break;
-      const NodeNumber to = lab_.packets[0].to;
-      lab_.deliver(0);
-      rest(to);
+      if (round.receives == Receives::kNothing) harness_.drop_packets_to(laggard);
+      if (round.receives == Receives::kAnnouncements) harness_.drop_data_to(laggard);
+      if (harness_.packets.empty()) break;
+      const NodeNumber to = harness_.packets[0].to;
+      harness_.deliver(0);
+      drain(to);
     }
     for (NodeNumber node = 1; node <= kOwners; ++node) {
-      lab_.sweep(node);
-      rest(node);
+      harness_.sweep(node);
+      drain(node);
     }
   }
 }
 
 // A wiped node is rebuilt from a single owner, whose snapshot represents removals only by absence.
 // The third owner, which has missed the removals, then repairs the key on the rebuilt node.
-void VnodeHistory::fill_from_one(NodeNumber node, NodeNumber giver) {
-  const NodeNumber other = NodeNumber(6 - node - giver);
-  const std::string key = choose_.below(2) == 0 ? "s" : "w";
-  for (uint64_t left = 1 + choose_.below(4); left > 0; --left) {
-    remove_shown(giver, key, kDefaultSet);
-    lab_.settle(giver);
+void VnodeHistory::rebuild_from(NodeNumber node, NodeNumber source) {
+  const NodeNumber other = NodeNumber(6 - node - source);
+  const std::string key = chooser_.below(2) == 0 ? "s" : "w";
+  for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
+    remove_observed(source, key, kDefaultSet);
+    harness_.settle(source);
   }
-  lab_.lose_all();
-  lab_.rounds(10, [other](const VnodeLab::Packet& packet, const pb::PeerMessage& message) {
-    return packet.from != other && packet.to != other && message.gossip().keys().empty();
-  });
-  if (!whole(other)) return;
-  lab_.repair(other, node, key, kDefaultSet);
-  if (!lab_.packets.empty()) lab_.deliver(0);
+  harness_.drop_packets();
+  harness_.run_rounds(
+      10, [other](const VnodeHarness::Packet& packet, const pb::PeerMessage& message) {
+        return packet.from != other && packet.to != other && message.gossip().keys().empty();
+      });
+  if (!is_healthy(other)) return;
+  harness_.repair(other, node, key, kDefaultSet);
+  if (!harness_.packets.empty()) harness_.deliver(0);
 }
 
 // Exchanges only announcements (times and clocks) and drops all data.
 void VnodeHistory::announce() {
-  lab_.advance(1000);
-  for (NodeNumber node = 1; node <= kOwners; ++node) lab_.tick(node);
+  harness_.advance(1000);
+  for (NodeNumber node = 1; node <= kOwners; ++node) harness_.tick(node);
   for (;;) {
     for (NodeNumber node = 1; node <= kOwners; ++node) {
-      lab_.settle(node);
-      lab_.lose_data_to(node);
+      harness_.settle(node);
+      harness_.drop_data_to(node);
     }
-    if (lab_.packets.empty()) return;
-    lab_.deliver(0);
+    if (harness_.packets.empty()) return;
+    harness_.deliver(0);
   }
 }
 
@@ -102,29 +103,29 @@ void VnodeHistory::announce() {
 void VnodeHistory::purge_alone(NodeNumber at) {
   const NodeNumber first = NodeNumber(1 + at % kOwners);
   const NodeNumber second = NodeNumber(1 + first % kOwners);
-  const std::string key = choose_.below(2) == 0 ? "t" : "u";
-  const BucketId bucket = VnodeLab::kTtlSet;
+  const std::string key = chooser_.below(2) == 0 ? "t" : "u";
+  const BucketId bucket = VnodeHarness::kTtlSet;
   const auto add = [&](NodeNumber node) {
     add_new(node, key, bucket);
-    lab_.settle(node);
+    harness_.settle(node);
   };
-  if (choose_.below(2) == 0) {
+  if (chooser_.below(2) == 0) {
     add(first);
-    lab_.lose_to(at);
-    lab_.deliver_all_but_to(at);
+    harness_.drop_packets_to(at);
+    harness_.deliver_all_except_to(at);
     add(second);
-    lab_.deliver_all();
+    harness_.deliver_all();
   }
-  if (choose_.below(2) == 0) lab_.quiesce();
-  lab_.advance(VnodeLab::kTtlMs + choose_.below(60'000));
-  for (uint64_t left = 1 + choose_.below(4); left > 0; --left) {
+  if (chooser_.below(2) == 0) harness_.quiesce();
+  harness_.advance(VnodeHarness::kTtlMs + chooser_.below(60'000));
+  for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
     purge(at);
-    if (choose_.below(2) == 0) {
-      lab_.lose_all();
+    if (chooser_.below(2) == 0) {
+      harness_.drop_packets();
       announce();
     }
   }
-  if (profile_.loses_disks() && choose_.below(2) == 0 && others_whole(at)) wipe(at);
+  if (profile_.loses_disks() && chooser_.below(2) == 0 && are_others_healthy(at)) wipe(at);
 }
 
 }  // namespace vordb::sim

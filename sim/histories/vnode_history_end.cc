@@ -15,126 +15,131 @@ constexpr int kRounds = 100;  // with some knobs, a scan advances by one record 
 std::string VnodeHistory::heal() {
   // Once all messages are delivered, only the owner itself can retry work that a failed read
   // aborted.
-  if (choose_.below(4) == 0) lab_.quiesce(1);
+  if (chooser_.below(4) == 0) harness_.quiesce(1);
   for (NodeNumber node = 1; node <= kOwners; ++node) {
-    lab_.disk(node).reads_wait = false;
-    lab_.disk(node).fail_reads = 0;
-    lab_.learn_configuration(node);
-    lab_.settle(node);
+    harness_.disk(node).async_reads = false;
+    harness_.disk(node).fail_reads = 0;
+    harness_.apply_configuration(node);
+    harness_.settle(node);
   }
-  lab_.align_clocks();
-  for (int again = 0; again < (kept_.empty() ? 1 : 2); ++again) {
-    deliver_all_kept();
-    const std::string wrong = come_to_rest();
-    if (!wrong.empty()) return wrong;
+  harness_.align_clocks();
+  for (int pass = 0; pass < (saved_.empty() ? 1 : 2); ++pass) {
+    deliver_all_saved();
+    const std::string error = converge();
+    if (!error.empty()) return error;
   }
-  if (choose_.below(4) == 0) {
-    go_on();
-    const std::string wrong = come_to_rest();
-    if (!wrong.empty()) return wrong;
+  if (chooser_.below(4) == 0) {
+    mutate_after_convergence();
+    const std::string error = converge();
+    if (!error.empty()) return error;
   }
   // The converged state must be stable.
-  lab_.quiesce(1);
-  lab_.sweep_all();
-  return ended_well();
+  harness_.quiesce(1);
+  harness_.sweep_all();
+  return check_final_state();
 }
 
-std::string VnodeHistory::come_to_rest() {
-  lab_.advance(2 * VnodeLab::kTtlMs + 200'000);
-  std::string wrong;
+std::string VnodeHistory::converge() {
+  harness_.advance(2 * VnodeHarness::kTtlMs + 200'000);
+  std::string error;
   for (int round = 0; round < kRounds; ++round) {
-    lab_.quiesce(3);
-    lab_.sweep_all();
-    wrong = ended_well();
-    if (wrong.empty()) break;
+    harness_.quiesce(3);
+    harness_.sweep_all();
+    error = check_final_state();
+    if (error.empty()) break;
   }
-  return wrong;
+  return error;
 }
 
 // Converged owners must also handle later mutations identically.
-void VnodeHistory::go_on() {
-  for (uint64_t left = 2 + choose_.below(4); left > 0; --left) {
+void VnodeHistory::mutate_after_convergence() {
+  for (uint64_t left = 2 + chooser_.below(4); left > 0; --left) {
     const NodeNumber at = any_node();
     mutate(at);
-    lab_.settle(at);
+    harness_.settle(at);
   }
-  while (!lab_.packets.empty()) {
-    const size_t index = choose_.below(lab_.packets.size());
-    const NodeNumber to = lab_.packets[index].to;
-    lab_.disk(to).fail_reads = uint32_t(choose_.below(2));
-    lab_.deliver(index);
-    lab_.settle(to);
-    lab_.disk(to).fail_reads = 0;
+  while (!harness_.packets.empty()) {
+    const size_t index = chooser_.below(harness_.packets.size());
+    const NodeNumber to = harness_.packets[index].to;
+    harness_.disk(to).fail_reads = uint32_t(chooser_.below(2));
+    harness_.deliver(index);
+    harness_.settle(to);
+    harness_.disk(to).fail_reads = 0;
   }
 }
 
 // Delivers the saved messages, including those sent before convergence. The responses are dropped;
 // later rounds retransmit their contents.
-void VnodeHistory::deliver_all_kept() {
-  for (const VnodeLab::Packet& packet : kept_) lab_.packets.push_back(packet);
-  for (size_t left = lab_.packets.size(); left > 0; --left) {
-    const NodeNumber to = lab_.packets[0].to;
-    lab_.deliver(0);
-    if (choose_.below(3) == 0) lab_.settle(to);
+void VnodeHistory::deliver_all_saved() {
+  for (const VnodeHarness::Packet& packet : saved_) harness_.packets.push_back(packet);
+  for (size_t left = harness_.packets.size(); left > 0; --left) {
+    const NodeNumber to = harness_.packets[0].to;
+    harness_.deliver(0);
+    if (chooser_.below(3) == 0) harness_.settle(to);
   }
-  lab_.lose_all();
-  for (NodeNumber node = 1; node <= kOwners; ++node) lab_.settle(node);
+  harness_.drop_packets();
+  for (NodeNumber node = 1; node <= kOwners; ++node) harness_.settle(node);
 }
 
-std::string VnodeHistory::ended_well() {
-  std::string wrong = lab_.difference();
-  for (NodeNumber node = 1; node <= kOwners && !wrong.empty(); ++node) {
-    const size_t left = lab_.vnode(node).unstripped_entries();
+std::string VnodeHistory::check_final_state() {
+  std::string error = harness_.divergence();
+  for (NodeNumber node = 1; node <= kOwners && !error.empty(); ++node) {
+    const size_t left = harness_.vnode(node).unstripped_entries();
     if (left != 0) {
-      wrong += "; node " + std::to_string(node) + " has " + std::to_string(left) +
+      error += "; node " + std::to_string(node) + " has " + std::to_string(left) +
                " entries with an unstripped context";
     }
-    if (!lab_.vnode(node).synced()) wrong += "; node " + std::to_string(node) + " is not synced";
+    if (!harness_.vnode(node).synced())
+      error += "; node " + std::to_string(node) + " is not synced";
   }
-  if (wrong.empty()) wrong = left_behind();
-  if (!wrong.empty()) return wrong;
-  const bool kept = !profile_.loses_disks();
-  const auto acknowledged = [&](OpId op) { return lab_.acknowledged(op); };
+  if (error.empty()) error = find_garbage();
+  if (!error.empty()) return error;
+  const bool no_disk_loss = !profile_.loses_disks();
+  const auto acknowledged = [&](OpId op) { return harness_.acknowledged(op); };
   for (const char* key : {"q", "r"}) {
-    const std::optional<std::string> value = lab_.value(1, key);
-    wrong = record_.wrong_value({kDefaultLww, key}, value ? &*value : nullptr, kept, acknowledged);
-    if (!wrong.empty()) return wrong;
+    const std::optional<std::string> value = harness_.value(1, key);
+    error = record_.check_register({kDefaultLww, key}, value ? &*value : nullptr, no_disk_loss,
+                                   acknowledged);
+    if (!error.empty()) return error;
   }
-  std::vector<HistoryRecord::Key> sets{{kDefaultSet, "s"}, {kDefaultSet, "w"}};
+  std::vector<HistoryChecker::Key> sets{{kDefaultSet, "s"}, {kDefaultSet, "w"}};
   for (const BucketId bucket : buckets_) sets.emplace_back(bucket, "b");
-  for (const HistoryRecord::Key& set : sets) {
-    const std::vector<std::string> members = lab_.members(1, set.second, set.first);
-    wrong = record_.wrong_members(set, {members.begin(), members.end()}, kept, acknowledged);
-    if (!wrong.empty()) return wrong;
+  for (const HistoryChecker::Key& set : sets) {
+    const std::vector<std::string> members = harness_.members(1, set.second, set.first);
+    error = record_.check_set(set, {members.begin(), members.end()}, no_disk_loss, acknowledged);
+    if (!error.empty()) return error;
   }
-  if (!kept) return {};
-  wrong = record_.wrong_total({kDefaultCounter, "c"}, lab_.total(1, "c"), acknowledged);
-  if (!wrong.empty()) return wrong;
-  return record_.wrong_bits({kDefaultCounter, "d"}, lab_.total(1, "d"), acknowledged);
+  if (!no_disk_loss) return {};
+  error =
+      record_.check_counter({kDefaultCounter, "c"}, harness_.counter_value(1, "c"), acknowledged);
+  if (!error.empty()) return error;
+  return record_.check_bit_counter({kDefaultCounter, "d"}, harness_.counter_value(1, "d"),
+                                   acknowledged);
 }
 
 // Describes state that should have been garbage-collected, or returns an empty string.
-std::string VnodeHistory::left_behind() {
+std::string VnodeHistory::find_garbage() {
   for (NodeNumber node = 1; node <= kOwners; ++node) {
-    const std::string who = "node " + std::to_string(node) + ": ";
-    if (!lab_.vnode(node).fenced()) return who + "not fenced";
-    if (!lab_.vnode(node).synced()) return who + "not synced";
-    if (lab_.vnode(node).unstripped_entries() != 0) return who + "unstripped contexts";
-    if (lab_.logged_dots(node) != 0) return who + "dot log is not empty";
+    const std::string prefix = "node " + std::to_string(node) + ": ";
+    if (!harness_.vnode(node).fenced()) return prefix + "not fenced";
+    if (!harness_.vnode(node).synced()) return prefix + "not synced";
+    if (harness_.vnode(node).unstripped_entries() != 0) return prefix + "unstripped contexts";
+    if (harness_.logged_dots(node) != 0) return prefix + "dot log is not empty";
     for (const BucketId bucket :
-         {VnodeLab::kTtlRegister, VnodeLab::kTtlSet, VnodeLab::kTtlCounter}) {
-      if (lab_.entries_of(node, bucket) != 0)
-        return who + "expired entries in bucket " + std::to_string(bucket);
+         {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
+      if (harness_.entries_of(node, bucket) != 0)
+        return prefix + "expired entries in bucket " + std::to_string(bucket);
     }
     for (const BucketId bucket : dropped_) {
-      if (lab_.entries_of(node, bucket) != 0) return who + "entries of a dropped bucket";
+      if (harness_.entries_of(node, bucket) != 0) return prefix + "entries of a dropped bucket";
     }
     size_t values = 0;
-    for (const char* key : {"q", "r"}) values += lab_.value(node, key).has_value();
-    if (lab_.entries_of(node, kDefaultLww) != values) return who + "tombstones remain";
+    for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
+    if (harness_.entries_of(node, kDefaultLww) != values) return prefix + "tombstones remain";
     size_t elements = 0;
-    for (const char* key : {"s", "w"}) elements += lab_.members(node, key).size();
-    if (lab_.entries_of(node, kDefaultSet) != elements) return who + "entries without an element";
+    for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
+    if (harness_.entries_of(node, kDefaultSet) != elements)
+      return prefix + "entries without an element";
   }
   return {};
 }

@@ -5,76 +5,81 @@ namespace vordb::sim {
 
 namespace {
 
-using Act = HistoryAct;
-using Subject = HistorySubject;
-using Acts = HistoryProfile::Weights<HistoryAct>;
-using Subjects = HistoryProfile::Weights<HistorySubject>;
+using Action = HistoryAction;
+using Target = HistoryTarget;
+using Actions = HistoryProfile::Weights<HistoryAction>;
+using Targets = HistoryProfile::Weights<HistoryTarget>;
 
 // The weights common to all profiles, which total about 1000, plus `more`.
-Acts acts(Acts more) {
-  Acts all{{Act::kMutate, 400}, {Act::kSettle, 150}, {Act::kFlush, 50},     {Act::kNetwork, 200},
-           {Act::kPass, 100},   {Act::kPassTtl, 5},  {Act::kStepClock, 17}, {Act::kRestart, 17},
-           {Act::kRepair, 17},  {Act::kSweep, 20},   {Act::kSlowReads, 30}, {Act::kFailReads, 20}};
+Actions actions(Actions more) {
+  Actions all{{Action::kMutate, 400},   {Action::kSettle, 150},   {Action::kFlush, 50},
+              {Action::kNetwork, 200},  {Action::kAdvance, 100},  {Action::kAdvancePastTtl, 5},
+              {Action::kStepClock, 17}, {Action::kRestart, 17},   {Action::kRepair, 17},
+              {Action::kSweep, 20},     {Action::kSlowReads, 30}, {Action::kFailReads, 20}};
   all.insert(all.end(), more.begin(), more.end());
   return all;
 }
 
-Subjects subjects(Subjects more) {
-  Subjects all{{Subject::kRegister, 10},   {Subject::kErasedRegister, 10},
-               {Subject::kSet, 20},        {Subject::kBusySet, 15},
-               {Subject::kCounter, 10},    {Subject::kResetCounter, 10},
-               {Subject::kTtlRegister, 5}, {Subject::kTtlSet, 10},
-               {Subject::kTtlCounter, 5},  {Subject::kRenewedSet, 5}};
+Targets targets(Targets more) {
+  Targets all{{Target::kRegister, 10},   {Target::kErasedRegister, 10}, {Target::kSet, 20},
+              {Target::kBusySet, 15},    {Target::kCounter, 10},        {Target::kResetCounter, 10},
+              {Target::kTtlRegister, 5}, {Target::kTtlSet, 10},         {Target::kTtlCounter, 5},
+              {Target::kRenewedSet, 5}};
   all.insert(all.end(), more.begin(), more.end());
   return all;
 }
 
 std::vector<HistoryProfile> make_profiles() {
   return {
-      {"plain", acts({}), subjects({})},
+      {"plain", actions({}), targets({})},
       {"wipes",
-       acts({{Act::kWipe, 10},
-             {Act::kWipeTwo, 5},
-             {Act::kLearn, 10},
-             {Act::kMeet, 10},
-             {Act::kPassTtl, 5},
-             {Act::kPurge, 10},
-             {Act::kPurgeAlone, 10},
-             {Act::kMeetWithout, 20}}),
-       subjects({{Subject::kTtlSet, 20}})},
-      {"restores", acts({{Act::kCopyDisk, 15}, {Act::kRestoreDisk, 12}}), subjects({})},
-      {"skews", acts({{Act::kStepClock, 30}, {Act::kStepClockFar, 20}, {Act::kSweep, 30}}),
-       subjects({{Subject::kErasedRegister, 20},
-                 {Subject::kResetCounter, 20},
-                 {Subject::kTtlRegister, 20},
-                 {Subject::kTtlCounter, 20}})},
-      {"apart", acts({{Act::kMeetWithout, 60}, {Act::kPart, 20}}),
-       subjects({{Subject::kErasedRegister, 40},
-                 {Subject::kResetCounter, 40},
-                 {Subject::kTtlRegister, 10},
-                 {Subject::kTtlCounter, 10}})},
-      {"drops", acts({{Act::kCreateBucket, 20}, {Act::kDropBucket, 15}, {Act::kLearn, 60}}),
-       subjects({{Subject::kOwnBucket, 60}})},
+       actions({{Action::kWipe, 10},
+                {Action::kWipeTwo, 5},
+                {Action::kLearnConfig, 10},
+                {Action::kSync, 10},
+                {Action::kAdvancePastTtl, 5},
+                {Action::kPurge, 10},
+                {Action::kPurgeAlone, 10},
+                {Action::kSyncWithLaggard, 20}}),
+       targets({{Target::kTtlSet, 20}})},
+      {"restores", actions({{Action::kCloneDisk, 15}, {Action::kRestoreDisk, 12}}), targets({})},
+      {"skews",
+       actions({{Action::kStepClock, 30}, {Action::kStepClockFar, 20}, {Action::kSweep, 30}}),
+       targets({{Target::kErasedRegister, 20},
+                {Target::kResetCounter, 20},
+                {Target::kTtlRegister, 20},
+                {Target::kTtlCounter, 20}})},
+      {"apart", actions({{Action::kSyncWithLaggard, 60}, {Action::kDropEntry, 20}}),
+       targets({{Target::kErasedRegister, 40},
+                {Target::kResetCounter, 40},
+                {Target::kTtlRegister, 10},
+                {Target::kTtlCounter, 10}})},
+      {"drops",
+       actions(
+           {{Action::kCreateBucket, 20}, {Action::kDropBucket, 15}, {Action::kLearnConfig, 60}}),
+       targets({{Target::kTransientBucket, 60}})},
       {"drops_wipes",
-       acts(
-           {{Act::kCreateBucket, 20}, {Act::kDropBucket, 15}, {Act::kLearn, 60}, {Act::kWipe, 10}}),
-       subjects({{Subject::kOwnBucket, 60}})},
+       actions({{Action::kCreateBucket, 20},
+                {Action::kDropBucket, 15},
+                {Action::kLearnConfig, 60},
+                {Action::kWipe, 10}}),
+       targets({{Target::kTransientBucket, 60}})},
       {"late",
-       acts({{Act::kKeep, 60},
-             {Act::kDeliver, 40},
-             {Act::kHostile, 20},
-             {Act::kWipe, 6},
-             {Act::kLearn, 10},
-             {Act::kMeetWithout, 15},
-             {Act::kRestart, 15}}),
-       subjects({})},
+       actions({{Action::kSaveMessage, 60},
+                {Action::kDeliverSaved, 40},
+                {Action::kDeliverFuzzed, 20},
+                {Action::kWipe, 6},
+                {Action::kLearnConfig, 10},
+                {Action::kSyncWithLaggard, 15},
+                {Action::kRestart, 15}}),
+       targets({})},
       {"purges",
-       acts({{Act::kPassTtl, 25},
-             {Act::kSweep, 20},
-             {Act::kPurge, 40},
-             {Act::kPurgeAlone, 10},
-             {Act::kMeetWithout, 20}}),
-       subjects({{Subject::kTtlSet, 60}, {Subject::kRenewedSet, 60}, {Subject::kTtlCounter, 30}})},
+       actions({{Action::kAdvancePastTtl, 25},
+                {Action::kSweep, 20},
+                {Action::kPurge, 40},
+                {Action::kPurgeAlone, 10},
+                {Action::kSyncWithLaggard, 20}}),
+       targets({{Target::kTtlSet, 60}, {Target::kRenewedSet, 60}, {Target::kTtlCounter, 30}})},
   };
 }
 

@@ -11,28 +11,28 @@
 namespace vnode_history_test {
 
 using vordb::sim::history_profiles;
-using vordb::sim::HistoryFigures;
 using vordb::sim::HistoryProfile;
+using vordb::sim::HistoryStats;
 using vordb::sim::run_history;
 
 namespace {
 
-constexpr uint64_t kKnownSeeds = 100;
+constexpr uint64_t kFixedSeeds = 100;
 constexpr uint64_t kFreshSeeds = 150;
-constexpr uint64_t kToldMax = 5;
+constexpr uint64_t kFailuresMax = 5;
 
-HistoryFigures run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
-                   uint64_t told_max = kToldMax) {
-  HistoryFigures sum;
+HistoryStats run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
+                 uint64_t failures_max = kFailuresMax) {
+  HistoryStats sum;
   uint64_t failed = 0;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     const std::string name = profile.name;
     CAPTURE(name);
     CAPTURE(seed);
-    HistoryFigures one;
-    const std::string wrong = run_history(profile, seed, &one);
-    CHECK_MESSAGE(wrong.empty(), wrong);
-    failed += !wrong.empty();
+    HistoryStats one;
+    const std::string error = run_history(profile, seed, &one);
+    CHECK_MESSAGE(error.empty(), error);
+    failed += !error.empty();
     sum.additions += one.additions;
     sum.lost_packets += one.lost_packets;
     sum.restarts += one.restarts;
@@ -40,9 +40,9 @@ HistoryFigures run(const HistoryProfile& profile, uint64_t first, uint64_t seeds
     sum.snapshots += one.snapshots;
     sum.dropped_buckets += one.dropped_buckets;
     sum.late += one.late;
-    sum.hostile += one.hostile;
+    sum.fuzzed += one.fuzzed;
     sum.renewals += one.renewals;
-    if (failed == told_max) break;
+    if (failed == failures_max) break;
   }
   return sum;
 }
@@ -55,14 +55,14 @@ const HistoryProfile& profile(const std::string& name) {
   return history_profiles().front();
 }
 
-HistoryFigures run_profile(const std::string& name) {
+HistoryStats run_profile(const std::string& name) {
   const HistoryProfile& chosen = profile(name);
   run(chosen, vordb::sim::first_fresh_seed(), kFreshSeeds);
-  const HistoryFigures figures = run(chosen, 1, kKnownSeeds);
-  CHECK(figures.restarts > kKnownSeeds);
-  CHECK(figures.lost_packets > kKnownSeeds);
-  CHECK(figures.additions > 10 * kKnownSeeds);
-  return figures;
+  const HistoryStats stats = run(chosen, 1, kFixedSeeds);
+  CHECK(stats.restarts > kFixedSeeds);
+  CHECK(stats.lost_packets > kFixedSeeds);
+  CHECK(stats.additions > 10 * kFixedSeeds);
+  return stats;
 }
 
 }  // namespace
@@ -70,13 +70,13 @@ HistoryFigures run_profile(const std::string& name) {
 TEST_CASE("histories of three owners: plain") { run_profile("plain"); }
 
 TEST_CASE("histories of three owners: wiped disks") {
-  const HistoryFigures figures = run_profile("wipes");
-  CHECK(figures.disks > kKnownSeeds);
-  CHECK(figures.snapshots > kKnownSeeds / 2);
+  const HistoryStats stats = run_profile("wipes");
+  CHECK(stats.disks > kFixedSeeds);
+  CHECK(stats.snapshots > kFixedSeeds / 2);
 }
 
 TEST_CASE("histories of three owners: disks restored from stale clones") {
-  CHECK(run_profile("restores").disks > kKnownSeeds / 2);
+  CHECK(run_profile("restores").disks > kFixedSeeds / 2);
 }
 
 TEST_CASE("histories of three owners: large clock skew") { run_profile("skews"); }
@@ -84,32 +84,32 @@ TEST_CASE("histories of three owners: large clock skew") { run_profile("skews");
 TEST_CASE("histories of three owners: a lagging owner") { run_profile("apart"); }
 
 TEST_CASE("histories of three owners: buckets are created and dropped") {
-  CHECK(run_profile("drops").dropped_buckets > kKnownSeeds);
+  CHECK(run_profile("drops").dropped_buckets > kFixedSeeds);
 }
 
 TEST_CASE("histories of three owners: buckets are created and dropped, with wiped disks") {
-  const HistoryFigures figures = run_profile("drops_wipes");
-  CHECK(figures.dropped_buckets > kKnownSeeds);
-  CHECK(figures.disks > kKnownSeeds / 2);
+  const HistoryStats stats = run_profile("drops_wipes");
+  CHECK(stats.dropped_buckets > kFixedSeeds);
+  CHECK(stats.disks > kFixedSeeds / 2);
 }
 
 TEST_CASE("histories of three owners: very late messages") {
-  const HistoryFigures figures = run_profile("late");
-  CHECK(figures.late > kKnownSeeds);
-  CHECK(figures.hostile > kKnownSeeds / 2);
-  CHECK(figures.disks > kKnownSeeds / 4);
+  const HistoryStats stats = run_profile("late");
+  CHECK(stats.late > kFixedSeeds);
+  CHECK(stats.fuzzed > kFixedSeeds / 2);
+  CHECK(stats.disks > kFixedSeeds / 4);
 }
 
 TEST_CASE("histories of three owners: purges and renewals") {
-  CHECK(run_profile("purges").renewals > kKnownSeeds);
+  CHECK(run_profile("purges").renewals > kFixedSeeds);
 }
 
 // Runs VORDB_HISTORIES histories in total, spread over all profiles or only of
 // VORDB_HISTORY_PROFILE. The first seed is VORDB_HISTORY_SEED, or else derived from the commit.
 // With a single profile, the run stops at the first failure.
 TEST_CASE("histories of three owners: long run configured by the environment") {
-  const uint64_t asked = vordb::sim::number_from_environment("VORDB_HISTORIES", 0, 1);
-  if (asked == 0) return;
+  const uint64_t requested = vordb::sim::number_from_environment("VORDB_HISTORIES", 0, 1);
+  if (requested == 0) return;
   const char* only = std::getenv("VORDB_HISTORY_PROFILE");
   const uint64_t profiles = only == nullptr ? history_profiles().size() : 1;
   // By default, start after the seeds that `make test` uses.
@@ -119,7 +119,7 @@ TEST_CASE("histories of three owners: long run configured by the environment") {
   for (const HistoryProfile& p : history_profiles()) {
     if (only != nullptr && std::string(only) != p.name) continue;
     found = true;
-    run(p, first, (asked + profiles - 1) / profiles, only == nullptr ? kToldMax : 1);
+    run(p, first, (requested + profiles - 1) / profiles, only == nullptr ? kFailuresMax : 1);
   }
   if (!found) FAIL("VORDB_HISTORY_PROFILE is not the name of a profile: ", std::string(only));
 }

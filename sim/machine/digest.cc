@@ -58,7 +58,7 @@ void add(Mixer& mixer, const KeyPush& m) {
 void add(Mixer& mixer, const KeyAck& m) {
   mixer.add(m.op);
   mixer.add(uint64_t{m.node} << 32 | m.source);
-  mixer.add(m.refused);
+  mixer.add(m.rejected);
 }
 
 void add(Mixer& mixer, const BucketChange& m) {
@@ -97,23 +97,23 @@ void add(Mixer& mixer, const PeersSuspected& m) {
   for (const NodeNumber node : m.nodes) mixer.add(node);
 }
 
-void add(Mixer& mixer, const MembersFound& m) {
+void add(Mixer& mixer, const MemberEndpoints& m) {
   for (const auto& [node, found] : m.members) {
     mixer.add(node);
-    mixer.add(found.life);
+    mixer.add(found.start_id);
     mixer.add(found.address);
   }
 }
 
-void add(Mixer& mixer, const ClockJudged& m) { mixer.add(m.ahead); }
-void add(Mixer& mixer, const NodeReborn& m) { mixer.add(m.node); }
+void add(Mixer& mixer, const ClockChecked& m) { mixer.add(m.ahead); }
+void add(Mixer& mixer, const NodeRejoined& m) { mixer.add(m.node); }
 void add(Mixer& mixer, const ServiceChanged& m) { mixer.add(uint64_t(m.service)); }
 
 void add(Mixer& mixer, const ShardReport& m) {
   mixer.add(m.shard);
   mixer.add(m.epoch);
   mixer.add(m.paused);
-  for (const ShardReport::Counted& counted : m.counted)
+  for (const ShardReport::CaughtUp& counted : m.caught_up)
     mixer.add(uint64_t{counted.placement.n} << 16 | counted.placement.partition);
   for (const uint16_t partition : m.drained) mixer.add(partition);
   mixer.add(m.has_data);

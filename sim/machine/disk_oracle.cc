@@ -31,12 +31,12 @@ bool parse_prefix(std::string_view key, PlacementId* id, vnode::Table* table) {
 
 }  // namespace
 
-void DiskOracle::look(uint32_t node, const SimDiskImage& disk) {
+void DiskOracle::inspect(uint32_t node, const SimDiskImage& disk) {
   check_states(node, disk);
   check_entries(node, disk);
 }
 
-void DiskOracle::disk_changed(uint32_t node) {
+void DiskOracle::reset_node(uint32_t node) {
   vnodes_.erase(vnodes_.lower_bound({node, {}}), vnodes_.lower_bound({node + 1, {}}));
 }
 
@@ -44,7 +44,7 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
   std::map<PlacementId, vnode::StoredVnode> found;
   for (const SimRecords::Shared& record : disk.records().family(kMetaFamily)) {
     PlacementId id;
-    if (!vnode::parse_stored_key(record->key, &id)) continue;
+    if (!vnode::parse_vnode_key(record->key, &id)) continue;
     if (record->rot != Rot::kNone) {
       // The simulator corrupted this record, so the clock cannot be read.
       found.erase(id);
@@ -54,10 +54,12 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
     if (record->key == vnode::vnode_state_key(id)) found.emplace(id, vnode::StoredVnode{});
     const auto at = found.find(id);
     if (at == found.end()) continue;
-    findings_->evaluated(Property::kRecordsSound, true);
-    if (const absl::Status taken = at->second.take(id, {record->key, record->value}); !taken.ok()) {
-      findings_->violated(Property::kRecordsSound, "what is stored of " + label_of(node, id) +
-                                                       ": " + std::string(taken.message()));
+    findings_->record_check(Property::kRecordsIntact, true);
+    if (const absl::Status parsed = at->second.add_record(id, {record->key, record->value});
+        !parsed.ok()) {
+      findings_->record_violation(
+          Property::kRecordsIntact,
+          "what is stored of " + label_of(node, id) + ": " + std::string(parsed.message()));
       found.erase(at);
     }
   }
@@ -66,15 +68,16 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
 
 void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode stored) {
   Vnode& before = vnodes_[{node, id}];
-  Vnode now{std::move(stored.clock), stored.record.self().node(), stored.record.self().life(),
+  Vnode now{std::move(stored.clock), stored.record.self().node(), stored.record.self().generation(),
             stored.record.synced(), stored.record.dropped()};
   // A handoff erases the vnode. If it is created again, it starts with an empty clock and a new
   // generation.
-  const bool anew = now.dropped || before.dropped || now.member != before.member ||
-                    (now.life != before.life && !now.synced);
-  findings_->evaluated(Property::kClockGrows, !anew && !before.clock.empty());
-  if (!anew && !now.clock.covers(before.clock))
-    findings_->violated(Property::kClockGrows, "the clock of " + label_of(node, id) + " shrank");
+  const bool recreated = now.dropped || before.dropped || now.member != before.member ||
+                         (now.generation != before.generation && !now.synced);
+  findings_->record_check(Property::kVnodeClockMonotonic, !recreated && !before.clock.empty());
+  if (!recreated && !now.clock.covers(before.clock))
+    findings_->record_violation(Property::kVnodeClockMonotonic,
+                                "the clock of " + label_of(node, id) + " shrank");
   before = std::move(now);
 }
 
@@ -89,10 +92,11 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
         continue;
       vnode::EntryName name;
       crdt::Entry entry;
-      findings_->evaluated(Property::kRecordsSound, true);
+      findings_->record_check(Property::kRecordsIntact, true);
       if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name) ||
           !decode_entry(key, record->value, &entry).ok()) {
-        findings_->violated(Property::kRecordsSound, "a damaged entry of " + label_of(node, id));
+        findings_->record_violation(Property::kRecordsIntact,
+                                    "a damaged entry of " + label_of(node, id));
         continue;
       }
       for (const crdt::LiveDot& live : entry.live)
@@ -105,21 +109,22 @@ void DiskOracle::check_dot(const crdt::Dot& dot, uint32_t node, PlacementId plac
                            BucketId bucket, std::string_view key) {
   const auto vnode = vnodes_.find({node, placement});
   const std::string text = "dot " + std::to_string(dot.replica.node) + ":" +
-                           std::to_string(dot.replica.life) + ":" + std::to_string(dot.counter) +
-                           " of " + label_of(node, placement);
+                           std::to_string(dot.replica.generation) + ":" +
+                           std::to_string(dot.counter) + " of " + label_of(node, placement);
   // A dot from another replica may be in an entry before all of its entries have arrived, and thus
   // before it is in the clock. So may a dot of this member's earlier generations, which returns in
   // snapshot parts. Only dots issued in the current generation must be in the clock.
   const bool own = vnode != vnodes_.end() && vnode->second.member == dot.replica.node &&
-                   vnode->second.life == dot.replica.life;
+                   vnode->second.generation == dot.replica.generation;
   if (vnode == vnodes_.end() ||
       (own && !vnode->second.outdated && !vnode->second.clock.contains(dot)))
-    findings_->violated(Property::kClockGrows, text + " is in an entry, but not in the clock");
-  const uint64_t owner = digest_of(key) ^ bucket * 0x9e3779b97f4a7c15u;
-  const auto [known, is_new] = owners_.try_emplace({placement, dot}, owner);
-  findings_->evaluated(Property::kDotsUnique, !is_new);
-  if (known->second != owner)
-    findings_->violated(Property::kDotsUnique, text + " belongs to two keys");
+    findings_->record_violation(Property::kVnodeClockMonotonic,
+                                text + " is in an entry, but not in the clock");
+  const uint64_t key_hash = digest_of(key) ^ bucket * 0x9e3779b97f4a7c15u;
+  const auto [known, is_new] = dot_keys_.try_emplace({placement, dot}, key_hash);
+  findings_->record_check(Property::kDotsUnique, !is_new);
+  if (known->second != key_hash)
+    findings_->record_violation(Property::kDotsUnique, text + " belongs to two keys");
 }
 
 std::string DiskOracle::register_record_key(const SimDiskImage& disk, BucketId bucket,
@@ -128,7 +133,7 @@ std::string DiskOracle::register_record_key(const SimDiskImage& disk, BucketId b
   const SimRecord* stored = disk.records().find(kMetaFamily, node_key);
   pb::Configuration configuration;
   if (stored == nullptr || stored->rot != Rot::kNone ||
-      !open_record(node_key, stored->value, &configuration).ok())
+      !decode_record(node_key, stored->value, &configuration).ok())
     return "";
   const absl::StatusOr<Configuration> parsed = from_pb(configuration);
   const Bucket* config = parsed.ok() ? parsed->bucket(bucket) : nullptr;
@@ -139,40 +144,41 @@ std::string DiskOracle::register_record_key(const SimDiskImage& disk, BucketId b
          vnode::entry_name(bucket, key, crdt::kRegisterSubkey);
 }
 
-DiskOracle::Held DiskOracle::holds(const SimDiskImage& disk, BucketId bucket,
-                                   const std::string& key, const std::string& value,
-                                   uint64_t timestamp_ms) {
+DiskOracle::ValueStatus DiskOracle::find_value(const SimDiskImage& disk, BucketId bucket,
+                                               const std::string& key, const std::string& value,
+                                               uint64_t timestamp_ms) {
   const std::string record_key = register_record_key(disk, bucket, key);
-  if (record_key.empty()) return Held::kUnreadable;
+  if (record_key.empty()) return ValueStatus::kUnreadable;
   const SimRecords& records = disk.records();
   for (Family family = kMetaFamily + 1; family < records.families(); ++family) {
     const SimRecord* record = records.find(family, record_key);
     if (record == nullptr) continue;
     crdt::Entry entry;
     if (record->rot != Rot::kNone || !decode_entry(record_key, record->value, &entry).ok())
-      return Held::kUnreadable;
+      return ValueStatus::kUnreadable;
     for (const crdt::LiveDot& live : entry.live) {
-      if (live.payload.value == value || live.payload.hlc.ms() >= timestamp_ms) return Held::kYes;
+      if (live.payload.value == value || live.payload.hlc.ms() >= timestamp_ms)
+        return ValueStatus::kPresent;
     }
   }
-  return Held::kNo;
+  return ValueStatus::kAbsent;
 }
 
-void DiskOracle::acknowledged(std::span<const SimDiskImage* const> disks, uint32_t copies,
-                              BucketId bucket, const std::string& key, const std::string& value,
-                              uint64_t timestamp_ms) {
+void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint32_t copies,
+                               BucketId bucket, const std::string& key, const std::string& value,
+                               uint64_t timestamp_ms) {
   uint32_t held = 0, unreadable = 0;
   for (const SimDiskImage* disk : disks) {
-    const Held here = holds(*disk, bucket, key, value, timestamp_ms);
-    held += here == Held::kYes;
-    unreadable += here == Held::kUnreadable;
+    const ValueStatus presence = find_value(*disk, bucket, key, value, timestamp_ms);
+    held += presence == ValueStatus::kPresent;
+    unreadable += presence == ValueStatus::kUnreadable;
   }
   if (unreadable == disks.size()) return;
-  findings_->evaluated(Property::kAckedDurable, true);
+  findings_->record_check(Property::kAckedDurable, true);
   if (held + unreadable >= copies) return;
-  findings_->violated(Property::kAckedDurable,
-                      "key " + key + " was acknowledged for " + std::to_string(copies) +
-                          " replicas and is on the disks of " + std::to_string(held));
+  findings_->record_violation(Property::kAckedDurable,
+                              "key " + key + " was acknowledged for " + std::to_string(copies) +
+                                  " replicas and is on the disks of " + std::to_string(held));
 }
 
 }  // namespace vordb::sim

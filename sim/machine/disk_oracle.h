@@ -30,20 +30,20 @@ class DiskOracle {
   // Rebinds the references after the world has been copied (see BoundRef).
   void attach(Findings& findings) { findings_.bind(findings); }
 
-  void look(uint32_t node, const SimDiskImage& disk);
+  void inspect(uint32_t node, const SimDiskImage& disk);
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
-  void disk_changed(uint32_t node);
+  void reset_node(uint32_t node);
 
   // Checks that an acknowledged put to a default bucket is on at least `copies` of `disks`.
-  void acknowledged(std::span<const SimDiskImage* const> disks, uint32_t copies, BucketId bucket,
-                    const std::string& key, const std::string& value, uint64_t timestamp_ms);
+  void check_durable(std::span<const SimDiskImage* const> disks, uint32_t copies, BucketId bucket,
+                     const std::string& key, const std::string& value, uint64_t timestamp_ms);
 
  private:
-  enum class Held : uint8_t { kNo, kYes, kUnreadable };
+  enum class ValueStatus : uint8_t { kAbsent, kPresent, kUnreadable };
   struct Vnode {  // as of the last inspection
     crdt::VnodeClock clock;
     NodeNumber member = 0;
-    uint64_t life = 0;
+    uint64_t generation = 0;
     bool synced = false;
     bool dropped = false;
     bool outdated = false;  // the stored clock is corrupt, so `clock` is an earlier one
@@ -56,14 +56,14 @@ class DiskOracle {
                  std::string_view key);
   static std::string register_record_key(const SimDiskImage& disk, BucketId bucket,
                                          const std::string& key);
-  static Held holds(const SimDiskImage& disk, BucketId bucket, const std::string& key,
-                    const std::string& value, uint64_t timestamp_ms);
+  static ValueStatus find_value(const SimDiskImage& disk, BucketId bucket, const std::string& key,
+                                const std::string& value, uint64_t timestamp_ms);
 
-  Bound<Findings> findings_;
+  BoundRef<Findings> findings_;
   std::map<std::pair<uint32_t, PlacementId>, Vnode> vnodes_;
   // The hash of the bucket and key of each dot. The subkey is excluded, because one mutation may
   // touch several entries of a key. Replica IDs are unique only within a placement.
-  std::map<std::pair<PlacementId, crdt::Dot>, uint64_t> owners_;
+  std::map<std::pair<PlacementId, crdt::Dot>, uint64_t> dot_keys_;
 };
 
 }  // namespace vordb::sim

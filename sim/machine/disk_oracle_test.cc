@@ -11,11 +11,11 @@
 namespace vordb::sim::disk_oracle_test {
 namespace {
 
-constexpr PlacementId kPlace{3, 1};
+constexpr PlacementId kPlacement{3, 1};
 constexpr crdt::ReplicaId kSelf{4, 1, 20};
 
 // Whether the oracle accepts an entry with a dot of this replica on the disk of kSelf.
-bool passes(const crdt::ReplicaId& minted_by) {
+bool passes(const crdt::ReplicaId& issuer) {
   Chooser chooser(1);
   uint64_t now_us = 0;
   SimDiskImage image({.column_families = 2}, chooser, now_us);
@@ -23,23 +23,23 @@ bool passes(const crdt::ReplicaId& minted_by) {
   pb::VnodeState record;
   record.mutable_self()->set_node(kSelf.node);
   record.mutable_self()->set_incarnation(kSelf.incarnation);
-  record.mutable_self()->set_life(kSelf.life);
+  record.mutable_self()->set_generation(kSelf.generation);
   crdt::LiveDot live;
-  live.dot = {minted_by, 1};
+  live.dot = {issuer, 1};
   crdt::Entry entry;
   entry.live.push_back(live);
-  const std::string key = vnode::record_key(kPlace, vnode::Table::kEntries,
+  const std::string key = vnode::record_key(kPlacement, vnode::Table::kEntries,
                                             vnode::entry_name(1, "k", crdt::kRegisterSubkey));
   Batch batch;
-  vnode::put_record(kPlace, record, &batch);
+  vnode::put_record(kPlacement, record, &batch);
   batch.put(1, key, encode_entry(key, entry));
   disk.commit(ActorId{}, 1, std::move(batch));
   disk.end_turn();
   std::vector<SimDiskEvent> events;
-  while (image.writing()) REQUIRE(image.finish_write(events));
+  while (image.is_writing()) REQUIRE(image.finish_write(events));
   Findings findings;
   DiskOracle oracle(findings);
-  oracle.look(0, image);
+  oracle.inspect(0, image);
   return findings.clean();
 }
 

@@ -35,18 +35,18 @@ inline constexpr int kEventKinds = int(EventKind::kOpenLoop) + 1;
 const char* to_string(EventKind kind);
 
 // True if Event::actor is a client number, false if it is a node number.
-constexpr bool is_of_client(EventKind kind) {
+constexpr bool is_client_event(EventKind kind) {
   return kind == EventKind::kReply || kind == EventKind::kDisconnect || kind == EventKind::kThink;
 }
 
 struct Event {
   uint64_t time_us = 0;
   uint64_t sequence = 0;
-  uint64_t digest = 0;   // of the payload; part of the trace hash
-  uint64_t payload = 0;  // a pool slot or a plain number, depending on the kind
-  uint64_t cause = 0;    // the number of the event that scheduled it; 0: the start of the run
-  uint32_t actor = 0;    // a node or a client, by kind
-  uint32_t life = 0;     // the node's start ID: events for an earlier process are dropped
+  uint64_t digest = 0;    // of the payload; part of the trace hash
+  uint64_t payload = 0;   // a pool slot or a plain number, depending on the kind
+  uint64_t cause = 0;     // the number of the event that scheduled it; 0: the start of the run
+  uint32_t actor = 0;     // a node or a client, by kind
+  uint32_t start_id = 0;  // the node's start ID: events for an earlier process are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
 };
@@ -54,11 +54,11 @@ struct Event {
 class EventQueue {
  public:
   // Sets Event::cause for the events that are pushed from now on.
-  void during(uint64_t event) { during_ = event; }
+  void set_cause(uint64_t event) { cause_ = event; }
 
   void push(Event event) {
     event.sequence = next_sequence_++;
-    event.cause = during_;
+    event.cause = cause_;
     heap_.push_back(event);
     size_t at = heap_.size() - 1;
     while (at > 0) {
@@ -98,7 +98,7 @@ class EventQueue {
   // Null if the queue is empty.
   const Event* next() const { return heap_.empty() ? nullptr : &heap_[0]; }
   // All pending events, in delivery order.
-  std::vector<Event> planned() const {
+  std::vector<Event> pending() const {
     std::vector<Event> events = heap_;
     std::sort(events.begin(), events.end(), before);
     return events;
@@ -111,7 +111,7 @@ class EventQueue {
 
   std::vector<Event> heap_;
   uint64_t next_sequence_ = 0;
-  uint64_t during_ = 0;
+  uint64_t cause_ = 0;
 };
 
 // Stores values in numbered slots. A slot is reused after take().
@@ -129,7 +129,7 @@ class Pool {
     return slot;
   }
 
-  const T& look_at(uint64_t slot) const { return values_[slot]; }
+  const T& peek(uint64_t slot) const { return values_[slot]; }
 
   T take(uint64_t slot) {
     free_.push_back(slot);

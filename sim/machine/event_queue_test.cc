@@ -14,7 +14,7 @@ namespace {
 TEST_CASE("event queue: events are ordered by time, then by scheduling order") {
   Chooser chooser(1);
   EventQueue queue;
-  std::vector<std::pair<uint64_t, uint64_t>> planned;
+  std::vector<std::pair<uint64_t, uint64_t>> scheduled;
   std::vector<std::pair<uint64_t, uint64_t>> popped;
   uint64_t number = 0;
   for (int round = 0; round < 20'000; ++round) {
@@ -22,7 +22,7 @@ TEST_CASE("event queue: events are ordered by time, then by scheduling order") {
       Event event;
       event.time_us = (popped.empty() ? 0 : popped.back().first) + chooser.below(50);
       event.payload = number++;
-      planned.push_back({event.time_us, event.payload});
+      scheduled.push_back({event.time_us, event.payload});
       queue.push(event);
     } else {
       CHECK(queue.next_time_us() >= (popped.empty() ? 0 : popped.back().first));
@@ -35,8 +35,8 @@ TEST_CASE("event queue: events are ordered by time, then by scheduling order") {
     popped.push_back({event.time_us, event.payload});
   }
   // No event was scheduled in the past, so the overall order equals that of a stable sort.
-  std::sort(planned.begin(), planned.end());
-  CHECK(popped == planned);
+  std::sort(scheduled.begin(), scheduled.end());
+  CHECK(popped == scheduled);
 }
 
 TEST_CASE("pool: slots are reused without mixing up values") {
@@ -68,12 +68,12 @@ TEST_CASE("trace: the hash depends on the fields and the order of events") {
     if (field == 1) changed.digest ^= 1;
     if (field == 2) changed.actor ^= 1;
     if (field == 3) changed.shard ^= 1;
-    if (field == 4) changed.life ^= 1;
+    if (field == 4) changed.start_id ^= 1;
     if (field == 5) changed.kind = EventKind::kReply;
     CHECK_FALSE(both == hash_of({a, changed}, 7));
   }
   Trace noted;
-  noted.note(0, Voice::node(0), "text");
+  noted.note(0, EventSource::node(0), "text");
   CHECK_FALSE(noted.hash() == TraceHash{});
   // The hash must not change: that would invalidate all recordings.
   CHECK(both.hex().size() == 32);
@@ -87,7 +87,7 @@ TEST_CASE("trace: the sink receives one line per event") {
   event.actor = 3;
   event.kind = EventKind::kTick;
   trace.event(event, 4);
-  trace.note(13, Voice::node(0), "crash");
+  trace.note(13, EventSource::node(0), "crash");
   CHECK(text == "12 n3/0 tick life=0 digest=0000000000000000 draws=4\n13 n0: crash\n");
 }
 

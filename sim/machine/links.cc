@@ -33,46 +33,46 @@ Links::Links(uint32_t machines, Chooser& chooser, const uint64_t& now_us)
       now_us_(now_us),
       links_(size_t(machines) * machines) {}
 
-Links::Sending Links::send(uint32_t from, uint32_t to, uint64_t bytes) {
+Links::SendResult Links::send(uint32_t from, uint32_t to, uint64_t bytes) {
   VORDB_ASSERT(from < machines_ && to < machines_, "link endpoint is out of range");
   Link& link = at(from, to);
   const Choices choices = chooser_->stream(StreamKind::kLink, from * machines_ + to);
-  ++figures_.sent;
-  figures_.bytes += bytes;
+  ++stats_.sent;
+  stats_.bytes += bytes;
   const bool held = link.held_until_us > now_us_;
   if (link.causes != 0 && !held) {
-    ++figures_.cut;
-    return {0, Fate::kCut};
+    ++stats_.cut;
+    return {0, DeliveryResult::kCut};
   }
   if (link.queued >= kQueueMax) {
-    ++figures_.full;
-    return {0, Fate::kFull};
+    ++stats_.full;
+    return {0, DeliveryResult::kFull};
   }
-  if (happens(choices, Decision::kLose, link.chances.loss)) {
-    ++figures_.lost;
-    return {0, Fate::kLost};
+  if (happens(choices, Decision::kLose, link.fault_rates.loss)) {
+    ++stats_.lost;
+    return {0, DeliveryResult::kLost};
   }
-  if (happens(choices, Decision::kBreak, link.chances.reset)) {
+  if (happens(choices, Decision::kBreak, link.fault_rates.reset)) {
     ++link.connection;
-    ++figures_.resets;
-    return {0, Fate::kReset};
+    ++stats_.resets;
+    return {0, DeliveryResult::kReset};
   }
-  if (held) ++figures_.held;
-  const uint32_t slow_us_max = link.chances.delay_us_max;
+  if (held) ++stats_.held;
+  const uint32_t slow_us_max = link.fault_rates.delay_us_max;
   const uint64_t slow_us = slow_us_max == 0 ? 0 : choices.below(Decision::kSlowDelay, slow_us_max);
-  if (slow_us > 0) ++figures_.slow;
-  Sending sending;
-  sending.connection = link.connection;
-  sending.copies = happens(choices, Decision::kDouble, link.chances.doubling) ? 2 : 1;
-  if (sending.copies == 2) ++figures_.doubled;
-  for (uint32_t copy = 0; copy < sending.copies; ++copy) {
+  if (slow_us > 0) ++stats_.slow;
+  SendResult sent;
+  sent.connection = link.connection;
+  sent.copies = happens(choices, Decision::kDuplicate, link.fault_rates.duplication) ? 2 : 1;
+  if (sent.copies == 2) ++stats_.duplicated;
+  for (uint32_t copy = 0; copy < sent.copies; ++copy) {
     const uint64_t from_us = std::max(*now_us_, link.held_until_us) + slow_us;
-    uint64_t& at_us = sending.at_us[copy];
-    if (copy > 0 || happens(choices, Decision::kReorder, link.chances.reordering)) {
+    uint64_t& at_us = sent.at_us[copy];
+    if (copy > 0 || happens(choices, Decision::kReorder, link.fault_rates.reordering)) {
       // This copy is scheduled independently of the messages before and after it.
       const uint64_t delay_us = draw_delay_us(choices);
       at_us = from_us + delay_us + choices.below(Decision::kReorderDelay, kReorderUsMax);
-      ++figures_.reordered;
+      ++stats_.reordered;
     } else {
       link.last_us = std::max(link.last_us, from_us + draw_delay_us(choices));
       at_us = link.last_us;
@@ -80,23 +80,23 @@ Links::Sending Links::send(uint32_t from, uint32_t to, uint64_t bytes) {
     last_arrival_us_ = std::max(last_arrival_us_, at_us);
     ++link.queued;
   }
-  return sending;
+  return sent;
 }
 
-Fate Links::arrived(uint32_t from, uint32_t to, uint32_t connection) {
+DeliveryResult Links::deliver(uint32_t from, uint32_t to, uint32_t connection) {
   Link& link = at(from, to);
   VORDB_ASSERT(link.queued > 0, "a message arrived on an empty link");
   --link.queued;
   if (link.connection != connection) {
-    ++figures_.broken;
-    return Fate::kBroken;
+    ++stats_.broken;
+    return DeliveryResult::kBroken;
   }
   // Always true unless a script overrides it, which lets a script drop a single message.
-  if (!chooser_->stream(StreamKind::kArrival, from * machines_ + to).yes(Decision::kPasses)) {
-    ++figures_.lost;
-    return Fate::kLost;
+  if (!chooser_->stream(StreamKind::kArrival, from * machines_ + to).yes(Decision::kDeliver)) {
+    ++stats_.lost;
+    return DeliveryResult::kLost;
   }
-  return Fate::kArrived;
+  return DeliveryResult::kArrived;
 }
 
 void Links::cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us) {
@@ -120,7 +120,7 @@ void Links::repair() {
   for (Link& link : links_) {
     link.causes = 0;
     link.held_until_us = 0;
-    link.chances = {};
+    link.fault_rates = {};
   }
 }
 

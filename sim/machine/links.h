@@ -23,41 +23,47 @@
 
 namespace vordb::sim {
 
-struct NetworkFigures {
+struct NetworkStats {
   uint64_t sent = 0;
   uint64_t bytes = 0;
   uint64_t arrived = 0;
   uint64_t lost = 0;  // dropped at random
   uint64_t cut = 0;   // dropped by a cut link
   uint64_t full = 0;  // dropped by a full queue
-  uint64_t doubled = 0;
-  uint64_t reordered = 0;  // scheduled regardless of the send order
-  uint64_t held = 0;       // waited for a cut to heal or a clog to clear
-  uint64_t slow = 0;       // delayed by a slow link
-  uint64_t resets = 0;     // caused a connection reset
-  uint64_t broken = 0;     // in flight during a connection reset
-  uint64_t nobody = 0;     // the receiver was down, or no machine has the address
-  uint64_t orphans = 0;    // arrived after the sending process had ended
+  uint64_t duplicated = 0;
+  uint64_t reordered = 0;    // scheduled regardless of the send order
+  uint64_t held = 0;         // waited for a cut to heal or a clog to clear
+  uint64_t slow = 0;         // delayed by a slow link
+  uint64_t resets = 0;       // caused a connection reset
+  uint64_t broken = 0;       // in flight during a connection reset
+  uint64_t no_listener = 0;  // the receiver was down, or no machine has the address
+  uint64_t orphans = 0;      // arrived after the sending process had ended
 };
 
 // Maps the fields of NetworkStats to their names in reports.
 struct NetworkField {
   const char* name;
-  uint64_t NetworkFigures::*field;
+  uint64_t NetworkStats::*field;
 };
-inline constexpr NetworkField kNetworkFields[] = {
-    {"sent", &NetworkFigures::sent},       {"bytes", &NetworkFigures::bytes},
-    {"arrived", &NetworkFigures::arrived}, {"lost", &NetworkFigures::lost},
-    {"cut", &NetworkFigures::cut},         {"full", &NetworkFigures::full},
-    {"doubled", &NetworkFigures::doubled}, {"reordered", &NetworkFigures::reordered},
-    {"held", &NetworkFigures::held},       {"slow", &NetworkFigures::slow},
-    {"resets", &NetworkFigures::resets},   {"broken", &NetworkFigures::broken},
-    {"nobody", &NetworkFigures::nobody},   {"orphans", &NetworkFigures::orphans}};
+inline constexpr NetworkField kNetworkFields[] = {{"sent", &NetworkStats::sent},
+                                                  {"bytes", &NetworkStats::bytes},
+                                                  {"arrived", &NetworkStats::arrived},
+                                                  {"lost", &NetworkStats::lost},
+                                                  {"cut", &NetworkStats::cut},
+                                                  {"full", &NetworkStats::full},
+                                                  {"doubled", &NetworkStats::duplicated},
+                                                  {"reordered", &NetworkStats::reordered},
+                                                  {"held", &NetworkStats::held},
+                                                  {"slow", &NetworkStats::slow},
+                                                  {"resets", &NetworkStats::resets},
+                                                  {"broken", &NetworkStats::broken},
+                                                  {"nobody", &NetworkStats::no_listener},
+                                                  {"orphans", &NetworkStats::orphans}};
 
 // The random faults of one link. Rates are per million messages.
-struct LinkChances {
+struct LinkFaultRates {
   uint32_t loss = 0;
-  uint32_t doubling = 0;
+  uint32_t duplication = 0;
   uint32_t reordering = 0;
   uint32_t reset = 0;
   uint32_t delay_us_max = 0;  // in addition to the normal delay
@@ -81,30 +87,30 @@ class Links {
   uint32_t machines() const { return machines_; }
 
   // The arrival times of the copies of one message: none if it is dropped, two if it is duplicated.
-  struct Sending {
+  struct SendResult {
     uint32_t copies = 0;
-    Fate fate = Fate::kArrived;  // the reason, if `copies` is 0
+    DeliveryResult result = DeliveryResult::kArrived;  // the reason, if `copies` is 0
     uint32_t connection = 0;
     std::array<uint64_t, 2> at_us{};
   };
-  Sending send(uint32_t from, uint32_t to, uint64_t bytes);
+  SendResult send(uint32_t from, uint32_t to, uint64_t bytes);
   // Removes one copy from the link at its arrival time. Returns kBroken if its connection has been
   // reset since it was sent.
-  Fate arrived(uint32_t from, uint32_t to, uint32_t connection);
+  DeliveryResult deliver(uint32_t from, uint32_t to, uint32_t connection);
 
   // Messages are held until `until_us`, or dropped if it is 0.
   void cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us);
   void heal(uint32_t cause);
-  bool whole(uint32_t from, uint32_t to) const { return at(from, to).causes == 0; }
+  bool is_connected(uint32_t from, uint32_t to) const { return at(from, to).causes == 0; }
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
-  LinkChances& chances(uint32_t from, uint32_t to) { return at(from, to).chances; }
+  LinkFaultRates& fault_rates(uint32_t from, uint32_t to) { return at(from, to).fault_rates; }
   // The latest arrival time of all messages sent so far.
   uint64_t last_arrival_us() const { return last_arrival_us_; }
   // Clears all faults. Messages that are already held keep their arrival times.
   void repair();
 
-  NetworkFigures& figures() { return figures_; }
-  const NetworkFigures& figures() const { return figures_; }
+  NetworkStats& stats() { return stats_; }
+  const NetworkStats& stats() const { return stats_; }
 
  private:
   struct Link {
@@ -113,17 +119,17 @@ class Links {
     uint32_t queued = 0;
     uint64_t held_until_us = 0;
     uint64_t last_us = 0;  // the arrival time of the last in-order message
-    LinkChances chances;
+    LinkFaultRates fault_rates;
   };
 
   Link& at(uint32_t from, uint32_t to) { return links_[size_t(from) * machines_ + to]; }
   const Link& at(uint32_t from, uint32_t to) const { return links_[size_t(from) * machines_ + to]; }
 
   uint32_t machines_;
-  Bound<Chooser> chooser_;
-  Bound<const uint64_t> now_us_;
+  BoundRef<Chooser> chooser_;
+  BoundRef<const uint64_t> now_us_;
   std::vector<Link> links_;
-  NetworkFigures figures_;
+  NetworkStats stats_;
   uint64_t last_arrival_us_ = 0;
 };
 

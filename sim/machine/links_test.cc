@@ -21,14 +21,14 @@ struct Net {
     std::vector<uint64_t> arrivals;
     for (uint32_t i = 0; i < count; ++i) {
       now_us += 100;
-      const Links::Sending passage = links.send(0, 1, 10);
-      for (uint32_t copy = 0; copy < passage.copies; ++copy)
-        CHECK(links.arrived(0, 1, passage.connection) == Fate::kArrived);
-      if (passage.copies > 0) arrivals.push_back(passage.at_us[0]);
+      const Links::SendResult sent = links.send(0, 1, 10);
+      for (uint32_t copy = 0; copy < sent.copies; ++copy)
+        CHECK(links.deliver(0, 1, sent.connection) == DeliveryResult::kArrived);
+      if (sent.copies > 0) arrivals.push_back(sent.at_us[0]);
     }
     return arrivals;
   }
-  bool reaches(uint32_t from, uint32_t to) { return links.whole(from, to); }
+  bool reaches(uint32_t from, uint32_t to) { return links.is_connected(from, to); }
 
   uint64_t now_us = 1;
   Chooser chooser;
@@ -41,47 +41,47 @@ TEST_CASE("links: a healthy link delivers each message once, in order, after a d
   REQUIRE(arrivals.size() == 5000);
   CHECK(std::is_sorted(arrivals.begin(), arrivals.end()));
   CHECK(arrivals[0] > 100);
-  CHECK(net.links.figures().doubled == 0);
+  CHECK(net.links.stats().duplicated == 0);
   CHECK(net.links.last_arrival_us() == arrivals.back());
 }
 
 TEST_CASE("links: a slow link adds delay but keeps the order") {
   Net net(4);
-  net.links.chances(0, 1).delay_us_max = 100'000;
+  net.links.fault_rates(0, 1).delay_us_max = 100'000;
   const std::vector<uint64_t> arrivals = net.send(1000);
   REQUIRE(arrivals.size() == 1000);
   CHECK(std::is_sorted(arrivals.begin(), arrivals.end()));
-  CHECK(net.links.figures().slow > 900);
+  CHECK(net.links.stats().slow > 900);
   CHECK(arrivals[500] > 501 * 100 + 50'000);
   CHECK(arrivals[999] < 1001 * 100 + 130'000);
 }
 
 TEST_CASE("links: a connection reset drops the current message and those in flight") {
   Net net(5);
-  const Links::Sending before = net.links.send(0, 1, 10);
-  const Links::Sending back = net.links.send(1, 0, 10);
-  net.links.chances(0, 1).reset = 1'000'000;
+  const Links::SendResult before = net.links.send(0, 1, 10);
+  const Links::SendResult back = net.links.send(1, 0, 10);
+  net.links.fault_rates(0, 1).reset = 1'000'000;
   CHECK(net.links.send(0, 1, 10).copies == 0);
-  net.links.chances(0, 1).reset = 0;
-  const Links::Sending after = net.links.send(0, 1, 10);
-  CHECK(net.links.arrived(0, 1, before.connection) == Fate::kBroken);
-  CHECK(net.links.arrived(0, 1, after.connection) == Fate::kArrived);
-  CHECK(net.links.arrived(1, 0, back.connection) == Fate::kArrived);
-  CHECK(net.links.figures().resets == 1);
-  CHECK(net.links.figures().broken == 1);
+  net.links.fault_rates(0, 1).reset = 0;
+  const Links::SendResult after = net.links.send(0, 1, 10);
+  CHECK(net.links.deliver(0, 1, before.connection) == DeliveryResult::kBroken);
+  CHECK(net.links.deliver(0, 1, after.connection) == DeliveryResult::kArrived);
+  CHECK(net.links.deliver(1, 0, back.connection) == DeliveryResult::kArrived);
+  CHECK(net.links.stats().resets == 1);
+  CHECK(net.links.stats().broken == 1);
 }
 
 TEST_CASE("links: loss, duplication and reordering occur at the configured rates") {
   Net net(2);
-  net.links.chances(0, 1) = {.loss = 200'000, .doubling = 300'000, .reordering = 400'000};
+  net.links.fault_rates(0, 1) = {.loss = 200'000, .duplication = 300'000, .reordering = 400'000};
   const std::vector<uint64_t> arrivals = net.send(10'000);
   CHECK(arrivals.size() > 7'700);
   CHECK(arrivals.size() < 8'300);
   CHECK_FALSE(std::is_sorted(arrivals.begin(), arrivals.end()));
-  const NetworkFigures& figures = net.links.figures();
-  CHECK(figures.lost == 10'000 - arrivals.size());
-  CHECK(figures.doubled > 2'000);
-  CHECK(figures.reordered > 3'000);
+  const NetworkStats& stats = net.links.stats();
+  CHECK(stats.lost == 10'000 - arrivals.size());
+  CHECK(stats.duplicated > 2'000);
+  CHECK(stats.reordered > 3'000);
   net.links.repair();
   CHECK(net.send(1000).size() == 1000);
 }
@@ -101,14 +101,14 @@ TEST_CASE("links: a cut drops messages, or holds them in order up to the queue l
   uint32_t queued = 0;
   uint64_t last_us = until_us;
   for (uint32_t i = 0; i < Links::kQueueMax + 50; ++i) {
-    const Links::Sending passage = net.links.send(0, 1, 1);
-    queued += passage.copies;
-    if (passage.copies == 0) continue;
-    CHECK(passage.at_us[0] >= last_us);
-    last_us = passage.at_us[0];
+    const Links::SendResult sent = net.links.send(0, 1, 1);
+    queued += sent.copies;
+    if (sent.copies == 0) continue;
+    CHECK(sent.at_us[0] >= last_us);
+    last_us = sent.at_us[0];
   }
   CHECK(queued == Links::kQueueMax);
-  CHECK(net.links.figures().full == 50);
+  CHECK(net.links.stats().full == 50);
 }
 
 TEST_CASE("links: each partition shape leaves the expected connectivity") {
@@ -116,7 +116,7 @@ TEST_CASE("links: each partition shape leaves the expected connectivity") {
     Net net(seed);
     NetworkFaults faults(net.links, net.chooser);
     const std::vector<uint32_t> all = {0, 1, 2, 3, 4};
-    const auto heard_by = [&](uint32_t machine) {
+    const auto inbound_links = [&](uint32_t machine) {
       uint32_t count = 0;
       for (uint32_t other = 0; other < kMachines; ++other)
         count += other != machine && net.reaches(other, machine);
@@ -124,7 +124,7 @@ TEST_CASE("links: each partition shape leaves the expected connectivity") {
     };
     const auto total = [&] {
       uint32_t count = 0;
-      for (uint32_t machine = 0; machine < kMachines; ++machine) count += heard_by(machine);
+      for (uint32_t machine = 0; machine < kMachines; ++machine) count += inbound_links(machine);
       return count;
     };
     CHECK_FALSE(faults.begin(FaultKind::kSplit, all, 1000).empty());
@@ -136,11 +136,11 @@ TEST_CASE("links: each partition shape leaves the expected connectivity") {
     CHECK_FALSE(faults.begin(FaultKind::kRing, all, 1000).empty());
     CHECK(total() < 12);
     faults.end(FaultKind::kIsolate);
-    for (const uint32_t machine : all) CHECK(heard_by(machine) == 2);
+    for (const uint32_t machine : all) CHECK(inbound_links(machine) == 2);
     faults.end(FaultKind::kRing);
     CHECK_FALSE(faults.begin(FaultKind::kBridge, all, 1000).empty());
     uint32_t bridges = 0;
-    for (const uint32_t machine : all) bridges += heard_by(machine) == 4;
+    for (const uint32_t machine : all) bridges += inbound_links(machine) == 4;
     CHECK(bridges == 1);
     faults.end(FaultKind::kBridge);
     CHECK_FALSE(faults.begin(FaultKind::kOneWay, all, 1000).empty());
@@ -159,15 +159,15 @@ TEST_CASE("links: random loss ends with its fault, and a clog holds all messages
   NetworkFaults faults(net.links, net.chooser);
   CHECK_FALSE(faults.begin(FaultKind::kLoss, {0, 1}, 1000).empty());
   net.send(2000);
-  CHECK(net.links.figures().lost > 0);
+  CHECK(net.links.stats().lost > 0);
   faults.end(FaultKind::kLoss);
-  const uint64_t lost = net.links.figures().lost;
+  const uint64_t lost = net.links.stats().lost;
   net.send(2000);
-  CHECK(net.links.figures().lost == lost);
+  CHECK(net.links.stats().lost == lost);
   const uint64_t until_us = net.now_us + 500'000;
   net.links.clog(0, 1, until_us);
   for (const uint64_t at_us : net.send(100)) CHECK(at_us >= until_us);
-  CHECK(net.links.figures().held == 100);
+  CHECK(net.links.stats().held == 100);
 }
 
 }  // namespace

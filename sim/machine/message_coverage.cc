@@ -31,12 +31,12 @@ MessageCoverage::Cells MessageCoverage::cells(size_t row) const {
 }
 
 ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
-                                   bool refused) {
-  if (!refused) return before;
+                                   bool rejected) {
+  if (!rejected) return before;
   if (!check_peer_message(message).ok()) return ReceiverState::kIllFormed;
   // A rejected message that passes schema validation either refers to a state that the receiving
   // vnode has not reached, or is a request or response that failed to decode.
-  return is_between_vnodes(message) ? ReceiverState::kNamesFuture : ReceiverState::kIllFormed;
+  return is_between_vnodes(message) ? ReceiverState::kFutureDots : ReceiverState::kIllFormed;
 }
 
 std::string name_of_message(std::string_view bytes) {

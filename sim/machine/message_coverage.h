@@ -39,6 +39,6 @@ std::string name_of_message(std::string_view bytes);
 // Classifies a delivered message. `before` is the receiver's state before the delivery, and
 // `rejected` is true if the shard reported a constraint violation.
 ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
-                                   bool refused);
+                                   bool rejected);
 
 }  // namespace vordb::sim

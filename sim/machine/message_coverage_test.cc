@@ -34,10 +34,10 @@ struct Cell {
 };
 
 // Cells that a few runs of these scenarios always cover, unless a code path has become unreachable.
-const std::vector<Cell> kSeen = {
+const std::vector<Cell> kRequiredCells = {
     {"delta", S::kOwner},
     {"delta", S::kReceiving},
-    {"delta", S::kCounting},
+    {"delta", S::kCaughtUp},
     {"gossip", S::kOwner},
     {"gossip", S::kReceiving},
     {"push", S::kOwner},
@@ -45,7 +45,7 @@ const std::vector<Cell> kSeen = {
     {"announcement", S::kUnfenced},
     {"announcement", S::kDraining},
     {"announcement", S::kReceiving},
-    {"announcement", S::kCounting},
+    {"announcement", S::kCaughtUp},
     {"digest", S::kShard},
     {"snapshot_pull", S::kOwner},
     {"snapshot_part", S::kReceiving},
@@ -58,8 +58,8 @@ const std::vector<Cell> kSeen = {
     {"list", S::kOwner},
     {"push_request", S::kOwner},
     {"mutate_reply", S::kMutating},
-    {"read_reply", S::kAsking},
-    {"read_reply", S::kGathering},
+    {"read_reply", S::kReadingOne},
+    {"read_reply", S::kReadingQuorum},
     {"read_reply", S::kNoOperation},
     {"list_reply", S::kListing},
     {"ack", S::kCollecting},
@@ -75,11 +75,11 @@ const std::vector<Cell> kSeen = {
     {"news", S::kUp},
     {"moves", S::kUp},
     {"join", S::kUp},
-    {"join_reply", S::kSeeking},
-    {"founding_hello", S::kFounding},
-    {"founding_entry", S::kFounding},
-    {"founding_stored", S::kFounding},
-    {"seed_call", S::kSeeking},
+    {"join_reply", S::kRequestingJoin},
+    {"founding_hello", S::kBootstrapping},
+    {"founding_entry", S::kBootstrapping},
+    {"founding_stored", S::kBootstrapping},
+    {"seed_call", S::kRequestingJoin},
     {"seed_call", S::kUp},
 };
 
@@ -94,7 +94,7 @@ TEST_CASE("messages: a few runs cover the important receiver states") {
       all.add(result.messages);
     }
   }
-  for (const Cell& cell : kSeen) {
+  for (const Cell& cell : kRequiredCells) {
     CHECK_MESSAGE(all.seen(row_of(cell.message), cell.state) > 0, std::string(cell.message),
                   " was never received in state ", std::string(to_string(cell.state)));
   }
@@ -109,24 +109,24 @@ TEST_CASE("messages: a few runs cover the important receiver states") {
 }
 
 // A world that modifies peer messages in transit.
-class MeddledWorld : public World {
+class TamperingWorld : public World {
  public:
   using World::World;
 
   std::optional<PeerBytes> take_peer_message(const Event& event) override {
     std::optional<PeerBytes> arrived = World::take_peer_message(event);
     pb::PeerMessage message;
-    if (!arrived || !message.ParseFromString(arrived->bytes) || !meddle) return arrived;
-    if (meddle(message)) arrived->bytes = message.SerializeAsString();
+    if (!arrived || !message.ParseFromString(arrived->bytes) || !tamper) return arrived;
+    if (tamper(message)) arrived->bytes = message.SerializeAsString();
     return arrived;
   }
-  bool (*meddle)(pb::PeerMessage& message) = nullptr;
+  bool (*tamper)(pb::PeerMessage& message) = nullptr;
 };
 
-std::string complaint_of(bool (*meddle)(pb::PeerMessage& message)) {
+std::string first_violation(bool (*tamper)(pb::PeerMessage& message)) {
   const Scenario scenario = load_scenario("everything", {{"/duration_ms", "4000"}});
-  auto world = std::make_unique<MeddledWorld>(scenario, 3);
-  world->meddle = meddle;
+  auto world = std::make_unique<TamperingWorld>(scenario, 3);
+  world->tamper = tamper;
   const RunResult result = world->run();
   if (result.findings.clean()) return "";
   const Violation& first = result.findings.violations()[0];
@@ -134,42 +134,42 @@ std::string complaint_of(bool (*meddle)(pb::PeerMessage& message)) {
 }
 
 TEST_CASE("messages: a message in an impossible receiver state is a violation") {
-  const auto says = [](const std::string& text, const char* part) {
+  const auto check_contains = [](const std::string& text, const char* part) {
     CHECK_MESSAGE(text.find(part) != std::string::npos, "'", text, "' does not contain ", part);
   };
-  says(complaint_of([](pb::PeerMessage& message) {
-         if (message.has_delta()) message.set_replication_n(10);
-         return message.has_delta();
-       }),
-       "delta in a state in which none comes: ill-formed");
-  says(complaint_of([](pb::PeerMessage& message) {
-         if (message.has_ack()) message.set_shard(60);
-         return message.has_ack();
-       }),
-       "ack in a state in which none comes: misplaced");
-  says(complaint_of([](pb::PeerMessage& message) {
-         if (!message.has_read_reply()) return false;
-         const uint64_t op = message.read_reply().op();
-         message.mutable_list_reply()->set_op(op);
-         return true;
-       }),
-       "list_reply in a state in which none comes");
+  check_contains(first_violation([](pb::PeerMessage& message) {
+                   if (message.has_delta()) message.set_replication_n(10);
+                   return message.has_delta();
+                 }),
+                 "delta in a state in which none comes: ill-formed");
+  check_contains(first_violation([](pb::PeerMessage& message) {
+                   if (message.has_ack()) message.set_shard(60);
+                   return message.has_ack();
+                 }),
+                 "ack in a state in which none comes: misplaced");
+  check_contains(first_violation([](pb::PeerMessage& message) {
+                   if (!message.has_read_reply()) return false;
+                   const uint64_t op = message.read_reply().op();
+                   message.mutable_list_reply()->set_op(op);
+                   return true;
+                 }),
+                 "list_reply in a state in which none comes");
 }
 
 TEST_CASE("messages: receiver_state() has no side effects") {
-  ClusterLab lab;
+  ClusterHarness harness;
   for (int i = 0; i < 2; ++i) {
-    lab.add();
-    lab.run_for(3000);
+    harness.add_node();
+    harness.run_for(3000);
   }
-  CHECK(lab.sent.size() > 50);
-  const auto before = lab.shard(0).fingerprint();
-  for (const ClusterLab::Sent& sent : lab.sent) {
+  CHECK(harness.sent.size() > 50);
+  const auto before = harness.shard(0).fingerprint();
+  for (const ClusterHarness::Sent& sent : harness.sent) {
     pb::PeerMessage message;
     REQUIRE(message.ParseFromString(sent.bytes));
-    lab.shard(0).receiver_state({sent.member}, message);
+    harness.shard(0).receiver_state({sent.member}, message);
   }
-  CHECK(lab.shard(0).fingerprint() == before);
+  CHECK(harness.shard(0).fingerprint() == before);
 }
 
 }  // namespace

@@ -38,15 +38,15 @@ std::string text_of(const DiskEvent& event) {
   return std::string(read ? "read" : "durable batch") + " of " + name_of(event.actor);
 }
 
-std::optional<Moment> moment_of(const pb::PeerMessage& message) {
+std::optional<CrashPoint> crash_point_of(const pb::PeerMessage& message) {
   using Body = pb::PeerMessage::BodyCase;
   switch (message.body_case()) {
     case Body::kGossip:
-      return Moment::kGossiped;
+      return CrashPoint::kGossiped;
     case Body::kSnapshotPart:
-      return Moment::kSnapshot;
+      return CrashPoint::kSnapshot;
     case Body::kPushRequest:
-      return Moment::kRepaired;
+      return CrashPoint::kRepaired;
     case Body::kClusterMessage:
       break;
     default:
@@ -54,14 +54,15 @@ std::optional<Moment> moment_of(const pb::PeerMessage& message) {
   }
   switch (message.cluster_message().body_case()) {
     case pb::ClusterMessage::kPromise:
-      return Moment::kPromised;
+      return CrashPoint::kPromised;
     case pb::ClusterMessage::kAccepted:
-      return Moment::kAccepted;
-    case pb::ClusterMessage::kNews:
-      return message.cluster_message().news().has_configuration() ? std::optional(Moment::kChosen)
-                                                                  : std::nullopt;
+      return CrashPoint::kAccepted;
+    case pb::ClusterMessage::kConfigUpdate:
+      return message.cluster_message().config_update().has_configuration()
+                 ? std::optional(CrashPoint::kChosen)
+                 : std::nullopt;
     case pb::ClusterMessage::kMoves:
-      return Moment::kReported;
+      return CrashPoint::kReported;
     default:
       return std::nullopt;
   }
@@ -93,7 +94,7 @@ SimNode::SimNode(uint32_t number, NodeOptions options, NodeHost& host)
       knobs_(std::make_shared<const Knobs>()),
       disk_(disk_options(options_, number), host.chooser(), host.now_us()),
       last_completion_us_(options_.shards, 0),
-      turn_end_planned_(options_.shards, false) {}
+      turn_end_scheduled_(options_.shards, false) {}
 
 void SimNode::attach(NodeHost& host) {
   host_.bind(host);
@@ -104,18 +105,18 @@ void SimNode::attach(NodeHost& host) {
     interfaces.network.attach(*this);
     interfaces.disk.attach(disk_);
     interfaces.random.attach(host.chooser());
-    interfaces.telemetry.attach(host.trace(), telemetry_figures_, host.now_us());
+    interfaces.telemetry.attach(host.trace(), telemetry_stats_, host.now_us());
   }
 }
 
 SimNode::SimNode(const SimNode&) = default;
 SimNode::~SimNode() = default;
 
-Event SimNode::event(EventKind kind, uint16_t shard, uint64_t in_us) const {
+Event SimNode::make_event(EventKind kind, uint16_t shard, uint64_t delay_us) const {
   Event event;
-  event.time_us = host_->now_us() + in_us;
+  event.time_us = host_->now_us() + delay_us;
   event.actor = number_;
-  event.life = life_;
+  event.start_id = start_id_;
   event.shard = shard;
   event.kind = kind;
   return event;
@@ -123,23 +124,23 @@ Event SimNode::event(EventKind kind, uint16_t shard, uint64_t in_us) const {
 
 void SimNode::boot() {
   VORDB_ASSERT(!up_, "boot() on a running node");
-  ++life_;
+  ++start_id_;
   ++boots_;
-  const auto refuse = [&](const absl::Status& status) {
-    host_->trace().note(host_->now_us(), Voice::node(number_),
+  const auto fail_start = [&](const absl::Status& status) {
+    host_->trace().note(host_->now_us(), EventSource::node(number_),
                         "did not start: " + status.ToString());
     shards_.clear();
     epochs_.clear();
     interfaces_.clear();
-    host_->died(number_);
+    host_->on_process_exit(number_);
   };
-  if (const absl::Status opened = disk_.open(); !opened.ok()) return refuse(opened);
+  if (const absl::Status opened = disk_.open(); !opened.ok()) return fail_start(opened);
   knobs_ = host_->knobs_at_start(number_);
   for (uint16_t shard = 0; shard < options_.shards; ++shard) {
     interfaces_.push_back(
         {SimClock(time_), SimNetwork(*this, options_.shards, stream_of(shard)),
          SimDisk(disk_, shard), SimRandom(host_->chooser(), stream_of(shard)),
-         SimTelemetry(host_->trace(), telemetry_figures_, host_->now_us(), number_)});
+         SimTelemetry(host_->trace(), telemetry_stats_, host_->now_us(), number_)});
   }
   up_ = true;
   booted_at_us_ = host_->now_us();
@@ -149,11 +150,11 @@ void SimNode::boot() {
     epochs_.push_back(0);
     if (const absl::Status started = shards_.back().start(env); !started.ok()) {
       up_ = false;
-      return refuse(started);
+      return fail_start(started);
     }
-    note_configuration(shard);
-    host_->moment(number_, Moment::kStarting);
-    plan_tick(shard);
+    report_configuration(shard);
+    host_->on_crash_point(number_, CrashPoint::kStarting);
+    schedule_tick(shard);
   }
   for (uint16_t shard = 0; shard < options_.shards; ++shard) end_turn(shard);
 }
@@ -161,15 +162,15 @@ void SimNode::boot() {
 void SimNode::crash(SimDiskImage::Crash kind) {
   if (up_) purged_before_ += std::exchange(purged_now_, 0);
   up_ = false;
-  ++life_;
+  ++start_id_;
   shards_.clear();
   epochs_.clear();
   interfaces_.clear();
   open_.clear();
   last_request_us_.clear();
-  std::fill(turn_end_planned_.begin(), turn_end_planned_.end(), false);
+  std::fill(turn_end_scheduled_.begin(), turn_end_scheduled_.end(), false);
   std::fill(last_completion_us_.begin(), last_completion_us_.end(), 0);
-  disk_planned_us_ = SimDiskImage::kNever;
+  disk_scheduled_us_ = SimDiskImage::kNever;
   paused_until_us_ = busy_until_ns_ = 0;
   for (const Event& lost : std::exchange(run_queue_, {})) handle(lost);
   disk_.crash(kind);
@@ -182,20 +183,21 @@ bool SimNode::request(uint32_t client, UserId user, std::string bytes) {
   const uint64_t delay_us =
       5 +
       host_->chooser().stream(StreamKind::kConnection, client).below(Decision::kRequestDelay, 100);
-  Event planned = event(EventKind::kRequest, shard, in_order(last_request_us_[client], delay_us));
-  planned.digest = digest_of(bytes) + user;
-  planned.payload = requests_.put({client, user, std::move(bytes)});
-  host_->plan(planned);
+  Event scheduled =
+      make_event(EventKind::kRequest, shard, ordered_delay(last_request_us_[client], delay_us));
+  scheduled.digest = digest_of(bytes) + user;
+  scheduled.payload = requests_.put({client, user, std::move(bytes)});
+  host_->schedule(scheduled);
   return true;
 }
 
-void SimNode::note_configuration(uint16_t shard) {
+void SimNode::report_configuration(uint16_t shard) {
   const std::shared_ptr<const Configuration> configuration = shards_[shard].configuration();
   const uint64_t before = std::exchange(epochs_[shard], configuration->epoch);
   if (before == configuration->epoch) return;
-  host_->configuration_used(number_, before, *configuration);
+  host_->on_configuration_change(number_, before, *configuration);
   for (auto& [id, open] : open_) {
-    if (open.access && open.shard == shard) open.access->used(configuration);
+    if (open.access && open.shard == shard) open.access->on_configuration(configuration);
   }
 }
 
@@ -208,32 +210,34 @@ bool SimNode::change_cluster(const ClusterChange& change) {
 
 void SimNode::full_sync() {
   for (uint16_t shard = 0; shard < shards_.size(); ++shard) {
-    call(shard, [](Shard& one, Env& env) { one.full_sync(env); });
+    call(shard, [](Shard& target, Env& env) { target.full_sync(env); });
     after_call(shard);
   }
 }
 
-uint64_t SimNode::in_order(uint64_t& last_us, uint64_t delay_us) {
+uint64_t SimNode::ordered_delay(uint64_t& last_us, uint64_t delay_us) {
   last_us = std::max(last_us, host_->now_us() + delay_us);
   return last_us - host_->now_us();
 }
 
 void SimNode::deliver_local(Envelope&& envelope, uint64_t at_us) {
-  Event planned = event(EventKind::kLocalMessage, envelope.to.shard, at_us - host_->now_us());
-  planned.digest = digest_of(envelope.message);
+  Event scheduled =
+      make_event(EventKind::kLocalMessage, envelope.to.shard, at_us - host_->now_us());
+  scheduled.digest = digest_of(envelope.message);
   const bool configuration = std::holds_alternative<ConfigurationChosen>(envelope.message);
-  planned.payload = local_.put(std::move(envelope));
-  host_->plan(planned);
-  if (configuration) host_->moment(number_, Moment::kBucketChanged);
+  scheduled.payload = local_.put(std::move(envelope));
+  host_->schedule(scheduled);
+  if (configuration) host_->on_crash_point(number_, CrashPoint::kBucketChanged);
 }
 
-void SimNode::sends(const pb::PeerMessage& message) {
+void SimNode::on_send(const pb::PeerMessage& message) {
   const bool held = std::all_of(shards_.begin(), shards_.end(),
                                 [](const Shard& shard) { return is_held(shard.service()); });
   if (held && !message.has_cluster_message())
-    host_->findings().violated(Property::kTrueDiskStays,
-                               name_ + " speaks of its data before the others follow it");
-  if (const std::optional<Moment> moment = moment_of(message)) host_->moment(number_, *moment);
+    host_->findings().record_violation(Property::kCloneRejected,
+                                       name_ + " speaks of its data before the others follow it");
+  if (const std::optional<CrashPoint> point = crash_point_of(message))
+    host_->on_crash_point(number_, *point);
 }
 
 void SimNode::deliver_remote(const std::string& address, PeerBytes message) {
@@ -242,15 +246,15 @@ void SimNode::deliver_remote(const std::string& address, PeerBytes message) {
 }
 
 void SimNode::deliver_operator_reply(ClusterChangeReply&& reply) {
-  host_->operator_answered(number_, std::move(reply));
+  host_->on_operator_response(number_, std::move(reply));
 }
 
 void SimNode::deliver_reply(ClientId client, ClientReply reply) {
-  host_->findings().evaluated(Property::kAnsweredOnce, true);
+  host_->findings().record_check(Property::kRespondsOnce, true);
   const auto found = open_.find(client);
   if (found == open_.end()) {
-    host_->findings().violated(
-        Property::kAnsweredOnce,
+    host_->findings().record_violation(
+        Property::kRespondsOnce,
         "client id " + std::to_string(client) + " was answered without an open request");
     return;
   }
@@ -258,91 +262,94 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   open_.erase(found);
   if (open.access) {
     // The shard may have switched configurations in the same call that produced the response.
-    open.access->used(shards_[open.shard].configuration());
-    open.access->answered(reply, host_->findings());
+    open.access->on_configuration(shards_[open.shard].configuration());
+    open.access->on_response(reply, host_->findings());
   }
   const bool acknowledges = reply.kind == ClientReply::Kind::kOk;
   std::string frame;
   codec_->encode(open.request_id, open.key, std::move(reply), &frame);
   host_->send_to_client(number_, open.client, frame.substr(kFrameHeaderBytes));
-  if (acknowledges) host_->moment(number_, Moment::kAnswered);
+  if (acknowledges) host_->on_crash_point(number_, CrashPoint::kResponded);
 }
 
-void SimNode::note_changes(uint16_t shard, const Shard& before) {
+void SimNode::trace_changes(uint16_t shard, const Shard& before) {
   std::map<ActorId, std::vector<StateChange>> changed;
-  shards_[shard].differences(before, [&](ActorId actor, std::string_view field, uint8_t index) {
+  shards_[shard].diff_fields(before, [&](ActorId actor, std::string_view field, uint8_t index) {
     interfaces_[shard].telemetry.transition(actor.kind, index);
     changed[actor].push_back({std::string(field), "", ""});
   });
   if (host_->trace().wants_values()) changed = changes_of(before, shards_[shard]);
   for (auto& [actor, changes] : changed)
-    host_->trace().changed(host_->now_us(), number_, name_of(actor), std::move(changes));
+    host_->trace().report_state_change(host_->now_us(), number_, name_of(actor),
+                                       std::move(changes));
 }
 
-void SimNode::plan_disk() {
+void SimNode::schedule_disk() {
   const uint64_t due_us = disk_.next_due_us();
-  if (due_us >= disk_planned_us_) return;
-  disk_planned_us_ = due_us;
-  Event planned = event(EventKind::kDisk, 0, 0);
-  planned.time_us = std::max(due_us, host_->now_us());
-  host_->plan(planned);
+  if (due_us >= disk_scheduled_us_) return;
+  disk_scheduled_us_ = due_us;
+  Event scheduled = make_event(EventKind::kDisk, 0, 0);
+  scheduled.time_us = std::max(due_us, host_->now_us());
+  host_->schedule(scheduled);
 }
 
-void SimNode::plan_tick(uint16_t shard) {
-  host_->plan(event(EventKind::kTick, shard,
-                    kTickMs * 1000 + pace_of(shard).below(Decision::kTick, kTickJitterUsMax)));
+void SimNode::schedule_tick(uint16_t shard) {
+  host_->schedule(
+      make_event(EventKind::kTick, shard,
+                 kTickMs * 1000 + shard_choices(shard).below(Decision::kTick, kTickJitterUsMax)));
 }
 
 // A turn either ends immediately or also covers events that arrive shortly after, as in production.
 void SimNode::after_call(uint16_t shard) {
   if (!up_) return;
-  if (turn_end_planned_[shard]) return plan_disk();
-  if (pace_of(shard).chance(Decision::kTurnEndsAtOnce, 500'000)) return end_turn(shard);
-  turn_end_planned_[shard] = true;
-  host_->plan(event(EventKind::kEndTurn, shard,
-                    1 + pace_of(shard).below(Decision::kTurnLength, kTurnUsMax)));
-  plan_disk();
+  if (turn_end_scheduled_[shard]) return schedule_disk();
+  if (shard_choices(shard).chance(Decision::kTurnEndsAtOnce, 500'000)) return end_turn(shard);
+  turn_end_scheduled_[shard] = true;
+  host_->schedule(make_event(EventKind::kEndTurn, shard,
+                             1 + shard_choices(shard).below(Decision::kTurnLength, kTurnUsMax)));
+  schedule_disk();
 }
 
 void SimNode::end_turn(uint16_t shard) {
-  turn_end_planned_[shard] = false;
-  const bool was_writing = disk_.writing();
-  call(shard, [](Shard& of, Env& env) { of.end_turn(env); });
-  if (!was_writing && disk_.writing()) host_->moment(number_, Moment::kCommitQueued);
-  plan_disk();
+  turn_end_scheduled_[shard] = false;
+  const bool was_writing = disk_.is_writing();
+  call(shard, [](Shard& target, Env& env) { target.end_turn(env); });
+  if (!was_writing && disk_.is_writing()) host_->on_crash_point(number_, CrashPoint::kCommitQueued);
+  schedule_disk();
 }
 
-void SimNode::device_due() {
-  disk_planned_us_ = SimDiskImage::kNever;
-  if (disk_.next_due_us() > host_->now_us()) return plan_disk();
+void SimNode::advance_disk() {
+  disk_scheduled_us_ = SimDiskImage::kNever;
+  if (disk_.next_due_us() > host_->now_us()) return schedule_disk();
   device_events_.clear();
   if (!disk_.advance(device_events_)) {
-    host_->trace().note(host_->now_us(), Voice::node(number_), "a write failed: the process ends");
-    return host_->died(number_);
+    host_->trace().note(host_->now_us(), EventSource::node(number_),
+                        "a write failed: the process ends");
+    return host_->on_process_exit(number_);
   }
   for (SimDiskEvent& completed : device_events_) {
     const uint64_t delay_us =
-        pace_of(completed.shard).below(Decision::kCompletionDelay, kCompletionUsMax);
-    Event planned = event(EventKind::kCompletion, completed.shard,
-                          in_order(last_completion_us_[completed.shard], delay_us));
-    planned.digest = digest_of(completed.event);
-    planned.payload = completions_.put(std::move(completed.event));
-    host_->plan(planned);
+        shard_choices(completed.shard).below(Decision::kCompletionDelay, kCompletionUsMax);
+    Event scheduled = make_event(EventKind::kCompletion, completed.shard,
+                                 ordered_delay(last_completion_us_[completed.shard], delay_us));
+    scheduled.digest = digest_of(completed.event);
+    scheduled.payload = completions_.put(std::move(completed.event));
+    host_->schedule(scheduled);
   }
-  plan_disk();
-  if (!device_events_.empty()) host_->moment(number_, Moment::kDurable);
+  schedule_disk();
+  if (!device_events_.empty()) host_->on_crash_point(number_, CrashPoint::kDurable);
 }
 
 void SimNode::complete(uint16_t shard, DiskEvent event) {
-  if (host_->trace().heard()) brought(text_of(event));
-  call(shard, [&](Shard& of, Env& env) { of.on_disk(std::move(event), env); });
+  if (host_->trace().has_observers()) trace_input(text_of(event));
+  call(shard, [&](Shard& target, Env& env) { target.on_disk(std::move(event), env); });
 }
 
-void SimNode::brought(const std::string& what) const {
-  host_->trace().brought(host_->now_us(), number_, what);
+void SimNode::trace_input(const std::string& description) const {
+  host_->trace().report_input(host_->now_us(), number_, description);
 }
 
-void SimNode::take_request(uint16_t shard, uint64_t slot) {
+void SimNode::handle_request(uint16_t shard, uint64_t slot) {
   auto [client, user, bytes] = requests_.take(slot);
   uint32_t request_id = 0;
   ClientRequest request;
@@ -350,50 +357,50 @@ void SimNode::take_request(uint16_t shard, uint64_t slot) {
   const ClientId id = next_client_++;
   open_[id] = {client, request_id, request.key, shard};
   if (error.has_value()) {
-    ClientReply refusal = ClientReply::failed(*std::move(error));
-    refusal.operation = request.operation;
-    return deliver_reply(id, std::move(refusal));
+    ClientReply rejection = ClientReply::failed(*std::move(error));
+    rejection.operation = request.operation;
+    return deliver_reply(id, std::move(rejection));
   }
-  if (host_->trace().heard())
-    brought(std::string(to_string(request.operation)) + " of client " + std::to_string(client));
+  if (host_->trace().has_observers())
+    trace_input(std::string(to_string(request.operation)) + " of client " + std::to_string(client));
   request.client = id;
   request.connection = client + 1;
   request.user = user;
   if (user != kAdminUser) open_[id].access.emplace(request, shards_[shard].configuration());
-  call(shard, [&](Shard& of, Env& env) { of.submit(std::move(request), env); });
+  call(shard, [&](Shard& target, Env& env) { target.submit(std::move(request), env); });
 }
 
 void SimNode::tick(uint16_t shard) {
-  call(shard, [](Shard& of, Env& env) { of.tick(env); });
-  plan_tick(shard);
+  call(shard, [](Shard& target, Env& env) { target.tick(env); });
+  schedule_tick(shard);
   uint64_t purged = 0;
-  for (const Shard& one : shards_) purged += one.keys_purged();
-  if (purged > purged_now_) host_->moment(number_, Moment::kPurging);
+  for (const Shard& each : shards_) purged += each.keys_purged();
+  if (purged > purged_now_) host_->on_crash_point(number_, CrashPoint::kPurging);
   purged_now_ = purged;
 }
 
 bool SimNode::idle() const {
   return std::all_of(shards_.begin(), shards_.end(),
-                     [](const Shard& shard) { return shard.idle(); });
+                     [](const Shard& shard) { return shard.is_idle(); });
 }
 
-std::string SimNode::carries(const Event& planned) const {
-  switch (planned.kind) {
+std::string SimNode::describe_payload(const Event& scheduled) const {
+  switch (scheduled.kind) {
     case EventKind::kLocalMessage: {
-      const Envelope& envelope = local_.look_at(planned.payload);
+      const Envelope& envelope = local_.peek(scheduled.payload);
       return text_of(envelope.to, envelope.message);
     }
     case EventKind::kCompletion:
-      return text_of(completions_.look_at(planned.payload));
+      return text_of(completions_.peek(scheduled.payload));
     case EventKind::kRequest:
-      return "request of client " + std::to_string(requests_.look_at(planned.payload).client);
+      return "request of client " + std::to_string(requests_.peek(scheduled.payload).client);
     default:
       return "";
   }
 }
 
 void SimNode::handle(const Event& event) {
-  if (!up_ || event.life != life_) {
+  if (!up_ || event.start_id != start_id_) {
     // The event is for an earlier process: release its payload.
     if (event.kind == EventKind::kLocalMessage) local_.take(event.payload);
     if (event.kind == EventKind::kCompletion) completions_.take(event.payload);
@@ -405,19 +412,19 @@ void SimNode::handle(const Event& event) {
     // Defer the event until the pause ends. Deferred events keep their order.
     Event later = event;
     later.time_us = paused_until_us_;
-    return host_->plan(later);
+    return host_->schedule(later);
   }
   if (event.kind == EventKind::kCpuFree) {
     const Event next = run_queue_.front();
     run_queue_.pop_front();
     dispatch(next);
-    if (!run_queue_.empty()) plan_cpu_free();
+    if (!run_queue_.empty()) schedule_cpu_free();
     return;
   }
   const bool busy = !run_queue_.empty() || host_->now_us() < busy_until_ns_ / 1000;
   if (!busy || event.kind == EventKind::kDisk) return dispatch(event);
   run_queue_.push_back(event);
-  if (run_queue_.size() == 1) plan_cpu_free();
+  if (run_queue_.size() == 1) schedule_cpu_free();
 }
 
 void SimNode::charge(uint64_t ns) {
@@ -426,9 +433,10 @@ void SimNode::charge(uint64_t ns) {
   busy_until_ns_ = std::max(busy_until_ns_, host_->now_us() * 1000) + ns;
 }
 
-void SimNode::plan_cpu_free() {
+void SimNode::schedule_cpu_free() {
   const uint64_t now_us = host_->now_us();
-  host_->plan(event(EventKind::kCpuFree, 0, std::max(busy_until_ns_ / 1000, now_us) - now_us));
+  host_->schedule(
+      make_event(EventKind::kCpuFree, 0, std::max(busy_until_ns_ / 1000, now_us) - now_us));
 }
 
 void SimNode::dispatch(const Event& event) {
@@ -440,20 +448,20 @@ void SimNode::dispatch(const Event& event) {
       return end_turn(event.shard);
     case EventKind::kLocalMessage: {
       Envelope envelope = local_.take(event.payload);
-      if (host_->trace().heard()) brought(text_of(envelope.to, envelope.message));
+      if (host_->trace().has_observers()) trace_input(text_of(envelope.to, envelope.message));
       call(event.shard,
            [&](Shard& shard, Env& env) { shard.on_message(std::move(envelope), env); });
       break;
     }
     case EventKind::kPeerMessage:
-      return take_peer_message(event);
+      return handle_peer_message(event);
     case EventKind::kDisk:
-      return device_due();
+      return advance_disk();
     case EventKind::kCompletion:
       complete(event.shard, completions_.take(event.payload));
       break;
     case EventKind::kRequest:
-      take_request(event.shard, event.payload);
+      handle_request(event.shard, event.payload);
       break;
     default:
       VORDB_ASSERT(false, "event kind is not handled by a node");

@@ -47,23 +47,23 @@ class NodeHost {
   virtual const uint64_t& now_us() const = 0;
   virtual Trace& trace() = 0;
   virtual Findings& findings() = 0;
-  virtual void plan(Event event) = 0;
+  virtual void schedule(Event event) = 0;
   virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
   // Reports that a shard has switched to `configuration` from the one of epoch `before`.
-  virtual void configuration_used(uint32_t node, uint64_t before,
-                                  const Configuration& configuration) = 0;
+  virtual void on_configuration_change(uint32_t node, uint64_t before,
+                                       const Configuration& configuration) = 0;
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
-  virtual void operator_answered(uint32_t node, ClusterChangeReply&& reply) = 0;
+  virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
   // Reports that the node has reached a crash point. The host may schedule a crash.
-  virtual void moment(uint32_t node, Moment moment) = 0;
+  virtual void on_crash_point(uint32_t node, CrashPoint point) = 0;
   // The knobs for a process that is starting now.
   virtual std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) = 0;
   // Whether the fault point fires this time.
-  virtual bool strikes(Site site) = 0;
+  virtual bool should_fire(Site site) = 0;
   // Reports that the process exited after a failed write, or failed to start.
-  virtual void died(uint32_t node) = 0;
+  virtual void on_process_exit(uint32_t node) = 0;
 };
 
 class SimNode : public SimNetworkHost, private Buggify {
@@ -83,7 +83,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   // Handles an event of kind kBoot to kRequest, or kCpuFree, that is addressed to this node.
   void handle(const Event& event);
   // Describes the payload of a pending event; empty if it has none.
-  std::string carries(const Event& planned) const;
+  std::string describe_payload(const Event& scheduled) const;
 
   // Schedules the arrival of a client request. Returns false if the node is down.
   bool request(uint32_t client, UserId user, std::string bytes);
@@ -95,7 +95,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   bool up() const { return up_; }
   uint64_t booted_at_us() const { return booted_at_us_; }
   // Changes whenever the process starts or ends.
-  uint32_t life() const { return life_; }
+  uint32_t start_id() const { return start_id_; }
   uint64_t boots() const { return boots_; }
   uint32_t number() const { return number_; }
   NodeTime& time() { return time_; }
@@ -114,9 +114,9 @@ class SimNode : public SimNetworkHost, private Buggify {
   void set_address(std::string address) { options_.address = std::move(address); }
   void set_node_id(std::string node_id) { options_.node_id = std::move(node_id); }
   // True if the node runs the previous version. upgrade() takes effect at the next start.
-  bool is_former() const { return options_.features != program_features(); }
-  void upgrade() { options_.features = program_features(); }
-  const TelemetryFigures& telemetry() const { return telemetry_figures_; }
+  bool is_old_version() const { return options_.features != supported_features(); }
+  void upgrade() { options_.features = supported_features(); }
+  const TelemetryStats& telemetry() const { return telemetry_stats_; }
   // Coverage of the peer messages that the node has received.
   const MessageCoverage& messages() const { return messages_; }
   const std::vector<Shard>& shards() const { return shards_; }
@@ -156,14 +156,14 @@ class SimNode : public SimNetworkHost, private Buggify {
   // ---- SimNetworkHost
   Chooser& chooser() override { return host_->chooser(); }
   uint32_t stream_of(uint16_t shard) const { return number_ * options_.shards + shard; }
-  Choices pace_of(uint16_t shard) {
+  Choices shard_choices(uint16_t shard) {
     return host_->chooser().stream(StreamKind::kShard, stream_of(shard));
   }
   const uint64_t& now_us() const override { return host_->now_us(); }
   void deliver_local(Envelope&& envelope, uint64_t at_us) override;
   void deliver_reply(ClientId client, ClientReply reply) override;
   void deliver_operator_reply(ClusterChangeReply&& reply) override;
-  void sends(const pb::PeerMessage& message) override;
+  void on_send(const pb::PeerMessage& message) override;
   void deliver_remote(const std::string& address, PeerBytes message) override;
 
   Env env(uint16_t shard) {
@@ -177,7 +177,7 @@ class SimNode : public SimNetworkHost, private Buggify {
             this};
   }
   // ---- Buggify
-  bool strikes(Site site) override { return host_->strikes(site); }
+  bool should_fire(Site site) override { return host_->should_fire(site); }
 
   // Runs `body` on the shard with its interfaces. If the trace has observers, also reports the
   // state changes that the call made.
@@ -185,47 +185,47 @@ class SimNode : public SimNetworkHost, private Buggify {
   void call(uint16_t shard, Body&& body) {
     Env env = this->env(shard);
     const uint64_t records_read = disk_.records_read();
-    if (host_->trace().heard()) {
+    if (host_->trace().has_observers()) {
       const Shard before = shards_[shard];
       body(shards_[shard], env);
-      note_changes(shard, before);
+      trace_changes(shard, before);
     } else {
       body(shards_[shard], env);
     }
     charge(1000 * (cost_.step_us + cost_.record_us * (disk_.records_read() - records_read)));
-    note_configuration(shard);
+    report_configuration(shard);
   }
   void charge(uint64_t ns);
-  void plan_cpu_free();
+  void schedule_cpu_free();
   void dispatch(const Event& event);
-  void note_configuration(uint16_t shard);
-  void note_changes(uint16_t shard, const Shard& before);
-  void brought(const std::string& what) const;
+  void report_configuration(uint16_t shard);
+  void trace_changes(uint16_t shard, const Shard& before);
+  void trace_input(const std::string& description) const;
 
-  Event event(EventKind kind, uint16_t shard, uint64_t in_us) const;
+  Event make_event(EventKind kind, uint16_t shard, uint64_t delay_us) const;
   // Returns the delay, extended so that the event does not precede `last_us`, and updates
   // `last_us`.
-  uint64_t in_order(uint64_t& last_us, uint64_t delay_us);
-  void plan_disk();
-  void plan_tick(uint16_t shard);
+  uint64_t ordered_delay(uint64_t& last_us, uint64_t delay_us);
+  void schedule_disk();
+  void schedule_tick(uint16_t shard);
   void after_call(uint16_t shard);
   void end_turn(uint16_t shard);
-  void device_due();
+  void advance_disk();
   void complete(uint16_t shard, DiskEvent event);
-  void take_request(uint16_t shard, uint64_t slot);
-  void take_peer_message(const Event& event);
-  void hand_over(const Delivery& by, const pb::PeerMessage& message, uint16_t shard);
-  void note_message(const pb::PeerMessage& message, ReceiverState state);
+  void handle_request(uint16_t shard, uint64_t slot);
+  void handle_peer_message(const Event& event);
+  void deliver_to_shard(const Addressing& by, const pb::PeerMessage& message, uint16_t shard);
+  void record_coverage(const pb::PeerMessage& message, ReceiverState state);
   void tick(uint16_t shard);
 
   const uint32_t number_;
   const std::string name_;  // in the trace
   NodeOptions options_;
-  Bound<NodeHost> host_;
+  BoundRef<NodeHost> host_;
   NodeTime time_;
   std::shared_ptr<const Knobs> knobs_;  // of the current process
   SimDiskImage disk_;
-  TelemetryFigures telemetry_figures_;
+  TelemetryStats telemetry_stats_;
   MessageCoverage messages_;
   // Stateless between calls, so copies on one thread can share it.
   std::shared_ptr<ClientCodec> codec_ = std::make_shared<ClientCodec>();
@@ -240,9 +240,9 @@ class SimNode : public SimNetworkHost, private Buggify {
   ClientId next_client_ = 1;
   std::vector<uint64_t> last_completion_us_;      // by shard
   std::map<uint32_t, uint64_t> last_request_us_;  // by client; keeps each connection in order
-  std::vector<bool> turn_end_planned_;            // by shard
+  std::vector<bool> turn_end_scheduled_;          // by shard
   std::vector<SimDiskEvent> device_events_;
-  uint64_t disk_planned_us_ = SimDiskImage::kNever;
+  uint64_t disk_scheduled_us_ = SimDiskImage::kNever;
   uint64_t paused_until_us_ = 0;
   CpuCost cost_;
   std::deque<Event> run_queue_;  // a kCpuFree is scheduled while it is not empty
@@ -252,7 +252,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   uint64_t purged_before_ = 0;
   uint64_t purged_now_ = 0;
   uint64_t boots_ = 0;
-  uint32_t life_ = 0;
+  uint32_t start_id_ = 0;
   bool up_ = false;
 };
 

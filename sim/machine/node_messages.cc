@@ -10,13 +10,13 @@ namespace vordb::sim {
 
 // A vnode message goes to the shard of its placement, a response to its coordinator's shard, a
 // digest to all shards, and any other message to membership on shard 0.
-void SimNode::take_peer_message(const Event& event) {
+void SimNode::handle_peer_message(const Event& event) {
   const std::optional<PeerBytes> arrived = host_->take_peer_message(event);
   pb::PeerMessage message;
   if (!arrived) return;
   if (const absl::Status read = read_peer_message(arrived->bytes, &message); !read.ok()) {
-    return host_->findings().violated(Property::kMessagesExpected,
-                                      name_ + ": " + std::string(read.message()));
+    return host_->findings().record_violation(Property::kMessagesExpected,
+                                              name_ + ": " + std::string(read.message()));
   }
   const ActorKind kind = peer_target(message);
   uint32_t first = 0;
@@ -28,31 +28,32 @@ void SimNode::take_peer_message(const Event& event) {
   } else if (kind == ActorKind::kCoordinator) {
     first = message.shard();
   }
-  if (first + shards > options_.shards) return note_message(message, ReceiverState::kMisplaced);
-  const uint32_t life = life_;
-  for (uint32_t shard = first; shard < first + shards && life == life_; ++shard) {
-    hand_over(arrived->by, message, uint16_t(shard));
+  if (first + shards > options_.shards) return record_coverage(message, ReceiverState::kMisplaced);
+  const uint32_t start_id = start_id_;
+  for (uint32_t shard = first; shard < first + shards && start_id == start_id_; ++shard) {
+    deliver_to_shard(arrived->by, message, uint16_t(shard));
     after_call(uint16_t(shard));
   }
 }
 
-void SimNode::hand_over(const Delivery& by, const pb::PeerMessage& message, uint16_t shard) {
+void SimNode::deliver_to_shard(const Addressing& by, const pb::PeerMessage& message,
+                               uint16_t shard) {
   const ReceiverState before = shards_[shard].receiver_state(by, message);
-  const uint64_t refused_before = telemetry_figures_.violated;
-  call(shard, [&](Shard& of, Env& env) { of.on_peer_message(by, message, env); });
-  const bool refused = telemetry_figures_.violated != refused_before;
-  note_message(message, receiver_state_after(message, before, refused));
+  const uint64_t violations_before = telemetry_stats_.violated;
+  call(shard, [&](Shard& target, Env& env) { target.on_peer_message(by, message, env); });
+  const bool rejected = telemetry_stats_.violated != violations_before;
+  record_coverage(message, receiver_state_after(message, before, rejected));
 }
 
-void SimNode::note_message(const pb::PeerMessage& message, ReceiverState state) {
+void SimNode::record_coverage(const pb::PeerMessage& message, ReceiverState state) {
   const size_t row = message_row(message);
-  const MessageRow& of = message_table()[row];
+  const MessageRow& entry = message_table()[row];
   messages_.count(row, state);
-  host_->findings().evaluated(Property::kMessagesExpected, true);
-  if (of.possible(state)) return;
-  host_->findings().violated(
+  host_->findings().record_check(Property::kMessagesExpected, true);
+  if (entry.possible(state)) return;
+  host_->findings().record_violation(
       Property::kMessagesExpected,
-      name_ + " got a " + of.name() + " in a state in which none comes: " + to_string(state));
+      name_ + " got a " + entry.name() + " in a state in which none comes: " + to_string(state));
 }
 
 }  // namespace vordb::sim

@@ -58,7 +58,7 @@ class NodeTime {
     return base_local_us_ + uint64_t(passed + passed * ppm_ / 1'000'000);
   }
 
-  Bound<const uint64_t> now_us_;
+  BoundRef<const uint64_t> now_us_;
   uint64_t base_us_ = 0;
   uint64_t base_local_us_ = 0;
   int64_t offset_ms_ = 0;
@@ -76,7 +76,7 @@ class SimClock : public Clock {
   uint64_t monotonic_us() override { return time_->monotonic_us(); }
 
  private:
-  Bound<const NodeTime> time_;
+  BoundRef<const NodeTime> time_;
 };
 
 }  // namespace vordb::sim

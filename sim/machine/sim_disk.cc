@@ -7,44 +7,46 @@
 namespace vordb::sim {
 
 SimDisk::SimDisk(SimDiskImage& image, uint16_t shard)
-    : image_(image), shard_(shard), life_(image.life()) {}
+    : image_(image), shard_(shard), start_id_(image.start_id()) {}
 
-SimDiskImage& SimDisk::live() const {
-  VORDB_ASSERT(life_ == image_->life(), "SimDisk used after its process crashed");
+SimDiskImage& SimDisk::checked_image() const {
+  VORDB_ASSERT(start_id_ == image_->start_id(), "SimDisk used after its process crashed");
   return *image_;
 }
 
 void SimDisk::commit(ActorId actor, OpId op, Batch batch) {
-  live();
+  checked_image();
   turn_.push_back({shard_, actor, op, std::move(batch)});
 }
 
 void SimDisk::end_turn() {
   if (turn_.empty()) return;
-  live().enqueue(std::move(turn_));
+  checked_image().enqueue(std::move(turn_));
   turn_.clear();
 }
 
 std::optional<ReadResult> SimDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
-  return live().read(shard_, actor, op, request);
+  return checked_image().read(shard_, actor, op, request);
 }
 
 ReadResult SimDisk::read_at_start(const ReadRequest& request) {
-  return live().read_at_start(request);
+  return checked_image().read_at_start(request);
 }
 
-absl::Status SimDisk::commit_at_start(const Batch& batch) { return live().commit_at_start(batch); }
+absl::Status SimDisk::commit_at_start(const Batch& batch) {
+  return checked_image().commit_at_start(batch);
+}
 
-SnapshotId SimDisk::open_snapshot() { return live().open_snapshot(); }
+SnapshotId SimDisk::open_snapshot() { return checked_image().open_snapshot(); }
 
-void SimDisk::close_snapshot(SnapshotId snapshot) { live().close_snapshot(snapshot); }
+void SimDisk::close_snapshot(SnapshotId snapshot) { checked_image().close_snapshot(snapshot); }
 
-FreeSpace SimDisk::free_space() { return live().free_space(); }
+FreeSpace SimDisk::free_space() { return checked_image().free_space(); }
 
-DiskBacklog SimDisk::backlog() { return live().backlog(); }
+DiskBacklog SimDisk::backlog() { return checked_image().backlog(); }
 
-bool SimDisk::damaged() { return live().damage_met(); }
+bool SimDisk::has_corruption() { return checked_image().corruption_detected(); }
 
-uint64_t SimDisk::position() { return live().position(); }
+uint64_t SimDisk::position() { return checked_image().position(); }
 
 }  // namespace vordb::sim

@@ -29,15 +29,15 @@ class SimDisk : public Disk {
   void close_snapshot(SnapshotId snapshot) override;
   FreeSpace free_space() override;
   DiskBacklog backlog() override;
-  bool damaged() override;
+  bool has_corruption() override;
   uint64_t position() override;
 
  private:
-  SimDiskImage& live() const;
+  SimDiskImage& checked_image() const;
 
-  Bound<SimDiskImage> image_;
+  BoundRef<SimDiskImage> image_;
   uint16_t shard_;
-  uint64_t life_;
+  uint64_t start_id_;
   SimDiskImage::Group turn_;  // committed since the last end_turn()
 };
 

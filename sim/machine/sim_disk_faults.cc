@@ -16,9 +16,9 @@ namespace {
 // A restored copy may differ in every record. This many marks suffice to observe the fault.
 constexpr size_t kMarksMax = 1024;
 // Roughly one block of small records.
-constexpr uint64_t kDamagedRecordsMax = 4;
+constexpr uint64_t kCorruptRecordsMax = 4;
 
-bool same_place(const SimRecord* one, const SimRecord& other) {
+bool has_same_value(const SimRecord* one, const SimRecord& other) {
   return one != nullptr && one->value == other.value;
 }
 
@@ -40,7 +40,7 @@ const char* to_string(DiskFault fault) {
       return "no_space";
     case DiskFault::kReadError:
       return "read_error";
-    case DiskFault::kDamage:
+    case DiskFault::kCorruption:
       return "damage";
     case DiskFault::kSilentRot:
       return "silent_rot";
@@ -52,7 +52,7 @@ const char* to_string(DiskFault fault) {
       return "restored";
     case DiskFault::kWiped:
       return "wiped";
-    case DiskFault::kOpenDamage:
+    case DiskFault::kOpenCorruption:
       return "open_damage";
   }
   return "unknown";
@@ -61,13 +61,13 @@ const char* to_string(DiskFault fault) {
 bool SimDiskImage::write_fails() {
   if (space_ == Space::kFull) {
     ++counts_[DiskFault::kNoSpace].seen;
-    died_of_ = DiskFault::kNoSpace;
+    fatal_fault_ = DiskFault::kNoSpace;
     return true;
   }
   if (!fail_next_write_ && !chance(Decision::kWriteFails, knobs_.sync_failures)) return false;
   fail_next_write_ = false;
   ++counts_[DiskFault::kSyncFailure].injected;
-  died_of_ = DiskFault::kSyncFailure;
+  fatal_fault_ = DiskFault::kSyncFailure;
   return true;
 }
 
@@ -80,8 +80,8 @@ bool SimDiskImage::read_fails() {
 }
 
 absl::Status SimDiskImage::open() {
-  if (store_damaged_) {
-    ++counts_[DiskFault::kOpenDamage].seen;
+  if (store_corrupt_) {
+    ++counts_[DiskFault::kOpenCorruption].seen;
     return absl::DataLossError("the store does not open: simulated damage");
   }
   if (space_ == Space::kFull) {
@@ -95,9 +95,9 @@ absl::Status SimDiskImage::open() {
 
 size_t SimDiskImage::groups_at_risk(Crash kind) const {
   // After a failed sync the kernel may have dropped the pages that it could not write.
-  const bool pages_lost = kind == Crash::kPowerLoss || died_of_ == DiskFault::kSyncFailure;
+  const bool pages_lost = kind == Crash::kPowerLoss || fatal_fault_ == DiskFault::kSyncFailure;
   const size_t unsynced = pages_lost ? unsynced_.size() : 0;
-  return unsynced + (writing() ? 1 : 0);
+  return unsynced + (is_writing() ? 1 : 0);
 }
 
 void SimDiskImage::crash(Crash kind) {
@@ -115,13 +115,13 @@ void SimDiskImage::crash_keeping(Crash kind, size_t kept, bool torn) {
   const size_t at_risk = groups_at_risk(kind);
   VORDB_ASSERT(kept <= at_risk, "more groups kept than were at risk");
   VORDB_ASSERT(!torn || kept < at_risk, "a torn group requires at least one lost group");
-  const size_t unsynced = at_risk - (writing() ? 1 : 0);
-  if (writing()) {
+  const size_t unsynced = at_risk - (is_writing() ? 1 : 0);
+  if (is_writing()) {
     const DiskFault lost = torn && kept == unsynced ? DiskFault::kTornGroup : DiskFault::kLostGroup;
     if (kept == at_risk) {
       mark_kept(in_flight_);
     } else {
-      mark_lost(in_flight_, died_of_.value_or(lost));
+      mark_lost(in_flight_, fatal_fault_.value_or(lost));
     }
   }
   for (size_t i = unsynced; i > kept; --i) {
@@ -138,17 +138,17 @@ void SimDiskImage::crash_keeping(Crash kind, size_t kept, bool torn) {
   write_due_us_ = kNever;
   unsynced_.clear();
   sync_due_us_ = kNever;
-  late_reads_.clear();
+  async_reads_.clear();
   snapshots_.clear();
   fail_next_read_ = false;
   fail_next_write_ = false;
-  died_of_.reset();
-  ++life_;
+  fatal_fault_.reset();
+  ++start_id_;
 }
 
 void SimDiskImage::mark_lost(const Group& group, DiskFault fault) {
   // A failed write was already counted by write_fails().
-  if (!died_of_) ++counts_[fault].injected;
+  if (!fatal_fault_) ++counts_[fault].injected;
   for (const Commit& commit : group) {
     commit.batch.for_each([&](const Batch::Write& write) {
       const SimRecord* now = records_.find(write.family, write.key);
@@ -162,8 +162,8 @@ void SimDiskImage::mark_lost(const Group& group, DiskFault fault) {
 
 void SimDiskImage::mark_kept(const Group& group) {
   apply(group);
-  const DiskFault fault = died_of_.value_or(DiskFault::kKeptGroup);
-  if (!died_of_) ++counts_[fault].injected;
+  const DiskFault fault = fatal_fault_.value_or(DiskFault::kKeptGroup);
+  if (!fatal_fault_) ++counts_[fault].injected;
   for (const Commit& commit : group) {
     commit.batch.for_each([&](const Batch::Write& write) { mark(write.family, write.key, fault); });
   }
@@ -185,10 +185,10 @@ void SimDiskImage::stall(uint64_t until_us) {
     ++counts_[DiskFault::kSlow].seen;
   };
   delay(write_due_us_);
-  for (LateRead& read : late_reads_) delay(read.due_us);
+  for (AsyncRead& read : async_reads_) delay(read.due_us);
 }
 
-bool SimDiskImage::rot(bool detected, Family from_family) {
+bool SimDiskImage::inject_rot(bool detected, Family from_family) {
   uint64_t size = 0;
   for (Family each = from_family; each < records_.families(); ++each)
     size += records_.family(each).size();
@@ -198,11 +198,12 @@ bool SimDiskImage::rot(bool detected, Family from_family) {
   for (; skip >= records_.family(family).size(); ++family) skip -= records_.family(family).size();
 
   // Snapshots that share the record see the same corruption.
-  const auto spoil = [this, family](const SimRecord& from, SimRecord to) {
+  const auto corrupt = [this, family](const SimRecord& from, SimRecord to) {
     for (auto& snapshot : snapshots_) {
-      if (same_place(snapshot.second.find(family, to.key), from)) snapshot.second.set(family, to);
+      if (has_same_value(snapshot.second.find(family, to.key), from))
+        snapshot.second.set(family, to);
     }
-    mark(family, to.key, to.rot == Rot::kSilent ? DiskFault::kSilentRot : DiskFault::kDamage);
+    mark(family, to.key, to.rot == Rot::kSilent ? DiskFault::kSilentRot : DiskFault::kCorruption);
     records_.set(family, std::move(to));
   };
   auto at = std::next(records_.family(family).begin(), ptrdiff_t(skip));
@@ -211,22 +212,23 @@ bool SimDiskImage::rot(bool detected, Family from_family) {
     SimRecord to{from->key, from->value, Rot::kSilent};
     const uint64_t bit = choices_.below(Decision::kRotBit, to.value.size() * 8);
     to.value[bit / 8] = char(uint8_t(to.value[bit / 8]) ^ uint8_t(1u << (bit % 8)));
-    spoil(*from, std::move(to));
+    corrupt(*from, std::move(to));
     ++counts_[DiskFault::kSilentRot].injected;
     return true;
   }
-  const uint64_t run = choices_.between(Decision::kRotLength, 1, kDamagedRecordsMax);
+  const uint64_t run = choices_.between(Decision::kRotLength, 1, kCorruptRecordsMax);
   std::vector<SimRecords::Shared> block;
   for (; block.size() < run && at != records_.family(family).end(); ++at) block.push_back(*at);
   for (const SimRecords::Shared& from : block) {
-    spoil(*from, SimRecord{from->key, from->value, Rot::kDamaged});
+    corrupt(*from, SimRecord{from->key, from->value, Rot::kDetected});
   }
-  ++counts_[DiskFault::kDamage].injected;
-  if (family != kMetaFamily) damage_met_ |= choices_.chance(Decision::kStoreMeetsRot, 300'000);
+  ++counts_[DiskFault::kCorruption].injected;
+  if (family != kMetaFamily)
+    corruption_detected_ |= choices_.chance(Decision::kStoreDetectsRot, 300'000);
   return true;
 }
 
-bool SimDiskImage::rotten() const {
+bool SimDiskImage::has_rot() const {
   for (Family family = 0; family < records_.families(); ++family) {
     for (const SimRecords::Shared& record : records_.family(family)) {
       if (record->rot != Rot::kNone) return true;
@@ -237,9 +239,9 @@ bool SimDiskImage::rotten() const {
 
 // ---- Replacing the contents
 
-void SimDiskImage::damage_store() {
-  store_damaged_ = true;
-  ++counts_[DiskFault::kOpenDamage].injected;
+void SimDiskImage::corrupt_store() {
+  store_corrupt_ = true;
+  ++counts_[DiskFault::kOpenCorruption].injected;
 }
 
 void SimDiskImage::restore(SimRecords older) {
@@ -251,10 +253,10 @@ void SimDiskImage::restore(SimRecords older) {
 void SimDiskImage::wipe() { replace(SimRecords(records_.families()), DiskFault::kWiped); }
 
 void SimDiskImage::replace(SimRecords records, DiskFault fault) {
-  VORDB_ASSERT(!writing() && queue_.empty() && late_reads_.empty(),
+  VORDB_ASSERT(!is_writing() && queue_.empty() && async_reads_.empty(),
                "disk replaced while operations are pending");
   ++counts_[fault].injected;
-  store_damaged_ = damage_met_ = false;
+  store_corrupt_ = corruption_detected_ = false;
   marks_.clear();
   const SimRecords before = std::exchange(records_, std::move(records));
   for (Family family = 0; family < records_.families(); ++family) {
@@ -285,7 +287,7 @@ void SimDiskImage::unmark(const Batch::Write& write) {
   marks_.erase(at, marks_.lower_bound({write.family, std::string(write.value)}));
 }
 
-void SimDiskImage::note_read(const ReadRequest& request, const ReadResult& result) {
+void SimDiskImage::count_seen_faults(const ReadRequest& request, const ReadResult& result) {
   auto at = marks_.lower_bound({request.family, request.begin});
   if (request.is_point()) {
     if (at == marks_.end() || at->first != std::make_pair(request.family, request.begin)) return;
@@ -294,10 +296,10 @@ void SimDiskImage::note_read(const ReadRequest& request, const ReadResult& resul
     return;
   }
   // A read that stopped at a limit covers no keys after its last record.
-  const bool cut = result.more && !result.records.empty();
-  const std::string& last = cut ? result.records.back().key : request.end;
+  const bool truncated = result.more && !result.records.empty();
+  const std::string& last = truncated ? result.records.back().key : request.end;
   while (at != marks_.end() && at->first.first == request.family &&
-         (at->first.second < last || (cut && at->first.second == last))) {
+         (at->first.second < last || (truncated && at->first.second == last))) {
     ++counts_[at->second].seen;
     at = marks_.erase(at);
   }

@@ -18,15 +18,15 @@ enum class DiskFault : uint8_t {
   kSyncFailure,       // a write or sync failed and the process exited; its group may survive
   kNoSpace,           // free space fell below the reserve
   kReadError,         // a read failed: Unavailable
-  kDamage,            // bit rot that the disk's checksum detects: DataLoss
+  kCorruption,        // bit rot that the disk's checksum detects: DataLoss
   kSilentRot,         // undetected bit rot: corrupt bytes are returned
   kStaleRead,         // an asynchronous read returned the data as of its request
   kSlow,              // the device stalled
   kRestored,          // the image was replaced by an older copy
   kWiped,             // the image was replaced by an empty one
-  kOpenDamage,        // the store's own files are corrupt, so it cannot be opened
+  kOpenCorruption,    // the store's own files are corrupt, so it cannot be opened
 };
-inline constexpr int kDiskFaults = int(DiskFault::kOpenDamage) + 1;
+inline constexpr int kDiskFaults = int(DiskFault::kOpenCorruption) + 1;
 
 // The name of a fault in reports, such as "lost_group".
 const char* to_string(DiskFault fault);
@@ -60,12 +60,12 @@ struct SimDiskKnobs {
   uint64_t read_us_min = 50;  // of an asynchronous read
   uint64_t read_us_max = 500;
 
-  uint32_t late_reads = 100'000;  // reads that complete asynchronously
-  uint32_t read_errors = 0;       // reads that fail
-  uint32_t sync_failures = 0;     // groups (`buffered`: and syncs) that fail
-  uint32_t rots = 0;              // groups after which a durable record is corrupted
-  uint32_t silent_rots = 10'000;  // corruptions that the disk's checksum misses
-  uint32_t stalls = 0;            // groups and asynchronous reads that stall
+  uint32_t async_reads = 100'000;  // reads that complete asynchronously
+  uint32_t read_errors = 0;        // reads that fail
+  uint32_t sync_failures = 0;      // groups (`buffered`: and syncs) that fail
+  uint32_t rots = 0;               // groups after which a durable record is corrupted
+  uint32_t silent_rots = 10'000;   // corruptions that the disk's checksum misses
+  uint32_t stalls = 0;             // groups and asynchronous reads that stall
   uint64_t stall_us_max = 2'000'000;
 };
 

@@ -22,7 +22,7 @@ void SimDiskImage::attach(Chooser& chooser, const uint64_t& now_us) {
 
 uint64_t SimDiskImage::next_due_us() const {
   uint64_t due_us = std::min(write_due_us_, sync_due_us_);
-  for (const LateRead& read : late_reads_) due_us = std::min(due_us, read.due_us);
+  for (const AsyncRead& read : async_reads_) due_us = std::min(due_us, read.due_us);
   return due_us;
 }
 
@@ -35,16 +35,16 @@ bool SimDiskImage::advance(std::vector<SimDiskEvent>& events) {
     } else if (write_due_us_ == due_us) {
       if (!finish_write(events)) return false;
     } else {
-      const auto due = [due_us](const LateRead& read) { return read.due_us == due_us; };
-      const auto at = std::find_if(late_reads_.begin(), late_reads_.end(), due);
-      std::rotate(late_reads_.begin(), at, at + 1);
+      const auto due = [due_us](const AsyncRead& read) { return read.due_us == due_us; };
+      const auto at = std::find_if(async_reads_.begin(), async_reads_.end(), due);
+      std::rotate(async_reads_.begin(), at, at + 1);
       finish_read(events);
     }
   }
 }
 
 bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
-  VORDB_ASSERT(writing(), "no write is in flight");
+  VORDB_ASSERT(is_writing(), "no write is in flight");
   if (write_fails()) return false;
   const Group group = std::move(in_flight_);
   in_flight_.clear();
@@ -58,26 +58,26 @@ bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
   }
   if (chance(Decision::kRots, knobs_.rots)) {
     const bool silent = chance(Decision::kRotIsSilent, knobs_.silent_rots);
-    rot(!silent);
+    inject_rot(!silent);
   }
   begin_write();
   return true;
 }
 
 void SimDiskImage::finish_read(std::vector<SimDiskEvent>& events) {
-  VORDB_ASSERT(reading(), "no read is in flight");
-  LateRead read = std::move(late_reads_.front());
-  late_reads_.pop_front();
-  if (!read.held) {
-    read.held = read_records(read.request);
-  } else if (read.held->status.ok() && read.request.snapshot == 0 &&
+  VORDB_ASSERT(is_reading(), "no read is in flight");
+  AsyncRead read = std::move(async_reads_.front());
+  async_reads_.pop_front();
+  if (!read.result) {
+    read.result = read_records(read.request);
+  } else if (read.result->status.ok() && read.request.snapshot == 0 &&
              read.groups != records_.groups()) {
     const ReadResult now = records_.read(read.request);
-    const bool stale = now.records != read.held->records || now.status != read.held->status;
+    const bool stale = now.records != read.result->records || now.status != read.result->status;
     if (stale) ++counts_[DiskFault::kStaleRead].seen;
   }
   events.push_back(
-      {read.shard, {DiskEvent::Kind::kRead, read.actor, read.op, std::move(*read.held)}});
+      {read.shard, {DiskEvent::Kind::kRead, read.actor, read.op, std::move(*read.result)}});
 }
 
 void SimDiskImage::enqueue(Group&& turn) {
@@ -89,9 +89,9 @@ void SimDiskImage::enqueue(Group&& turn) {
 
 // Models the commit thread: when idle, it takes all queued batches as one group.
 void SimDiskImage::begin_write() {
-  if (writing() || queue_.empty()) return;
+  if (is_writing() || queue_.empty()) return;
   in_flight_.swap(queue_);
-  write_due_us_ = due_in(Decision::kWriteTime, knobs_.write_us_min, knobs_.write_us_max);
+  write_due_us_ = draw_due_us(Decision::kWriteTime, knobs_.write_us_min, knobs_.write_us_max);
 }
 
 void SimDiskImage::apply(const Group& group) {
@@ -104,7 +104,7 @@ void SimDiskImage::apply(const Group& group) {
 void SimDiskImage::apply(const Batch& batch, std::vector<SimRecords::Undo>* undo) {
   batch.for_each([&](const Batch::Write& write) {
     if (!marks_.empty()) unmark(write);
-    if (write.erases_family()) damage_met_ = false;
+    if (write.erases_family()) corruption_detected_ = false;
     records_.apply(write, undo);
   });
 }
@@ -116,7 +116,7 @@ bool SimDiskImage::sync() {
   return true;
 }
 
-uint64_t SimDiskImage::due_in(Decision decision, uint64_t min_us, uint64_t max_us) {
+uint64_t SimDiskImage::draw_due_us(Decision decision, uint64_t min_us, uint64_t max_us) {
   uint64_t due_us = std::max(*now_us_, stalled_until_us_);
   if (due_us != *now_us_) ++counts_[DiskFault::kSlow].seen;
   due_us += choices_.between(decision, min_us, max_us);
@@ -132,18 +132,18 @@ uint64_t SimDiskImage::due_in(Decision decision, uint64_t min_us, uint64_t max_u
 // so they are always reported asynchronously.
 std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId op,
                                              const ReadRequest& request) {
-  const bool late = chance(Decision::kReadIsLate, knobs_.late_reads);
+  const bool is_async = chance(Decision::kReadIsAsync, knobs_.async_reads);
   ReadResult result = read_records(request);
   records_read_ += std::max<size_t>(result.records.size(), 1);
-  if (!late && result.status.ok()) return result;
-  const bool as_of_question = !result.status.ok() || request.snapshot != 0 ||
-                              choices_.below(Decision::kReadAsOfQuestion, 2) == 0;
-  const uint64_t due_us = due_in(Decision::kReadTime, knobs_.read_us_min, knobs_.read_us_max);
-  LateRead& read = late_reads_.emplace_back(
-      LateRead{shard, actor, op, request, std::nullopt, records_.groups(), due_us, *now_us_});
-  if (as_of_question) {
+  if (!is_async && result.status.ok()) return result;
+  const bool as_of_request = !result.status.ok() || request.snapshot != 0 ||
+                             choices_.below(Decision::kReadAsOfRequest, 2) == 0;
+  const uint64_t due_us = draw_due_us(Decision::kReadTime, knobs_.read_us_min, knobs_.read_us_max);
+  AsyncRead& read = async_reads_.emplace_back(
+      AsyncRead{shard, actor, op, request, std::nullopt, records_.groups(), due_us, *now_us_});
+  if (as_of_request) {
     if (result.status.ok()) ++counts_[DiskFault::kStaleRead].injected;
-    read.held = std::move(result);
+    read.result = std::move(result);
   }
   return std::nullopt;
 }
@@ -177,7 +177,7 @@ ReadResult SimDiskImage::read_records(const ReadRequest& request) {
     records = &at->second;
   }
   ReadResult result = records->read(request);
-  if (!marks_.empty() && request.snapshot == 0) note_read(request, result);
+  if (!marks_.empty() && request.snapshot == 0) count_seen_faults(request, result);
   return result;
 }
 
@@ -193,9 +193,9 @@ void SimDiskImage::close_snapshot(SnapshotId snapshot) {
 
 DiskBacklog SimDiskImage::backlog() const {
   DiskBacklog backlog;
-  if (writing()) backlog.age_us = *now_us_ - in_flight_.front().queued_us;
-  if (reading())
-    backlog.age_us = std::max(backlog.age_us, *now_us_ - late_reads_.front().queued_us);
+  if (is_writing()) backlog.age_us = *now_us_ - in_flight_.front().queued_us;
+  if (is_reading())
+    backlog.age_us = std::max(backlog.age_us, *now_us_ - async_reads_.front().queued_us);
   for (const Group* group : {&in_flight_, &queue_}) {
     for (const Commit& commit : *group) backlog.bytes += commit.batch.bytes();
   }
@@ -205,7 +205,7 @@ DiskBacklog SimDiskImage::backlog() const {
 FreeSpace SimDiskImage::free_space() {
   if (space_ == Space::kPlenty) return FreeSpace::kEnough;
   ++counts_[DiskFault::kNoSpace].seen;
-  return space_ == Space::kBelowReserve ? FreeSpace::kLow : FreeSpace::kLittle;
+  return space_ == Space::kBelowReserve ? FreeSpace::kLow : FreeSpace::kCritical;
 }
 
 std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
@@ -228,17 +228,17 @@ std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
       all.add(commit.batch.rep());
     }
   }
-  all.add(late_reads_.size());
-  for (const LateRead& read : late_reads_) {
+  all.add(async_reads_.size());
+  for (const AsyncRead& read : async_reads_) {
     add_operation(read.shard, read.actor, read.op);
     all.add(read.request.family);
     all.add(read.request.begin);
     all.add(read.request.end);
     all.add(read.request.snapshot);
-    all.add(read.held.has_value());
-    if (!read.held) continue;
-    all.add(int(read.held->status.code()));
-    for (const vordb::Record& record : read.held->records) {
+    all.add(read.result.has_value());
+    if (!read.result) continue;
+    all.add(int(read.result->status.code()));
+    for (const vordb::Record& record : read.result->records) {
       all.add(record.key);
       all.add(record.value);
     }
@@ -248,7 +248,7 @@ std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
     add_records(records);
   }
   all.add(unsynced_.size());
-  for (const bool flag : {fail_next_write_, fail_next_read_, store_damaged_, damage_met_})
+  for (const bool flag : {fail_next_write_, fail_next_read_, store_corrupt_, corruption_detected_})
     all.add(flag);
   all.add(uint8_t(space_));
   return all.digest();

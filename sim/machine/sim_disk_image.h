@@ -79,9 +79,9 @@ class SimDiskImage {
   [[nodiscard]] bool advance(std::vector<SimDiskEvent>& events);
   // For the explorer, which does not model time: finish_write() completes the write in flight, and
   // finish_read() the oldest asynchronous read.
-  bool writing() const { return !in_flight_.empty(); }
+  bool is_writing() const { return !in_flight_.empty(); }
   [[nodiscard]] bool finish_write(std::vector<SimDiskEvent>& events);
-  bool reading() const { return !late_reads_.empty(); }
+  bool is_reading() const { return !async_reads_.empty(); }
   void finish_read(std::vector<SimDiskEvent>& events);
 
   // ---- Process lifecycle. Create new SimDisks after each crash; the old ones are invalid.
@@ -96,7 +96,7 @@ class SimDiskImage {
   // If `torn`, the next one is partly written.
   size_t groups_at_risk(Crash kind) const;
   void crash_keeping(Crash kind, size_t kept, bool torn);
-  uint64_t life() const { return life_; }
+  uint64_t start_id() const { return start_id_; }
 
   // ---- Faults.
   SimDiskKnobs& knobs() { return knobs_; }
@@ -106,17 +106,17 @@ class SimDiskImage {
   void stall(uint64_t until_us);
   // Corrupts durable data at a random position in `from_family` or a later family. If `detected`,
   // reads of it fail their checksum. Returns false if there are no records.
-  bool rot(bool detected, Family from_family = kMetaFamily);
+  bool inject_rot(bool detected, Family from_family = kMetaFamily);
   // True if a corrupt record is still stored.
-  bool rotten() const;
+  bool has_rot() const;
   // True if the store has detected corruption by itself, as reported through Disk.
-  bool damage_met() const { return damage_met_; }
+  bool corruption_detected() const { return corruption_detected_; }
   // The next group (`buffered`: or sync) fails.
   void fail_next_write() { fail_next_write_ = true; }
   // The next read that needs the device fails.
   void fail_next_read() { fail_next_read_ = true; }
   // Makes open() fail until the disk is wiped or restored. Call only between a crash and open().
-  void damage_store();
+  void corrupt_store();
   // copy() is cheap and may be called at any time. It includes all groups reported as durable, even
   // unsynced ones. Call restore() and wipe() only between a crash and open().
   SimRecords copy() const { return records_; }
@@ -129,7 +129,7 @@ class SimDiskImage {
   // The total over all of the node's processes. A read without a result counts as one.
   uint64_t records_read() const { return records_read_; }
   size_t pending_operations() const {
-    return queue_.size() + in_flight_.size() + late_reads_.size();
+    return queue_.size() + in_flight_.size() + async_reads_.size();
   }
   // A hash of all state that can affect the node's future behavior.
   std::pair<uint64_t, uint64_t> fingerprint() const;
@@ -145,13 +145,13 @@ class SimDiskImage {
     uint64_t queued_us = 0;
   };
   using Group = std::vector<Commit>;
-  struct LateRead {
+  struct AsyncRead {
     uint16_t shard;
     ActorId actor;
     OpId op;
     ReadRequest request;
-    std::optional<ReadResult> held;  // as of the request; if not set, the read runs at completion
-    uint64_t groups;                 // the number of groups written before the request
+    std::optional<ReadResult> result;  // as of the request; if not set, the read runs at completion
+    uint64_t groups;                   // the number of groups written before the request
     uint64_t due_us;
     uint64_t queued_us;
   };
@@ -171,7 +171,7 @@ class SimDiskImage {
   bool chance(Decision decision, uint32_t per_million) const {
     return per_million != 0 && choices_.chance(decision, per_million);
   }
-  uint64_t due_in(Decision decision, uint64_t min_us, uint64_t max_us);
+  uint64_t draw_due_us(Decision decision, uint64_t min_us, uint64_t max_us);
   void begin_write();
   void apply(const Batch& batch, std::vector<SimRecords::Undo>* undo);
   void apply(const Group& group);
@@ -183,12 +183,12 @@ class SimDiskImage {
   void mark_lost(const Group& group, DiskFault fault);
   void mark_kept(const Group& group);
   void unmark(const Batch::Write& write);
-  void note_read(const ReadRequest& request, const ReadResult& result);
+  void count_seen_faults(const ReadRequest& request, const ReadResult& result);
   void replace(SimRecords records, DiskFault fault);
 
   SimDiskOptions options_;
   Choices choices_;
-  Bound<const uint64_t> now_us_;
+  BoundRef<const uint64_t> now_us_;
   SimDiskKnobs knobs_;
   DiskFaultCounts counts_;
 
@@ -199,19 +199,19 @@ class SimDiskImage {
   std::vector<std::vector<SimRecords::Undo>>
       unsynced_;  // `buffered`: one undo log per group since the last sync
   uint64_t sync_due_us_ = kNever;
-  std::deque<LateRead> late_reads_;
+  std::deque<AsyncRead> async_reads_;
   std::map<SnapshotId, SimRecords> snapshots_;
   SnapshotId last_snapshot_ = 0;
 
-  uint64_t life_ = 1;
+  uint64_t start_id_ = 1;
   uint64_t records_read_ = 0;
   Space space_ = Space::kPlenty;
   uint64_t stalled_until_us_ = 0;
   bool fail_next_write_ = false;
   bool fail_next_read_ = false;
-  bool store_damaged_ = false;
-  bool damage_met_ = false;           // detected by the store itself
-  std::optional<DiskFault> died_of_;  // the failed write that causes the next crash
+  bool store_corrupt_ = false;
+  bool corruption_detected_ = false;      // detected by the store itself
+  std::optional<DiskFault> fatal_fault_;  // the failed write that causes the next crash
 
   // Records that a fault changed and the node has not read since. Used to count `seen`.
   absl::btree_map<std::pair<Family, std::string>, DiskFault> marks_;

@@ -27,7 +27,7 @@ ReadRequest point(std::string key, Family family = 1) {
   return request;
 }
 
-ReadRequest everything(Family family = 1) {
+ReadRequest full_range(Family family = 1) {
   ReadRequest request = point("", family);
   request.end = "\xff";
   request.limit_records = UINT32_MAX;
@@ -38,7 +38,7 @@ ReadRequest everything(Family family = 1) {
 struct Node {
   explicit Node(uint64_t seed = 1, bool buffered = false)
       : chooser(seed), image({.column_families = 2, .buffered = buffered}, chooser, now_us) {
-    image.knobs().late_reads = 0;
+    image.knobs().async_reads = 0;
     disk = std::make_unique<SimDisk>(image, uint16_t{0});
   }
 
@@ -53,7 +53,7 @@ struct Node {
   }
   void commit_durably(Batch batch) {
     commit(std::move(batch));
-    while (image.writing()) REQUIRE(advance());
+    while (image.is_writing()) REQUIRE(advance());
   }
   void restart(Crash kind) {
     image.crash(kind);
@@ -109,21 +109,21 @@ TEST_CASE("sim disk: a group does not complete before its write latency has pass
 }
 
 TEST_CASE("sim disk: a crash keeps, loses or tears the group in flight, and drops queued batches") {
-  for (const int fate : {0, 1, 2}) {
+  for (const int outcome : {0, 1, 2}) {
     Node node;
     node.commit_durably(put("a", "old"));
     node.commit(put("a", "new"));
     node.commit(put("b", "waits"));
     CHECK(node.image.groups_at_risk(Crash::kKill) == 1);
-    node.restart_keeping(Crash::kKill, fate == 0 ? 1 : 0, fate == 2);
-    const DiskFault fault = fate == 0   ? DiskFault::kKeptGroup
-                            : fate == 1 ? DiskFault::kLostGroup
-                                        : DiskFault::kTornGroup;
+    node.restart_keeping(Crash::kKill, outcome == 0 ? 1 : 0, outcome == 2);
+    const DiskFault fault = outcome == 0   ? DiskFault::kKeptGroup
+                            : outcome == 1 ? DiskFault::kLostGroup
+                                           : DiskFault::kTornGroup;
     CHECK(node.count(fault) == DiskFaultCount{1, 0});
-    CHECK(node.value("a") == (fate == 0 ? "new" : "old"));
+    CHECK(node.value("a") == (outcome == 0 ? "new" : "old"));
     CHECK(node.value("b") == "absent");
     CHECK(node.count(fault) == DiskFaultCount{1, 1});
-    CHECK(node.value("a") == (fate == 0 ? "new" : "old"));
+    CHECK(node.value("a") == (outcome == 0 ? "new" : "old"));
     CHECK(node.count(fault) == DiskFaultCount{1, 1});
   }
 }
@@ -177,7 +177,7 @@ TEST_CASE("sim disk: a power loss rolls back buffered groups exactly, including 
   CHECK(one_kept.records().size() == 0);
   node.restart_keeping(Crash::kPowerLoss, 0, false);
   CHECK(node.image.records().digest() == synced.digest());
-  CHECK(node.disk->read_at_start(everything()).records.size() == 2);
+  CHECK(node.disk->read_at_start(full_range()).records.size() == 2);
   CHECK(node.value("b") == "1");
 }
 
@@ -189,7 +189,7 @@ TEST_CASE("sim disk: a restart after a kill makes unsynced groups durable") {
 }
 
 TEST_CASE("sim disk: a failed sync is fatal, and its group may or may not survive") {
-  int there = 0;
+  int survived = 0;
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     Node node(seed);
     node.commit(put("a", "1"));
@@ -197,13 +197,13 @@ TEST_CASE("sim disk: a failed sync is fatal, and its group may or may not surviv
     CHECK_FALSE(node.advance());
     CHECK(node.events.empty());
     node.restart(Crash::kKill);
-    if (node.value("a") == "1") ++there;
+    if (node.value("a") == "1") ++survived;
     CHECK(node.count(DiskFault::kSyncFailure) == DiskFaultCount{1, 1});
     node.commit_durably(put("a", "2"));
     CHECK(node.value("a") == "2");
   }
-  CHECK(there > 0);
-  CHECK(there < 50);
+  CHECK(survived > 0);
+  CHECK(survived < 50);
 }
 
 TEST_CASE("sim disk: a failed periodic sync puts unsynced groups at risk") {
@@ -220,10 +220,10 @@ TEST_CASE("sim disk: below the reserve writes still succeed, on a full device th
   node.image.set_space(Space::kBelowReserve);
   CHECK(node.disk->free_space() == FreeSpace::kLow);
   node.image.set_space(Space::kBelowHalf);
-  CHECK(node.disk->free_space() == FreeSpace::kLittle);
+  CHECK(node.disk->free_space() == FreeSpace::kCritical);
   node.commit_durably(put("a", "1"));
   node.image.set_space(Space::kFull);
-  CHECK(node.disk->free_space() == FreeSpace::kLittle);
+  CHECK(node.disk->free_space() == FreeSpace::kCritical);
   node.commit(put("a", "2"));
   CHECK_FALSE(node.advance());
   node.restart(Crash::kKill);
@@ -254,14 +254,14 @@ TEST_CASE(
 TEST_CASE("sim disk: point and range reads report a corrupt record until it is overwritten") {
   Node node;
   node.commit_durably(put("a", "1"));
-  CHECK(node.image.rot(true));
-  CHECK(node.count(DiskFault::kDamage) == DiskFaultCount{1, 0});
+  CHECK(node.image.inject_rot(true));
+  CHECK(node.count(DiskFault::kCorruption) == DiskFaultCount{1, 0});
   CHECK(absl::IsDataLoss(node.disk->read_at_start(point("a")).status));
-  CHECK(node.count(DiskFault::kDamage) == DiskFaultCount{1, 1});
-  const ReadResult range = node.disk->read_at_start(everything());
+  CHECK(node.count(DiskFault::kCorruption) == DiskFaultCount{1, 1});
+  const ReadResult range = node.disk->read_at_start(full_range());
   CHECK(absl::IsDataLoss(range.status));
   CHECK(range.records.empty());
-  CHECK(node.image.records().find(1, "a")->rot == Rot::kDamaged);
+  CHECK(node.image.records().find(1, "a")->rot == Rot::kDetected);
   node.commit_durably(put("a", "2"));
   CHECK(node.value("a") == "2");
 }
@@ -271,7 +271,7 @@ TEST_CASE("sim disk: silent rot flips one bit of a value, in snapshots too") {
   const std::string before(20, 'v');
   node.commit_durably(put("a", before));
   const SnapshotId view = node.disk->open_snapshot();
-  CHECK(node.image.rot(false));
+  CHECK(node.image.inject_rot(false));
   const std::string after = node.value("a");
   REQUIRE(after.size() == before.size());
   int bits = 0;
@@ -287,8 +287,8 @@ TEST_CASE("sim disk: silent rot flips one bit of a value, in snapshots too") {
 
 TEST_CASE("sim disk: bit rot cannot be injected into an empty disk") {
   Node node;
-  CHECK_FALSE(node.image.rot(true));
-  CHECK(node.count(DiskFault::kDamage) == DiskFaultCount{0, 0});
+  CHECK_FALSE(node.image.inject_rot(true));
+  CHECK(node.count(DiskFault::kCorruption) == DiskFaultCount{0, 0});
 }
 
 TEST_CASE("sim disk: an asynchronous read returns data as of its request or its completion") {
@@ -296,7 +296,7 @@ TEST_CASE("sim disk: an asynchronous read returns data as of its request or its 
   bool new_seen = false;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Node node(seed);
-    node.image.knobs().late_reads = 1'000'000;
+    node.image.knobs().async_reads = 1'000'000;
     node.image.knobs().read_us_min = 10'000;
     node.image.knobs().read_us_max = 10'000;
     node.commit_durably(put("a", "old"));
@@ -335,7 +335,7 @@ TEST_CASE("sim disk: restore and wipe replace the contents") {
   node.commit_durably(put("a", "2"));
   node.commit_durably(put("b", "2"));
   node.image.crash(Crash::kKill);
-  node.image.damage_store();
+  node.image.corrupt_store();
   CHECK(absl::IsDataLoss(node.image.open()));
   node.image.restore(backup);
   CHECK(node.image.open().ok());
@@ -343,11 +343,11 @@ TEST_CASE("sim disk: restore and wipe replace the contents") {
   CHECK(node.value("a") == "1");
   CHECK(node.value("b") == "absent");
   CHECK(node.count(DiskFault::kRestored) == DiskFaultCount{1, 2});
-  CHECK(node.count(DiskFault::kOpenDamage) == DiskFaultCount{1, 1});
+  CHECK(node.count(DiskFault::kOpenCorruption) == DiskFaultCount{1, 1});
   node.image.crash(Crash::kKill);
   node.image.wipe();
   node.disk = std::make_unique<SimDisk>(node.image, uint16_t{0});
-  CHECK(node.disk->read_at_start(everything()).records.empty());
+  CHECK(node.disk->read_at_start(full_range()).records.empty());
   CHECK(node.image.records().digest() == SimRecords(3).digest());
   CHECK(node.count(DiskFault::kWiped) == DiskFaultCount{1, 1});
 }
@@ -358,16 +358,16 @@ TEST_CASE(
   node.commit_durably(put("a", "1"));
   CHECK(node.disk->commit_at_start(put("b", "1")).ok());
   CHECK(node.image.groups_at_risk(Crash::kPowerLoss) == 0);
-  int there = 0;
+  int survived = 0;
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     Node failing(seed);
     failing.image.fail_next_write();
     CHECK(absl::IsUnavailable(failing.disk->commit_at_start(put("a", "1"))));
     failing.restart(Crash::kKill);
-    if (failing.value("a") == "1") ++there;
+    if (failing.value("a") == "1") ++survived;
   }
-  CHECK(there > 0);
-  CHECK(there < 30);
+  CHECK(survived > 0);
+  CHECK(survived < 30);
 }
 
 TEST_CASE("sim disk: a copy of an image is independent of the original") {
@@ -404,10 +404,10 @@ TEST_CASE("sim disk: the digest depends on the records, not on the write history
 }
 
 // Runs with all random faults enabled and returns the fingerprint of the final state.
-std::pair<uint64_t, uint64_t> busy_run(uint64_t seed, DiskFaultCounts& counts) {
+std::pair<uint64_t, uint64_t> run_with_faults(uint64_t seed, DiskFaultCounts& counts) {
   Node node(seed, seed % 2 == 1);
   SimDiskKnobs& knobs = node.image.knobs();
-  knobs.late_reads = 300'000;
+  knobs.async_reads = 300'000;
   knobs.read_errors = 20'000;
   knobs.sync_failures = 20'000;
   knobs.rots = 50'000;
@@ -433,14 +433,14 @@ TEST_CASE("sim disk: equal seeds give equal disks, and every random fault is inj
   DiskFaultCounts counts;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     DiskFaultCounts first, second;
-    CHECK(busy_run(seed, first) == busy_run(seed, second));
+    CHECK(run_with_faults(seed, first) == run_with_faults(seed, second));
     CHECK(first.by_fault == second.by_fault);
     counts.add(first);
   }
   for (const DiskFault fault :
        {DiskFault::kLostGroup, DiskFault::kTornGroup, DiskFault::kKeptGroup,
         DiskFault::kLostAcknowledged, DiskFault::kSyncFailure, DiskFault::kReadError,
-        DiskFault::kDamage, DiskFault::kSilentRot, DiskFault::kStaleRead, DiskFault::kSlow}) {
+        DiskFault::kCorruption, DiskFault::kSilentRot, DiskFault::kStaleRead, DiskFault::kSlow}) {
     INFO(to_string(fault));
     CHECK(counts[fault].injected > 0);
     CHECK(counts[fault].seen > 0);

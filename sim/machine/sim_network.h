@@ -19,7 +19,7 @@ class Chooser;
 
 // A serialized peer message in transit.
 struct PeerBytes {
-  Delivery by;
+  Addressing by;
   std::string bytes;
 };
 
@@ -34,7 +34,7 @@ class SimNetworkHost {
   virtual void deliver_reply(ClientId client, ClientReply reply) = 0;
   virtual void deliver_operator_reply(ClusterChangeReply&& reply) = 0;
   // Observer hook, called before a peer message is sent.
-  virtual void sends(const pb::PeerMessage& /*message*/) {}
+  virtual void on_send(const pb::PeerMessage& /*message*/) {}
   // `address` is host:port.
   virtual void deliver_remote(const std::string& address, PeerBytes message) = 0;
 };
@@ -54,18 +54,18 @@ class SimNetwork : public Network {
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
   void set_peers(const Peers& peers) override {
     addresses_ = peers.addresses;
-    life_ = peers.life;
+    start_id_ = peers.start_id;
   }
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
  private:
-  Bound<SimNetworkHost> host_;
+  BoundRef<SimNetworkHost> host_;
   uint32_t stream_;
   std::vector<uint64_t> last_us_;  // by receiving shard: when the last message arrives there
   std::map<NodeNumber, std::string> addresses_;
-  uint64_t life_ = 0;  // the start ID of the node's process
+  uint64_t start_id_ = 0;  // the start ID of the node's process
 };
 
 }  // namespace vordb::sim

@@ -10,7 +10,7 @@ namespace {
 // ReadRequest::limit_bytes counts keys and values.
 uint64_t bytes_of(const vordb::Record& record) { return record.key.size() + record.value.size(); }
 
-ReadResult damaged(Family family) {
+ReadResult checksum_error(Family family) {
   ReadResult result;
   result.status = absl::DataLossError("family " + std::to_string(family) + ": checksum mismatch");
   return result;
@@ -24,7 +24,7 @@ SimRecords::SimRecords(uint16_t families) {
 }
 
 void SimRecords::apply(const Batch::Write& write, std::vector<Undo>* undo) {
-  Family& family = own(write.family);
+  Family& family = mutable_family(write.family);
   switch (write.kind) {
     case Batch::Kind::kPut:
       put(write.family,
@@ -50,7 +50,7 @@ void SimRecords::undo(const std::vector<Undo>& undo) {
   VORDB_ASSERT(groups_ > 0, "no group to roll back");
   --groups_;
   for (auto step = undo.rbegin(); step != undo.rend(); ++step) {
-    Family& family = own(step->family);
+    Family& family = mutable_family(step->family);
     if (step->before) {
       put(step->family, step->before, nullptr);
     } else if (auto at = family.find(step->key); at != family.end()) {
@@ -65,7 +65,7 @@ ReadResult SimRecords::read(const ReadRequest& request) const {
   if (request.is_point()) {
     const auto at = records.find(request.begin);
     if (at == records.end()) return result;
-    if ((*at)->rot == Rot::kDamaged) return damaged(request.family);
+    if ((*at)->rot == Rot::kDetected) return checksum_error(request.family);
     result.records.push_back(vordb::Record{(*at)->key, (*at)->value});
     return result;
   }
@@ -76,7 +76,7 @@ ReadResult SimRecords::read(const ReadRequest& request) const {
       result.more = true;
       break;
     }
-    if ((*at)->rot == Rot::kDamaged) return damaged(request.family);
+    if ((*at)->rot == Rot::kDetected) return checksum_error(request.family);
     result.records.push_back(vordb::Record{(*at)->key, (*at)->value});
     bytes += bytes_of(result.records.back());
   }
@@ -90,7 +90,7 @@ const SimRecord* SimRecords::find(vordb::Family family, std::string_view key) co
 }
 
 void SimRecords::set(vordb::Family family, SimRecord record) {
-  own(family);
+  mutable_family(family);
   put(family, std::make_shared<const SimRecord>(std::move(record)), nullptr);
 }
 
@@ -106,14 +106,14 @@ uint64_t SimRecords::size() const {
 }
 
 // Copies the family first if it is shared.
-SimRecords::Family& SimRecords::own(vordb::Family family) {
+SimRecords::Family& SimRecords::mutable_family(vordb::Family family) {
   VORDB_ASSERT(family < families_.size(), "column family is out of range");
   std::shared_ptr<Family>& records = families_[family];
   if (records.use_count() > 1) records = std::make_shared<Family>(*records);
   return *records;
 }
 
-void SimRecords::count(vordb::Family family, const SimRecord& record, uint64_t times) {
+void SimRecords::update_digest(vordb::Family family, const SimRecord& record, uint64_t times) {
   Fingerprint fingerprint;
   fingerprint.add(family);
   fingerprint.add(record.key);
@@ -129,15 +129,15 @@ void SimRecords::put(vordb::Family family, Shared record, std::vector<Undo>* und
   const bool found = at != records.end() && (*at)->key == record->key;
   if (undo) undo->push_back({family, record->key, found ? *at : nullptr});
   if (found) {
-    count(family, **at, uint64_t(-1));
+    update_digest(family, **at, uint64_t(-1));
     at = records.erase(at);
   }
-  count(family, *record, 1);
+  update_digest(family, *record, 1);
   records.insert(at, std::move(record));
 }
 
 void SimRecords::erase(vordb::Family family, Family::iterator at, std::vector<Undo>* undo) {
-  count(family, **at, uint64_t(-1));
+  update_digest(family, **at, uint64_t(-1));
   if (undo) undo->push_back({family, (*at)->key, *at});
   families_[family]->erase(at);
 }

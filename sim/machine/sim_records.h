@@ -17,8 +17,8 @@ namespace vordb::sim {
 
 enum class Rot : uint8_t {
   kNone,
-  kDamaged,  // the disk's checksum detects it
-  kSilent,   // flipped bits that nothing below core detects
+  kDetected,  // the disk's checksum detects it
+  kSilent,    // flipped bits that nothing below core detects
 };
 
 // Immutable once stored, because copies share it.
@@ -76,8 +76,8 @@ class SimRecords {
   std::pair<uint64_t, uint64_t> digest() const { return digest_; }
 
  private:
-  Family& own(vordb::Family family);
-  void count(vordb::Family family, const SimRecord& record, uint64_t times);
+  Family& mutable_family(vordb::Family family);
+  void update_digest(vordb::Family family, const SimRecord& record, uint64_t times);
   void put(vordb::Family family, Shared record, std::vector<Undo>* undo);
   void erase(vordb::Family family, Family::iterator at, std::vector<Undo>* undo);
 

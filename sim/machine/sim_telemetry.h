@@ -11,7 +11,7 @@
 
 namespace vordb::sim {
 
-struct TelemetryFigures {
+struct TelemetryStats {
   static constexpr size_t kTags = 64;
   std::array<std::array<uint64_t, kTags>, kActorKinds> received{};
   std::array<std::array<uint64_t, kTags>, kActorKinds> sent{};
@@ -22,37 +22,37 @@ struct TelemetryFigures {
 
 class SimTelemetry : public Telemetry {
  public:
-  SimTelemetry(Trace& trace, TelemetryFigures& figures, const uint64_t& now_us, uint32_t node)
-      : trace_(trace), figures_(figures), now_us_(now_us), node_(Voice::node(node)) {}
+  SimTelemetry(Trace& trace, TelemetryStats& stats, const uint64_t& now_us, uint32_t node)
+      : trace_(trace), stats_(stats), now_us_(now_us), node_(EventSource::node(node)) {}
 
   // Rebinds the references after the world has been copied (see BoundRef).
-  void attach(Trace& trace, TelemetryFigures& figures, const uint64_t& now_us) {
+  void attach(Trace& trace, TelemetryStats& stats, const uint64_t& now_us) {
     trace_.bind(trace);
-    figures_.bind(figures);
+    stats_.bind(stats);
     now_us_.bind(now_us);
   }
 
   void received(ActorKind actor, uint8_t tag) override {
-    ++figures_->received[size_t(actor)][tag % TelemetryFigures::kTags];
+    ++stats_->received[size_t(actor)][tag % TelemetryStats::kTags];
   }
   void sent(ActorKind actor, uint8_t tag) override {
-    ++figures_->sent[size_t(actor)][tag % TelemetryFigures::kTags];
+    ++stats_->sent[size_t(actor)][tag % TelemetryStats::kTags];
   }
-  void transition(ActorKind, uint8_t) override { ++figures_->transitions; }
+  void transition(ActorKind, uint8_t) override { ++stats_->transitions; }
   void violated(std::string_view constraint) override {
-    ++figures_->violated;
+    ++stats_->violated;
     trace_->note(now_us_, node_, constraint);
   }
   void log(LogLevel level, std::string_view text) override {
-    ++figures_->logged[size_t(level)];
+    ++stats_->logged[size_t(level)];
     trace_->note(now_us_, node_, text);
   }
 
  private:
-  Bound<Trace> trace_;
-  Bound<TelemetryFigures> figures_;
-  Bound<const uint64_t> now_us_;
-  Voice node_;
+  BoundRef<Trace> trace_;
+  BoundRef<TelemetryStats> stats_;
+  BoundRef<const uint64_t> now_us_;
+  EventSource node_;
 };
 
 }  // namespace vordb::sim

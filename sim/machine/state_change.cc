@@ -9,7 +9,7 @@ namespace {
 // Limits per value: the bytes compared, the context around a difference, and the bytes shown.
 constexpr size_t kComparedBytes = 4000;
 constexpr size_t kComparedBytesMax = 256'000;  // if the difference is beyond kComparedBytes
-constexpr size_t kAlikeBytes = 20;
+constexpr size_t kContextBytes = 20;
 constexpr size_t kValueBytes = 160;
 
 }  // namespace
@@ -20,7 +20,7 @@ std::string text_of(std::string_view actor, const std::vector<StateChange>& chan
   return text;
 }
 
-void narrow(std::string& before, std::string& after, size_t around, size_t max) {
+void trim_to_difference(std::string& before, std::string& after, size_t around, size_t max) {
   const size_t shorter = std::min(before.size(), after.size());
   size_t front = 0, back = 0;
   while (front < shorter && before[front] == after[front]) ++front;
@@ -37,17 +37,17 @@ void narrow(std::string& before, std::string& after, size_t around, size_t max) 
 std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after) {
   std::map<ActorId, std::vector<StateChange>> changed;
   bool truncated = false;
-  const auto add = [&](ActorId actor, std::string_view field, const std::string& was,
-                       const std::string& is) {
-    truncated |= was == is;
-    StateChange change{std::string(field), was, is};
-    narrow(change.before, change.after, kAlikeBytes, kValueBytes);
+  const auto add = [&](ActorId actor, std::string_view field, const std::string& old_value,
+                       const std::string& new_value) {
+    truncated |= old_value == new_value;
+    StateChange change{std::string(field), old_value, new_value};
+    trim_to_difference(change.before, change.after, kContextBytes, kValueBytes);
     changed[actor].push_back(std::move(change));
   };
-  after.changes(before, kComparedBytes, add);
+  after.diff_values(before, kComparedBytes, add);
   if (truncated) {
     changed.clear();
-    after.changes(before, kComparedBytesMax, add);
+    after.diff_values(before, kComparedBytesMax, add);
   }
   return changed;
 }

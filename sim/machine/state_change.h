@@ -22,7 +22,7 @@ std::string text_of(std::string_view actor, const std::vector<StateChange>& chan
 
 // Trims two values to the part that differs, with `around` bytes of context on either side. Each is
 // then truncated to `max` bytes. Omitted text is replaced by "...".
-void narrow(std::string& before, std::string& after, size_t around, size_t max);
+void trim_to_difference(std::string& before, std::string& after, size_t around, size_t max);
 
 // The fields that differ between two states of a shard, by actor.
 std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after);

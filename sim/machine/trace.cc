@@ -13,7 +13,7 @@ std::string TraceHash::hex() const {
   return text;
 }
 
-std::string Voice::text() const {
+std::string EventSource::text() const {
   switch (kind) {
     case Kind::kNode:
       return "n" + std::to_string(index);
@@ -24,21 +24,21 @@ std::string Voice::text() const {
   }
 }
 
-const char* to_string(Fate fate) {
-  switch (fate) {
-    case Fate::kArrived:
+const char* to_string(DeliveryResult result) {
+  switch (result) {
+    case DeliveryResult::kArrived:
       return "arrived";
-    case Fate::kLost:
+    case DeliveryResult::kLost:
       return "lost";
-    case Fate::kCut:
+    case DeliveryResult::kCut:
       return "lost, the link is cut";
-    case Fate::kFull:
+    case DeliveryResult::kFull:
       return "lost, the queue is full";
-    case Fate::kReset:
+    case DeliveryResult::kReset:
       return "lost, the connection breaks";
-    case Fate::kBroken:
+    case DeliveryResult::kBroken:
       return "lost, the connection broke";
-    case Fate::kNobody:
+    case DeliveryResult::kNoListener:
       return "nobody listens";
   }
   return "?";
@@ -54,51 +54,53 @@ void Trace::event(const Event& event, uint64_t draws) {
   const uint64_t words[5] = {
       event.time_us,
       uint64_t{event.actor} << 32 | uint64_t{event.shard} << 16 | uint64_t(event.kind),
-      event.digest, event.life, draws};
+      event.digest, event.start_id, draws};
   mix(words, sizeof words);
-  if (listener_) listener_->event(event, draws);
+  if (listener_) listener_->on_event(event, draws);
   if (!sink_) return;
   char line[160];
   const int size = std::snprintf(
       line, sizeof line, "%llu %c%u/%u %s life=%u digest=%016llx draws=%llu\n",
-      static_cast<unsigned long long>(event.time_us), is_of_client(event.kind) ? 'c' : 'n',
-      event.actor, event.shard, to_string(event.kind), event.life,
+      static_cast<unsigned long long>(event.time_us), is_client_event(event.kind) ? 'c' : 'n',
+      event.actor, event.shard, to_string(event.kind), event.start_id,
       static_cast<unsigned long long>(event.digest), static_cast<unsigned long long>(draws));
   sink_(std::string_view(line, size_t(size)));
 }
 
-void Trace::note(uint64_t time_us, const Voice& who, std::string_view what, uint64_t lasts_us) {
-  mix(what.data(), what.size());
-  comment(time_us, who, what, lasts_us);
+void Trace::note(uint64_t time_us, const EventSource& source, std::string_view text,
+                 uint64_t duration_us) {
+  mix(text.data(), text.size());
+  comment(time_us, source, text, duration_us);
 }
 
-void Trace::comment(uint64_t time_us, const Voice& who, std::string_view what, uint64_t lasts_us) {
-  if (listener_) listener_->note(who, what, lasts_us);
-  if (sink_) line(time_us, who.text(), what);
+void Trace::comment(uint64_t time_us, const EventSource& source, std::string_view text,
+                    uint64_t duration_us) {
+  if (listener_) listener_->on_note(source, text, duration_us);
+  if (sink_) write_line(time_us, source.text(), text);
 }
 
-void Trace::brought(uint64_t time_us, uint32_t node, std::string_view what) {
-  if (listener_) listener_->brought(what);
-  if (sink_) line(time_us, Voice::node(node).text(), "takes " + std::string(what));
+void Trace::report_input(uint64_t time_us, uint32_t node, std::string_view text) {
+  if (listener_) listener_->on_input(text);
+  if (sink_) write_line(time_us, EventSource::node(node).text(), "takes " + std::string(text));
 }
 
-void Trace::passage(uint64_t time_us, const Passage& passage) {
-  if (listener_) listener_->passage(passage);
+void Trace::report_delivery(uint64_t time_us, const PeerDelivery& delivery) {
+  if (listener_) listener_->on_delivery(delivery);
   if (!sink_) return;
-  line(time_us, Voice::node(passage.from).text(),
-       "message to " + Voice::node(passage.to).text() + ", " +
-           std::to_string(passage.bytes.size()) + " bytes: " + to_string(passage.fate));
+  write_line(time_us, EventSource::node(delivery.from).text(),
+             "message to " + EventSource::node(delivery.to).text() + ", " +
+                 std::to_string(delivery.bytes.size()) + " bytes: " + to_string(delivery.result));
 }
 
-void Trace::changed(uint64_t time_us, uint32_t node, std::string_view actor,
-                    std::vector<StateChange> changes) {
-  const Voice who = Voice::node(node);
-  if (sink_) line(time_us, who.text(), text_of(actor, changes));
-  if (listener_) listener_->changed(who, actor, std::move(changes));
+void Trace::report_state_change(uint64_t time_us, uint32_t node, std::string_view actor,
+                                std::vector<StateChange> changes) {
+  const EventSource source = EventSource::node(node);
+  if (sink_) write_line(time_us, source.text(), text_of(actor, changes));
+  if (listener_) listener_->on_state_change(source, actor, std::move(changes));
 }
 
-void Trace::line(uint64_t time_us, std::string_view who, std::string_view what) {
-  sink_(std::to_string(time_us) + " " + std::string(who) + ": " + std::string(what) + "\n");
+void Trace::write_line(uint64_t time_us, std::string_view source, std::string_view text) {
+  sink_(std::to_string(time_us) + " " + std::string(source) + ": " + std::string(text) + "\n");
 }
 
 uint64_t digest_of(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }

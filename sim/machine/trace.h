@@ -23,14 +23,14 @@ struct TraceHash {
 };
 
 // The component that a trace line is about.
-struct Voice {
+struct EventSource {
   enum class Kind : uint8_t { kNode, kClient, kFault, kProperty, kOperator, kRun };
   Kind kind = Kind::kRun;
   uint32_t index = 0;     // the node or client number
   const char* name = "";  // of the fault, property or topic; for nodes see kStarts
 
-  static Voice node(uint32_t index) { return {Kind::kNode, index, ""}; }
-  static Voice client(uint32_t index) { return {Kind::kClient, index, ""}; }
+  static EventSource node(uint32_t index) { return {Kind::kNode, index, ""}; }
+  static EventSource client(uint32_t index) { return {Kind::kClient, index, ""}; }
   std::string text() const;
 };
 
@@ -39,21 +39,21 @@ inline constexpr const char* kStarts = "starts";
 inline constexpr const char* kStops = "stops";
 
 // The outcome of sending a peer message.
-enum class Fate : uint8_t {
+enum class DeliveryResult : uint8_t {
   kArrived,
-  kLost,    // dropped at random
-  kCut,     // the link was cut
-  kFull,    // the link's queue was full
-  kReset,   // the connection was reset during the send
-  kBroken,  // the connection was reset while the message was in flight
-  kNobody,  // the receiver was down or had restarted
+  kLost,        // dropped at random
+  kCut,         // the link was cut
+  kFull,        // the link's queue was full
+  kReset,       // the connection was reset during the send
+  kBroken,      // the connection was reset while the message was in flight
+  kNoListener,  // the receiver was down or had restarted
 };
-const char* to_string(Fate fate);
+const char* to_string(DeliveryResult result);
 
-struct Passage {
+struct PeerDelivery {
   uint32_t from = 0;
   uint32_t to = 0;
-  Fate fate = Fate::kArrived;
+  DeliveryResult result = DeliveryResult::kArrived;
   std::string_view bytes;
 };
 
@@ -62,17 +62,17 @@ struct Passage {
 class TraceListener {
  public:
   virtual ~TraceListener() = default;
-  virtual void event(const Event& event, uint64_t draws) = 0;
+  virtual void on_event(const Event& event, uint64_t draws) = 0;
   // Describes the input of a node: a message from another shard, a request or a disk completion.
-  virtual void brought(std::string_view what) = 0;
+  virtual void on_input(std::string_view text) = 0;
   // Called when a peer message arrives or is lost.
-  virtual void passage(const Passage& passage) = 0;
+  virtual void on_delivery(const PeerDelivery& delivery) = 0;
   // `duration_us` is the duration of a fault, or 0.
-  virtual void note(const Voice& who, std::string_view what, uint64_t lasts_us) = 0;
+  virtual void on_note(const EventSource& source, std::string_view text, uint64_t duration_us) = 0;
   // Reports the fields of one actor that the event changed. The old and new values are included
   // only if wants_values().
-  virtual void changed(const Voice& who, std::string_view actor,
-                       std::vector<StateChange> changes) = 0;
+  virtual void on_state_change(const EventSource& source, std::string_view actor,
+                               std::vector<StateChange> changes) = 0;
   virtual bool wants_values() const { return false; }
 };
 
@@ -92,16 +92,18 @@ class Trace {
 
   // Records something other than a queue event, such as a fault, a log line or a violation. `text`
   // is part of the hash. For `duration_us` see TraceListener.
-  void note(uint64_t time_us, const Voice& who, std::string_view what, uint64_t lasts_us = 0);
+  void note(uint64_t time_us, const EventSource& source, std::string_view text,
+            uint64_t duration_us = 0);
 
   // ---- Output for observers. It is not hashed, so observing does not change a run. Check
   // has_observers() before building expensive arguments.
-  bool heard() const { return sink_ != nullptr || listener_ != nullptr; }
-  void comment(uint64_t time_us, const Voice& who, std::string_view what, uint64_t lasts_us = 0);
-  void brought(uint64_t time_us, uint32_t node, std::string_view what);
-  void passage(uint64_t time_us, const Passage& passage);
-  void changed(uint64_t time_us, uint32_t node, std::string_view actor,
-               std::vector<StateChange> changes);
+  bool has_observers() const { return sink_ != nullptr || listener_ != nullptr; }
+  void comment(uint64_t time_us, const EventSource& source, std::string_view text,
+               uint64_t duration_us = 0);
+  void report_input(uint64_t time_us, uint32_t node, std::string_view text);
+  void report_delivery(uint64_t time_us, const PeerDelivery& delivery);
+  void report_state_change(uint64_t time_us, uint32_t node, std::string_view actor,
+                           std::vector<StateChange> changes);
   bool wants_values() const { return listener_ != nullptr && listener_->wants_values(); }
 
   uint64_t events() const { return events_; }
@@ -110,7 +112,7 @@ class Trace {
  private:
   void mix(const void* data, size_t size);
 
-  void line(uint64_t time_us, std::string_view who, std::string_view what);
+  void write_line(uint64_t time_us, std::string_view source, std::string_view text);
 
   Sink sink_;
   TraceListener* listener_ = nullptr;

@@ -8,16 +8,16 @@
 namespace vordb::sim {
 
 template <typename T>
-class Bound {
+class BoundRef {
  public:
-  Bound() = default;
-  Bound(T& target) : target_(&target) {}
-  Bound(const Bound&) {}
+  BoundRef() = default;
+  BoundRef(T& target) : target_(&target) {}
+  BoundRef(const BoundRef&) {}
   // A move stays within one world, so it keeps the target.
-  Bound(Bound&& other) noexcept : target_(other.target_) {}
+  BoundRef(BoundRef&& other) noexcept : target_(other.target_) {}
   // Keeps the current target.
-  Bound& operator=(const Bound&) { return *this; }
-  Bound& operator=(Bound&& other) noexcept {
+  BoundRef& operator=(const BoundRef&) { return *this; }
+  BoundRef& operator=(BoundRef&& other) noexcept {
     target_ = other.target_;
     return *this;
   }

@@ -21,7 +21,7 @@ constexpr uint64_t kEarlyUsMax = 1000;
 // Streams that are shared by the messages, writes or turns of many operations. Removing an
 // operation leaves gaps in them, so their decisions are matched by time. Other streams are matched
 // by order.
-bool goes_by_time(StreamKind kind) {
+bool is_matched_by_time(StreamKind kind) {
   switch (kind) {
     case StreamKind::kShard:
     case StreamKind::kRandom:
@@ -29,7 +29,7 @@ bool goes_by_time(StreamKind kind) {
     case StreamKind::kLink:
     case StreamKind::kArrival:
     case StreamKind::kConnection:
-    case StreamKind::kMoment:
+    case StreamKind::kCrashPoint:
     case StreamKind::kSite:
       return true;
     default:
@@ -63,24 +63,24 @@ uint64_t scaled(uint64_t bits, uint64_t bound) {
   return uint64_t((static_cast<unsigned __int128>(bits) * bound) >> 64);
 }
 
-std::string question_of(const Drawn& drawn) {
-  const std::string what = to_string(drawn.decision);
-  return drawn.bound == 0 ? what : what + " below " + std::to_string(drawn.bound);
+std::string describe_draw(const Draw& drawn) {
+  const std::string name = to_string(drawn.decision);
+  return drawn.bound == 0 ? name : name + " below " + std::to_string(drawn.bound);
 }
 
 // Faults that apply to the first message, disk operation or crash point once they are due.
-bool is_mishap(Decision decision) {
+bool is_fault_decision(Decision decision) {
   switch (decision) {
     case Decision::kLose:
     case Decision::kBreak:
-    case Decision::kDouble:
+    case Decision::kDuplicate:
     case Decision::kReorder:
     case Decision::kWriteFails:
     case Decision::kReadFails:
     case Decision::kRots:
     case Decision::kDiskStalls:
     case Decision::kAims:
-    case Decision::kSiteStrikes:
+    case Decision::kSiteFires:
       return true;
     default:
       return false;
@@ -106,30 +106,31 @@ uint64_t Generator::next() {
   return result;
 }
 
-std::string text_of(const Parting& parting) {
-  const Drawn& asked = parting.asked;
+std::string text_of(const Divergence& divergence) {
+  const Draw& actual = divergence.actual;
   const std::string where =
-      "decision " + std::to_string(parting.recorded ? parting.recorded->number : asked.number) +
-      " (" + text_of(asked.stream) + ", event " + std::to_string(asked.event) + "): ";
-  if (!parting.recorded)
+      "decision " +
+      std::to_string(divergence.recorded ? divergence.recorded->number : actual.number) + " (" +
+      text_of(actual.stream) + ", event " + std::to_string(actual.event) + "): ";
+  if (!divergence.recorded)
     return where + "the recording has no more decisions in this stream, the run drew " +
-           question_of(asked);
-  return where + "the recording has " + question_of(*parting.recorded) + ", the run drew " +
-         question_of(asked);
+           describe_draw(actual);
+  return where + "the recording has " + describe_draw(*divergence.recorded) + ", the run drew " +
+         describe_draw(actual);
 }
 
 Chooser::Chooser(uint64_t seed) : seed_(seed) {}
 
-void Chooser::begin(Stream stream, State& state) const {
+void Chooser::init_stream(Stream stream, State& state) const {
   state.generator = Generator(seed_of(seed_, stream));
   state.script = nullptr;
   state.used = 0;
   if (script_ == nullptr) return;
-  static const std::vector<Drawn> kNone;
+  static const std::vector<Draw> kNone;
   const auto found = script_->streams.find(stream);
   if (found != script_->streams.end()) {
     state.script = &found->second;
-  } else if (script_->whole || script_->loose) {
+  } else if (script_->complete || script_->loose) {
     state.script = &kNone;
   }
 }
@@ -138,7 +139,7 @@ void Chooser::grow(Stream stream) {
   std::vector<State>& states = streams_[size_t(stream.kind)];
   for (uint32_t index = uint32_t(states.size()); index <= stream.index; ++index) {
     states.push_back({Generator(0)});
-    begin({stream.kind, index}, states.back());
+    init_stream({stream.kind, index}, states.back());
   }
 }
 
@@ -150,10 +151,10 @@ Chooser::State& Chooser::state_of(Stream stream) {
 
 void Chooser::follow(std::shared_ptr<const Script> script) {
   script_ = std::move(script);
-  parting_.reset();
+  divergence_.reset();
   for (size_t kind = 0; kind < kStreamKinds; ++kind) {
     for (uint32_t index = 0; index < streams_[kind].size(); ++index)
-      begin({StreamKind(kind), index}, streams_[kind][index]);
+      init_stream({StreamKind(kind), index}, streams_[kind][index]);
   }
 }
 
@@ -172,11 +173,12 @@ uint64_t Chooser::unused() const {
   return left;
 }
 
-void Chooser::look_ahead(State& state, Drawn& drawn) {
-  const std::vector<Drawn>& script = *state.script;
-  const bool timed = goes_by_time(drawn.stream.kind);
-  const auto is_due = [&](const Drawn& one) {
-    return one.time_us < drawn.time_us + kEarlyUsMax && one.value != 0 && is_mishap(one.decision);
+void Chooser::look_ahead(State& state, Draw& drawn) {
+  const std::vector<Draw>& script = *state.script;
+  const bool timed = is_matched_by_time(drawn.stream.kind);
+  const auto is_due = [&](const Draw& one) {
+    return one.time_us < drawn.time_us + kEarlyUsMax && one.value != 0 &&
+           is_fault_decision(one.decision);
   };
   while (timed && state.used < script.size() &&
          script[state.used].time_us + kLateUsMax < drawn.time_us && !is_due(script[state.used]))
@@ -187,9 +189,9 @@ void Chooser::look_ahead(State& state, Drawn& drawn) {
     if (timed && script[at].time_us > drawn.time_us + kEarlyUsMax) break;
     if (script[at].decision != drawn.decision) continue;
     if (timed && script[at].time_us > drawn.time_us && !is_due(script[at])) continue;
-    const bool surely = script[at].time_us == drawn.time_us || (timed && is_due(script[at]));
-    if (found == end || surely) found = at;
-    if (surely) break;
+    const bool exact = script[at].time_us == drawn.time_us || (timed && is_due(script[at]));
+    if (found == end || exact) found = at;
+    if (exact) break;
   }
   if (found < end) {
     state.used = found + 1;
@@ -199,35 +201,34 @@ void Chooser::look_ahead(State& state, Drawn& drawn) {
     // 64-bit values serve as identifiers and must not repeat. The generator's value may also occur
     // later in the script, so rehash it.
     drawn.value = XXH3_64bits_withSeed(&drawn.value, sizeof drawn.value, drawn.time_us + 1);
-  } else if (drawn.decision != Decision::kPasses && (drawn.bound == 2 || timed)) {
+  } else if (drawn.decision != Decision::kDeliver && (drawn.bound == 2 || timed)) {
     drawn.value = 0;
   }
 }
 
-void Chooser::look_up(State& state, Drawn& drawn) {
+void Chooser::look_up(State& state, Draw& drawn) {
   if (script_->loose) return look_ahead(state, drawn);
   if (state.used < state.script->size()) {
-    const Drawn& recorded = (*state.script)[state.used];
+    const Draw& recorded = (*state.script)[state.used];
     if (recorded.decision == drawn.decision && recorded.bound == drawn.bound) {
       ++state.used;
       drawn.value = recorded.value;
       return;
     }
-    if (!parting_) parting_ = Parting{drawn, recorded};
-  } else if (script_->whole && !parting_) {
-    parting_ = Parting{drawn, std::nullopt};
+    if (!divergence_) divergence_ = Divergence{drawn, recorded};
+  } else if (script_->complete && !divergence_) {
+    divergence_ = Divergence{drawn, std::nullopt};
   }
   state.script = nullptr;
 }
 
-uint64_t Chooser::made(State& state, Drawn drawn) {
+uint64_t Chooser::finish_draw(State& state, Draw drawn) {
   drawn.number = draws_++;
   drawn.event = event_;
   drawn.time_us = time_us_;
   if (state.script != nullptr) look_up(state, drawn);
-  if (decided_ && decided_->first == drawn.decision)
-    drawn.value = std::exchange(decided_, {})->second;
-  if (sink_ != nullptr) sink_->drawn(drawn);
+  if (forced_ && forced_->first == drawn.decision) drawn.value = std::exchange(forced_, {})->second;
+  if (sink_ != nullptr) sink_->on_draw(drawn);
   return drawn.value;
 }
 
@@ -236,17 +237,17 @@ uint64_t Chooser::made(State& state, Drawn drawn) {
 uint64_t Chooser::draw(Stream stream, Decision decision, uint64_t bound) {
   State& state = state_of(stream);
   const uint64_t value = scaled(state.generator.next(), bound);
-  return made(state, {0, 0, stream, decision, bound, value});
+  return finish_draw(state, {0, 0, stream, decision, bound, value});
 }
 
 bool Chooser::draw_chance(Stream stream, Decision decision, uint32_t per_million) {
   State& state = state_of(stream);
   const bool happens = scaled(state.generator.next(), 1'000'000) < per_million;
-  return made(state, {0, 0, stream, decision, 2, happens}) != 0;
+  return finish_draw(state, {0, 0, stream, decision, 2, happens}) != 0;
 }
 
 bool Chooser::draw_yes(Stream stream, Decision decision) {
-  return made(state_of(stream), {0, 0, stream, decision, 2, 1}) != 0;
+  return finish_draw(state_of(stream), {0, 0, stream, decision, 2, 1}) != 0;
 }
 
 uint64_t Chooser::below(uint64_t bound) {

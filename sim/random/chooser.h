@@ -34,14 +34,14 @@ class Generator {
 class DecisionSink {
  public:
   virtual ~DecisionSink() = default;
-  virtual void drawn(const Drawn& drawn) = 0;
+  virtual void on_draw(const Draw& drawn) = 0;
 };
 
 // Recorded decisions to replay, by stream.
 struct Script {
-  std::map<Stream, std::vector<Drawn>> streams;
+  std::map<Stream, std::vector<Draw>> streams;
   // True if the script has all decisions of its run. Otherwise the generators take over at its end.
-  bool whole = true;
+  bool complete = true;
   // Enables approximate matching, for replaying a run from which decisions were removed. A draw is
   // matched by name against the next few decisions of its stream, regardless of the bound. A
   // decision made at the same virtual time is preferred; time-matched streams accept only those
@@ -51,12 +51,12 @@ struct Script {
 };
 
 // The first draw of a run that does not match its recording.
-struct Parting {
-  Drawn asked;                    // the draw that the run made
-  std::optional<Drawn> recorded;  // nullopt: the recorded stream was exhausted
+struct Divergence {
+  Draw actual;                   // the draw that the run made
+  std::optional<Draw> recorded;  // nullopt: the recorded stream was exhausted
 };
 // Such as "decision 12 (client 3, event 40): the recording has key below 6, the run drew ...".
-std::string text_of(const Parting& parting);
+std::string text_of(const Divergence& divergence);
 
 class Choices;
 
@@ -71,7 +71,7 @@ class Chooser {
   // True unless a script overrides it. Lets an edited recording skip an action.
   bool draw_yes(Stream stream, Decision decision);
   // Forces the value of the next draw of `decision` in any stream. Takes precedence over a script.
-  void decide(Decision decision, uint64_t value) { decided_ = {decision, value}; }
+  void force_next(Decision decision, uint64_t value) { forced_ = {decision, value}; }
 
   Choices stream(StreamKind kind, uint32_t index = 0);
 
@@ -85,7 +85,7 @@ class Chooser {
   // The number of draws so far. It is part of the trace, so a stray draw is detected immediately.
   uint64_t draws() const { return draws_; }
   // Sets the event number and virtual time that are recorded with later draws.
-  void at_event(uint64_t event, uint64_t time_us = 0) {
+  void set_event(uint64_t event, uint64_t time_us = 0) {
     event_ = event;
     time_us_ = time_us;
   }
@@ -95,7 +95,7 @@ class Chooser {
   // Takes later decisions from `script` where it has them. A stream that diverges continues with
   // its generator, while the other streams keep following the script.
   void follow(std::shared_ptr<const Script> script);
-  const std::optional<Parting>& parting() const { return parting_; }
+  const std::optional<Divergence>& divergence() const { return divergence_; }
   // The number of scripted decisions that have not been consumed.
   uint64_t unused() const;
   // Restarts all streams from `seed`. The decisions of `first`, an incomplete script, are used
@@ -105,17 +105,17 @@ class Chooser {
  private:
   struct State {
     Generator generator;
-    const std::vector<Drawn>* script = nullptr;  // null: only the generator is used
-    size_t used = 0;                             // the position in the script
+    const std::vector<Draw>* script = nullptr;  // null: only the generator is used
+    size_t used = 0;                            // the position in the script
   };
 
   State& state_of(Stream stream);
-  void begin(Stream stream, State& state) const;
+  void init_stream(Stream stream, State& state) const;
   void grow(Stream stream);
   // Replaces the generated value with the scripted one.
-  void look_up(State& state, Drawn& drawn);
-  static void look_ahead(State& state, Drawn& drawn);
-  uint64_t made(State& state, Drawn drawn);
+  void look_up(State& state, Draw& drawn);
+  static void look_ahead(State& state, Draw& drawn);
+  uint64_t finish_draw(State& state, Draw drawn);
 
   uint64_t seed_;
   std::array<std::vector<State>, kStreamKinds> streams_;
@@ -124,8 +124,8 @@ class Chooser {
   uint64_t time_us_ = 0;
   DecisionSink* sink_ = nullptr;
   std::shared_ptr<const Script> script_;
-  std::optional<Parting> parting_;
-  std::optional<std::pair<Decision, uint64_t>> decided_;
+  std::optional<Divergence> divergence_;
+  std::optional<std::pair<Decision, uint64_t>> forced_;
 };
 
 // A handle to one stream of a Chooser.
@@ -154,7 +154,7 @@ class Choices {
   uint64_t bits(Decision decision) const { return chooser_->draw(stream_, decision, 0); }
 
  private:
-  Bound<Chooser> chooser_;
+  BoundRef<Chooser> chooser_;
   Stream stream_;
 };
 

@@ -22,18 +22,18 @@ std::vector<uint64_t> draws(Chooser& chooser, Stream stream, int count) {
   return found;
 }
 
-class Record : public DecisionSink {
+class RecordingSink : public DecisionSink {
  public:
-  void drawn(const Drawn& drawn) override { all.push_back(drawn); }
+  void on_draw(const Draw& drawn) override { all.push_back(drawn); }
 
-  std::shared_ptr<Script> script(bool whole = true) const {
+  std::shared_ptr<Script> script(bool complete = true) const {
     auto script = std::make_shared<Script>();
-    for (const Drawn& drawn : all) script->streams[drawn.stream].push_back(drawn);
-    script->whole = whole;
+    for (const Draw& drawn : all) script->streams[drawn.stream].push_back(drawn);
+    script->complete = complete;
     return script;
   }
 
-  std::vector<Drawn> all;
+  std::vector<Draw> all;
 };
 
 TEST_CASE("chooser: draws from one stream do not affect another") {
@@ -101,68 +101,68 @@ TEST_CASE("chooser: stream kinds and decisions have unique names that parse back
 }
 
 TEST_CASE("chooser: a sink receives every draw in order, with its event") {
-  Record record;
+  RecordingSink recording;
   Chooser chooser(5);
-  chooser.record_to(&record);
-  chooser.at_event(8);
+  chooser.record_to(&recording);
+  chooser.set_event(8);
   const uint64_t key = chooser.draw(kOne, Decision::kKey, 10);
-  chooser.at_event(9);
+  chooser.set_event(9);
   const bool lost = chooser.draw_chance(kOther, Decision::kLose, 500'000);
-  CHECK(chooser.draw_yes(kOne, Decision::kAsks));
-  CHECK(record.all == std::vector<Drawn>{{0, 8, kOne, Decision::kKey, 10, key},
-                                         {1, 9, kOther, Decision::kLose, 2, lost},
-                                         {2, 9, kOne, Decision::kAsks, 2, 1}});
+  CHECK(chooser.draw_yes(kOne, Decision::kSendsRequest));
+  CHECK(recording.all == std::vector<Draw>{{0, 8, kOne, Decision::kKey, 10, key},
+                                           {1, 9, kOther, Decision::kLose, 2, lost},
+                                           {2, 9, kOne, Decision::kSendsRequest, 2, 1}});
 }
 
 TEST_CASE("chooser: a script overrides the seed, and the generator takes over at its end") {
-  Record record;
+  RecordingSink recording;
   Chooser first(5);
-  first.record_to(&record);
+  first.record_to(&recording);
   const std::vector<uint64_t> one = draws(first, kOne, 20);
   const std::vector<uint64_t> other = draws(first, kOther, 20);
   Chooser second(6);
-  second.follow(record.script());
+  second.follow(recording.script());
   CHECK(second.unused() == 40);
   CHECK(draws(second, kOther, 20) == other);
   CHECK(draws(second, kOne, 19) == std::vector(one.begin(), one.end() - 1));
   CHECK(second.unused() == 1);
-  CHECK_FALSE(second.parting().has_value());
+  CHECK_FALSE(second.divergence().has_value());
   draws(second, kOne, 2);
-  REQUIRE(second.parting().has_value());
-  CHECK(second.parting()->asked.number == 40);
-  CHECK_FALSE(second.parting()->recorded.has_value());
+  REQUIRE(second.divergence().has_value());
+  CHECK(second.divergence()->actual.number == 40);
+  CHECK_FALSE(second.divergence()->recorded.has_value());
 
   // Drawing past the end of an incomplete script is not a divergence.
   Chooser third(5);
-  third.follow(record.script(false));
+  third.follow(recording.script(false));
   draws(third, kOne, 20);
   CHECK(draws(third, kOne, 10) == draws(first, kOne, 10));
-  CHECK_FALSE(third.parting().has_value());
+  CHECK_FALSE(third.divergence().has_value());
 }
 
 TEST_CASE("chooser: a draw that does not match the script is reported, and the run continues") {
-  Record record;
+  RecordingSink recording;
   Chooser first(5);
-  first.record_to(&record);
+  first.record_to(&recording);
   draws(first, kOne, 3);
   const std::vector<uint64_t> other = draws(first, kOther, 3);
   for (const bool bound : {false, true}) {
     CAPTURE(bound);
     Chooser second(6), plain(6);
-    second.follow(record.script());
+    second.follow(recording.script());
     draws(second, kOne, 1);
     draws(plain, kOne, 1);
-    second.at_event(77);
+    second.set_event(77);
     const Decision decision = bound ? Decision::kThinkTime : Decision::kKey;
     CHECK(second.draw(kOne, decision, 10) == plain.draw(kOne, decision, 10));
-    REQUIRE(second.parting().has_value());
-    CHECK(second.parting()->asked.event == 77);
-    CHECK(second.parting()->asked.decision == decision);
-    CHECK(second.parting()->recorded == record.all[1]);
+    REQUIRE(second.divergence().has_value());
+    CHECK(second.divergence()->actual.event == 77);
+    CHECK(second.divergence()->actual.decision == decision);
+    CHECK(second.divergence()->recorded == recording.all[1]);
     // The diverged stream now uses its generator; the other one still follows the script.
     CHECK(draws(second, kOne, 5) == draws(plain, kOne, 5));
     CHECK(draws(second, kOther, 3) == other);
-    CHECK(text_of(*second.parting()) ==
+    CHECK(text_of(*second.divergence()) ==
           std::string("decision 1 (client 3, event 77): the recording has think_time below "
                       "1000000000, the run drew ") +
               to_string(decision) + " below 10");
@@ -171,7 +171,7 @@ TEST_CASE("chooser: a draw that does not match the script is reported, and the r
 
 TEST_CASE("chooser: a loose script resynchronizes, and decisions that it lacks get defaults") {
   auto script = std::make_shared<Script>();
-  script->whole = false;
+  script->complete = false;
   script->loose = true;
   script->streams[kOne] = {
       {0, 0, kOne, Decision::kSwitchesNode, 2, 1}, {1, 0, kOne, Decision::kThinkTime, 100, 71},
@@ -183,7 +183,7 @@ TEST_CASE("chooser: a loose script resynchronizes, and decisions that it lacks g
   CHECK(chooser.draw(kOne, Decision::kThinkTime, 100) == 71);
   // A draw without a match skips nothing. Its value is no, or comes from the generator.
   CHECK_FALSE(chooser.draw_chance(kOne, Decision::kHangsUp, 1'000'000));
-  CHECK_FALSE(chooser.draw_yes(kOne, Decision::kAsks));
+  CHECK_FALSE(chooser.draw_yes(kOne, Decision::kSendsRequest));
   plain.draw(kOne, Decision::kThinkTime, 100);
   plain.draw_chance(kOne, Decision::kHangsUp, 1'000'000);
   CHECK(chooser.draw(kOne, Decision::kRetryWait, 1000) ==
@@ -197,8 +197,8 @@ TEST_CASE("chooser: a loose script resynchronizes, and decisions that it lacks g
   CHECK(chooser.draw_chance(kOne, Decision::kRepeats, 0));
   CHECK_FALSE(chooser.draw_chance(kOne, Decision::kRepeats, 0));
   // A stream that is not in the script.
-  CHECK_FALSE(chooser.draw_yes(kOther, Decision::kStrikes));
-  CHECK_FALSE(chooser.parting().has_value());
+  CHECK_FALSE(chooser.draw_yes(kOther, Decision::kFires));
+  CHECK_FALSE(chooser.divergence().has_value());
 }
 
 TEST_CASE("chooser: a loose script matches message faults by time") {
@@ -215,7 +215,7 @@ TEST_CASE("chooser: a loose script matches message faults by time") {
     uint64_t delay;
   };
   const auto send = [&link](Chooser& chooser, uint64_t time_us) {
-    chooser.at_event(0, time_us);
+    chooser.set_event(0, time_us);
     if (chooser.draw_chance(link, Decision::kBreak, 500'000)) return Message{true, 0};
     return Message{false, chooser.draw(link, Decision::kDelay, 261)};
   };
@@ -238,12 +238,12 @@ TEST_CASE("chooser: a loose script matches message faults by time") {
   CHECK(send(second, 19'500).broken);
   CHECK(send(second, 30'050).delay == 50);
   // An aimed crash moves to the next crash point of its kind.
-  const Stream moment{StreamKind::kMoment, 2};
+  const Stream moment{StreamKind::kCrashPoint, 2};
   script->streams[moment] = {{0, 0, moment, Decision::kAims, 2, 1, 30'000}};
   Chooser aiming(5);
   aiming.follow(script);
   for (const auto& [time_us, aims] : {std::pair(20'000, false), {45'000, true}, {45'000, false}}) {
-    aiming.at_event(0, uint64_t(time_us));
+    aiming.set_event(0, uint64_t(time_us));
     CHECK(aiming.draw_chance(moment, Decision::kAims, 500'000) == aims);
   }
   // The script and the generator never produce the same 64-bit identifier.
@@ -255,20 +255,20 @@ TEST_CASE("chooser: a loose script matches message faults by time") {
   names.streams[random] = {{0, 0, random, Decision::kNodeRandom, 0, name, 40'000}};
   Chooser third(5);
   third.follow(std::make_shared<Script>(names));
-  third.at_event(0, 35'000);
+  third.set_event(0, 35'000);
   CHECK(third.draw(random, Decision::kNodeRandom, 0) != name);
-  third.at_event(0, 40'000);
+  third.set_event(0, 40'000);
   CHECK(third.draw(random, Decision::kNodeRandom, 0) == name);
 }
 
 TEST_CASE("chooser: a copy continues like the original unless it is reseeded") {
-  Record record;
+  RecordingSink recording;
   Chooser source(5);
-  source.record_to(&record);
+  source.record_to(&recording);
   draws(source, kOne, 20);
   for (const bool scripted : {false, true}) {
     Chooser original(9);
-    if (scripted) original.follow(record.script());
+    if (scripted) original.follow(recording.script());
     draws(original, kOne, 5);
     Chooser copy = original;
     Chooser other = original;

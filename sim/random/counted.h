@@ -6,9 +6,9 @@
 
 namespace vordb::sim {
 
-inline std::string counted(uint64_t count, const std::string& name) {
-  const bool hisses = name.ends_with("s") || name.ends_with("h");
-  return std::to_string(count) + " " + name + (count == 1 ? "" : hisses ? "es" : "s");
+inline std::string pluralize(uint64_t count, const std::string& name) {
+  const bool takes_es = name.ends_with("s") || name.ends_with("h");
+  return std::to_string(count) + " " + name + (count == 1 ? "" : takes_es ? "es" : "s");
 }
 
 }  // namespace vordb::sim

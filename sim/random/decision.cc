@@ -164,7 +164,8 @@ std::optional<Decision> decision_of(std::string_view name) {
 }
 
 std::string text_of(Stream stream) {
-  const bool of_fault = stream.kind == StreamKind::kFault || stream.kind == StreamKind::kStrike ||
+  const bool of_fault = stream.kind == StreamKind::kFault ||
+                        stream.kind == StreamKind::kInjection ||
                         stream.kind == StreamKind::kOperator;
   if (of_fault && stream.index < kFaultKinds)
     return std::string(to_string(stream.kind)) + " " + to_string(FaultKind(stream.index));
@@ -173,7 +174,7 @@ std::string text_of(Stream stream) {
   return std::string(to_string(stream.kind)) + " " + std::to_string(stream.index);
 }
 
-std::string text_of(const Drawn& drawn) {
+std::string text_of(const Draw& drawn) {
   std::string text = text_of(drawn.stream) + ": " + to_string(drawn.decision) + " ";
   if (drawn.bound == 2) return text + (drawn.value != 0 ? "yes" : "no");
   text += std::to_string(drawn.value);

@@ -27,10 +27,10 @@ enum class StreamKind : uint8_t {
   kConnection,  // by client: request and response delays
   kClient,      // by client: timing, target node and timeouts
   kCalls,       // by client: the contents of requests
-  kBehind,      // by client: requests sent behind one that is still in flight
+  kPipeline,    // by client: requests sent behind one that is still in flight
   kFault,       // by FaultKind: whether it is enabled, and when it is due
-  kStrike,      // by FaultKind: its target and parameters
-  kMoment,      // by machine and CrashPoint: whether to crash there
+  kInjection,   // by FaultKind: its target and parameters
+  kCrashPoint,  // by machine and CrashPoint: whether to crash there
   kOperator,    // by FaultKind: the choices of the operator
   kKnobs,       // 0: whether knobs are randomized; from 1, by machine: their values
   kSites,       // from 1, by Site: whether it is enabled, and its rate
@@ -55,7 +55,7 @@ enum class Decision : uint8_t {
   kBuffered,
   kFirstStart,
   kFormFaultsEnd,
-  kFirstThought,
+  kFirstActionDelay,
   kRestartIsLate,
   kRestartWait,
   kTick,
@@ -68,8 +68,8 @@ enum class Decision : uint8_t {
   kReadTime,
   kDiskStalls,
   kStallTime,
-  kReadIsLate,
-  kReadAsOfQuestion,
+  kReadIsAsync,
+  kReadAsOfRequest,
   kWriteFails,
   kReadFails,
   kRots,
@@ -77,7 +77,7 @@ enum class Decision : uint8_t {
   kRotPlace,
   kRotBit,
   kRotLength,
-  kStoreMeetsRot,
+  kStoreDetectsRot,
   kStartCommitIsKept,
   kGroupsKept,
   kGroupIsTorn,
@@ -88,21 +88,21 @@ enum class Decision : uint8_t {
   kReorderDelay,
   kLose,
   kBreak,
-  kDouble,
-  kPasses,
+  kDuplicate,
+  kDeliver,
   kReorder,
   kRequestDelay,
   kReplyDelay,
   kDisconnectDelay,
-  kAsks,
-  kRestsLong,
-  kRest,
+  kSendsRequest,
+  kIdlesLong,
+  kIdleTime,
   kThinkTime,
   kRetryWait,
   kPageWait,
   kHangsUp,
   kIsImpatient,
-  kSendsBehind,
+  kPipelines,
   kRepeats,
   kSwitchesNode,
   kNode,
@@ -120,13 +120,13 @@ enum class Decision : uint8_t {
   kHasAfter,
   kAfter,
   kAmount,
-  kAsksForQuorum,
+  kRequestsQuorum,
   kHasToken,
   kToken,
   kGivesContext,
   kFaultIsOn,
   kFaultDue,
-  kStrikes,
+  kFires,
   kTarget,
   kDuration,
   kLastsLong,
@@ -153,17 +153,17 @@ enum class Decision : uint8_t {
   kOperatorWait,
   kTakesBackup,
   kOperatorDelay,
-  kKnobsAreOdd,
-  kKnobIsOdd,
+  kKnobsAreRandom,
+  kKnobIsRandom,
   kKnob,
   kKnobValue,
   kSitesAreOn,
   kSiteIsOn,
-  kSitePace,
-  kSiteStrikes,
+  kSiteRate,
+  kSiteFires,
   kTwoMove,
   kAddress,
-  kAsksAsUser,
+  kSendsAsUser,
   kUserMayBeGone,
   kUser,
   kUserChanges,
@@ -185,7 +185,7 @@ std::optional<StreamKind> stream_kind_of(std::string_view name);
 std::optional<Decision> decision_of(std::string_view name);
 
 // One decision and its value.
-struct Drawn {
+struct Draw {
   uint64_t number = 0;  // the index among all draws of the run, from 0
   uint64_t event = 0;   // the number of the event during which it was made
   Stream stream;
@@ -193,9 +193,9 @@ struct Drawn {
   uint64_t bound = 0;  // exclusive upper bound of `value`; 0: any 64 bits
   uint64_t value = 0;
   uint64_t time_us = 0;  // of the event; not stored in recording files
-  bool operator==(const Drawn&) const = default;
+  bool operator==(const Draw&) const = default;
 };
 // Such as "client 3: key 4 of 6".
-std::string text_of(const Drawn& drawn);
+std::string text_of(const Draw& drawn);
 
 }  // namespace vordb::sim

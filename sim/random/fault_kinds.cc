@@ -18,11 +18,11 @@ std::string setting_of(FaultKind kind) {
   return std::string(to_string(kind)) + "_every_ms";
 }
 
-const char* to_string(Moment moment) {
-  static constexpr const char* kNames[kMoments] = {
+const char* to_string(CrashPoint point) {
+  static constexpr const char* kNames[kCrashPoints] = {
       "commit_queued", "durable",  "answered", "starting", "purging", "bucket_changed", "gossiped",
       "snapshot",      "repaired", "promised", "accepted", "chosen",  "reported"};
-  return kNames[int(moment)];
+  return kNames[int(point)];
 }
 
 }  // namespace vordb::sim

@@ -24,20 +24,20 @@ enum class FaultKind : uint8_t {
   kReadError,    // a read returns an I/O error
   kBitRot,       // stored bytes are corrupted
   // ---- Cluster faults
-  kCrashAll,    // a crash or power loss of every machine at once
-  kLoss,        // some links lose messages
-  kDoubling,    // some links duplicate messages
-  kReordering,  // some links reorder messages
-  kDelay,       // some links are slow
-  kReset,       // connections are reset, which drops the messages in flight
-  kSplit,       // the network is partitioned into two groups
-  kIsolate,     // one machine is cut off from all others
-  kOneWay,      // some outbound links of a machine are cut; inbound links work
-  kBridge,      // two partitioned groups, and one machine that reaches both
-  kRing,        // each machine reaches only its two neighbors
-  kClog,        // a machine's links hold all messages for a while
-  kWipe,        // a machine restarts with an empty disk and rejoins
-  kRestore,     // a machine restarts with an older copy of its disk
+  kCrashAll,     // a crash or power loss of every machine at once
+  kLoss,         // some links lose messages
+  kDuplication,  // some links duplicate messages
+  kReordering,   // some links reorder messages
+  kDelay,        // some links are slow
+  kReset,        // connections are reset, which drops the messages in flight
+  kSplit,        // the network is partitioned into two groups
+  kIsolate,      // one machine is cut off from all others
+  kOneWay,       // some outbound links of a machine are cut; inbound links work
+  kBridge,       // two partitioned groups, and one machine that reaches both
+  kRing,         // each machine reaches only its two neighbors
+  kClog,         // a machine's links hold all messages for a while
+  kWipe,         // a machine restarts with an empty disk and rejoins
+  kRestore,      // a machine restarts with an older copy of its disk
   // ---- Operator actions
   kJoin,     // a new machine joins
   kLeave,    // a machine leaves and is shut down as soon as that is allowed
@@ -54,28 +54,28 @@ const char* to_string(FaultKind kind);
 std::string setting_of(FaultKind kind);
 
 // Network faults, all of which have a duration.
-constexpr bool is_of_network(FaultKind kind) {
+constexpr bool is_network_fault(FaultKind kind) {
   return kind >= FaultKind::kLoss && kind <= FaultKind::kClog;
 }
 // Network faults that set LinkFaultRates instead of cutting or clogging links.
-constexpr bool is_weather(FaultKind kind) {
+constexpr bool is_link_degradation(FaultKind kind) {
   return kind >= FaultKind::kLoss && kind <= FaultKind::kReset;
 }
 // Faults that replace a disk or change the membership.
-constexpr bool is_of_membership(FaultKind kind) {
+constexpr bool is_membership_fault(FaultKind kind) {
   return kind >= FaultKind::kWipe && kind <= FaultKind::kReplace;
 }
 
 // Faults that start nodes at other addresses. They require a healthy, settled cluster.
-constexpr bool is_of_addresses(FaultKind kind) {
+constexpr bool is_address_fault(FaultKind kind) {
   return kind >= FaultKind::kMove && kind <= FaultKind::kClone;
 }
 
 // The points in a node's execution at which a crash is most likely to expose a bug.
-enum class Moment : uint8_t {
+enum class CrashPoint : uint8_t {
   kCommitQueued,   // a batch is being written
   kDurable,        // a batch is durable, but its shard has not been notified
-  kAnswered,       // a success response has just been sent
+  kResponded,      // a success response has just been sent
   kStarting,       // between two steps of startup
   kPurging,        // expired data is being removed
   kBucketChanged,  // a configuration was just sent to the shards
@@ -88,22 +88,22 @@ enum class Moment : uint8_t {
   kChosen,    // a configuration
   kReported,  // a progress report on partition moves
 };
-inline constexpr int kMoments = int(Moment::kReported) + 1;
-constexpr bool is_rare(Moment moment) {
-  switch (moment) {
-    case Moment::kStarting:
-    case Moment::kPurging:
-    case Moment::kBucketChanged:
-    case Moment::kSnapshot:
-    case Moment::kPromised:
-    case Moment::kAccepted:
-    case Moment::kReported:
+inline constexpr int kCrashPoints = int(CrashPoint::kReported) + 1;
+constexpr bool is_rare(CrashPoint point) {
+  switch (point) {
+    case CrashPoint::kStarting:
+    case CrashPoint::kPurging:
+    case CrashPoint::kBucketChanged:
+    case CrashPoint::kSnapshot:
+    case CrashPoint::kPromised:
+    case CrashPoint::kAccepted:
+    case CrashPoint::kReported:
       return true;
     default:
       return false;
   }
 }
-const char* to_string(Moment moment);
+const char* to_string(CrashPoint point);
 
 // The maximum durations of transient faults.
 inline constexpr uint64_t kPauseUsMax = 5'000'000;
@@ -117,13 +117,13 @@ struct FaultPlan {
   std::array<uint64_t, kFaultKinds> every_ms{};
   uint32_t aimed_per_million = 0;
   // The maximum number of knobs with non-default values in each process.
-  uint32_t odd_knobs_max = 0;
+  uint32_t random_knobs_max = 0;
   // The probability that a fault point (core/env/buggify.h) is enabled in a run.
   uint32_t sites_per_million = 0;
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.
   bool swarm = true;
-  VORDB_FIELDS(FaultPlan, every_ms, aimed_per_million, odd_knobs_max, sites_per_million, swarm)
+  VORDB_FIELDS(FaultPlan, every_ms, aimed_per_million, random_knobs_max, sites_per_million, swarm)
 };
 
 // The wait for a fault is uniform between 1 us and this value; 0: the fault is never scheduled.

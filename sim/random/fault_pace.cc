@@ -26,7 +26,7 @@ uint64_t ln_millionths(uint64_t whole, uint64_t part) {
 
 }  // namespace
 
-uint64_t expected_of_wait(uint64_t age_us, uint64_t longest_us) {
+uint64_t expected_in_wait(uint64_t age_us, uint64_t longest_us) {
   // The hazard rate diverges near the longest wait. In the last sixteenth the fault is almost
   // certain, so expect one for that part, and one more for each mean wait by which it is overdue.
   const uint64_t certain_us = longest_us - longest_us / 16;
@@ -36,27 +36,27 @@ uint64_t expected_of_wait(uint64_t age_us, uint64_t longest_us) {
          2 * kOne * overdue_us / longest_us;
 }
 
-void FaultPaces::waited(FaultKind kind, uint64_t now_us) {
+void FaultRateTracker::end_wait(FaultKind kind, uint64_t now_us) {
   std::optional<uint64_t>& since_us = since_us_[size_t(kind)];
   const uint64_t longest_us = longest_wait_us(plan_, kind);
   if (since_us.has_value() && *since_us < now_us && longest_us > 0) {
     const uint64_t age_us = now_us - *since_us;
-    FaultPace& pace = paces_[size_t(kind)];
-    pace.waited_us += age_us;
-    pace.expected_millionths += expected_of_wait(age_us, longest_us);
-    if (age_us > longest_us) pace.overdue_us += age_us - longest_us;
+    FaultRate& rate = rates_[size_t(kind)];
+    rate.waited_us += age_us;
+    rate.expected_millionths += expected_in_wait(age_us, longest_us);
+    if (age_us > longest_us) rate.overdue_us += age_us - longest_us;
   }
   since_us.reset();
 }
 
-void FaultPaces::came(FaultKind kind, uint64_t now_us) {
+void FaultRateTracker::record_due(FaultKind kind, uint64_t now_us) {
   if (!since_us_[size_t(kind)].has_value()) return;
-  waited(kind, now_us);
-  ++paces_[size_t(kind)].came;
+  end_wait(kind, now_us);
+  ++rates_[size_t(kind)].occurred;
 }
 
-void FaultPaces::close(uint64_t now_us) {
-  for (int kind = 0; kind < kFaultKinds; ++kind) waited(FaultKind(kind), now_us);
+void FaultRateTracker::disarm_all(uint64_t now_us) {
+  for (int kind = 0; kind < kFaultKinds; ++kind) end_wait(FaultKind(kind), now_us);
 }
 
 }  // namespace vordb::sim

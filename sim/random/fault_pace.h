@@ -16,52 +16,52 @@
 
 namespace vordb::sim {
 
-struct FaultPace {
-  uint64_t came = 0;  // times it was due, even if it could not be injected
+struct FaultRate {
+  uint64_t occurred = 0;  // times it was due, even if it could not be injected
   uint64_t expected_millionths = 0;
   uint64_t waited_us = 0;   // the time for which it was armed
   uint64_t overdue_us = 0;  // time beyond the longest wait: it is no longer scheduled
 };
 
 // Maps the fields of FaultRate to their names in reports.
-struct PaceField {
+struct FaultRateField {
   const char* name;
-  uint64_t FaultPace::*field;
+  uint64_t FaultRate::*field;
 };
-inline constexpr PaceField kPaceFields[] = {
-    {"came", &FaultPace::came},
-    {"expected_millionths", &FaultPace::expected_millionths},
-    {"waited_us", &FaultPace::waited_us},
-    {"overdue_us", &FaultPace::overdue_us}};
+inline constexpr FaultRateField kFaultRateFields[] = {
+    {"came", &FaultRate::occurred},
+    {"expected_millionths", &FaultRate::expected_millionths},
+    {"waited_us", &FaultRate::waited_us},
+    {"overdue_us", &FaultRate::overdue_us}};
 
-class FaultPaces {
+class FaultRateTracker {
  public:
-  explicit FaultPaces(const FaultPlan& plan) : plan_(plan) {}
+  explicit FaultRateTracker(const FaultPlan& plan) : plan_(plan) {}
 
   // Starts a wait: the fault may occur from `from_us` on.
-  void opens(FaultKind kind, uint64_t from_us) { since_us_[size_t(kind)] = from_us; }
+  void arm(FaultKind kind, uint64_t from_us) { since_us_[size_t(kind)] = from_us; }
   // Counts an occurrence and ends the wait. Has no effect unless the fault is armed.
-  void came(FaultKind kind, uint64_t now_us);
+  void record_due(FaultKind kind, uint64_t now_us);
   // Records an opportunity at which the fault occurs with probability `per_million`.
-  void offered(FaultKind kind, uint64_t per_million) {
-    paces_[size_t(kind)].expected_millionths += per_million;
+  void record_trial(FaultKind kind, uint64_t per_million) {
+    rates_[size_t(kind)].expected_millionths += per_million;
   }
   // Counts an occurrence at such an opportunity.
-  void taken(FaultKind kind) { ++paces_[size_t(kind)].came; }
+  void record_hit(FaultKind kind) { ++rates_[size_t(kind)].occurred; }
   // Ends all waits.
-  void close(uint64_t now_us);
+  void disarm_all(uint64_t now_us);
 
-  const std::array<FaultPace, kFaultKinds>& paces() const { return paces_; }
+  const std::array<FaultRate, kFaultKinds>& rates() const { return rates_; }
 
  private:
-  void waited(FaultKind kind, uint64_t now_us);
+  void end_wait(FaultKind kind, uint64_t now_us);
 
   const FaultPlan& plan_;
   std::array<std::optional<uint64_t>, kFaultKinds> since_us_{};
-  std::array<FaultPace, kFaultKinds> paces_{};
+  std::array<FaultRate, kFaultKinds> rates_{};
 };
 
 // The expected number of faults, in millionths, during a wait of `age_us` out of `longest_us`.
-uint64_t expected_of_wait(uint64_t age_us, uint64_t longest_us);
+uint64_t expected_in_wait(uint64_t age_us, uint64_t longest_us);
 
 }  // namespace vordb::sim

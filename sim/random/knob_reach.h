@@ -15,7 +15,7 @@ namespace vordb::sim {
 struct KnobRow {
   const char* name;
   uint64_t Knobs::*value;
-  std::array<uint64_t, 2> odd;  // far from the default, but still valid
+  std::array<uint64_t, 2> extremes;  // far from the default, but still valid
 };
 
 // One row per knob.
@@ -23,7 +23,7 @@ const std::vector<KnobRow>& knob_rows();
 const KnobRow* find_knob(std::string_view name);
 
 // Returns knobs of which up to `count_max` have non-default values.
-Knobs draw_knobs(const Choices& choices, uint32_t odd_max);
+Knobs draw_knobs(const Choices& choices, uint32_t count_max);
 
 // Lists the non-default knobs, such as "part_records=1"; empty if there are none.
 std::string text_of(const Knobs& knobs);

@@ -46,18 +46,18 @@ constexpr const char* kMembershipSites[] = {
 };
 static_assert(std::size(kVnodeSites) == size_t(VnodeSite::kTicksLater) + 1);
 static_assert(std::size(kShardSites) == size_t(ShardSite::kReportsLater) + 1);
-static_assert(std::size(kCoordinatorSites) == size_t(CoordinatorSite::kGathersAgain) + 1);
-static_assert(std::size(kMembershipSites) == size_t(MembershipSite::kFoundsLater) + 1);
+static_assert(std::size(kCoordinatorSites) == size_t(CoordinatorSite::kRepeatsQuorumRead) + 1);
+static_assert(std::size(kMembershipSites) == size_t(MembershipSite::kBootstrapsLater) + 1);
 
 struct Sites {
-  Site::Of of;
+  Site::Kind of;
   std::span<const char* const> names;
 };
 constexpr Sites kSites[] = {
-    {Site::Of::kVnode, kVnodeSites},
-    {Site::Of::kShard, kShardSites},
-    {Site::Of::kCoordinator, kCoordinatorSites},
-    {Site::Of::kMembership, kMembershipSites},
+    {Site::Kind::kVnode, kVnodeSites},
+    {Site::Kind::kShard, kShardSites},
+    {Site::Kind::kCoordinator, kCoordinatorSites},
+    {Site::Kind::kMembership, kMembershipSites},
 };
 
 // Each enabled fault point fires at one of these rates.
@@ -78,7 +78,7 @@ size_t site_count() {
 size_t index_of(Site site) {
   size_t before = 0;
   for (const Sites& sites : kSites) {
-    if (sites.of == site.of) return before + site.place;
+    if (sites.of == site.kind) return before + site.index;
     before += sites.names.size();
   }
   return before;
@@ -106,21 +106,21 @@ SiteFaults::SiteFaults(const FaultPlan& plan, Chooser& chooser) {
   for (size_t site = 0; site < site_count(); ++site) {
     const Choices choices = chooser.stream(StreamKind::kSites, uint32_t(site) + 1);
     if (!choices.chance(Decision::kSiteIsOn, plan.sites_per_million)) continue;
-    figures_.sites[site].on = true;
-    per_million_[site] = kPerMillion[choices.below(Decision::kSitePace, std::size(kPerMillion))];
+    stats_.sites[site].enabled = true;
+    per_million_[site] = kPerMillion[choices.below(Decision::kSiteRate, std::size(kPerMillion))];
   }
-  uint32_t& pushes = per_million_[index_of(VnodeSite::kRefusesPush)];
+  uint32_t& pushes = per_million_[index_of(VnodeSite::kRejectsPush)];
   pushes = std::min(pushes, kPushesPerMillion);
 }
 
-bool SiteFaults::strikes(size_t index, Chooser& chooser) {
-  SiteFigures::Count& count = figures_.sites[index];
-  if (!count.on) return false;
-  ++count.passed;
-  const bool struck = chooser.stream(StreamKind::kSite, uint32_t(index))
-                          .chance(Decision::kSiteStrikes, per_million_[index]);
-  count.struck += struck;
-  return struck;
+bool SiteFaults::should_fire(size_t index, Chooser& chooser) {
+  SiteStats::Count& count = stats_.sites[index];
+  if (!count.enabled) return false;
+  ++count.reached;
+  const bool fired = chooser.stream(StreamKind::kSite, uint32_t(index))
+                         .chance(Decision::kSiteFires, per_million_[index]);
+  count.fired += fired;
+  return fired;
 }
 
 }  // namespace vordb::sim

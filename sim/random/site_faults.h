@@ -19,11 +19,11 @@ size_t index_of(Site site);
 const char* site_name(size_t index);
 std::optional<size_t> site_named(std::string_view name);
 
-struct SiteFigures {
+struct SiteStats {
   struct Count {
-    bool on = false;
-    uint64_t passed = 0;  // while it was enabled and faults were active
-    uint64_t struck = 0;
+    bool enabled = false;
+    uint64_t reached = 0;  // while it was enabled and faults were active
+    uint64_t fired = 0;
   };
   std::vector<Count> sites = std::vector<Count>(site_count());  // by number
 
@@ -35,11 +35,11 @@ class SiteFaults {
   SiteFaults(const FaultPlan& plan, Chooser& chooser);
 
   // Called when a node reaches the fault point with this number.
-  bool strikes(size_t index, Chooser& chooser);
-  const SiteFigures& figures() const { return figures_; }
+  bool should_fire(size_t index, Chooser& chooser);
+  const SiteStats& stats() const { return stats_; }
 
  private:
-  SiteFigures figures_;
+  SiteStats stats_;
   std::vector<uint32_t> per_million_ = std::vector<uint32_t>(site_count());
 };
 

@@ -18,30 +18,30 @@ TEST_CASE("fault points: each has a unique name") {
     CHECK(names.insert(site_name(site)).second);
     CHECK(site_named(site_name(site)) == site);
   }
-  CHECK(std::string(site_name(index_of(MembershipSite::kFoundsLater))) == "founds_later");
+  CHECK(std::string(site_name(index_of(MembershipSite::kBootstrapsLater))) == "founds_later");
   CHECK_FALSE(site_named("founds_never"));
 }
 
 TEST_CASE("fault points: disabled ones draw nothing, enabled ones fire at one of three rates") {
   Chooser chooser(3);
   SiteFaults none(FaultPlan{}, chooser);
-  for (size_t site = 0; site < site_count(); ++site) CHECK_FALSE(none.strikes(site, chooser));
+  for (size_t site = 0; site < site_count(); ++site) CHECK_FALSE(none.should_fire(site, chooser));
   CHECK(chooser.draws() == 0);
 
   FaultPlan plan;
   plan.swarm = false;
   plan.sites_per_million = 1'000'000;
   SiteFaults all(plan, chooser);
-  std::set<uint64_t> paces;
+  std::set<uint64_t> rates;
   for (size_t site = 0; site < site_count(); ++site) {
-    for (int i = 0; i < 5000; ++i) all.strikes(site, chooser);
-    const SiteFigures::Count& count = all.figures().sites[site];
-    CHECK(count.on);
-    CHECK(count.passed == 5000);
-    CHECK(count.struck > 0);
-    paces.insert(count.struck < 50 ? 0 : count.struck < 500 ? 1 : 2);
+    for (int i = 0; i < 5000; ++i) all.should_fire(site, chooser);
+    const SiteStats::Count& count = all.stats().sites[site];
+    CHECK(count.enabled);
+    CHECK(count.reached == 5000);
+    CHECK(count.fired > 0);
+    rates.insert(count.fired < 50 ? 0 : count.fired < 500 ? 1 : 2);
   }
-  CHECK(paces.size() == 3);
+  CHECK(rates.size() == 3);
 }
 
 TEST_CASE("fault points: all are disabled in half of the runs of a swarm") {
@@ -52,7 +52,7 @@ TEST_CASE("fault points: all are disabled in half of the runs of a swarm") {
     Chooser chooser(seed);
     const SiteFaults sites(plan, chooser);
     bool any = false;
-    for (size_t site = 0; site < site_count(); ++site) any |= sites.figures().sites[site].on;
+    for (size_t site = 0; site < site_count(); ++site) any |= sites.stats().sites[site].enabled;
     quiet += !any;
   }
   CHECK(quiet > 70);

@@ -14,34 +14,35 @@ namespace vordb::sim {
 namespace {
 
 // The initial sample points divide the run into this many parts.
-constexpr uint64_t kFirstPlaces = 8;
-constexpr uint64_t kPatience = 2;  // time limit of a fork, as a multiple of the run's duration
+constexpr uint64_t kInitialSpans = 8;
+constexpr uint64_t kForkTimeFactor =
+    2;  // time limit of a fork, as a multiple of the run's duration
 
 class Recorder : public DecisionSink {
  public:
-  void drawn(const Drawn& drawn) override { made.push_back(drawn); }
-  std::vector<Drawn> made;
+  void on_draw(const Draw& drawn) override { decisions.push_back(drawn); }
+  std::vector<Draw> decisions;
 };
 
 class Blamer {
  public:
-  Blamer(const Record& record, const Scenario& scenario, const BlameOptions& options)
-      : record_(record), scenario_(scenario), options_(options) {}
+  Blamer(const Recording& recording, const Scenario& scenario, const BlameOptions& options)
+      : recording_(recording), scenario_(scenario), options_(options) {}
 
   absl::StatusOr<Blame> run() {
-    if (const absl::Status status = walk(); !status.ok()) return status;
+    if (const absl::Status status = replay_all(); !status.ok()) return status;
     blame_.forks = options_.forks;
-    blame_.decisions = made_.size();
-    for (uint64_t place = 0; place <= kFirstPlaces && options_.go_on(); ++place)
-      look_at(made_.size() * place / kFirstPlaces);
-    look_at(made_.size());
-    blame_.finished = look_closer();
+    blame_.decisions = decisions_.size();
+    for (uint64_t span = 0; span <= kInitialSpans && options_.has_time(); ++span)
+      sample(decisions_.size() * span / kInitialSpans);
+    sample(decisions_.size());
+    blame_.finished = bisect_jumps();
     for (const auto& [kept, point] : points_) blame_.curve.push_back(point);
     for (size_t i = 0; i + 1 < blame_.curve.size(); ++i) {
       const BlamePoint& before = blame_.curve[i];
       const BlamePoint& after = blame_.curve[i + 1];
-      if (after.failed >= before.failed + least_rise(options_.forks))
-        blame_.jumps.push_back({before, after, made_[after.kept - 1]});
+      if (after.failed >= before.failed + min_rise(options_.forks))
+        blame_.jumps.push_back({before, after, decisions_[after.kept - 1]});
     }
     std::stable_sort(blame_.jumps.begin(), blame_.jumps.end(),
                      [](const BlameJump& a, const BlameJump& b) { return a.rise() > b.rise(); });
@@ -50,13 +51,13 @@ class Blamer {
 
  private:
   // Replays the whole recording, collecting its decisions, event times and checkpoints.
-  absl::Status walk() {
+  absl::Status replay_all() {
     Recorder recorder;
-    Replay replay(record_, scenario_, &recorder);
-    checkpoints_.pass(replay.world());
+    Replay replay(recording_, scenario_, &recorder);
+    checkpoints_.maybe_save(replay.world());
     times_us_.push_back(0);
     while (replay.advance()) {
-      checkpoints_.pass(replay.world());
+      checkpoints_.maybe_save(replay.world());
       times_us_.push_back(replay.world().now_us());
     }
     const RunResult result = replay.result();
@@ -65,19 +66,19 @@ class Blamer {
     if (result.findings.clean())
       return absl::FailedPreconditionError("the recorded run has no violation to analyze");
     blame_.property = result.findings.violations()[0].property;
-    made_ = std::move(recorder.made);
+    decisions_ = std::move(recorder.decisions);
     return absl::OkStatus();
   }
 
   // Bisects the largest inexact jump until all jumps are exact. Returns false if time ran out.
-  bool look_closer() {
+  bool bisect_jumps() {
     for (;;) {
       const BlamePoint* before = nullptr;
       const BlamePoint* after = nullptr;
       for (auto next = std::next(points_.begin()); next != points_.end(); ++next) {
         const BlamePoint& low = std::prev(next)->second;
         const BlamePoint& high = next->second;
-        if (high.kept - low.kept < 2 || high.failed < low.failed + least_rise(options_.forks))
+        if (high.kept - low.kept < 2 || high.failed < low.failed + min_rise(options_.forks))
           continue;
         if (before != nullptr && high.failed - low.failed <= after->failed - before->failed)
           continue;
@@ -85,31 +86,31 @@ class Blamer {
         after = &high;
       }
       if (before == nullptr) return true;
-      if (!options_.go_on()) return false;
-      look_at(before->kept + (after->kept - before->kept) / 2);
+      if (!options_.has_time()) return false;
+      sample(before->kept + (after->kept - before->kept) / 2);
     }
   }
 
-  void look_at(uint64_t kept) {
+  void sample(uint64_t kept) {
     if (points_.contains(kept)) return;
     BlamePoint point{kept, event_of(kept)};
     point.time_us = times_us_[point.event];
     // A fork that keeps all decisions is the failing run itself.
-    point.failed = kept == made_.size() ? options_.forks : failures(point);
+    point.failed = kept == decisions_.size() ? options_.forks : count_failures(point);
     points_[kept] = point;
     if (options_.progress) options_.progress(points_.size());
   }
 
   // Returns the event during which the decision after the first `kept` was made.
   uint64_t event_of(uint64_t kept) const {
-    return kept < made_.size() ? made_[kept].event : times_us_.size() - 1;
+    return kept < decisions_.size() ? decisions_[kept].event : times_us_.size() - 1;
   }
 
-  uint32_t failures(const BlamePoint& point) {
+  uint32_t count_failures(const BlamePoint& point) {
     const std::unique_ptr<World> before = world_before(point.event);
-    const std::shared_ptr<const Script> kept = decisions_of(point);
+    const std::shared_ptr<const Script> kept = kept_decisions(point);
     const auto fails = [&](uint32_t fork) { return fork_fails(before.get(), kept, fork); };
-    if (options_.apart) return options_.apart(options_.forks, fails);
+    if (options_.run_isolated) return options_.run_isolated(options_.forks, fails);
     uint32_t failed = 0;
     for (uint32_t fork = 0; fork < options_.forks; ++fork) failed += fails(fork);
     return failed;
@@ -119,18 +120,18 @@ class Blamer {
   // cannot redraw them.
   std::unique_ptr<World> world_before(uint64_t event) const {
     if (event == 0) return nullptr;
-    std::unique_ptr<World> world = checkpoints_.before(event - 1);
+    std::unique_ptr<World> world = checkpoints_.restore(event - 1);
     while (world->events() + 1 < event && world->advance()) {
     }
     return world;
   }
 
   // Returns the kept decisions of the event during which the forks diverge from the run.
-  std::shared_ptr<const Script> decisions_of(const BlamePoint& point) const {
+  std::shared_ptr<const Script> kept_decisions(const BlamePoint& point) const {
     auto script = std::make_shared<Script>();
-    script->whole = false;
-    for (uint64_t at = point.kept; at > 0 && made_[at - 1].event == point.event; --at)
-      script->streams[made_[at - 1].stream].push_back(made_[at - 1]);
+    script->complete = false;
+    for (uint64_t pos = point.kept; pos > 0 && decisions_[pos - 1].event == point.event; --pos)
+      script->streams[decisions_[pos - 1].stream].push_back(decisions_[pos - 1]);
     for (auto& [stream, drawn] : script->streams) std::reverse(drawn.begin(), drawn.end());
     return script;
   }
@@ -149,16 +150,16 @@ class Blamer {
       world = std::make_unique<World>(scenario_, std::move(chooser));
       world->start();
     }
-    while (world->now_us() <= kPatience * times_us_.back() && world->advance()) {
+    while (world->now_us() <= kForkTimeFactor * times_us_.back() && world->advance()) {
     }
     const RunResult result = world->result();
     return !result.findings.clean() && result.findings.violations()[0].property == blame_.property;
   }
 
-  const Record& record_;
+  const Recording& recording_;
   const Scenario& scenario_;
   const BlameOptions& options_;
-  std::vector<Drawn> made_;         // all decisions of the run
+  std::vector<Draw> decisions_;     // all decisions of the run
   std::vector<uint64_t> times_us_;  // by event
   Checkpoints checkpoints_;
   std::map<uint64_t, BlamePoint> points_;
@@ -170,17 +171,17 @@ class Blamer {
 std::string text_of(const Blame& blame, const BlameJump& jump) {
   const std::string rise = absl::StrCat(100 * jump.before.failed / blame.forks, "% -> ",
                                         100 * jump.after.failed / blame.forks, "%: ");
-  if (jump.exact())
+  if (jump.is_exact())
     return absl::StrCat(rise, "decision ", jump.last.number, ", ", text_of(jump.last));
   return absl::StrCat(rise, "one of decisions ", jump.before.kept, " to ", jump.after.kept - 1,
                       ", events ", jump.before.event, " to ", jump.after.event);
 }
 
-uint32_t least_rise(uint32_t forks) { return std::max<uint32_t>(1, (forks + 7) / 8); }
+uint32_t min_rise(uint32_t forks) { return std::max<uint32_t>(1, (forks + 7) / 8); }
 
-absl::StatusOr<Blame> blame(const Record& record, const Scenario& scenario,
+absl::StatusOr<Blame> blame(const Recording& recording, const Scenario& scenario,
                             const BlameOptions& options) {
-  return Blamer(record, scenario, options).run();
+  return Blamer(recording, scenario, options).run();
 }
 
 }  // namespace vordb::sim

@@ -19,12 +19,12 @@ namespace vordb::sim {
 struct BlameOptions {
   uint32_t forks = 40;  // per sample point
   // Returns false once the time budget is exhausted.
-  std::function<bool()> go_on;
+  std::function<bool()> has_time;
   // Optional. Runs `body` for each index below `count` and returns the number of true results. Each
   // call is isolated, so that an abort counts as false and does not affect the others.
-  std::function<uint32_t(uint32_t count, const std::function<bool(uint32_t)>& body)> apart;
+  std::function<uint32_t(uint32_t count, const std::function<bool(uint32_t)>& body)> run_isolated;
   // Optional. Called after each sample point with the number of points so far.
-  std::function<void(uint64_t places)> progress;
+  std::function<void(uint64_t points)> progress;
 };
 
 // The result of the forks that keep the first `kept` decisions of the run.
@@ -40,8 +40,8 @@ struct BlamePoint {
 struct BlameJump {
   BlamePoint before;
   BlamePoint after;
-  Drawn last;  // the last decision between the points; the only one if the jump is exact
-  bool exact() const { return before.kept + 1 == after.kept; }
+  Draw last;  // the last decision between the points; the only one if the jump is exact
+  bool is_exact() const { return before.kept + 1 == after.kept; }
   uint32_t rise() const { return after.failed - before.failed; }
 };
 
@@ -58,10 +58,10 @@ struct Blame {
 std::string text_of(const Blame& blame, const BlameJump& jump);
 
 // Returns the smallest increase in failed forks that counts as a jump: an eighth of `forks`.
-uint32_t least_rise(uint32_t forks);
+uint32_t min_rise(uint32_t forks);
 
 // Returns FailedPrecondition if the run has no violation or the replay diverges from the recording.
-absl::StatusOr<Blame> blame(const Record& record, const Scenario& scenario,
+absl::StatusOr<Blame> blame(const Recording& recording, const Scenario& scenario,
                             const BlameOptions& options);
 
 }  // namespace vordb::sim

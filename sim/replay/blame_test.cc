@@ -18,7 +18,7 @@ using Overrides = std::vector<std::pair<std::string, std::string>>;
 
 // Clients time out after 700 ms. The only fault is a one-way partition between the two nodes, which
 // can last longer than that.
-Scenario cut_network() {
+Scenario one_way_partition() {
   Overrides overrides = {{"/nodes/count", "2"},
                          {"/clients/count", "2"},
                          {"/duration_ms", "2000"},
@@ -30,10 +30,10 @@ Scenario cut_network() {
   return load_scenario("partitions", overrides);
 }
 
-Record failing(const Scenario& scenario) {
+Recording failing_recording(const Scenario& scenario) {
   for (uint64_t seed = 1; seed < 100; ++seed) {
     RecordedResult run = run_and_record(scenario, seed);
-    if (!run.result.findings.clean()) return std::move(run.record);
+    if (!run.result.findings.clean()) return std::move(run.recording);
   }
   FAIL("no seed fails");
   return {};
@@ -42,16 +42,16 @@ Record failing(const Scenario& scenario) {
 BlameOptions options_for(uint32_t forks) {
   BlameOptions options;
   options.forks = forks;
-  options.go_on = [] { return true; };
+  options.has_time = [] { return true; };
   return options;
 }
 
 TEST_CASE("blame: finds the decision that partitions the network") {
-  const Scenario scenario = cut_network();
-  const Record record = failing(scenario);
-  const absl::StatusOr<Blame> blame = sim::blame(record, scenario, options_for(8));
+  const Scenario scenario = one_way_partition();
+  const Recording recording = failing_recording(scenario);
+  const absl::StatusOr<Blame> blame = sim::blame(recording, scenario, options_for(8));
   REQUIRE_MESSAGE(blame.ok(), blame.status().ToString());
-  CHECK(blame->property == Property::kAnsweredInTime);
+  CHECK(blame->property == Property::kRespondsInTime);
   CHECK(blame->finished);
   REQUIRE(blame->curve.size() > 8);
   CHECK(blame->curve.front().kept == 0);
@@ -59,44 +59,44 @@ TEST_CASE("blame: finds the decision that partitions the network") {
   CHECK(blame->curve.back().failed == blame->forks);
   REQUIRE(!blame->jumps.empty());
   for (const BlameJump& jump : blame->jumps) {
-    CHECK(jump.exact());
-    CHECK(jump.rise() >= least_rise(8));
+    CHECK(jump.is_exact());
+    CHECK(jump.rise() >= min_rise(8));
   }
   const StreamKind worst = blame->jumps[0].last.stream.kind;
-  CHECK_MESSAGE((worst == StreamKind::kFault || worst == StreamKind::kStrike),
+  CHECK_MESSAGE((worst == StreamKind::kFault || worst == StreamKind::kInjection),
                 text_of(*blame, blame->jumps[0]));
 }
 
 TEST_CASE("blame: returns a deterministic partial result when time runs out") {
-  const Scenario scenario = cut_network();
-  const Record record = failing(scenario);
+  const Scenario scenario = one_way_partition();
+  const Recording recording = failing_recording(scenario);
   BlameOptions options = options_for(8);
-  int places = 0;
-  options.go_on = [&] { return ++places <= 4; };
-  const absl::StatusOr<Blame> blame = sim::blame(record, scenario, options);
-  places = 0;
-  const absl::StatusOr<Blame> again = sim::blame(record, scenario, options);
+  int points = 0;
+  options.has_time = [&] { return ++points <= 4; };
+  const absl::StatusOr<Blame> blame = sim::blame(recording, scenario, options);
+  points = 0;
+  const absl::StatusOr<Blame> again = sim::blame(recording, scenario, options);
   REQUIRE_MESSAGE(blame.ok(), blame.status().ToString());
   REQUIRE_MESSAGE(again.ok(), again.status().ToString());
   CHECK(blame->curve == again->curve);
   CHECK(!blame->finished);
   CHECK(blame->curve.size() == 5);
   REQUIRE(!blame->jumps.empty());
-  CHECK(!blame->jumps[0].exact());
+  CHECK(!blame->jumps[0].is_exact());
 }
 
 TEST_CASE("blame: rejects a passing run and a recording that diverges") {
-  const Scenario scenario = cut_network();
+  const Scenario scenario = one_way_partition();
   uint64_t seed = 1;
   RecordedResult run = run_and_record(scenario, seed);
   while (!run.result.findings.clean()) run = run_and_record(scenario, ++seed);
-  CHECK(sim::blame(run.record, scenario, options_for(1)).status().message() ==
+  CHECK(sim::blame(run.recording, scenario, options_for(1)).status().message() ==
         "the recorded run has no violation to analyze");
 
-  const Record record = failing(scenario);
-  record.script->streams.begin()->second.at(0).bound += 1;
-  const absl::Status parted = sim::blame(record, scenario, options_for(1)).status();
-  CHECK(std::string(parted.message()).starts_with("diverges from the recording at decision"));
+  const Recording recording = failing_recording(scenario);
+  recording.script->streams.begin()->second.at(0).bound += 1;
+  const absl::Status diverged = sim::blame(recording, scenario, options_for(1)).status();
+  CHECK(std::string(diverged.message()).starts_with("diverges from the recording at decision"));
 }
 
 }  // namespace

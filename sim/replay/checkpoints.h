@@ -14,17 +14,17 @@ namespace vordb::sim {
 class Checkpoints {
  public:
   // Copies the world if a checkpoint is due. Call before handling each event.
-  void pass(const World& world);
+  void maybe_save(const World& world);
   // Returns a copy of the latest checkpoint with at most `event` handled events. maybe_save() must
   // have been called at the start of the run.
-  std::unique_ptr<World> before(uint64_t event) const;
+  std::unique_ptr<World> restore(uint64_t event) const;
   // Discards the checkpoints after `event`, because the run may now continue differently.
-  void forget_after(uint64_t event) { copies_.erase(copies_.upper_bound(event), copies_.end()); }
+  void discard_after(uint64_t event) { copies_.erase(copies_.upper_bound(event), copies_.end()); }
 
  private:
   // Keyed by the number of handled events.
   std::map<uint64_t, std::unique_ptr<const World>> copies_;
-  uint64_t every_ = 500;  // in events
+  uint64_t interval_ = 500;  // in events
 };
 
 }  // namespace vordb::sim

@@ -7,21 +7,21 @@ namespace vordb::sim {
 
 namespace {
 
-enum class Pass { kNothing, kSomething, kNoTime };
+enum class Pass { kUnchanged, kReduced, kOutOfTime };
 
-Pass leave_out_chunks(const DdminList& list, size_t chunk) {
-  Pass pass = Pass::kNothing;
+Pass remove_chunks(const DdminList& list, size_t chunk) {
+  Pass pass = Pass::kUnchanged;
   std::vector<Chunk> chunks;
   for (size_t begin = 0; begin < list.count();) {
-    if (!list.go_on()) return Pass::kNoTime;
+    if (!list.has_time()) return Pass::kOutOfTime;
     const size_t count = list.count();
     chunks.clear();
-    for (size_t next = begin; next < count && chunks.size() < list.at_once; next += chunk)
+    for (size_t next = begin; next < count && chunks.size() < list.parallelism; next += chunk)
       chunks.push_back({next, std::min(next + chunk, count)});
-    const size_t out = list.leave_out_one(chunks);
-    if (out < chunks.size()) {
-      pass = Pass::kSomething;
-      begin = chunks[out].begin;
+    const size_t removed = list.remove_one(chunks);
+    if (removed < chunks.size()) {
+      pass = Pass::kReduced;
+      begin = chunks[removed].begin;
     } else {
       begin = chunks.back().end;
     }
@@ -32,14 +32,14 @@ Pass leave_out_chunks(const DdminList& list, size_t chunk) {
 }  // namespace
 
 bool ddmin(const DdminList& list) {
-  const size_t least = std::max<size_t>(list.least, 1);
-  size_t chunk = std::max(list.count(), least);
+  const size_t min_chunk = std::max<size_t>(list.min_chunk, 1);
+  size_t chunk = std::max(list.count(), min_chunk);
   while (list.count() > 0) {
-    const Pass pass = leave_out_chunks(list, chunk);
-    if (pass == Pass::kNoTime) return false;
+    const Pass pass = remove_chunks(list, chunk);
+    if (pass == Pass::kOutOfTime) return false;
     // Repeat until a pass removes nothing, because one removal can enable another.
-    if (chunk == least && pass == Pass::kNothing) return true;
-    chunk = std::max(std::min(chunk, list.count()) / 2, least);
+    if (chunk == min_chunk && pass == Pass::kUnchanged) return true;
+    chunk = std::max(std::min(chunk, list.count()) / 2, min_chunk);
   }
   return true;
 }

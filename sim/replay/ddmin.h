@@ -21,11 +21,11 @@ struct DdminList {
   // Removes the first of `chunks` that the failure does not need and returns its index, or
   // chunks.size() if all are needed. It must preserve the order of the remaining items, and only
   // finitely many calls may succeed.
-  std::function<size_t(std::span<const Chunk> chunks)> leave_out_one;
+  std::function<size_t(std::span<const Chunk> chunks)> remove_one;
   // Returns false once the time budget is exhausted.
-  std::function<bool()> go_on;
-  size_t least = 1;    // smallest chunk size
-  size_t at_once = 1;  // maximum chunks per remove_one() call; does not affect the result
+  std::function<bool()> has_time;
+  size_t min_chunk = 1;    // smallest chunk size
+  size_t parallelism = 1;  // maximum chunks per remove_one() call; does not affect the result
 };
 
 // Returns false if time ran out. Otherwise no aligned chunk of `min_chunk` items can be removed

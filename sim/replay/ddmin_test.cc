@@ -22,20 +22,20 @@ bool has(const Numbers& list, int number) {
   return std::find(list.begin(), list.end(), number) != list.end();
 }
 
-struct Shrunk {
+struct DdminResult {
   Numbers list;
-  bool ended = false;
+  bool finished = false;
   int tries = 0;
 };
 
 template <typename Fails>
-Shrunk shrunk(Numbers list, Fails fails, int tries_max = 1'000'000, size_t least = 1,
-              size_t at_once = 1) {
-  Shrunk result{std::move(list)};
+DdminResult minimize(Numbers list, Fails fails, int tries_max = 1'000'000, size_t min_chunk = 1,
+                     size_t parallelism = 1) {
+  DdminResult result{std::move(list)};
   DdminList ddmin_list;
   ddmin_list.count = [&] { return result.list.size(); };
-  ddmin_list.leave_out_one = [&](std::span<const Chunk> chunks) {
-    REQUIRE(chunks.size() <= at_once);
+  ddmin_list.remove_one = [&](std::span<const Chunk> chunks) {
+    REQUIRE(chunks.size() <= parallelism);
     for (size_t i = 0; i < chunks.size(); ++i) {
       const auto& [begin, end] = chunks[i];
       REQUIRE(begin < end);
@@ -49,15 +49,15 @@ Shrunk shrunk(Numbers list, Fails fails, int tries_max = 1'000'000, size_t least
     }
     return chunks.size();
   };
-  ddmin_list.go_on = [&] { return result.tries < tries_max; };
-  ddmin_list.least = least;
-  ddmin_list.at_once = at_once;
-  result.ended = ddmin(ddmin_list);
+  ddmin_list.has_time = [&] { return result.tries < tries_max; };
+  ddmin_list.min_chunk = min_chunk;
+  ddmin_list.parallelism = parallelism;
+  result.finished = ddmin(ddmin_list);
   return result;
 }
 
 template <typename Fails>
-void check_no_single_one(const Numbers& list, Fails fails) {
+void check_one_minimal(const Numbers& list, Fails fails) {
   for (size_t i = 0; i < list.size(); ++i) {
     Numbers rest = list;
     rest.erase(rest.begin() + ptrdiff_t(i));
@@ -73,20 +73,21 @@ TEST_CASE("ddmin: finds the required items at any position") {
     const auto fails = [&](const Numbers& list) {
       return std::all_of(needed.begin(), needed.end(), [&](int one) { return has(list, one); });
     };
-    const Shrunk result = shrunk(numbers(100), fails);
-    CHECK(result.ended);
+    const DdminResult result = minimize(numbers(100), fails);
+    CHECK(result.finished);
     CHECK(result.list == needed);
   }
 }
 
 TEST_CASE("ddmin: isolates one item of 1000 in few tries, and an empty list in one") {
-  const Shrunk one = shrunk(numbers(1000), [](const Numbers& list) { return has(list, 617); });
+  const DdminResult one =
+      minimize(numbers(1000), [](const Numbers& list) { return has(list, 617); });
   CHECK(one.list == Numbers{617});
   CHECK(one.tries < 40);
-  const Shrunk none = shrunk(numbers(1000), [](const Numbers&) { return true; });
+  const DdminResult none = minimize(numbers(1000), [](const Numbers&) { return true; });
   CHECK(none.list.empty());
   CHECK(none.tries == 1);
-  CHECK(shrunk({}, [](const Numbers&) { return true; }).ended);
+  CHECK(minimize({}, [](const Numbers&) { return true; }).finished);
 }
 
 TEST_CASE("ddmin: the result is 1-minimal for non-monotone failures") {
@@ -102,10 +103,10 @@ TEST_CASE("ddmin: the result is 1-minimal for non-monotone failures") {
     }
     return whole >= 6;
   };
-  const Shrunk result = shrunk(numbers(64), pairs);
-  CHECK(result.ended);
+  const DdminResult result = minimize(numbers(64), pairs);
+  CHECK(result.finished);
   CHECK(pairs(result.list));
-  check_no_single_one(result.list, pairs);
+  check_one_minimal(result.list, pairs);
   // An item can be removed only after all later items.
   const auto ladder = [](const Numbers& list) {
     for (const int one : list) {
@@ -113,19 +114,19 @@ TEST_CASE("ddmin: the result is 1-minimal for non-monotone failures") {
     }
     return has(list, 0);
   };
-  const Shrunk climbed = shrunk(numbers(50), ladder);
-  CHECK(climbed.ended);
-  CHECK(climbed.list == Numbers{0});
+  const DdminResult reduced = minimize(numbers(50), ladder);
+  CHECK(reduced.finished);
+  CHECK(reduced.list == Numbers{0});
 }
 
 TEST_CASE("ddmin: the result does not depend on parallelism") {
   const auto fails = [](const Numbers& list) {
     return has(list, 3) && (has(list, 41) || has(list, 80)) && list.size() % 7 != 1;
   };
-  const Shrunk one = shrunk(numbers(100), fails);
-  for (const size_t at_once : {2, 3, 16, 1000}) {
-    const Shrunk more = shrunk(numbers(100), fails, 1'000'000, 1, at_once);
-    CHECK(more.ended);
+  const DdminResult one = minimize(numbers(100), fails);
+  for (const size_t parallelism : {2, 3, 16, 1000}) {
+    const DdminResult more = minimize(numbers(100), fails, 1'000'000, 1, parallelism);
+    CHECK(more.finished);
     CHECK(more.list == one.list);
     CHECK(more.tries == one.tries);
   }
@@ -133,20 +134,20 @@ TEST_CASE("ddmin: the result does not depend on parallelism") {
 
 TEST_CASE("ddmin: stops with a partial result when time runs out") {
   const auto fails = [](const Numbers& list) { return has(list, 10) && has(list, 700); };
-  const Shrunk whole = shrunk(numbers(1000), fails);
+  const DdminResult whole = minimize(numbers(1000), fails);
   for (int tries = 0; tries < whole.tries; ++tries) {
-    const Shrunk cut = shrunk(numbers(1000), fails, tries);
-    CHECK_FALSE(cut.ended);
-    CHECK(cut.tries == tries);
-    CHECK(fails(cut.list));
+    const DdminResult partial = minimize(numbers(1000), fails, tries);
+    CHECK_FALSE(partial.finished);
+    CHECK(partial.tries == tries);
+    CHECK(fails(partial.list));
   }
-  CHECK(shrunk(numbers(1000), fails, whole.tries).ended);
+  CHECK(minimize(numbers(1000), fails, whole.tries).finished);
 }
 
 TEST_CASE("ddmin: respects the minimum chunk size") {
   const auto fails = [](const Numbers& list) { return has(list, 500); };
-  const Shrunk result = shrunk(numbers(1024), fails, 1'000'000, 16);
-  CHECK(result.ended);
+  const DdminResult result = minimize(numbers(1024), fails, 1'000'000, 16);
+  CHECK(result.finished);
   CHECK(result.list.size() <= 16);
   CHECK(has(result.list, 500));
 }

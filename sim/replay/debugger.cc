@@ -11,102 +11,103 @@ namespace vordb::sim {
 // Collects all decisions of the run so far.
 class Debugger::Decisions : public DecisionSink {
  public:
-  void drawn(const Drawn& drawn) override {
+  void on_draw(const Draw& drawn) override {
     // After stepping backward, the later decisions are drawn again.
-    made_.resize(std::min<size_t>(made_.size(), drawn.number));
-    made_.push_back(drawn);
+    decisions_.resize(std::min<size_t>(decisions_.size(), drawn.number));
+    decisions_.push_back(drawn);
   }
-  const std::vector<Drawn>& made() const { return made_; }
+  const std::vector<Draw>& all() const { return decisions_; }
 
  private:
-  std::vector<Drawn> made_;
+  std::vector<Draw> decisions_;
 };
 
-Debugger::Debugger(const Record& record, const Scenario& scenario)
-    : record_(record), decisions_(std::make_unique<Decisions>()) {
-  Chooser chooser(record.run.seed);
-  chooser.follow(record.script);
+Debugger::Debugger(const Recording& recording, const Scenario& scenario)
+    : recording_(recording), decisions_(std::make_unique<Decisions>()) {
+  Chooser chooser(recording.run.seed);
+  chooser.follow(recording.script);
   chooser.record_to(decisions_.get());
   world_ = std::make_unique<World>(scenario, std::move(chooser));
   world_->start();
-  checkpoints_.pass(*world_);
+  checkpoints_.maybe_save(*world_);
 }
 
 Debugger::~Debugger() = default;
 
 bool Debugger::advance(World& world) const {
   const Event* next = world.next_event();
-  if (next != nullptr && lost_.contains(next->sequence)) world.decide(Decision::kPasses, 0);
+  if (next != nullptr && dropped_.contains(next->sequence)) world.force_next(Decision::kDeliver, 0);
   return world.advance();
 }
 
-std::unique_ptr<World> Debugger::at(uint64_t event) const {
+std::unique_ptr<World> Debugger::world_at(uint64_t event) const {
   VORDB_ASSERT(event <= causes_.size(), "the event must already have been handled");
-  std::unique_ptr<World> world = checkpoints_.before(event);
+  std::unique_ptr<World> world = checkpoints_.restore(event);
   while (world->events() < event) advance(*world);
   return world;
 }
 
 void Debugger::restore(uint64_t event) {
-  world_ = at(event);
+  world_ = world_at(event);
   world_->record_to(decisions_.get());
   causes_.resize(event);
-  checkpoints_.forget_after(event);
+  checkpoints_.discard_after(event);
   before_.reset();
   last_.reset();
-  over_ = false;
+  ended_ = false;
 }
 
 void Debugger::go_to(uint64_t event) {
   // Going backward stops one event early, so that the loop saves the world before the target.
   if (event <= this->event()) restore(event == 0 ? 0 : event - 1);
-  while (!over_ && this->event() < event) {
-    checkpoints_.pass(*world_);
+  while (!ended_ && this->event() < event) {
+    checkpoints_.maybe_save(*world_);
     if (this->event() + 1 == event) before_ = std::make_unique<const World>(*world_);
     if (!advance(*world_)) {
-      over_ = true;
+      ended_ = true;
     } else {
       causes_.push_back(world_->last_event().cause);
     }
   }
   if (this->event() == 0) return;
-  if (!before_ || before_->events() + 1 != this->event()) before_ = at(this->event() - 1);
-  last_ = tell_next(*before_);
+  if (!before_ || before_->events() + 1 != this->event()) before_ = world_at(this->event() - 1);
+  last_ = describe_next(*before_);
 }
 
-std::optional<StoryEvent> Debugger::tell(uint64_t event) const {
+std::optional<TimelineEvent> Debugger::event_details(uint64_t event) const {
   if (event == 0 || event > causes_.size()) return std::nullopt;
-  return tell_next(*at(event - 1));
+  return describe_next(*world_at(event - 1));
 }
 
-StoryEvent Debugger::tell_next(const World& before) const {
+TimelineEvent Debugger::describe_next(const World& before) const {
   World world(before);
-  Story story;
-  StoryWriter writer(story);
+  Timeline timeline;
+  TimelineWriter writer(timeline);
   writer.begin_at(world.events(), world.now_us());
   world.set_listener(&writer);
   advance(world);
-  story.events.at(0).phase = world.phase();
-  return std::move(story.events[0]);
+  timeline.events.at(0).phase = world.phase();
+  return std::move(timeline.events[0]);
 }
 
-std::optional<uint64_t> Debugger::find(const std::function<bool(const StoryEvent&)>& is_it) const {
+std::optional<uint64_t> Debugger::find(
+    const std::function<bool(const TimelineEvent&)>& matches) const {
   World world(*world_);
-  Story story;
-  StoryWriter writer(story);
+  Timeline timeline;
+  TimelineWriter writer(timeline);
   writer.begin_at(world.events(), world.now_us());
   world.set_listener(&writer);
   while (advance(world)) {
-    if (is_it(story.events.back())) return story.events.back().number;
-    story.events.clear();
+    if (matches(timeline.events.back())) return timeline.events.back().number;
+    timeline.events.clear();
   }
   return std::nullopt;
 }
 
 std::vector<uint64_t> Debugger::causes(size_t max) const {
   std::vector<uint64_t> chain;
-  for (uint64_t one = event(); one != 0 && chain.size() < max; one = causes_[one - 1])
-    chain.push_back(one);
+  for (uint64_t number = event(); number != 0 && chain.size() < max; number = causes_[number - 1])
+    chain.push_back(number);
   return chain;
 }
 
@@ -124,60 +125,60 @@ std::vector<Debugger::Field> Debugger::changes(size_t max) const {
   std::vector<Field> fields;
   if (!before_) return fields;
   for (uint32_t node = 0; node < world_->nodes(); ++node) {
-    const std::vector<Shard>& was = before_->node(node).shards();
-    const std::vector<Shard>& is = world_->node(node).shards();
+    const std::vector<Shard>& old_shards = before_->node(node).shards();
+    const std::vector<Shard>& new_shards = world_->node(node).shards();
     // The state of a process that has started or stopped is not comparable.
-    if (before_->node(node).life() != world_->node(node).life()) continue;
-    for (size_t shard = 0; shard < std::min(was.size(), is.size()); ++shard) {
-      is[shard].changes(was[shard], max,
-                        [&](ActorId actor, std::string_view name, const std::string& old,
-                            const std::string& now) {
-                          fields.push_back({node, actor, std::string(name), now, old});
-                        });
+    if (before_->node(node).start_id() != world_->node(node).start_id()) continue;
+    for (size_t shard = 0; shard < std::min(old_shards.size(), new_shards.size()); ++shard) {
+      new_shards[shard].diff_values(old_shards[shard], max,
+                                    [&](ActorId actor, std::string_view name,
+                                        const std::string& old, const std::string& now) {
+                                      fields.push_back({node, actor, std::string(name), now, old});
+                                    });
     }
   }
   return fields;
 }
 
-std::vector<Debugger::Planned> Debugger::planned() const {
-  std::vector<Planned> planned;
-  for (const Event& event : world_->planned())
-    planned.push_back(
-        {event.sequence, event, world_->carries(event), lost_.contains(event.sequence)});
-  return planned;
+std::vector<Debugger::PendingEvent> Debugger::pending() const {
+  std::vector<PendingEvent> pending;
+  for (const Event& event : world_->pending_events())
+    pending.push_back({event.sequence, event, world_->describe_payload(event),
+                       dropped_.contains(event.sequence)});
+  return pending;
 }
 
-absl::Status Debugger::mark(uint64_t id, bool lost) {
-  const std::vector<Event> planned = world_->planned();
-  const bool found = std::any_of(planned.begin(), planned.end(), [&](const Event& event) {
+absl::Status Debugger::set_dropped(uint64_t id, bool dropped) {
+  const std::vector<Event> pending = world_->pending_events();
+  const bool found = std::any_of(pending.begin(), pending.end(), [&](const Event& event) {
     return event.sequence == id && event.kind == EventKind::kPeerMessage;
   });
   if (!found)
     return absl::NotFoundError(absl::StrCat(
         "no peer message with id ", id, " is in flight; use `pending` to list the pending events"));
-  if (lost) {
-    lost_.insert(id);
+  if (dropped) {
+    dropped_.insert(id);
   } else {
     // Later events may now get different ids, so their marks are removed too.
-    lost_.erase(lost_.lower_bound(id), lost_.end());
+    dropped_.erase(dropped_.lower_bound(id), dropped_.end());
   }
   return absl::OkStatus();
 }
 
 Debugger::Branch Debugger::branch() const {
   Branch branch;
-  RecordWriter writer(record_.run, [&](std::string_view frame) { branch.bytes += frame; });
+  RecordingWriter writer(recording_.run, [&](std::string_view frame) { branch.bytes += frame; });
   const uint64_t draws = world_->decisions().draws();
-  for (const Drawn& drawn : decisions_->made()) {
-    if (drawn.number < draws) writer.drawn(drawn);
+  for (const Draw& drawn : decisions_->all()) {
+    if (drawn.number < draws) writer.on_draw(drawn);
   }
   World world(*world_);
   world.record_to(&writer);
   while (advance(world)) {
-    if (world.events() % kMarkEvery == 0) writer.mark({world.events(), world.trace_hash()});
+    if (world.events() % kMarkInterval == 0) writer.mark({world.events(), world.trace_hash()});
   }
   branch.result = world.result();
-  branch.result.seed = record_.run.seed;
+  branch.result.seed = recording_.run.seed;
   writer.finish(
       {branch.result.events, branch.result.draws, branch.result.hash, branch.result.outcome});
   return branch;

@@ -23,27 +23,27 @@ namespace vordb::sim {
 class Debugger {
  public:
   // Starts before the first event. Both arguments must outlive the debugger.
-  Debugger(const Record& record, const Scenario& scenario);
+  Debugger(const Recording& recording, const Scenario& scenario);
   ~Debugger();
 
   // The number of events handled so far.
   uint64_t event() const { return world_->events(); }
   // Whether the run has ended, with or without a violation.
-  bool over() const { return over_; }
+  bool has_ended() const { return ended_; }
   // The last handled event; nullopt before the first.
-  const std::optional<StoryEvent>& last() const { return last_; }
+  const std::optional<TimelineEvent>& last() const { return last_; }
   const World& world() const { return *world_; }
   // Whether a message is marked as dropped, so that the run differs from the recording.
-  bool branched() const { return !lost_.empty(); }
+  bool is_branched() const { return !dropped_.empty(); }
 
   // Moves forward or backward until `event` events have been handled or the run ends.
   void go_to(uint64_t event);
   void go_to_end() { go_to(UINT64_MAX); }
   // Returns the details of a handled event, or nullopt if it has not been handled.
-  std::optional<StoryEvent> tell(uint64_t event) const;
+  std::optional<TimelineEvent> event_details(uint64_t event) const;
 
   // Returns the number of the next event that satisfies `matches`, or nullopt if there is none.
-  std::optional<uint64_t> find(const std::function<bool(const StoryEvent&)>& is_it) const;
+  std::optional<uint64_t> find(const std::function<bool(const TimelineEvent&)>& matches) const;
 
   // Returns the causal chain of the last event, starting with that event; at most `max` entries.
   std::vector<uint64_t> causes(size_t max) const;
@@ -60,17 +60,17 @@ class Debugger {
   // Returns the fields that the last event changed, on all nodes.
   std::vector<Field> changes(size_t max) const;
 
-  struct Planned {
+  struct PendingEvent {
     uint64_t id = 0;  // for drop() and undrop()
     Event event;
-    std::string carries;
-    bool is_lost = false;
+    std::string payload;
+    bool is_dropped = false;
   };
-  std::vector<Planned> planned() const;
+  std::vector<PendingEvent> pending() const;
   // Marks an in-flight message as dropped, or removes the mark. Returns NotFound if no message with
   // this id is in flight.
-  absl::Status lose(uint64_t id) { return mark(id, true); }
-  absl::Status keep(uint64_t id) { return mark(id, false); }
+  absl::Status drop(uint64_t id) { return set_dropped(id, true); }
+  absl::Status undrop(uint64_t id) { return set_dropped(id, false); }
 
   // The recording and result of running from the current event to the end.
   struct Branch {
@@ -82,24 +82,24 @@ class Debugger {
  private:
   class Decisions;
 
-  absl::Status mark(uint64_t id, bool lost);
+  absl::Status set_dropped(uint64_t id, bool dropped);
   // Handles the next event. Returns false if there is none.
   bool advance(World& world) const;
   // Describes the next event of `before` by running it on a copy.
-  StoryEvent tell_next(const World& before) const;
+  TimelineEvent describe_next(const World& before) const;
   // Reconstructs the world after `event` events, which must already have been handled.
-  std::unique_ptr<World> at(uint64_t event) const;
+  std::unique_ptr<World> world_at(uint64_t event) const;
   void restore(uint64_t event);
 
-  const Record& record_;
+  const Recording& recording_;
   std::unique_ptr<World> world_;
   std::unique_ptr<const World> before_;  // before the last event; null at the start
   std::unique_ptr<Decisions> decisions_;
-  std::optional<StoryEvent> last_;
+  std::optional<TimelineEvent> last_;
   Checkpoints checkpoints_;
   std::vector<uint64_t> causes_;  // the cause of each handled event
-  std::set<uint64_t> lost_;       // ids of the arrival events of dropped messages
-  bool over_ = false;
+  std::set<uint64_t> dropped_;    // ids of the arrival events of dropped messages
+  bool ended_ = false;
 };
 
 }  // namespace vordb::sim

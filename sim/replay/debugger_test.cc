@@ -17,35 +17,35 @@ struct Recorded {
   explicit Recorded(const std::string& name, uint64_t seed) : scenario(short_scenario(name)) {
     RecordedResult run = run_and_record(scenario, seed);
     result = std::move(run.result);
-    record = std::move(run.record);
+    recording = std::move(run.recording);
   }
   Scenario scenario;
   RunResult result;
-  Record record;
+  Recording recording;
 };
 
 TEST_CASE("debugger: the state at an event does not depend on the path to it") {
   const Recorded run("three-node-crashes", 3);
-  Debugger straight(run.record, run.scenario);
-  straight.go_to(5000);
-  Debugger debugger(run.record, run.scenario);
+  Debugger reference(run.recording, run.scenario);
+  reference.go_to(5000);
+  Debugger debugger(run.recording, run.scenario);
   for (const uint64_t event : {7000, 5000, 1, 4999, 5001, 0, 5000}) debugger.go_to(event);
   CHECK(debugger.event() == 5000);
-  CHECK(debugger.world().trace_hash() == straight.world().trace_hash());
-  CHECK(debugger.world().fingerprint() == straight.world().fingerprint());
+  CHECK(debugger.world().trace_hash() == reference.world().trace_hash());
+  CHECK(debugger.world().fingerprint() == reference.world().fingerprint());
   REQUIRE(debugger.last());
   CHECK(debugger.last()->number == 5000);
-  CHECK(debugger.last()->digest == straight.last()->digest);
-  CHECK(debugger.causes(1000) == straight.causes(1000));
+  CHECK(debugger.last()->digest == reference.last()->digest);
+  CHECK(debugger.causes(1000) == reference.causes(1000));
   debugger.go_to_end();
-  CHECK(debugger.over());
+  CHECK(debugger.has_ended());
   CHECK(debugger.event() == run.result.events);
   CHECK(debugger.branch().result.hash == run.result.hash);
 }
 
 TEST_CASE("debugger: reports the input, changes and causes of an event") {
   const Recorded run("three-node-crashes", 4);
-  Debugger debugger(run.record, run.scenario);
+  Debugger debugger(run.recording, run.scenario);
   CHECK_FALSE(debugger.last());
   CHECK(debugger.changes(100).empty());
   uint64_t changed = 0, messages = 0;
@@ -69,32 +69,32 @@ TEST_CASE("debugger: reports the input, changes and causes of an event") {
 }
 
 // Advances from `event` until a peer message is in flight, and returns that message.
-Debugger::Planned go_to_message(Debugger& debugger, uint64_t event) {
+Debugger::PendingEvent go_to_message(Debugger& debugger, uint64_t event) {
   for (;; ++event) {
     debugger.go_to(event);
-    REQUIRE_FALSE(debugger.over());
-    for (Debugger::Planned& one : debugger.planned()) {
-      if (one.event.kind == EventKind::kPeerMessage) return std::move(one);
+    REQUIRE_FALSE(debugger.has_ended());
+    for (Debugger::PendingEvent& pending : debugger.pending()) {
+      if (pending.event.kind == EventKind::kPeerMessage) return std::move(pending);
     }
   }
 }
 
 TEST_CASE("debugger: a dropped message is also dropped when the branch is replayed") {
   const Recorded run("three-node-crashes", 5);
-  Debugger debugger(run.record, run.scenario);
-  const Debugger::Planned message = go_to_message(debugger, 4000);
+  Debugger debugger(run.recording, run.scenario);
+  const Debugger::PendingEvent message = go_to_message(debugger, 4000);
   const uint64_t here = debugger.event();
-  CHECK_FALSE(debugger.lose(UINT64_MAX).ok());
-  CHECK_FALSE(message.carries.empty());
-  REQUIRE(debugger.lose(message.id).ok());
-  CHECK(debugger.branched());
+  CHECK_FALSE(debugger.drop(UINT64_MAX).ok());
+  CHECK_FALSE(message.payload.empty());
+  REQUIRE(debugger.drop(message.id).ok());
+  CHECK(debugger.is_branched());
   const Debugger::Branch branch = debugger.branch();
   CHECK(branch.result.network.lost == run.result.network.lost + 1);
   CHECK(branch.result.hash != run.result.hash);
 
-  auto record = read_record(branch.bytes);
-  REQUIRE(record.ok());
-  Replay replay(*record, run.scenario);
+  auto recording = read_recording(branch.bytes);
+  REQUIRE(recording.ok());
+  Replay replay(*recording, run.scenario);
   while (replay.advance()) {
   }
   CHECK(replay.result().hash == branch.result.hash);
@@ -103,8 +103,8 @@ TEST_CASE("debugger: a dropped message is also dropped when the branch is replay
   debugger.go_to_end();
   CHECK(debugger.world().trace_hash() == branch.result.hash);
   debugger.go_to(here);
-  REQUIRE(debugger.keep(message.id).ok());
-  CHECK_FALSE(debugger.branched());
+  REQUIRE(debugger.undrop(message.id).ok());
+  CHECK_FALSE(debugger.is_branched());
   CHECK(debugger.branch().result.hash == run.result.hash);
 }
 

@@ -30,37 +30,37 @@ Attempt run(const Scenario& scenario, uint64_t seed, std::shared_ptr<Script> scr
 
 // A script makes only a few calls, so the scenario's minimums would mark it UNDER-TESTED.
 Scenario without_minimum(const Scenario& scenario) {
-  absl::StatusOr<Scenario> out =
+  absl::StatusOr<Scenario> parsed =
       parse_scenario(scenario.text, {{"/minimum", R"({"acknowledged": 0})"}});
-  VORDB_ASSERT(out.ok(), "a parsed scenario must parse again");
-  return *std::move(out);
+  VORDB_ASSERT(parsed.ok(), "a parsed scenario must parse again");
+  return *std::move(parsed);
 }
 
 // Returns the timeline summary of the run, followed by its outcome.
-std::string lines_of(const Attempt& attempt) {
-  const Story story = tell_story(attempt.record, attempt.scenario);
+std::string golden_output(const Attempt& attempt) {
+  const Timeline timeline = build_timeline(attempt.recording, attempt.scenario);
   std::string text;
-  for (const std::string& line : plain_story(story, kGoldenLinesMax).lines)
+  for (const std::string& line : summarize_timeline(timeline, kGoldenLinesMax).lines)
     absl::StrAppend(&text, line, "\n");
-  return absl::StrCat(text, "ends ", to_string(story.outcome), "\n");
+  return absl::StrCat(text, "ends ", to_string(timeline.outcome), "\n");
 }
 
 // Returns the summary without digits, so that times do not affect comparisons.
-std::string skeleton_of(const Attempt& attempt) {
-  std::string text = lines_of(attempt);
+std::string golden_skeleton(const Attempt& attempt) {
+  std::string text = golden_output(attempt);
   std::erase_if(text, [](char c) { return '0' <= c && c <= '9'; });
   return text;
 }
 
 // The outcome that must be preserved while decisions are removed.
-class Essence {
+class PreservedOutcome {
  public:
-  explicit Essence(const Attempt& attempt) : property_(property_of(attempt)) {
-    if (!property_) skeleton_ = skeleton_of(attempt);
+  explicit PreservedOutcome(const Attempt& attempt) : property_(property_of(attempt)) {
+    if (!property_) skeleton_ = golden_skeleton(attempt);
   }
-  bool is_in(const Attempt& attempt) const {
+  bool matches(const Attempt& attempt) const {
     if (property_of(attempt) != property_) return false;
-    return property_ || skeleton_of(attempt) == skeleton_;
+    return property_ || golden_skeleton(attempt) == skeleton_;
   }
 
  private:
@@ -75,22 +75,22 @@ class Essence {
   std::string skeleton_;
 };
 
-std::map<std::pair<StreamKind, Decision>, std::vector<Place>> by_kind(const Script& script) {
-  std::map<std::pair<StreamKind, Decision>, std::vector<Place>> places;
+std::map<std::pair<StreamKind, Decision>, std::vector<DecisionRef>> by_kind(const Script& script) {
+  std::map<std::pair<StreamKind, Decision>, std::vector<DecisionRef>> refs;
   for (const auto& [stream, drawn] : script.streams) {
-    for (size_t at = 0; at < drawn.size(); ++at)
-      places[{stream.kind, drawn[at].decision}].push_back({stream, at});
+    for (size_t pos = 0; pos < drawn.size(); ++pos)
+      refs[{stream.kind, drawn[pos].decision}].push_back({stream, pos});
   }
-  return places;
+  return refs;
 }
 
 // Returns a loosely matched copy of `script` without the decisions in `removed`.
-std::shared_ptr<Script> without(const Script& script, const std::set<Place>& out) {
+std::shared_ptr<Script> without(const Script& script, const std::set<DecisionRef>& removed) {
   auto rest = std::make_shared<Script>();
   rest->loose = true;
   for (const auto& [stream, drawn] : script.streams) {
-    for (size_t at = 0; at < drawn.size(); ++at) {
-      if (!out.contains({stream, at})) rest->streams[stream].push_back(drawn[at]);
+    for (size_t pos = 0; pos < drawn.size(); ++pos) {
+      if (!removed.contains({stream, pos})) rest->streams[stream].push_back(drawn[pos]);
     }
   }
   return rest;
@@ -98,54 +98,55 @@ std::shared_ptr<Script> without(const Script& script, const std::set<Place>& out
 
 }  // namespace
 
-std::string tell(const Golden& golden) {
-  return lines_of(run(golden.scenario, golden.seed, golden.script));
+std::string run_golden(const Golden& golden) {
+  return golden_output(run(golden.scenario, golden.seed, golden.script));
 }
 
-absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
-                               const std::function<bool()>& go_on) {
+absl::StatusOr<Golden> promote(const Recording& recording, const Scenario& scenario,
+                               const std::function<bool()>& has_time) {
   Golden golden;
   golden.scenario = without_minimum(scenario);
-  golden.seed = record.run.seed;
+  golden.seed = recording.run.seed;
   // Loose matching needs the times of the decisions, which a recording does not store.
-  const Attempt recorded = run(scenario, golden.seed, record.script);
-  if (recorded.record.end != record.end)
+  const Attempt recorded = run(scenario, golden.seed, recording.script);
+  if (recorded.recording.end != recording.end)
     return absl::FailedPreconditionError(
         "the recording is incomplete or does not reproduce with this build");
-  const Essence essence(recorded);
-  const Script& made = recorded.script();
-  std::set<Place> out;
-  const auto leave_out = [&](std::span<const Place> places) {
-    std::set<Place> more = out;
-    more.insert(places.begin(), places.end());
-    if (!essence.is_in(run(scenario, golden.seed, without(made, more)))) return false;
-    out = std::move(more);
+  const PreservedOutcome outcome(recorded);
+  const Script& script = recorded.script();
+  std::set<DecisionRef> removed;
+  const auto try_remove = [&](std::span<const DecisionRef> refs) {
+    std::set<DecisionRef> candidate = removed;
+    candidate.insert(refs.begin(), refs.end());
+    if (!outcome.matches(run(scenario, golden.seed, without(script, candidate)))) return false;
+    removed = std::move(candidate);
     return true;
   };
-  if (!leave_out({}))
+  if (!try_remove({}))
     return absl::FailedPreconditionError(
         "the run does not reproduce when its decisions are matched loosely; shrink it first");
   // Most kinds of decision are irrelevant, so try removing whole kinds first.
-  std::vector<Place> left;
-  for (const auto& [kind, places] : by_kind(made)) {
-    if (!go_on() || !leave_out(places)) left.insert(left.end(), places.begin(), places.end());
+  std::vector<DecisionRef> remaining;
+  for (const auto& [kind, refs] : by_kind(script)) {
+    if (!has_time() || !try_remove(refs))
+      remaining.insert(remaining.end(), refs.begin(), refs.end());
   }
   DdminList list;
-  list.count = [&] { return left.size(); };
-  list.go_on = go_on;
-  list.leave_out_one = [&](std::span<const Chunk> chunks) {
+  list.count = [&] { return remaining.size(); };
+  list.has_time = has_time;
+  list.remove_one = [&](std::span<const Chunk> chunks) {
     const auto [begin, end] = chunks[0];
-    if (!leave_out(std::span(left).subspan(begin, end - begin))) return chunks.size();
-    left.erase(left.begin() + ptrdiff_t(begin), left.begin() + ptrdiff_t(end));
+    if (!try_remove(std::span(remaining).subspan(begin, end - begin))) return chunks.size();
+    remaining.erase(remaining.begin() + ptrdiff_t(begin), remaining.begin() + ptrdiff_t(end));
     return size_t{0};
   };
   ddmin(list);
-  if (left.size() > kGoldenDecisionsMax)
+  if (remaining.size() > kGoldenDecisionsMax)
     return absl::FailedPreconditionError(
-        absl::StrCat(left.size(), " decisions remain, but a golden script allows at most ",
+        absl::StrCat(remaining.size(), " decisions remain, but a golden script allows at most ",
                      kGoldenDecisionsMax, "; shrink the run first or allow more time"));
-  golden.script = without(made, out);
-  golden.told = tell(golden);
+  golden.script = without(script, removed);
+  golden.expected = run_golden(golden);
   return golden;
 }
 

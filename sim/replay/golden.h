@@ -18,11 +18,11 @@
 namespace vordb::sim {
 
 struct Golden {
-  std::string about;  // optional description, without comment markers
+  std::string description;  // optional description, without comment markers
   Scenario scenario;
   uint64_t seed = 0;
   std::shared_ptr<Script> script = std::make_shared<Script>();  // matched loosely
-  std::string told;  // timeline summary and outcome; the "told" section of the file
+  std::string expected;  // timeline summary and outcome; the "told" section of the file
 };
 
 // Limits that keep a script short enough to review.
@@ -34,7 +34,7 @@ std::string write_golden(const Golden& golden);
 absl::StatusOr<Golden> read_golden(std::string_view text);
 
 // Runs the script and returns the actual output, for comparison with `expected`.
-std::string tell(const Golden& golden);
+std::string run_golden(const Golden& golden);
 
 // Converts a recording to a golden script. Removes decisions as long as the first violated property
 // stays the same or, if there is no violation, the timeline summary stays the same apart from its
@@ -42,7 +42,7 @@ std::string tell(const Golden& golden);
 //
 // Returns FailedPrecondition if the recording is incomplete or does not reproduce (also with loose
 // matching), or if more than kGoldenDecisionsMax decisions remain.
-absl::StatusOr<Golden> promote(const Record& record, const Scenario& scenario,
-                               const std::function<bool()>& go_on);
+absl::StatusOr<Golden> promote(const Recording& recording, const Scenario& scenario,
+                               const std::function<bool()>& has_time);
 
 }  // namespace vordb::sim

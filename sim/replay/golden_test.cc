@@ -35,11 +35,11 @@ TEST_CASE("golden scripts: every checked-in script produces its expected output"
     CHECK_MESSAGE(
         write_golden(*golden) == text,
         "the file is not in the format that `vordb-sim promote` writes; do not edit it by hand");
-    CHECK_MESSAGE(!golden->about.empty(), "the script has no description");
-    const std::string told = tell(*golden);
-    CHECK_MESSAGE(told == golden->told,
+    CHECK_MESSAGE(!golden->description.empty(), "the script has no description");
+    const std::string actual = run_golden(*golden);
+    CHECK_MESSAGE(actual == golden->expected,
                   "the output has changed to:\n"
-                      << told << "If this is intended, run: vordb-sim promote --rewrite "
+                      << actual << "If this is intended, run: vordb-sim promote --rewrite "
                       << file.string());
   }
 }
@@ -52,51 +52,53 @@ TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few de
                            {"/operations", R"({"put": 1, "get": 1})"},
                            {"/buckets", R"([{"name": "few", "type": "lww", "keys": 2}])"},
                            {"/minimum/run_relevant_ms", "40"}});
-  const Record record = run_and_record(scenario, 3).record;
-  REQUIRE(record.end->outcome == RunOutcome::kUnderTested);
+  const Recording recording = run_and_record(scenario, 3).recording;
+  REQUIRE(recording.end->outcome == RunOutcome::kUnderTested);
   int tries = 0;
-  const auto golden = promote(record, scenario, [&] { return ++tries < 400; });
+  const auto golden = promote(recording, scenario, [&] { return ++tries < 400; });
   REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
-  CHECK(golden->told.find("client 0: call") != std::string::npos);
-  CHECK(golden->told.find("ends PASS") != std::string::npos);
+  CHECK(golden->expected.find("client 0: call") != std::string::npos);
+  CHECK(golden->expected.find("ends PASS") != std::string::npos);
   size_t decisions = 0, recorded = 0;
   for (const auto& [stream, drawn] : golden->script->streams) decisions += drawn.size();
-  for (const auto& [stream, drawn] : record.script->streams) recorded += drawn.size();
+  for (const auto& [stream, drawn] : recording.script->streams) recorded += drawn.size();
   CHECK(decisions * 2 < recorded);
 
   const auto again = read_golden(write_golden(*golden));
   REQUIRE_MESSAGE(again.ok(), again.status().ToString());
-  CHECK(tell(*again) == golden->told);
+  CHECK(run_golden(*again) == golden->expected);
   CHECK(write_golden(*again) == write_golden(*golden));
 }
 
 TEST_CASE("golden scripts: promotion fails if too many decisions remain when time runs out") {
   const Scenario scenario = short_scenario("one-node-crashes");
-  const auto golden = promote(run_and_record(scenario, 3).record, scenario, [] { return false; });
+  const auto golden =
+      promote(run_and_record(scenario, 3).recording, scenario, [] { return false; });
   REQUIRE(!golden.ok());
   CHECK(std::string(golden.status().message()).find("a golden script allows at most 1000") !=
         std::string::npos);
 }
 
 TEST_CASE("golden scripts: an invalid script is rejected with its line number") {
-  const auto refused = [](const std::string& text) {
+  const auto parse_error = [](const std::string& text) {
     return std::string(read_golden(text).status().message());
   };
-  CHECK(refused("") == "line 1: expected \"VorDB golden script 1\"");
-  const std::string head = "VorDB golden script 1\nscenario\n";
-  CHECK(refused(head + "seed 1\n").starts_with("line 2: invalid scenario: "));
-  CHECK(refused("VorDB golden script 1\nseed 1\n") == "line 2: expected \"scenario\"");
+  CHECK(parse_error("") == "line 1: expected \"VorDB golden script 1\"");
+  const std::string header = "VorDB golden script 1\nscenario\n";
+  CHECK(parse_error(header + "seed 1\n").starts_with("line 2: invalid scenario: "));
+  CHECK(parse_error("VorDB golden script 1\nseed 1\n") == "line 2: expected \"scenario\"");
   std::string scenario = short_scenario("one-node-crashes").text;
-  CHECK(refused(head + "  " + scenario + "\nseed x\n") == "line 4: expected \"seed\" and a number");
-  const std::string begun = head + "  " + scenario + "\nseed 1\ndecisions\n";
-  CHECK(refused(begun) == "line 6: expected a decision or \"told\"");
+  CHECK(parse_error(header + "  " + scenario + "\nseed x\n") ==
+        "line 4: expected \"seed\" and a number");
+  const std::string prefix = header + "  " + scenario + "\nseed 1\ndecisions\n";
+  CHECK(parse_error(prefix) == "line 6: expected a decision or \"told\"");
   for (const char* line :
        {"1 client 5: asks maybe", "1 client 5: asks 3 of 3", "client 5: asks yes",
         "1 nobody 5: asks yes", "1 client 5: dances yes", "1 fault x: asks yes"})
-    CHECK(refused(begun + "  " + line + "\ntold\n").starts_with("line 6: invalid decision"));
-  CHECK(refused(begun + "told\n  something\nelse\n") ==
+    CHECK(parse_error(prefix + "  " + line + "\ntold\n").starts_with("line 6: invalid decision"));
+  CHECK(parse_error(prefix + "told\n  something\nelse\n") ==
         "line 8: expected a line of output, indented by two spaces");
-  CHECK(read_golden(begun + "  1 fault crash: fault_is_on yes\ntold\n  something\n").ok());
+  CHECK(read_golden(prefix + "  1 fault crash: fault_is_on yes\ntold\n  something\n").ok());
 }
 
 }  // namespace

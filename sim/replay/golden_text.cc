@@ -30,22 +30,22 @@ std::string scenario_lines(const std::string& text) {
 }
 
 // Prepends `prefix` to each line and adds a final newline if it is missing.
-std::string marked(const std::string& mark, const std::string& lines) {
+std::string prefix_lines(const std::string& prefix, const std::string& lines) {
   std::string text;
-  for (size_t at = 0; at < lines.size();) {
-    const size_t end = std::min(lines.find('\n', at), lines.size());
-    absl::StrAppend(&text, mark, lines.substr(at, end - at), "\n");
-    at = end + 1;
+  for (size_t pos = 0; pos < lines.size();) {
+    const size_t end = std::min(lines.find('\n', pos), lines.size());
+    absl::StrAppend(&text, prefix, lines.substr(pos, end - pos), "\n");
+    pos = end + 1;
   }
   return text;
 }
 
-std::vector<Drawn> in_order_drawn(const Script& script) {
-  std::vector<Drawn> all;
+std::vector<Draw> in_draw_order(const Script& script) {
+  std::vector<Draw> all;
   for (const auto& [stream, drawn] : script.streams)
     all.insert(all.end(), drawn.begin(), drawn.end());
   std::sort(all.begin(), all.end(),
-            [](const Drawn& a, const Drawn& b) { return a.number < b.number; });
+            [](const Draw& a, const Draw& b) { return a.number < b.number; });
   return all;
 }
 
@@ -58,7 +58,7 @@ std::optional<FaultKind> fault_kind_of(std::string_view name) {
 
 // Parses a line such as "1000000 client 5: key 4 of 6": a time in microseconds, followed by the
 // output of text_of().
-bool parse_decision(const std::string& line, Drawn& out) {
+bool parse_decision(const std::string& line, Draw& out) {
   const std::vector<std::string> words = absl::StrSplit(line, ' ');
   if (words.size() != 5 && words.size() != 7) return false;
   if (!absl::SimpleAtoi(words[0], &out.time_us)) return false;
@@ -85,80 +85,83 @@ bool parse_decision(const std::string& line, Drawn& out) {
 }
 
 // Reads a golden script line by line. Each section starts with a line that contains its name.
-class Parts {
+class GoldenReader {
  public:
-  explicit Parts(const std::string& text) : lines_(absl::StrSplit(text, '\n')) {
+  explicit GoldenReader(const std::string& text) : lines_(absl::StrSplit(text, '\n')) {
     if (!lines_.empty() && lines_.back().empty()) lines_.pop_back();
   }
 
-  bool is_at(std::string_view name) const { return at_ < lines_.size() && lines_[at_] == name; }
-  bool take(std::string_view name) {
+  bool is_at(std::string_view name) const { return pos_ < lines_.size() && lines_[pos_] == name; }
+  bool consume(std::string_view name) {
     if (!is_at(name)) return false;
-    ++at_;
+    ++pos_;
     return true;
   }
   // Consumes the next line and returns it without `prefix`, or returns nullopt if it lacks the
   // prefix.
-  std::optional<std::string> take_marked(std::string_view mark) {
-    if (at_ == lines_.size() || !lines_[at_].starts_with(mark)) return std::nullopt;
-    return lines_[at_++].substr(mark.size());
+  std::optional<std::string> consume_prefixed(std::string_view prefix) {
+    if (pos_ == lines_.size() || !lines_[pos_].starts_with(prefix)) return std::nullopt;
+    return lines_[pos_++].substr(prefix.size());
   }
-  bool over() const { return at_ == lines_.size(); }
+  bool at_end() const { return pos_ == lines_.size(); }
 
   // Returns an error for the next line or, if `last` is set, for the last consumed line.
-  absl::Status error(const std::string& what, bool last = false) const {
-    return absl::InvalidArgumentError(absl::StrCat("line ", at_ + (last ? 0 : 1), ": ", what));
+  absl::Status error(const std::string& message, bool last = false) const {
+    return absl::InvalidArgumentError(absl::StrCat("line ", pos_ + (last ? 0 : 1), ": ", message));
   }
 
  private:
   std::vector<std::string> lines_;
-  size_t at_ = 0;
+  size_t pos_ = 0;
 };
 
 }  // namespace
 
 std::string write_golden(const Golden& golden) {
   std::string text = absl::StrCat(kFirstLine, "\n");
-  absl::StrAppend(&text, marked("# ", golden.about));
+  absl::StrAppend(&text, prefix_lines("# ", golden.description));
   absl::StrAppend(&text, "scenario\n", scenario_lines(golden.scenario.text), "seed ", golden.seed,
                   "\ndecisions\n");
-  for (const Drawn& drawn : in_order_drawn(*golden.script))
+  for (const Draw& drawn : in_draw_order(*golden.script))
     absl::StrAppend(&text, "  ", drawn.time_us, " ", text_of(drawn), "\n");
-  absl::StrAppend(&text, "told\n", marked("  ", golden.told));
+  absl::StrAppend(&text, "told\n", prefix_lines("  ", golden.expected));
   return text;
 }
 
 absl::StatusOr<Golden> read_golden(std::string_view text) {
-  Parts parts{std::string(text)};
+  GoldenReader reader{std::string(text)};
   Golden golden;
   golden.script->loose = true;
-  if (!parts.take(kFirstLine)) return parts.error(absl::StrCat("expected \"", kFirstLine, "\""));
-  while (const auto line = parts.take_marked("# ")) absl::StrAppend(&golden.about, *line, "\n");
-  if (!parts.take("scenario")) return parts.error("expected \"scenario\"");
+  if (!reader.consume(kFirstLine))
+    return reader.error(absl::StrCat("expected \"", kFirstLine, "\""));
+  while (const auto line = reader.consume_prefixed("# "))
+    absl::StrAppend(&golden.description, *line, "\n");
+  if (!reader.consume("scenario")) return reader.error("expected \"scenario\"");
   std::string json;
-  while (const auto line = parts.take_marked("  ")) absl::StrAppend(&json, *line, "\n");
+  while (const auto line = reader.consume_prefixed("  ")) absl::StrAppend(&json, *line, "\n");
   absl::StatusOr<Scenario> scenario = parse_scenario(json);
   if (!scenario.ok())
-    return parts.error(absl::StrCat("invalid scenario: ", scenario.status().message()), true);
+    return reader.error(absl::StrCat("invalid scenario: ", scenario.status().message()), true);
   golden.scenario = *std::move(scenario);
-  const auto seed = parts.take_marked("seed ");
+  const auto seed = reader.consume_prefixed("seed ");
   if (!seed || !absl::SimpleAtoi(*seed, &golden.seed))
-    return parts.error("expected \"seed\" and a number", seed.has_value());
-  if (!parts.take("decisions")) return parts.error("expected \"decisions\"");
+    return reader.error("expected \"seed\" and a number", seed.has_value());
+  if (!reader.consume("decisions")) return reader.error("expected \"decisions\"");
   uint64_t number = 0;
-  while (const auto line = parts.take_marked("  ")) {
-    Drawn drawn;
+  while (const auto line = reader.consume_prefixed("  ")) {
+    Draw drawn;
     if (!parse_decision(*line, drawn))
-      return parts.error(
+      return reader.error(
           "invalid decision: expected a time in us, a stream, a name and a value, as in \"1000000 "
           "client 5: key 4 of 6\"",
           true);
     drawn.number = number++;
     golden.script->streams[drawn.stream].push_back(drawn);
   }
-  if (!parts.take("told")) return parts.error("expected a decision or \"told\"");
-  while (const auto line = parts.take_marked("  ")) absl::StrAppend(&golden.told, *line, "\n");
-  if (!parts.over()) return parts.error("expected a line of output, indented by two spaces");
+  if (!reader.consume("told")) return reader.error("expected a decision or \"told\"");
+  while (const auto line = reader.consume_prefixed("  "))
+    absl::StrAppend(&golden.expected, *line, "\n");
+  if (!reader.at_end()) return reader.error("expected a line of output, indented by two spaces");
   return golden;
 }
 

@@ -15,7 +15,7 @@
 
 namespace vordb::sim {
 
-class HistoryRecord {
+class HistoryChecker {
  public:
   using Key = std::pair<BucketId, std::string>;
   // Timestamp of an operation; 0: not acknowledged.
@@ -27,39 +27,40 @@ class HistoryRecord {
   void put(const Key& key, const std::string& value, OpId op);
   void erase_value(const Key& key, OpId op);
   // Records that the put or delete `op` was issued by a client that had read `observed`.
-  void overwrites(const Key& key, OpId op, const std::string& shown);
+  void record_overwrite(const Key& key, OpId op, const std::string& observed);
   void add(const Key& key, const std::string& element, OpId op);
   // Records the removal of an element, or of the whole set, as it was read at `seen_at`.
   void remove(const Key& key, const std::string& element, uint64_t seen_at);
   void erase(const Key& key, uint64_t seen_at);
   // Records that `op` removes the element `observed`, which its client had read.
-  void takes_away(const Key& key, OpId op, const std::string& shown);
-  void count(const Key& key, int64_t by, OpId op);
+  void record_observed_removal(const Key& key, OpId op, const std::string& observed);
+  void increment(const Key& key, int64_t delta, OpId op);
   // Records that `op` deletes a counter whose value its client had read as `observed`. Each
   // increment of this counter must be a distinct bit, so that a total identifies its increments.
-  void reset(const Key& key, OpId op, int64_t shown);
+  void reset(const Key& key, OpId op, int64_t observed);
   // Records that `element` was added to an expired set that had contained `expired`.
-  void renewed(const std::string& element, std::vector<std::string> expired);
+  void record_renewal(const std::string& element, std::vector<std::string> expired);
 
   // Checks that no expired element coexists with the element that renewed its set. `live` has all
   // elements on one owner, including hidden ones. Like the checks below, it returns a description
   // of the violation, or an empty string.
-  std::string expired_shown(const std::set<std::string>& live) const;
+  std::string check_expiry(const std::set<std::string>& live) const;
 
   // These checks detect data that was never written. check_register() and check_set() detect lost
   // or resurrected data only if `disks_intact`; the counter checks require intact disks.
-  std::string wrong_value(const Key& key, const std::string* value, bool kept,
-                          const Acknowledged& acknowledged) const;
-  std::string wrong_members(const Key& key, const std::set<std::string>& shown, bool kept,
-                            const Acknowledged& acknowledged) const;
-  std::string wrong_total(const Key& key, int64_t total, const Acknowledged& acknowledged) const;
-  std::string wrong_bits(const Key& key, int64_t total, const Acknowledged& acknowledged) const;
+  std::string check_register(const Key& key, const std::string* value, bool disks_intact,
+                             const Acknowledged& acknowledged) const;
+  std::string check_set(const Key& key, const std::set<std::string>& observed, bool disks_intact,
+                        const Acknowledged& acknowledged) const;
+  std::string check_counter(const Key& key, int64_t total, const Acknowledged& acknowledged) const;
+  std::string check_bit_counter(const Key& key, int64_t total,
+                                const Acknowledged& acknowledged) const;
 
  private:
   struct Write {
     OpId op = 0;
     uint64_t time = 0;
-    int64_t by = 0;
+    int64_t delta = 0;
   };
   struct Register {
     std::map<std::string, OpId> puts;
@@ -69,11 +70,11 @@ class HistoryRecord {
   struct Set {
     std::map<std::string, std::vector<Write>> added;
     std::map<std::string, uint64_t> removed;  // time of the latest removal
-    std::vector<std::pair<OpId, std::string>> taken_away;
+    std::vector<std::pair<OpId, std::string>> observed_removals;
     uint64_t erased = 0;
   };
   struct Counter {
-    std::vector<Write> counts;
+    std::vector<Write> increments;
     std::vector<Write> resets;  // `delta` is the observed total
   };
   struct Renewal {

@@ -10,14 +10,14 @@
 
 namespace vordb::sim {
 
-struct PlainStory {
+struct TimelineSummary {
   std::vector<std::string> lines;  // in time order, without newlines
-  size_t left_out = 0;             // number of lines dropped because of the limit
+  size_t omitted = 0;              // number of lines dropped because of the limit
 };
 
 // Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is
 // one line, at the time it was sent. Messages lost on the same link for the same reason share a
 // line. Successful calls and lost messages that no client request caused are omitted first.
-PlainStory plain_story(const Story& story, size_t lines_max);
+TimelineSummary summarize_timeline(const Timeline& timeline, size_t lines_max);
 
 }  // namespace vordb::sim

@@ -37,50 +37,50 @@ class Reader {
   explicit Reader(std::string_view bytes) : frames_(bytes) {}
 
   absl::Status read() {
-    if (absl::Status status = frames_.read_head(); !status.ok()) return status;
-    bool begun = false;
+    if (absl::Status status = frames_.read_header(); !status.ok()) return status;
+    bool has_run_frame = false;
     while (!frames_.at_end()) {
       const absl::StatusOr<FrameReader::Frame> frame = frames_.next();
       if (!frame.ok()) return frame.status();
-      if (record_.end) return frames_.malformed("frame after the end frame");
-      if (begun == (frame->kind == FrameKind::kRun))
+      if (recording_.end) return frames_.malformed("frame after the end frame");
+      if (has_run_frame == (frame->kind == FrameKind::kRun))
         return frames_.malformed("frames are out of order");
-      begun = true;
+      has_run_frame = true;
       if (absl::Status status = read_frame(*frame); !status.ok()) return status;
     }
-    if (!begun) return absl::DataLossError("recording is truncated before its first frame");
-    record_.script->whole = record_.end.has_value();
-    if (record_.end && record_.end->draws != decisions_)
+    if (!has_run_frame) return absl::DataLossError("recording is truncated before its first frame");
+    recording_.script->complete = recording_.end.has_value();
+    if (recording_.end && recording_.end->draws != decisions_)
       return frames_.malformed("decision count does not match the end frame");
     return absl::OkStatus();
   }
 
-  Record take() { return std::move(record_); }
+  Recording take() { return std::move(recording_); }
 
  private:
   absl::Status read_frame(const FrameReader::Frame& frame) {
     ContentReader reader(frame.content);
-    std::string wrong;
+    std::string error;
     switch (frame.kind) {
       case FrameKind::kRun:
-        wrong = read_run(reader);
+        error = read_run(reader);
         break;
       case FrameKind::kBlock:
-        wrong = read_block(reader);
+        error = read_block(reader);
         break;
       case FrameKind::kEnd:
-        wrong = read_end(reader);
+        error = read_end(reader);
         break;
       default:
-        wrong = "unknown frame kind";
+        error = "unknown frame kind";
     }
-    if (wrong.empty() && !reader.done()) wrong = "wrong content length";
-    return wrong.empty() ? absl::OkStatus() : frames_.malformed(wrong);
+    if (error.empty() && !reader.done()) error = "wrong content length";
+    return error.empty() ? absl::OkStatus() : frames_.malformed(error);
   }
 
   std::string read_run(ContentReader& reader) {
-    record_.run.scenario = reader.text();
-    record_.run.seed = reader.number();
+    recording_.run.scenario = reader.text();
+    recording_.run.seed = reader.number();
     for (uint64_t count = reader.count(); count > 0; --count) {
       const std::string name = reader.text();
       const std::optional<StreamKind> kind = stream_kind_of(name);
@@ -104,32 +104,32 @@ class Reader {
       if (kind >= kinds_.size() || index > UINT32_MAX) return "invalid stream reference";
       streams_.push_back({kinds_[kind], uint32_t(index)});
     }
-    std::vector<Drawn> drawn(std::min<uint64_t>(reader.count(), kDecisionsInBlock));
+    std::vector<Draw> drawn(std::min<uint64_t>(reader.count(), kDecisionsInBlock));
     uint64_t event = reader.number();
-    for (Drawn& one : drawn) {
+    for (Draw& draw : drawn) {
       const uint64_t slot = reader.number();
       if (slot >= streams_.size()) return "invalid stream reference";
-      one.stream = streams_[slot];
+      draw.stream = streams_[slot];
     }
-    for (Drawn& one : drawn) {
+    for (Draw& draw : drawn) {
       const uint64_t name = reader.number();
       if (name >= names_.size()) return "invalid decision reference";
-      one.decision = names_[name];
+      draw.decision = names_[name];
     }
-    for (Drawn& one : drawn) one.bound = reader.number();
-    for (Drawn& one : drawn) one.value = reader.number();
-    for (Drawn& one : drawn) {
-      one.event = event += reader.number();
-      one.number = decisions_++;
-      if (one.bound != 0 && one.value >= one.bound)
-        return "decision " + std::to_string(one.number) + " is not below its bound";
-      record_.script->streams[one.stream].push_back(one);
+    for (Draw& draw : drawn) draw.bound = reader.number();
+    for (Draw& draw : drawn) draw.value = reader.number();
+    for (Draw& draw : drawn) {
+      draw.event = event += reader.number();
+      draw.number = decisions_++;
+      if (draw.bound != 0 && draw.value >= draw.bound)
+        return "decision " + std::to_string(draw.number) + " is not below its bound";
+      recording_.script->streams[draw.stream].push_back(draw);
     }
     for (uint64_t count = reader.count(); count > 0; --count) {
       RecordedMark mark;
       mark.event = reader.number();
       mark.hash = read_hash(reader);
-      record_.marks.push_back(mark);
+      recording_.marks.push_back(mark);
     }
     return "";
   }
@@ -142,12 +142,12 @@ class Reader {
     const uint64_t outcome = reader.number();
     if (outcome > uint64_t(RunOutcome::kUnderTested)) return "unknown outcome";
     end.outcome = RunOutcome(outcome);
-    record_.end = end;
+    recording_.end = end;
     return "";
   }
 
   FrameReader frames_;
-  Record record_;
+  Recording recording_;
   std::vector<StreamKind> kinds_;  // indexed by their numbers in this recording
   std::vector<Decision> names_;
   std::vector<Stream> streams_;
@@ -156,21 +156,21 @@ class Reader {
 
 }  // namespace
 
-RecordWriter::RecordWriter(const RecordedRun& run, Out out) : out_(std::move(out)) {
+RecordingWriter::RecordingWriter(const RecordedRun& run, Out out) : out_(std::move(out)) {
   std::string content;
   append_text(content, run.scenario);
   append_number(content, run.seed);
   append_names<StreamKind>(content, kStreamKinds);
   append_names<Decision>(content, kDecisions);
-  out_(record_head() + pack_frame(FrameKind::kRun, content));
+  out_(recording_header() + pack_frame(FrameKind::kRun, content));
 }
 
-void RecordWriter::drawn(const Drawn& drawn) {
+void RecordingWriter::on_draw(const Draw& drawn) {
   drawn_.push_back(drawn);
   if (drawn_.size() == kDecisionsInBlock) flush();
 }
 
-uint64_t RecordWriter::slot_of(Stream stream, std::vector<Stream>& added) {
+uint64_t RecordingWriter::slot_of(Stream stream, std::vector<Stream>& added) {
   std::vector<uint32_t>& slots = slots_[size_t(stream.kind)];
   if (stream.index >= slots.size()) slots.resize(stream.index + 1, 0);
   if (slots[stream.index] == 0) {
@@ -180,11 +180,11 @@ uint64_t RecordWriter::slot_of(Stream stream, std::vector<Stream>& added) {
   return slots[stream.index] - 1;
 }
 
-void RecordWriter::flush() {
+void RecordingWriter::flush() {
   if (drawn_.empty() && marks_.empty()) return;
   std::vector<Stream> added;
   std::string slots;
-  for (const Drawn& drawn : drawn_) append_number(slots, slot_of(drawn.stream, added));
+  for (const Draw& drawn : drawn_) append_number(slots, slot_of(drawn.stream, added));
   std::string content;
   append_number(content, added.size());
   for (const Stream stream : added) {
@@ -195,10 +195,10 @@ void RecordWriter::flush() {
   uint64_t event = drawn_.empty() ? 0 : drawn_[0].event;
   append_number(content, event);
   content += slots;
-  for (const Drawn& drawn : drawn_) append_number(content, uint64_t(drawn.decision));
-  for (const Drawn& drawn : drawn_) append_number(content, drawn.bound);
-  for (const Drawn& drawn : drawn_) append_number(content, drawn.value);
-  for (const Drawn& drawn : drawn_)
+  for (const Draw& drawn : drawn_) append_number(content, uint64_t(drawn.decision));
+  for (const Draw& drawn : drawn_) append_number(content, drawn.bound);
+  for (const Draw& drawn : drawn_) append_number(content, drawn.value);
+  for (const Draw& drawn : drawn_)
     append_number(content, drawn.event - std::exchange(event, drawn.event));
   append_number(content, marks_.size());
   for (const RecordedMark& mark : marks_) {
@@ -210,7 +210,7 @@ void RecordWriter::flush() {
   out_(pack_frame(FrameKind::kBlock, content));
 }
 
-void RecordWriter::finish(const RecordedEnd& end) {
+void RecordingWriter::finish(const RecordedEnd& end) {
   flush();
   std::string content;
   append_number(content, end.events);
@@ -220,27 +220,27 @@ void RecordWriter::finish(const RecordedEnd& end) {
   out_(pack_frame(FrameKind::kEnd, content));
 }
 
-absl::StatusOr<Record> read_record(std::string_view bytes) {
+absl::StatusOr<Recording> read_recording(std::string_view bytes) {
   Reader reader(bytes);
   if (absl::Status status = reader.read(); !status.ok()) return status;
   return reader.take();
 }
 
-std::string write_record(const Record& record) {
+std::string write_recording(const Recording& recording) {
   std::string bytes;
-  RecordWriter writer(record.run, [&bytes](std::string_view frame) { bytes += frame; });
-  std::vector<const Drawn*> all;
-  for (const auto& [stream, drawn] : record.script->streams) {
-    for (const Drawn& one : drawn) all.push_back(&one);
+  RecordingWriter writer(recording.run, [&bytes](std::string_view frame) { bytes += frame; });
+  std::vector<const Draw*> all;
+  for (const auto& [stream, drawn] : recording.script->streams) {
+    for (const Draw& draw : drawn) all.push_back(&draw);
   }
   std::sort(all.begin(), all.end(),
-            [](const Drawn* one, const Drawn* other) { return one->number < other->number; });
-  for (const Drawn* one : all) writer.drawn(*one);
-  for (const RecordedMark& mark : record.marks) writer.mark(mark);
+            [](const Draw* draw, const Draw* other) { return draw->number < other->number; });
+  for (const Draw* draw : all) writer.on_draw(*draw);
+  for (const RecordedMark& mark : recording.marks) writer.mark(mark);
   // The outcome of an edited run is unknown. The end frame only marks the decisions as complete.
   writer.flush();
-  if (!record.end) return bytes;
-  RecordedEnd end = *record.end;
+  if (!recording.end) return bytes;
+  RecordedEnd end = *recording.end;
   end.draws = all.size();
   writer.finish(end);
   return bytes;

@@ -24,7 +24,7 @@
 namespace vordb::sim {
 
 // The interval, in events, at which the trace hash is recorded.
-inline constexpr uint64_t kMarkEvery = 1000;
+inline constexpr uint64_t kMarkInterval = 1000;
 
 struct RecordedRun {
   std::string scenario;  // the complete JSON text
@@ -45,7 +45,7 @@ struct RecordedEnd {
   bool operator==(const RecordedEnd&) const = default;
 };
 
-struct Record {
+struct Recording {
   RecordedRun run;
   std::shared_ptr<Script> script = std::make_shared<Script>();
   std::vector<RecordedMark> marks;
@@ -53,13 +53,13 @@ struct Record {
 };
 
 // Writes a recording while the run is in progress. `out` receives complete frames, in order.
-class RecordWriter : public DecisionSink {
+class RecordingWriter : public DecisionSink {
  public:
   using Out = std::function<void(std::string_view)>;
 
-  RecordWriter(const RecordedRun& run, Out out);
+  RecordingWriter(const RecordedRun& run, Out out);
 
-  void drawn(const Drawn& drawn) override;
+  void on_draw(const Draw& drawn) override;
   void mark(const RecordedMark& mark) { marks_.push_back(mark); }
   // Writes the buffered decisions and marks as one block.
   void flush();
@@ -72,14 +72,14 @@ class RecordWriter : public DecisionSink {
   Out out_;
   std::array<std::vector<uint32_t>, kStreamKinds> slots_;  // slot + 1 by stream index; 0: none
   uint32_t streams_ = 0;
-  std::vector<Drawn> drawn_;  // since the last block
+  std::vector<Draw> drawn_;  // since the last block
   std::vector<RecordedMark> marks_;
 };
 
 // Returns InvalidArgument if `bytes` is not a recording or has an unsupported format version, and
 // DataLoss if it is corrupt or truncated within a frame. The message gives the byte offset.
-absl::StatusOr<Record> read_record(std::string_view bytes);
+absl::StatusOr<Recording> read_recording(std::string_view bytes);
 // Serializes a recording, which may have been edited.
-std::string write_record(const Record& record);
+std::string write_recording(const Recording& recording);
 
 }  // namespace vordb::sim

@@ -19,42 +19,42 @@ constexpr uint32_t kContentBytesMax = 64 << 20;
 constexpr size_t kPrefixBytes = 1 + 4 + 4;
 constexpr size_t kFrameBytes = kPrefixBytes + 8;
 // A fast zstd level, so that recording does not slow down the run.
-constexpr int kPackingLevel = 1;
+constexpr int kCompressionLevel = 1;
 
-uint64_t checksum_of(std::string_view prefix, std::string_view packed) {
-  const uint64_t of_prefix = XXH3_64bits(prefix.data(), prefix.size());
-  return XXH3_64bits_withSeed(packed.data(), packed.size(), of_prefix);
+uint64_t checksum_of(std::string_view prefix, std::string_view compressed) {
+  const uint64_t prefix_hash = XXH3_64bits(prefix.data(), prefix.size());
+  return XXH3_64bits_withSeed(compressed.data(), compressed.size(), prefix_hash);
 }
 
 }  // namespace
 
-std::string record_head() {
-  std::string head(kMagic);
-  append_big_endian(head, kFormat);
-  return head;
+std::string recording_header() {
+  std::string header(kMagic);
+  append_big_endian(header, kFormat);
+  return header;
 }
 
 std::string pack_frame(FrameKind kind, std::string_view content) {
   VORDB_ASSERT(content.size() <= kContentBytesMax,
                "frame content must not exceed the reader's size limit");
-  std::string packed(ZSTD_compressBound(content.size()), '\0');
-  const size_t size =
-      ZSTD_compress(packed.data(), packed.size(), content.data(), content.size(), kPackingLevel);
+  std::string compressed(ZSTD_compressBound(content.size()), '\0');
+  const size_t size = ZSTD_compress(compressed.data(), compressed.size(), content.data(),
+                                    content.size(), kCompressionLevel);
   VORDB_ASSERT(!ZSTD_isError(size), "compression must fit into the ZSTD_compressBound() buffer");
-  packed.resize(size);
+  compressed.resize(size);
   std::string frame(1, char(kind));
   append_big_endian(frame, uint32_t(content.size()));
-  append_big_endian(frame, uint32_t(packed.size()));
-  append_big_endian(frame, checksum_of(frame, packed));
-  return frame + packed;
+  append_big_endian(frame, uint32_t(compressed.size()));
+  append_big_endian(frame, checksum_of(frame, compressed));
+  return frame + compressed;
 }
 
-absl::Status FrameReader::read_head() {
+absl::Status FrameReader::read_header() {
   if (!bytes_.starts_with(kMagic))
     return absl::InvalidArgumentError(
         absl::StrCat("not a recording: the file does not start with ", std::string(kMagic)));
-  at_ = kMagic.size() + sizeof kFormat;
-  if (bytes_.size() < at_) return absl::DataLossError("recording is truncated in its header");
+  pos_ = kMagic.size() + sizeof kFormat;
+  if (bytes_.size() < pos_) return absl::DataLossError("recording is truncated in its header");
   const uint32_t format = read_big_endian<uint32_t>(bytes_.substr(kMagic.size()));
   if (format == kFormat) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("unsupported recording format ", format,
@@ -62,31 +62,32 @@ absl::Status FrameReader::read_head() {
 }
 
 absl::StatusOr<FrameReader::Frame> FrameReader::next() {
-  frame_at_ = at_;
-  const std::string_view rest = bytes_.substr(at_);
-  const auto cut_off = [this] {
+  frame_start_ = pos_;
+  const std::string_view rest = bytes_.substr(pos_);
+  const auto truncated = [this] {
     return absl::DataLossError(absl::StrCat("recording is truncated at byte ", bytes_.size(),
-                                            ", in the frame that starts at byte ", frame_at_));
+                                            ", in the frame that starts at byte ", frame_start_));
   };
-  if (rest.size() < kFrameBytes) return cut_off();
+  if (rest.size() < kFrameBytes) return truncated();
   const uint32_t content_bytes = read_big_endian<uint32_t>(rest.substr(1));
-  const uint32_t packed_bytes = read_big_endian<uint32_t>(rest.substr(5));
-  if (rest.size() - kFrameBytes < packed_bytes) return cut_off();
-  const std::string_view packed = rest.substr(kFrameBytes, packed_bytes);
+  const uint32_t compressed_bytes = read_big_endian<uint32_t>(rest.substr(5));
+  if (rest.size() - kFrameBytes < compressed_bytes) return truncated();
+  const std::string_view compressed = rest.substr(kFrameBytes, compressed_bytes);
   const uint64_t checksum = read_big_endian<uint64_t>(rest.substr(kPrefixBytes));
-  if (checksum != checksum_of(rest.substr(0, kPrefixBytes), packed))
+  if (checksum != checksum_of(rest.substr(0, kPrefixBytes), compressed))
     return malformed("checksum mismatch");
   if (content_bytes > kContentBytesMax) return malformed("content exceeds the size limit");
   std::string content(content_bytes, '\0');
-  const size_t size = ZSTD_decompress(content.data(), content.size(), packed.data(), packed.size());
+  const size_t size =
+      ZSTD_decompress(content.data(), content.size(), compressed.data(), compressed.size());
   if (ZSTD_isError(size) || size != content_bytes) return malformed("decompression failed");
-  at_ += kFrameBytes + packed_bytes;
+  pos_ += kFrameBytes + compressed_bytes;
   return Frame{FrameKind(rest[0]), std::move(content)};
 }
 
-absl::Status FrameReader::malformed(std::string_view what) const {
+absl::Status FrameReader::malformed(std::string_view problem) const {
   return absl::DataLossError(absl::StrCat("recording is corrupt in the frame that starts at byte ",
-                                          frame_at_, ": ", std::string(what)));
+                                          frame_start_, ": ", std::string(problem)));
 }
 
 // Unsigned LEB128 varint.

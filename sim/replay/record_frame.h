@@ -13,7 +13,7 @@ namespace vordb::sim {
 
 enum class FrameKind : uint8_t { kRun = 1, kBlock = 2, kEnd = 3 };
 
-std::string record_head();
+std::string recording_header();
 std::string pack_frame(FrameKind kind, std::string_view content);
 
 // Iterates over the frames of a recording.
@@ -23,8 +23,8 @@ class FrameReader {
 
   // Returns InvalidArgument for wrong magic bytes or an unsupported format version, and DataLoss if
   // the header is truncated.
-  absl::Status read_head();
-  bool at_end() const { return at_ == bytes_.size(); }
+  absl::Status read_header();
+  bool at_end() const { return pos_ == bytes_.size(); }
   struct Frame {
     FrameKind kind;
     std::string content;
@@ -32,12 +32,12 @@ class FrameReader {
   // Returns DataLoss if the next frame is corrupt or truncated.
   absl::StatusOr<Frame> next();
   // Returns a DataLoss error for the frame that next() read last.
-  absl::Status malformed(std::string_view what) const;
+  absl::Status malformed(std::string_view problem) const;
 
  private:
   std::string_view bytes_;
-  size_t at_ = 0;
-  size_t frame_at_ = 0;
+  size_t pos_ = 0;
+  size_t frame_start_ = 0;
 };
 
 void append_number(std::string& out, uint64_t number);

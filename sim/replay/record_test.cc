@@ -16,7 +16,7 @@ constexpr Stream kStreams[] = {
     {StreamKind::kClient, 3}, {StreamKind::kWorld, 0}, {StreamKind::kLink, 4'000'000}};
 
 struct Written {
-  std::vector<Drawn> drawn;
+  std::vector<Draw> drawn;
   std::vector<size_t> ends;  // byte offset after each call of `out`
   std::string bytes;
 };
@@ -24,54 +24,55 @@ struct Written {
 // Writes a recording with `decisions` decisions in three streams, one mark, and an end frame.
 Written written(uint64_t decisions) {
   Written written;
-  RecordWriter writer({R"({"name": "x"})", UINT64_MAX}, [&](std::string_view frame) {
+  RecordingWriter writer({R"({"name": "x"})", UINT64_MAX}, [&](std::string_view frame) {
     written.bytes += frame;
     written.ends.push_back(written.bytes.size());
   });
   Chooser chooser(1);
   for (uint64_t number = 0; number < decisions; ++number) {
-    Drawn drawn{number, number / 3, kStreams[number % 3], Decision::kNodeRandom, 0, chooser.bits()};
+    Draw drawn{number, number / 3, kStreams[number % 3], Decision::kNodeRandom, 0, chooser.bits()};
     if (number % 3 != 0) {
       drawn.bound = 1 + chooser.below(1000);
       drawn.value = chooser.below(drawn.bound);
       drawn.decision = Decision::kOperatorDelay;
     }
     written.drawn.push_back(drawn);
-    writer.drawn(drawn);
+    writer.on_draw(drawn);
   }
   writer.mark({1000, {5, UINT64_MAX}});
   writer.finish({1234, decisions, {UINT64_MAX, 7}, RunOutcome::kUnderTested});
   return written;
 }
 
-std::string why_not(std::string_view bytes) {
-  const auto record = read_record(bytes);
-  return record.ok() ? "" : std::string(record.status().message());
+std::string read_error(std::string_view bytes) {
+  const auto recording = read_recording(bytes);
+  return recording.ok() ? "" : std::string(recording.status().message());
 }
 
-bool says(const std::string& text, const std::string& what) {
-  return text.find(what) != std::string::npos;
+bool contains(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
 }
 
 TEST_CASE("recording: round-trips through the writer and the reader") {
   for (const uint64_t decisions : {0, 1, 20, 100'000}) {
     const Written run = written(decisions);
-    const auto record = read_record(run.bytes);
-    REQUIRE_MESSAGE(record.ok(), record.status().ToString());
-    CHECK(record->run.scenario == R"({"name": "x"})");
-    CHECK(record->run.seed == UINT64_MAX);
-    CHECK(record->marks == std::vector<RecordedMark>{{1000, {5, UINT64_MAX}}});
-    CHECK(record->end == RecordedEnd{1234, decisions, {UINT64_MAX, 7}, RunOutcome::kUnderTested});
-    CHECK(record->script->whole);
+    const auto recording = read_recording(run.bytes);
+    REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
+    CHECK(recording->run.scenario == R"({"name": "x"})");
+    CHECK(recording->run.seed == UINT64_MAX);
+    CHECK(recording->marks == std::vector<RecordedMark>{{1000, {5, UINT64_MAX}}});
+    CHECK(recording->end ==
+          RecordedEnd{1234, decisions, {UINT64_MAX, 7}, RunOutcome::kUnderTested});
+    CHECK(recording->script->complete);
     uint64_t found = 0;
-    for (const auto& [stream, drawn] : record->script->streams) {
-      for (const Drawn& one : drawn) {
-        REQUIRE(one == run.drawn[size_t(one.number)]);
+    for (const auto& [stream, drawn] : recording->script->streams) {
+      for (const Draw& draw : drawn) {
+        REQUIRE(draw == run.drawn[size_t(draw.number)]);
         ++found;
       }
     }
     CHECK(found == decisions);
-    CHECK(write_record(*record) == run.bytes);
+    CHECK(write_recording(*recording) == run.bytes);
   }
 }
 
@@ -80,54 +81,54 @@ TEST_CASE("recording: truncation is rejected except at a frame boundary") {
   REQUIRE(run.ends.size() == 3);
   for (size_t size = 0; size < run.bytes.size(); ++size) {
     CAPTURE(size);
-    const std::string_view cut = std::string_view(run.bytes).substr(0, size);
+    const std::string_view truncated = std::string_view(run.bytes).substr(0, size);
     if (size == run.ends[0] || size == run.ends[1]) {
-      const auto record = read_record(cut);
-      REQUIRE(record.ok());
-      CHECK_FALSE(record->end.has_value());
-      CHECK_FALSE(record->script->whole);
-      CHECK(record->script->streams.size() == (size == run.ends[0] ? 0 : 3));
-      CHECK(write_record(*record) == cut);
+      const auto recording = read_recording(truncated);
+      REQUIRE(recording.ok());
+      CHECK_FALSE(recording->end.has_value());
+      CHECK_FALSE(recording->script->complete);
+      CHECK(recording->script->streams.size() == (size == run.ends[0] ? 0 : 3));
+      CHECK(write_recording(*recording) == truncated);
       continue;
     }
-    const std::string why = why_not(cut);
+    const std::string error = read_error(truncated);
     if (size < 8) {
-      CHECK_MESSAGE(says(why, "not a recording"), why);
+      CHECK_MESSAGE(contains(error, "not a recording"), error);
     } else {
-      CHECK_MESSAGE(says(why, "is truncated"), why);
-      if (size > 12) CHECK_MESSAGE(says(why, "at byte " + std::to_string(size)), why);
+      CHECK_MESSAGE(contains(error, "is truncated"), error);
+      if (size > 12) CHECK_MESSAGE(contains(error, "at byte " + std::to_string(size)), error);
     }
   }
 }
 
 TEST_CASE("recording: every single-bit flip is detected") {
   const Written run = written(20);
-  for (size_t at = 0; at < run.bytes.size(); ++at) {
+  for (size_t pos = 0; pos < run.bytes.size(); ++pos) {
     for (int bit = 0; bit < 8; ++bit) {
-      std::string damaged = run.bytes;
-      damaged[at] = char(uint8_t(damaged[at]) ^ (1u << bit));
-      const std::string why = why_not(damaged);
-      CAPTURE(at);
-      CAPTURE(why);
-      if (at < 8) {
-        CHECK(says(why, "not a recording"));
-      } else if (at < 12) {
-        CHECK(says(why, "unsupported recording format "));
+      std::string corrupt = run.bytes;
+      corrupt[pos] = char(uint8_t(corrupt[pos]) ^ (1u << bit));
+      const std::string error = read_error(corrupt);
+      CAPTURE(pos);
+      CAPTURE(error);
+      if (pos < 8) {
+        CHECK(contains(error, "not a recording"));
+      } else if (pos < 12) {
+        CHECK(contains(error, "unsupported recording format "));
       } else {
-        CHECK((says(why, "is corrupt in the frame that starts at byte ") ||
-               says(why, "is truncated at byte ")));
+        CHECK((contains(error, "is corrupt in the frame that starts at byte ") ||
+               contains(error, "is truncated at byte ")));
       }
     }
   }
 }
 
 TEST_CASE("recording: invalid content is rejected even if its checksums match") {
-  CHECK(says(why_not(""), "not a recording"));
-  CHECK(says(why_not("1 n0/0 boot life=0\n"), "not a recording"));
-  const std::string head = record_head();
-  CHECK(says(why_not(head), "is truncated before its first frame"));
+  CHECK(contains(read_error(""), "not a recording"));
+  CHECK(contains(read_error("1 n0/0 boot life=0\n"), "not a recording"));
+  const std::string header = recording_header();
+  CHECK(contains(read_error(header), "is truncated before its first frame"));
   const Written run = written(4);
-  const std::string begun = run.bytes.substr(0, run.ends[0]);
+  const std::string prefix = run.bytes.substr(0, run.ends[0]);
   const std::string end = run.bytes.substr(run.ends[1]);
   const auto content = [](std::vector<uint64_t> numbers) {
     std::string content;
@@ -135,29 +136,30 @@ TEST_CASE("recording: invalid content is rejected even if its checksums match") 
     return content;
   };
   const auto block = [&](std::vector<uint64_t> numbers) {
-    return why_not(begun + pack_frame(FrameKind::kBlock, content(std::move(numbers))));
+    return read_error(prefix + pack_frame(FrameKind::kBlock, content(std::move(numbers))));
   };
   // An empty block: no streams, no decisions, event 0, no marks.
   CHECK(block({0, 0, 0, 0}).empty());
-  CHECK(says(block({0, 0, 0}), "wrong content length"));
-  CHECK(says(block({0, 0, 0, 0, 0}), "wrong content length"));
-  CHECK(says(block({1, 999, 0, 0, 0, 0}), "invalid stream reference"));
-  CHECK(says(block({0, 1, 0, 0, 0, 0, 0, 0, 0}), "invalid stream reference"));
-  CHECK(says(block({1, 1, 0, 1, 0, 0, 9999, 0, 0, 0, 0}), "invalid decision reference"));
-  CHECK(says(block({1, 1, 0, 1, 0, 0, 3, 6, 6, 0, 0}), "decision 0 is not below its bound"));
+  CHECK(contains(block({0, 0, 0}), "wrong content length"));
+  CHECK(contains(block({0, 0, 0, 0, 0}), "wrong content length"));
+  CHECK(contains(block({1, 999, 0, 0, 0, 0}), "invalid stream reference"));
+  CHECK(contains(block({0, 1, 0, 0, 0, 0, 0, 0, 0}), "invalid stream reference"));
+  CHECK(contains(block({1, 1, 0, 1, 0, 0, 9999, 0, 0, 0, 0}), "invalid decision reference"));
+  CHECK(contains(block({1, 1, 0, 1, 0, 0, 3, 6, 6, 0, 0}), "decision 0 is not below its bound"));
   CHECK(block({1, 1, 0, 1, 0, 0, 3, 6, 5, 0, 0}).empty());
-  CHECK(says(why_not(begun + end), "decision count does not match"));
-  CHECK(says(why_not(run.bytes + end), "frame after the end frame"));
-  CHECK(says(why_not(begun + begun.substr(head.size())), "frames are out of order"));
-  CHECK(says(why_not(head + end), "frames are out of order"));
-  CHECK(says(why_not(begun + pack_frame(FrameKind(9), "")), "unknown frame kind"));
+  CHECK(contains(read_error(prefix + end), "decision count does not match"));
+  CHECK(contains(read_error(run.bytes + end), "frame after the end frame"));
+  CHECK(contains(read_error(prefix + prefix.substr(header.size())), "frames are out of order"));
+  CHECK(contains(read_error(header + end), "frames are out of order"));
+  CHECK(contains(read_error(prefix + pack_frame(FrameKind(9), "")), "unknown frame kind"));
 
   // A recording from a build with other stream kinds.
   std::string other;
   append_text(other, "{}");
   for (const uint64_t number : {1, 1}) append_number(other, number);
   append_text(other, "luck");
-  CHECK(says(why_not(head + pack_frame(FrameKind::kRun, other)), "unknown stream kind luck"));
+  CHECK(contains(read_error(header + pack_frame(FrameKind::kRun, other)),
+                 "unknown stream kind luck"));
 }
 
 TEST_CASE("recording: stream kinds and decisions are resolved by name, not by number") {
@@ -171,12 +173,12 @@ TEST_CASE("recording: stream kinds and decisions are resolved by name, not by nu
   append_text(run, "rots");
   std::string block;
   for (const uint64_t number : {1, 0, 7, 1, 40, 0, 1, 2, 1, 0, 0}) append_number(block, number);
-  const auto record = read_record(record_head() + pack_frame(FrameKind::kRun, run) +
-                                  pack_frame(FrameKind::kBlock, block));
-  REQUIRE_MESSAGE(record.ok(), record.status().ToString());
+  const auto recording = read_recording(recording_header() + pack_frame(FrameKind::kRun, run) +
+                                        pack_frame(FrameKind::kBlock, block));
+  REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
   const Stream disk{StreamKind::kDisk, 7};
-  CHECK(record->script->streams.at(disk) ==
-        std::vector<Drawn>{{0, 40, disk, Decision::kRots, 2, 1}});
+  CHECK(recording->script->streams.at(disk) ==
+        std::vector<Draw>{{0, 40, disk, Decision::kRots, 2, 1}});
 }
 
 }  // namespace

@@ -13,16 +13,16 @@ namespace vordb::sim {
 
 struct RecordedResult {
   RunResult result;
-  Record record;
+  Recording recording;
 };
 
 inline RecordedResult run_and_record(const Scenario& scenario, uint64_t seed) {
   std::string bytes;
   RunResult result =
       record_run(scenario, seed, nullptr, [&bytes](std::string_view frame) { bytes += frame; });
-  auto record = read_record(bytes);
-  REQUIRE_MESSAGE(record.ok(), record.status().ToString());
-  return {std::move(result), *std::move(record)};
+  auto recording = read_recording(bytes);
+  REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
+  return {std::move(result), *std::move(recording)};
 }
 
 }  // namespace vordb::sim

@@ -17,14 +17,14 @@ namespace vordb::sim {
 
 // Runs until the end or the first violation, and writes the recording to `out`.
 RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
-                     RecordWriter::Out out);
+                     RecordingWriter::Out out);
 
 class Replay {
  public:
   // `scenario` must be that of the recording. The optional `sink` receives the decisions, so that
   // the replay of an edited recording can itself be recorded. The optional `listener` receives the
   // trace from the start. All arguments must outlive the replay.
-  Replay(const Record& record, const Scenario& scenario, DecisionSink* sink = nullptr,
+  Replay(const Recording& recording, const Scenario& scenario, DecisionSink* sink = nullptr,
          TraceListener* listener = nullptr);
 
   // Handles one event. Returns false if the run has ended.
@@ -40,12 +40,12 @@ class Replay {
   Verdict verdict() const;
 
  private:
-  const Record& record_;
+  const Recording& recording_;
   std::unique_ptr<World> world_;
   size_t marks_ = 0;  // number of marks compared so far
   // The range of events in which the trace hash first differed.
-  std::optional<std::pair<uint64_t, uint64_t>> differs_;
-  bool over_ = false;
+  std::optional<std::pair<uint64_t, uint64_t>> mismatch_;
+  bool ended_ = false;
 };
 
 }  // namespace vordb::sim

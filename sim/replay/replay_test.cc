@@ -21,10 +21,10 @@ struct Recorded {
   std::string bytes;
   std::vector<size_t> ends;  // byte offset after each frame
 
-  Record record() const {
-    auto record = read_record(bytes);
-    REQUIRE_MESSAGE(record.ok(), record.status().ToString());
-    return *std::move(record);
+  Recording recording() const {
+    auto recording = read_recording(bytes);
+    REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
+    return *std::move(recording);
   }
 };
 
@@ -40,36 +40,36 @@ Recorded recorded(const std::string& name, uint64_t seed) {
 struct Replayed {
   RunResult result;
   Replay::Verdict verdict;
-  std::optional<Parting> parting;
+  std::optional<Divergence> divergence;
   std::string bytes;  // the recording of the replay itself
 };
 
-Replayed replayed(const Record& record) {
-  const auto scenario = parse_scenario(record.run.scenario);
+Replayed replayed(const Recording& recording) {
+  const auto scenario = parse_scenario(recording.run.scenario);
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
   Replayed run;
-  RecordWriter writer(record.run, [&run](std::string_view frame) { run.bytes += frame; });
-  Replay replay(record, *scenario, &writer);
+  RecordingWriter writer(recording.run, [&run](std::string_view frame) { run.bytes += frame; });
+  Replay replay(recording, *scenario, &writer);
   while (replay.advance()) {
   }
   run.result = replay.result();
   run.verdict = replay.verdict();
-  run.parting = replay.world().decisions().parting();
+  run.divergence = replay.world().decisions().divergence();
   writer.flush();
   return run;
 }
 
 // Returns the `nth` decision of this kind, counted from 0 in the order in which they were made.
-Drawn& find(Record& record, Decision decision, size_t nth) {
-  std::vector<Drawn*> found;
-  for (auto& [stream, drawn] : record.script->streams) {
-    for (Drawn& one : drawn) {
-      if (one.decision == decision) found.push_back(&one);
+Draw& find(Recording& recording, Decision decision, size_t nth) {
+  std::vector<Draw*> found;
+  for (auto& [stream, drawn] : recording.script->streams) {
+    for (Draw& draw : drawn) {
+      if (draw.decision == decision) found.push_back(&draw);
     }
   }
   REQUIRE(found.size() > nth);
   std::sort(found.begin(), found.end(),
-            [](const Drawn* one, const Drawn* other) { return one->number < other->number; });
+            [](const Draw* draw, const Draw* other) { return draw->number < other->number; });
   return *found[nth];
 }
 
@@ -78,22 +78,22 @@ void check_replay(const std::string& name, uint64_t seed) {
   CAPTURE(seed);
   const Recorded run = recorded(name, seed);
   World plain(run.scenario, seed);
-  const RunResult straight = plain.run();
-  CHECK(run.result.hash == straight.hash);
-  Record record = run.record();
-  REQUIRE(record.end.has_value());
-  CHECK(*record.end ==
-        RecordedEnd{straight.events, straight.draws, straight.hash, straight.outcome});
-  CHECK(record.marks.size() == straight.events / kMarkEvery);
-  CHECK(parse_scenario(record.run.scenario)->text == run.scenario.text);
+  const RunResult expected = plain.run();
+  CHECK(run.result.hash == expected.hash);
+  Recording recording = run.recording();
+  REQUIRE(recording.end.has_value());
+  CHECK(*recording.end ==
+        RecordedEnd{expected.events, expected.draws, expected.hash, expected.outcome});
+  CHECK(recording.marks.size() == expected.events / kMarkInterval);
+  CHECK(parse_scenario(recording.run.scenario)->text == run.scenario.text);
 
-  const Replayed again = replayed(record);
-  CHECK(again.result.hash == straight.hash);
+  const Replayed again = replayed(recording);
+  CHECK(again.result.hash == expected.hash);
   CHECK(again.verdict.same);
   CHECK_MESSAGE(again.verdict.text == "identical to the recording", again.verdict.text);
   // All randomness comes from the recording, so changing the seed has no effect.
-  ++record.run.seed;
-  CHECK(replayed(record).result.hash == straight.hash);
+  ++recording.run.seed;
+  CHECK(replayed(recording).result.hash == expected.hash);
 }
 
 }  // namespace
@@ -117,9 +117,9 @@ TEST_CASE("replay: an incomplete recording is replayed and then continued from i
   const Recorded run = recorded("everything", 3);
   REQUIRE(run.ends.size() > 3);
   for (size_t frames = 0; frames + 1 < run.ends.size(); ++frames) {
-    const auto record = read_record(std::string_view(run.bytes).substr(0, run.ends[frames]));
-    REQUIRE_MESSAGE(record.ok(), record.status().ToString());
-    const Replayed again = replayed(*record);
+    const auto recording = read_recording(std::string_view(run.bytes).substr(0, run.ends[frames]));
+    REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
+    const Replayed again = replayed(*recording);
     CHECK(again.result.hash == run.result.hash);
     CHECK(again.verdict.same);
     CHECK(again.verdict.text.find("its run was interrupted") != std::string::npos);
@@ -128,8 +128,8 @@ TEST_CASE("replay: an incomplete recording is replayed and then continued from i
 
 TEST_CASE("replay: a copy of a replaying world continues the replay") {
   const Recorded run = recorded("everything", 4);
-  const Record record = run.record();
-  Replay replay(record, run.scenario);
+  const Recording recording = run.recording();
+  Replay replay(recording, run.scenario);
   while (replay.world().events() < run.result.events / 2) REQUIRE(replay.advance());
   World copy(replay.world());
   World other(replay.world());
@@ -151,49 +151,49 @@ TEST_CASE("replay: a diverging decision is reported with its number and event") 
   for (const auto& one : cases) {
     const std::string name = to_string(one.first);
     CAPTURE(name);
-    Record record = run.record();
+    Recording recording = run.recording();
     // Simulate a code change that alters the bound of a decision.
-    Drawn& changed = find(record, one.first, one.second);
-    const Drawn was = changed;
-    changed.bound = was.bound + 1;
-    const Replayed again = replayed(record);
+    Draw& changed = find(recording, one.first, one.second);
+    const Draw original = changed;
+    changed.bound = original.bound + 1;
+    const Replayed again = replayed(recording);
     CHECK_FALSE(again.verdict.same);
-    REQUIRE(again.parting.has_value());
-    CHECK(again.parting->asked.event == was.event);
-    CHECK(again.parting->asked.number == was.number);
-    CHECK(again.parting->asked.stream == was.stream);
-    CHECK(again.parting->asked.bound == was.bound);
-    CHECK(again.parting->recorded == changed);
-    const std::string place = "diverges from the recording at decision " +
-                              std::to_string(was.number) + " (" + text_of(was.stream) + ", event " +
-                              std::to_string(was.event) + ")";
-    CHECK_MESSAGE(again.verdict.text.find(place) == 0, again.verdict.text);
+    REQUIRE(again.divergence.has_value());
+    CHECK(again.divergence->actual.event == original.event);
+    CHECK(again.divergence->actual.number == original.number);
+    CHECK(again.divergence->actual.stream == original.stream);
+    CHECK(again.divergence->actual.bound == original.bound);
+    CHECK(again.divergence->recorded == changed);
+    const std::string location = "diverges from the recording at decision " +
+                                 std::to_string(original.number) + " (" + text_of(original.stream) +
+                                 ", event " + std::to_string(original.event) + ")";
+    CHECK_MESSAGE(again.verdict.text.find(location) == 0, again.verdict.text);
   }
 }
 
 TEST_CASE("replay: a trace mismatch with equal decisions is reported with its event range") {
   const Recorded run = recorded("one-node-crashes", 6);
-  Record record = run.record();
-  REQUIRE(record.marks.size() > 4);
-  record.marks[3].hash.low ^= 1;
-  const Replayed again = replayed(record);
+  Recording recording = run.recording();
+  REQUIRE(recording.marks.size() > 4);
+  recording.marks[3].hash.low ^= 1;
+  const Replayed again = replayed(recording);
   CHECK_FALSE(again.verdict.same);
   CHECK(again.verdict.text ==
         "all decisions match, but the trace first differs between events 3000 and 4000");
-  record.marks.clear();
-  record.end->hash.low ^= 1;
-  CHECK(replayed(record).verdict.text.find("the run ends differently") != std::string::npos);
+  recording.marks.clear();
+  recording.end->hash.low ^= 1;
+  CHECK(replayed(recording).verdict.text.find("the run ends differently") != std::string::npos);
 }
 
 TEST_CASE("replay: an edited recording replays deterministically") {
   for (const char* name : {"one-node-crashes", "everything"}) {
     CAPTURE(name);
     const Recorded run = recorded(name, 7);
-    Record record = run.record();
-    Drawn& changed = find(record, Decision::kThinkTime, 100);
+    Recording recording = run.recording();
+    Draw& changed = find(recording, Decision::kThinkTime, 100);
     changed.value = (changed.value + changed.bound / 2) % changed.bound;
     const uint64_t event = changed.event;
-    const auto edited = read_record(write_record(record));
+    const auto edited = read_recording(write_recording(recording));
     REQUIRE_MESSAGE(edited.ok(), edited.status().ToString());
     const Replayed first = replayed(*edited);
     const Replayed second = replayed(*edited);
@@ -201,25 +201,25 @@ TEST_CASE("replay: an edited recording replays deterministically") {
     CHECK(first.result.hash == second.result.hash);
     CHECK(first.verdict.text == second.verdict.text);
     CHECK_FALSE(first.verdict.same);
-    if (first.parting) CHECK(first.parting->asked.event >= event);
+    if (first.divergence) CHECK(first.divergence->actual.event >= event);
     // The replay is a valid run, and its own recording reproduces it.
-    const auto own = read_record(first.bytes);
+    const auto own = read_recording(first.bytes);
     REQUIRE_MESSAGE(own.ok(), own.status().ToString());
     CHECK(replayed(*own).result.hash == first.result.hash);
   }
 }
 
 // Checks that the streams of `kinds` are unchanged, except for the stream of `removed`.
-void check_the_rest(const Record& record, const Replayed& changed, const Drawn& left_out,
-                    const std::vector<StreamKind>& kinds) {
-  const auto own = read_record(changed.bytes);
+void check_other_streams(const Recording& recording, const Replayed& changed, const Draw& removed,
+                         const std::vector<StreamKind>& kinds) {
+  const auto own = read_recording(changed.bytes);
   REQUIRE(own.ok());
   uint64_t compared = 0;
   for (const auto& [stream, drawn] : own->script->streams) {
-    if (stream == left_out.stream) continue;
+    if (stream == removed.stream) continue;
     if (std::find(kinds.begin(), kinds.end(), stream.kind) == kinds.end()) continue;
-    const auto before = record.script->streams.find(stream);
-    REQUIRE(before != record.script->streams.end());
+    const auto before = recording.script->streams.find(stream);
+    REQUIRE(before != recording.script->streams.end());
     for (size_t i = 0; i < drawn.size() && i < before->second.size(); ++i) {
       CHECK(drawn[i].decision == before->second[i].decision);
       CHECK(drawn[i].value == before->second[i].value);
@@ -233,19 +233,21 @@ TEST_CASE("replay: removing a call or fault does not change the decisions of oth
   for (const char* name : {"one-node-crashes", "everything"}) {
     CAPTURE(name);
     const Recorded run = recorded(name, 8);
-    Record record = run.record();
-    Drawn& call = find(record, Decision::kAsks, 20);
+    Recording recording = run.recording();
+    Draw& call = find(recording, Decision::kSendsRequest, 20);
     call.value = 0;
-    const Replayed without_call = replayed(record);
+    const Replayed without_call = replayed(recording);
     CHECK(without_call.result.hash != run.result.hash);
-    check_the_rest(run.record(), without_call, call, {StreamKind::kCalls, StreamKind::kFault});
+    check_other_streams(run.recording(), without_call, call,
+                        {StreamKind::kCalls, StreamKind::kFault});
 
-    record = run.record();
-    Drawn& fault = find(record, Decision::kStrikes, 0);
+    recording = run.recording();
+    Draw& fault = find(recording, Decision::kFires, 0);
     fault.value = 0;
-    const Replayed without_fault = replayed(record);
+    const Replayed without_fault = replayed(recording);
     CHECK(without_fault.result.hash != run.result.hash);
-    check_the_rest(run.record(), without_fault, fault, {StreamKind::kCalls, StreamKind::kFault});
+    check_other_streams(run.recording(), without_fault, fault,
+                        {StreamKind::kCalls, StreamKind::kFault});
   }
 }
 

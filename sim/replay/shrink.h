@@ -22,16 +22,16 @@ struct ShrinkOptions {
   // Returns whether a result has the failure to preserve.
   std::function<bool(const RunResult&)> fails;
   // Returns false once the time budget is exhausted.
-  std::function<bool()> go_on;
+  std::function<bool()> has_time;
   // Optional. Starts `body` concurrently and in isolation, and returns a function that waits for
   // its result, which is false if `body` aborts. Destroying that function cancels `body`.
-  std::function<std::function<bool()>(const std::function<bool()>& body)> apart;
-  size_t at_once = 1;  // number of candidates started together
+  std::function<std::function<bool()>(const std::function<bool()>& body)> start_isolated;
+  size_t parallelism = 1;  // number of candidates started together
   // Optional. Called at the start of each stage and for each candidate run.
-  std::function<void(const char* part, const ShrinkSize& size, uint64_t runs)> progress;
+  std::function<void(const char* stage, const ShrinkSize& size, uint64_t runs)> progress;
 };
 
-struct Shrunk {
+struct ShrinkResult {
   Attempt attempt;
   uint64_t runs = 0;
   // Whether shrinking finished. If so, removing any single fault or call loses the failure or makes
@@ -40,20 +40,20 @@ struct Shrunk {
 };
 
 // `first` must satisfy `options.fails`.
-Shrunk shrink(Attempt first, const ShrinkOptions& options);
+ShrinkResult shrink(Attempt first, const ShrinkOptions& options);
 
 class Shrinker {
  public:
   Shrinker(Attempt first, const ShrinkOptions& options);
 
   // Each of these returns false if time ran out. run_all() also returns false at the round limit.
-  bool all();
-  bool look_in_smaller_worlds(bool without_faults);
-  bool leave_out_faults();
-  bool leave_out_calls();
+  bool run_all();
+  bool try_smaller_scenarios(bool without_faults);
+  bool remove_faults();
+  bool remove_calls();
 
   // Returns whether the best run still fails without `faults`. Does not replace the best run.
-  bool fails_without(std::span<const Place> faults);
+  bool fails_without(std::span<const DecisionRef> faults);
 
   const Attempt& best() const { return best_; }
   Attempt take() { return std::move(best_); }
@@ -66,51 +66,51 @@ class Shrinker {
   using MaybeCandidate = std::optional<Candidate>;
   using Without = std::function<MaybeCandidate(size_t, size_t)>;
 
-  bool round();
-  bool take_from(const Scenario& world, uint64_t seeds, const Measure& measure);
-  bool leave_out_kinds();
-  bool leave_out_groups(const std::function<uint64_t(const Place&)>& group_of);
-  bool leave_out_calls_by_time(size_t parts);
-  bool leave_out_machines();
-  bool leave_out_clients();
-  bool leave_out_buckets();
-  bool make_shorter();
-  bool make_plain();
-  bool leave_out_time();
-  bool lessen_waits();
+  bool run_round();
+  bool try_seeds(const Scenario& scenario, uint64_t seeds, const Measure& measure);
+  bool remove_fault_kinds();
+  bool remove_call_groups(const std::function<uint64_t(const DecisionRef&)>& group_of);
+  bool remove_calls_by_time(size_t parts);
+  bool remove_machines();
+  bool remove_clients();
+  bool remove_buckets();
+  bool reduce_settings();
+  bool simplify_values();
+  bool remove_time();
+  bool reduce_waits();
 
-  void begin(const char* part);
+  void begin_stage(const char* stage);
   // Accepts the first candidate that still fails, is smaller by `measure`, and has no more faults,
   // calls or machines. Returns its index, or candidates.size() if there is none. With
   // `start_isolated`, all candidates run concurrently.
-  size_t take_one_of(std::span<const MaybeCandidate> candidates, const Measure& measure);
+  size_t accept_one_of(std::span<const MaybeCandidate> candidates, const Measure& measure);
   // Like accept_one_of(), but generates `count` candidates in batches. Returns `count` if none is
   // accepted or time runs out.
-  size_t take_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
-                    const Measure& measure);
-  bool take_if_smaller(const MaybeCandidate& candidate, const Measure& measure);
+  size_t accept_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
+                      const Measure& measure);
+  bool accept_if_smaller(const MaybeCandidate& candidate, const Measure& measure);
   // Applies delta debugging to a list. `without(begin, end)` builds the candidate that lacks
   // [begin, end).
-  bool leave_out(const std::function<size_t()>& count, const Without& without,
-                 const Measure& measure, size_t least = 1);
+  bool minimize_list(const std::function<size_t()>& count, const Without& without,
+                     const Measure& measure, size_t min_chunk = 1);
   bool is_smaller(const Attempt& attempt, const Measure& measure) const;
   // These build a variant of the best run with different decisions or settings.
   Candidate with_script(std::shared_ptr<Script> script) const;
-  Candidate without_faults(std::span<const Place> faults) const;
+  Candidate without_faults(std::span<const DecisionRef> faults) const;
   MaybeCandidate with_settings(const Overrides& overrides,
                                std::shared_ptr<Script> script = nullptr) const;
   // Divides the values of `decisions` by `divisor` (0 sets them to zero), in chunks no smaller than
   // 1/`parts` of the list.
-  bool lessen(std::span<const Decision> decisions, uint64_t divisor, size_t parts);
-  uint64_t events_max() const { return events_least_ + events_least_ / 8 + 200; }
+  bool reduce_values(std::span<const Decision> decisions, uint64_t divisor, size_t parts);
+  uint64_t events_max() const { return events_min_ + events_min_ / 8 + 200; }
 
   const ShrinkOptions& options_;
   Attempt best_;
   ShrinkSize size_;
-  uint64_t events_least_;
+  uint64_t events_min_;
   uint64_t runs_ = 0;
   bool changed_ = false;
-  const char* part_ = "";
+  const char* stage_ = "";
 };
 
 }  // namespace vordb::sim

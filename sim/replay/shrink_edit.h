@@ -20,30 +20,30 @@ std::vector<std::string> fault_settings_of(const Scenario& scenario);
 
 // Each nonzero decision of these kinds is a fault that can be removed.
 inline constexpr Decision kFaultDecisions[] = {
-    Decision::kStrikes,   Decision::kLose,    Decision::kBreak,
-    Decision::kDouble,    Decision::kReorder, Decision::kWriteFails,
+    Decision::kFires,     Decision::kLose,    Decision::kBreak,
+    Decision::kDuplicate, Decision::kReorder, Decision::kWriteFails,
     Decision::kReadFails, Decision::kRots,    Decision::kDiskStalls};
 // Each nonzero decision of these kinds is a client call.
-inline constexpr Decision kCallDecisions[] = {Decision::kAsks, Decision::kSendsBehind};
+inline constexpr Decision kCallDecisions[] = {Decision::kSendsRequest, Decision::kPipelines};
 
 // Returns the nonzero decisions of the given kinds, grouped by stream. The final idle period of a
 // client that makes no more calls is excluded.
-std::vector<Place> places_of(const Script& script, std::span<const Decision> decisions);
+std::vector<DecisionRef> find_decisions(const Script& script, std::span<const Decision> decisions);
 // Sorts `refs` in the order in which the decisions were made.
-void sort_by_time(const Script& script, std::vector<Place>& places);
+void sort_by_time(const Script& script, std::vector<DecisionRef>& refs);
 uint64_t sum_of(const Script& script, std::span<const Decision> decisions);
 
 // Returns an id that is equal for calls with the same bucket and key. `call` must refer to one of
 // kCallDecisions.
-uint64_t topic_of(const Script& script, const Place& call);
+uint64_t key_id_of(const Script& script, const DecisionRef& call);
 
 // Returns an unedited copy.
-std::shared_ptr<Script> loose(const Script& script);
+std::shared_ptr<Script> loose_copy(const Script& script);
 // Replaces each referenced value with `transform(value)`.
-std::shared_ptr<Script> changed(const Script& script, std::span<const Place> places,
-                                const std::function<uint64_t(uint64_t)>& to);
+std::shared_ptr<Script> with_values(const Script& script, std::span<const DecisionRef> refs,
+                                    const std::function<uint64_t(uint64_t)>& transform);
 // Removes `calls`, which refer to kCallDecisions. The client's other calls keep their start times.
-std::shared_ptr<Script> without_calls(const Script& script, std::span<const Place> calls);
+std::shared_ptr<Script> without_calls(const Script& script, std::span<const DecisionRef> calls);
 // Removes the interval from `begin_us` to `end_us`, shortening the waits that span it.
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us);
 // Renumbers the link streams, whose indices depend on the number of machines.

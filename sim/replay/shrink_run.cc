@@ -12,7 +12,7 @@ namespace {
 class ScriptRecorder : public DecisionSink {
  public:
   explicit ScriptRecorder(Script& script) : script_(script) {}
-  void drawn(const Drawn& drawn) override { script_.streams[drawn.stream].push_back(drawn); }
+  void on_draw(const Draw& drawn) override { script_.streams[drawn.stream].push_back(drawn); }
 
  private:
   Script& script_;
@@ -22,21 +22,21 @@ class ScriptRecorder : public DecisionSink {
 
 Attempt run_candidate(const Candidate& candidate, uint64_t events_max) {
   Attempt attempt{candidate.scenario, {}, {}};
-  attempt.record.run = {candidate.scenario.text, candidate.seed};
-  ScriptRecorder recorder(*attempt.record.script);
+  attempt.recording.run = {candidate.scenario.text, candidate.seed};
+  ScriptRecorder recorder(*attempt.recording.script);
   Chooser chooser(candidate.seed);
   chooser.follow(candidate.script);
   chooser.record_to(&recorder);
   World world(candidate.scenario, std::move(chooser));
   world.start();
   while (world.events() < events_max && world.advance()) {
-    if (world.events() % kMarkEvery == 0)
-      attempt.record.marks.push_back({world.events(), world.trace_hash()});
+    if (world.events() % kMarkInterval == 0)
+      attempt.recording.marks.push_back({world.events(), world.trace_hash()});
   }
   attempt.result = world.result();
   attempt.result.seed = candidate.seed;
   const RunResult& result = attempt.result;
-  attempt.record.end = {result.events, result.draws, result.hash, result.outcome};
+  attempt.recording.end = {result.events, result.draws, result.hash, result.outcome};
   return attempt;
 }
 
@@ -44,8 +44,8 @@ ShrinkSize size_of(const Attempt& attempt) {
   ShrinkSize size;
   size.events = attempt.result.events;
   size.decisions = attempt.result.draws;
-  size.faults = places_of(attempt.script(), kFaultDecisions).size();
-  size.operations = places_of(attempt.script(), kCallDecisions).size();
+  size.faults = find_decisions(attempt.script(), kFaultDecisions).size();
+  size.operations = find_decisions(attempt.script(), kCallDecisions).size();
   size.machines = attempt.result.nodes;
   size.clients = attempt.scenario.workload.clients;
   return size;

@@ -22,9 +22,9 @@ struct Candidate {
 // The result of running a candidate, with a recording that replays it exactly.
 struct Attempt {
   Scenario scenario;
-  Record record;
+  Recording recording;
   RunResult result;
-  const Script& script() const { return *record.script; }
+  const Script& script() const { return *recording.script; }
 };
 
 // The quantities that shrinking reduces.
@@ -42,10 +42,10 @@ ShrinkSize size_of(const Attempt& attempt);
 Attempt run_candidate(const Candidate& candidate, uint64_t events_max);
 
 // A reference to one decision of a script.
-struct Place {
+struct DecisionRef {
   Stream stream;
-  size_t at = 0;
-  auto operator<=>(const Place&) const = default;
+  size_t index = 0;
+  auto operator<=>(const DecisionRef&) const = default;
 };
 
 }  // namespace vordb::sim

@@ -19,11 +19,11 @@ namespace {
 using Overrides = std::vector<std::pair<std::string, std::string>>;
 
 Attempt recorded(const Scenario& scenario, uint64_t seed) {
-  const Record record = run_and_record(scenario, seed).record;
-  Attempt attempt = run_candidate({scenario, seed, record.script}, UINT64_MAX);
-  CHECK(attempt.record.end == record.end);
-  CHECK(attempt.record.marks == record.marks);
-  CHECK(attempt.record.end->draws == record.end->draws);
+  const Recording recording = run_and_record(scenario, seed).recording;
+  Attempt attempt = run_candidate({scenario, seed, recording.script}, UINT64_MAX);
+  CHECK(attempt.recording.end == recording.end);
+  CHECK(attempt.recording.marks == recording.marks);
+  CHECK(attempt.recording.end->draws == recording.end->draws);
   return attempt;
 }
 
@@ -33,12 +33,12 @@ bool violates(const RunResult& result, Property property) {
 
 // Returns the first run that violates `property` with at least the given numbers of faults and
 // events.
-Attempt failing(const Scenario& scenario, Property property, uint64_t faults_least = 0,
-                uint64_t events_least = 0) {
+Attempt failing(const Scenario& scenario, Property property, uint64_t faults_min = 0,
+                uint64_t events_min = 0) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
     Attempt attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
-    if (violates(attempt.result, property) && size_of(attempt).faults >= faults_least &&
-        size_of(attempt).events >= events_least)
+    if (violates(attempt.result, property) && size_of(attempt).faults >= faults_min &&
+        size_of(attempt).events >= events_min)
       return recorded(scenario, seed);
   }
   FAIL("no seed fails");
@@ -48,31 +48,31 @@ Attempt failing(const Scenario& scenario, Property property, uint64_t faults_lea
 ShrinkOptions options_for(Property property) {
   ShrinkOptions options;
   options.fails = [property](const RunResult& result) { return violates(result, property); };
-  options.go_on = [] { return true; };
+  options.has_time = [] { return true; };
   return options;
 }
 
 // Checks that the recording of `attempt` replays exactly and violates `property`.
 void check_replay(const Attempt& attempt, Property property) {
-  const auto record = read_record(write_record(attempt.record));
-  REQUIRE_MESSAGE(record.ok(), record.status().ToString());
-  const auto scenario = parse_scenario(record->run.scenario);
+  const auto recording = read_recording(write_recording(attempt.recording));
+  REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
+  const auto scenario = parse_scenario(recording->run.scenario);
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
-  Replay replay(*record, *scenario);
+  Replay replay(*recording, *scenario);
   while (replay.advance()) {
   }
   CHECK(violates(replay.result(), property));
   CHECK_MESSAGE(replay.verdict().text == "identical to the recording", replay.verdict().text);
 }
 
-void check_no_single_fault(const Attempt& attempt, const ShrinkOptions& options) {
+void check_faults_are_minimal(const Attempt& attempt, const ShrinkOptions& options) {
   Shrinker shrinker(attempt, options);
-  for (const Place& fault : places_of(attempt.script(), kFaultDecisions))
+  for (const DecisionRef& fault : find_decisions(attempt.script(), kFaultDecisions))
     CHECK_FALSE(shrinker.fails_without(std::span(&fault, 1)));
 }
 
 // The client timeout is shorter than a partition, so the failure needs one fault and one call.
-Scenario impatient() {
+Scenario short_timeout_scenario() {
   return load_scenario(
       "partitions",
       {{"/duration_ms", "2500"}, {"/clients/count", "6"}, {"/clients/patience_ms", "700"}});
@@ -81,12 +81,12 @@ Scenario impatient() {
 }  // namespace
 
 TEST_CASE("shrink: a failing run becomes ten times smaller and still fails") {
-  constexpr Property kProperty = Property::kAnsweredInTime;
-  const Attempt first = failing(impatient(), kProperty, 40, 30'000);
+  constexpr Property kProperty = Property::kRespondsInTime;
+  const Attempt first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
   const ShrinkSize before = size_of(first);
   REQUIRE(before.operations > 100);
   const ShrinkOptions options = options_for(kProperty);
-  const Shrunk shrunk = shrink(first, options);
+  const ShrinkResult shrunk = shrink(first, options);
   const ShrinkSize after = size_of(shrunk.attempt);
   CHECK(shrunk.minimal);
   CHECK(violates(shrunk.attempt.result, kProperty));
@@ -97,21 +97,21 @@ TEST_CASE("shrink: a failing run becomes ten times smaller and still fails") {
   CHECK(after.operations * 10 <= before.operations);
   CHECK(after.events * 10 <= before.events);
   check_replay(shrunk.attempt, kProperty);
-  check_no_single_fault(shrunk.attempt, options);
+  check_faults_are_minimal(shrunk.attempt, options);
   MESSAGE("events ", before.events, " -> ", after.events, ", decisions ", before.decisions, " -> ",
           after.decisions, ", faults ", before.faults, " -> ", after.faults, ", calls ",
           before.operations, " -> ", after.operations, ", runs ", shrunk.runs);
 }
 
 TEST_CASE("shrink: faults are removed until each remaining one is required") {
-  constexpr Property kProperty = Property::kAnsweredInTime;
-  const Attempt first = failing(impatient(), kProperty, 20);
+  constexpr Property kProperty = Property::kRespondsInTime;
+  const Attempt first = failing(short_timeout_scenario(), kProperty, 20);
   const ShrinkOptions options = options_for(kProperty);
   Shrinker shrinker(first, options);
-  CHECK(shrinker.leave_out_faults());
+  CHECK(shrinker.remove_faults());
   CHECK(size_of(shrinker.best()).faults >= 1);
   CHECK(size_of(shrinker.best()).faults * 4 <= size_of(first).faults);
-  check_no_single_fault(shrinker.best(), options);
+  check_faults_are_minimal(shrinker.best(), options);
   check_replay(shrinker.best(), kProperty);
 }
 
@@ -121,7 +121,7 @@ TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") 
                                                                {"/clients/count", "3"},
                                                                {"/canary", "true"}});
   const Attempt first = failing(scenario, Property::kCanary);
-  const Shrunk shrunk = shrink(first, options_for(Property::kCanary));
+  const ShrinkResult shrunk = shrink(first, options_for(Property::kCanary));
   const ShrinkSize after = size_of(shrunk.attempt);
   CHECK(shrunk.minimal);
   CHECK(after.faults == 0);
@@ -132,15 +132,15 @@ TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") 
 }
 
 TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
-  constexpr Property kProperty = Property::kAnsweredInTime;
+  constexpr Property kProperty = Property::kRespondsInTime;
   // A round trip to another node exceeds this timeout.
   const Attempt first = failing(
       load_scenario("partitions", {{"/duration_ms", "4000"}, {"/clients/patience_ms", "1"}}),
       kProperty);
   Shrinker shrinker(first, options_for(kProperty));
-  CHECK(shrinker.look_in_smaller_worlds(true));
+  CHECK(shrinker.try_smaller_scenarios(true));
   const Attempt& best = shrinker.best();
-  REQUIRE(best.record.run.seed != first.record.run.seed);
+  REQUIRE(best.recording.run.seed != first.recording.run.seed);
   CHECK(best.result.nodes < first.result.nodes);
   CHECK(best.result.events < first.result.events);
   CHECK(size_of(best).faults == 0);
@@ -149,38 +149,38 @@ TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
 
 TEST_CASE("shrink: all calls on one key can be removed together") {
   const Attempt first = recorded(short_scenario("one-node-crashes"), 3);
-  const auto calls_about = [](const Attempt& attempt) {
-    std::map<uint64_t, std::vector<Place>> calls;
-    for (const Place& call : places_of(attempt.script(), kCallDecisions))
-      calls[topic_of(attempt.script(), call)].push_back(call);
+  const auto calls_by_key = [](const Attempt& attempt) {
+    std::map<uint64_t, std::vector<DecisionRef>> calls;
+    for (const DecisionRef& call : find_decisions(attempt.script(), kCallDecisions))
+      calls[key_id_of(attempt.script(), call)].push_back(call);
     return calls;
   };
-  const auto before = calls_about(first);
+  const auto before = calls_by_key(first);
   REQUIRE(before.size() > 2);
-  const auto& [topic, gone] = *before.begin();
-  REQUIRE(gone.size() < size_of(first).operations);
-  const auto script = without_calls(first.script(), gone);
+  const auto& [key_id, removed] = *before.begin();
+  REQUIRE(removed.size() < size_of(first).operations);
+  const auto script = without_calls(first.script(), removed);
   const Attempt fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
   CHECK(size_of(fewer).operations > 0);
-  CHECK_FALSE(calls_about(fewer).contains(topic));
+  CHECK_FALSE(calls_by_key(fewer).contains(key_id));
 }
 
 TEST_CASE("shrink: returns a valid, non-minimal result when time runs out") {
-  const Attempt first = failing(impatient(), Property::kAnsweredInTime);
-  ShrinkOptions options = options_for(Property::kAnsweredInTime);
+  const Attempt first = failing(short_timeout_scenario(), Property::kRespondsInTime);
+  ShrinkOptions options = options_for(Property::kRespondsInTime);
   uint64_t runs_max = 0;
   uint64_t runs = 0;
   options.progress = [&](const char*, const ShrinkSize&, uint64_t so_far) { runs = so_far; };
-  options.go_on = [&] { return runs < runs_max; };
+  options.has_time = [&] { return runs < runs_max; };
   uint64_t calls = size_of(first).operations;
   for (runs_max = 0; runs_max < 20; runs_max += 6) {
     runs = 0;
-    const Shrunk shrunk = shrink(first, options);
+    const ShrinkResult shrunk = shrink(first, options);
     CHECK_FALSE(shrunk.minimal);
     CHECK(shrunk.runs == runs_max);
     CHECK(size_of(shrunk.attempt).operations <= calls);
     calls = size_of(shrunk.attempt).operations;
-    check_replay(shrunk.attempt, Property::kAnsweredInTime);
+    check_replay(shrunk.attempt, Property::kRespondsInTime);
   }
 }
 
@@ -194,28 +194,28 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
     none.emplace_back(std::string("/faults/") + to_string(FaultKind(kind)) + "_every_ms", "0");
   none.erase(none.begin() + int(FaultKind::kAimedCrash));
   none.emplace_back("/faults/aimed_per_million", "0");
-  const auto calm = parse_scenario(scenario.text, none);
-  REQUIRE_MESSAGE(calm.ok(), calm.status().ToString());
-  const Attempt first = recorded(*calm, 3);
+  const auto fault_free = parse_scenario(scenario.text, none);
+  REQUIRE_MESSAGE(fault_free.ok(), fault_free.status().ToString());
+  const Attempt first = recorded(*fault_free, 3);
   const Stream stream{StreamKind::kCalls, 1};
-  const auto asked_at_us = [&stream](const Attempt& attempt) {
-    std::vector<std::pair<uint64_t, Place>> asked;
-    const std::vector<Drawn>& drawn = attempt.script().streams.at(stream);
-    for (size_t at = 0; at < drawn.size(); ++at) {
-      if (drawn[at].decision == Decision::kAsks && drawn[at].value == 1)
-        asked.push_back({drawn[at].time_us, {stream, at}});
+  const auto call_times = [&stream](const Attempt& attempt) {
+    std::vector<std::pair<uint64_t, DecisionRef>> calls_made;
+    const std::vector<Draw>& drawn = attempt.script().streams.at(stream);
+    for (size_t pos = 0; pos < drawn.size(); ++pos) {
+      if (drawn[pos].decision == Decision::kSendsRequest && drawn[pos].value == 1)
+        calls_made.push_back({drawn[pos].time_us, {stream, pos}});
     }
-    return asked;
+    return calls_made;
   };
-  std::vector<Place> calls;
+  std::vector<DecisionRef> calls;
   std::vector<uint64_t> kept_at_us;
   size_t nth = 0;
-  for (const auto& [at_us, place] : asked_at_us(first)) {
+  for (const auto& [at_us, ref] : call_times(first)) {
     // Keep every third call. The removed calls leave enough of a gap for any response time.
     if (++nth % 3 == 0) {
       kept_at_us.push_back(at_us);
     } else {
-      calls.push_back(place);
+      calls.push_back(ref);
     }
   }
   REQUIRE(kept_at_us.size() > 5);
@@ -223,7 +223,7 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
   const Attempt fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
   CHECK(size_of(fewer).operations < size_of(first).operations);
   std::vector<uint64_t> at_us;
-  for (const auto& asked : asked_at_us(fewer)) at_us.push_back(asked.first);
+  for (const auto& calls_made : call_times(fewer)) at_us.push_back(calls_made.first);
   REQUIRE(at_us.size() == kept_at_us.size());
   for (size_t i = 0; i < at_us.size(); ++i) CHECK(at_us[i] == kept_at_us[i]);
 }
@@ -234,11 +234,11 @@ TEST_CASE("shrink: removing a time interval keeps the decisions in time order") 
   const auto script = without_time(first.script(), 50'000, 120'000);
   size_t within = 0;
   for (const auto& [stream, drawn] : first.script().streams) {
-    const std::vector<Drawn>& moved = script->streams.at(stream);
+    const std::vector<Draw>& moved = script->streams.at(stream);
     REQUIRE(moved.size() == drawn.size());
-    for (size_t at = 0; at < drawn.size(); ++at) {
-      within += drawn[at].time_us > 50'000 && drawn[at].time_us < 120'000 ? 1 : 0;
-      if (at > 0) CHECK(moved[at - 1].time_us <= moved[at].time_us);
+    for (size_t pos = 0; pos < drawn.size(); ++pos) {
+      within += drawn[pos].time_us > 50'000 && drawn[pos].time_us < 120'000 ? 1 : 0;
+      if (pos > 0) CHECK(moved[pos - 1].time_us <= moved[pos].time_us);
     }
   }
   CHECK(within > 0);

@@ -17,12 +17,12 @@ constexpr uint32_t kFewMachines = 3;
 constexpr struct {
   uint32_t part;
   uint64_t seeds;
-} kWorlds[] = {{4, 5}, {1, 15}};
+} kSmallerScenarios[] = {{4, 5}, {1, 15}};
 // After a success, more seeds are tried: they may fail sooner, and their runs are bounded by the
 // length of the best one.
 constexpr uint64_t kSeedsOnceFound = 150;
 // The load phase is shortened by this factor.
-constexpr uint64_t kPartOfTime = 4;
+constexpr uint64_t kDurationDivisor = 4;
 
 std::string signature_of(const RunResult& result) {
   const Violation& violation = result.findings.violations()[0];
@@ -33,13 +33,13 @@ std::string signature_of(const RunResult& result) {
 
 // Tries the `seeds` seeds after the failing one, and more once one is accepted. Returns whether any
 // was accepted.
-bool Shrinker::take_from(const Scenario& world, uint64_t seeds, const Measure& measure) {
-  const uint64_t seed = best_.record.run.seed;
+bool Shrinker::try_seeds(const Scenario& scenario, uint64_t seeds, const Measure& measure) {
+  const uint64_t seed = best_.recording.run.seed;
   bool found = false;
   for (uint64_t next = 1, last = seeds; next <= last;) {
     const size_t count = last - next + 1;
-    const auto with_seed = [&](size_t i) { return Candidate{world, seed + next + i, nullptr}; };
-    const size_t first = take_first(count, with_seed, measure);
+    const auto with_seed = [&](size_t i) { return Candidate{scenario, seed + next + i, nullptr}; };
+    const size_t first = accept_first(count, with_seed, measure);
     if (first == count) break;
     found = true;
     next += first + 1;
@@ -49,34 +49,35 @@ bool Shrinker::take_from(const Scenario& world, uint64_t seeds, const Measure& m
 }
 
 // The signature must match, because another seed may violate the property for a different reason.
-bool Shrinker::look_in_smaller_worlds(bool without_faults) {
-  begin("smaller scenarios");
-  const Scenario from = best_.scenario;
+bool Shrinker::try_smaller_scenarios(bool without_faults) {
+  begin_stage("smaller scenarios");
+  const Scenario original = best_.scenario;
   const std::string signature = signature_of(best_.result);
   const Measure events = [&](const Attempt& attempt) {
     return signature_of(attempt.result) == signature ? attempt.result.events : UINT64_MAX;
   };
-  Overrides calm = {{"/faults/swarm", "false"}};
+  Overrides base_settings = {{"/faults/swarm", "false"}};
   if (without_faults) {
-    for (const std::string& name : fault_settings_of(from)) calm.emplace_back(name, "0");
+    for (const std::string& name : fault_settings_of(original))
+      base_settings.emplace_back(name, "0");
   }
-  for (uint32_t nodes = 1; nodes <= from.nodes.count; ++nodes) {
-    if (nodes > kFewMachines && nodes < from.nodes.count) continue;
-    for (const auto& [part, seeds] : kWorlds) {
-      Overrides settings = calm;
+  for (uint32_t nodes = 1; nodes <= original.nodes.count; ++nodes) {
+    if (nodes > kFewMachines && nodes < original.nodes.count) continue;
+    for (const auto& [part, seeds] : kSmallerScenarios) {
+      Overrides settings = base_settings;
       const auto set = [&settings](const char* name, uint64_t value) {
         settings.emplace_back(name, std::to_string(value));
       };
       set("/nodes/count", nodes);
       set("/nodes/spare", 0);
-      set("/nodes/least", std::min(nodes, from.nodes.least));
-      set("/clients/count", (from.workload.clients - 1) / part + 1);
+      set("/nodes/least", std::min(nodes, original.nodes.min_serving));
+      set("/clients/count", (original.workload.clients - 1) / part + 1);
       set("/clients/hot_keys", 1);
-      set("/duration_ms", (from.duration_ms - 1) / kPartOfTime + 1);
-      const auto world = parse_scenario(from.text, settings);
-      if (!world.ok()) continue;
-      const bool found = take_from(*world, seeds, events);
-      if (!options_.go_on()) return false;
+      set("/duration_ms", (original.duration_ms - 1) / kDurationDivisor + 1);
+      const auto scenario = parse_scenario(original.text, settings);
+      if (!scenario.ok()) continue;
+      const bool found = try_seeds(*scenario, seeds, events);
+      if (!options_.has_time()) return false;
       if (found) return true;
     }
   }

@@ -9,26 +9,26 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr std::string_view kBroken = ": assertion broken: ";
+constexpr std::string_view kAssertionMarker = ": assertion broken: ";
 
 bool is_digit(char c) { return '0' <= c && c <= '9'; }
 
 // Splits `text` at whitespace. Quoted text stays in one word.
 std::vector<std::string_view> words_of(std::string_view text) {
   std::vector<std::string_view> words;
-  for (size_t at = 0; at < text.size();) {
-    if (uint8_t(text[at]) <= ' ') {
-      ++at;
+  for (size_t pos = 0; pos < text.size();) {
+    if (uint8_t(text[pos]) <= ' ') {
+      ++pos;
       continue;
     }
-    size_t end = at;
-    if (text[at] == '\'' || text[at] == '"') {
-      const size_t close = text.find(text[at], at + 1);
+    size_t end = pos;
+    if (text[pos] == '\'' || text[pos] == '"') {
+      const size_t close = text.find(text[pos], pos + 1);
       if (close != std::string_view::npos) end = close + 1;
     }
     while (end < text.size() && uint8_t(text[end]) > ' ') ++end;
-    words.push_back(text.substr(at, end - at));
-    at = end;
+    words.push_back(text.substr(pos, end - pos));
+    pos = end;
   }
   return words;
 }
@@ -40,7 +40,7 @@ std::string placeholder_for(std::string_view word) {
   return last == ',' || last == ':' || last == ';' || last == ')' ? std::string("#") + last : "#";
 }
 
-std::string word_and_digits(const char* word, std::string_view text) {
+std::string make_signature(const char* word, std::string_view text) {
   static constexpr char kDigits[] = "0123456789abcdef";
   const uint64_t digest = digest_of(text);
   std::string result = word;
@@ -51,7 +51,7 @@ std::string word_and_digits(const char* word, std::string_view text) {
 
 }  // namespace
 
-std::string normalised(std::string_view text) {
+std::string normalize_failure_text(std::string_view text) {
   std::vector<std::string> kept;
   bool after_bucket = false;
   for (const std::string_view word : words_of(text)) {
@@ -73,31 +73,33 @@ std::string normalised(std::string_view text) {
 }
 
 std::string signature_of(Property property, std::string_view text) {
-  return word_and_digits(to_string(property), normalised(text));
+  return make_signature(to_string(property), normalize_failure_text(text));
 }
 
-std::string abort_reason(std::string_view said) {
-  while (!said.empty()) {
-    const size_t end = std::min(said.find('\n'), said.size());
-    const std::string_view line = said.substr(0, end);
-    said.remove_prefix(std::min(end + 1, said.size()));
-    if (const size_t broken = line.find(kBroken); broken != std::string_view::npos) {
-      std::string_view file = line.substr(0, broken);
+std::string abort_reason(std::string_view stderr_text) {
+  while (!stderr_text.empty()) {
+    const size_t end = std::min(stderr_text.find('\n'), stderr_text.size());
+    const std::string_view line = stderr_text.substr(0, end);
+    stderr_text.remove_prefix(std::min(end + 1, stderr_text.size()));
+    if (const size_t marker_pos = line.find(kAssertionMarker);
+        marker_pos != std::string_view::npos) {
+      std::string_view file = line.substr(0, marker_pos);
       file = file.substr(0, file.rfind(':'));
       file = file.substr(file.rfind('/') + 1);
-      return std::string(file) + std::string(line.substr(broken));
+      return std::string(file) + std::string(line.substr(marker_pos));
     }
     for (const std::string_view mark : {"ERROR: ", "runtime error: ", "terminate called "}) {
-      if (const size_t at = line.find(mark); at != std::string_view::npos)
-        return std::string(line.substr(at));
+      if (const size_t pos = line.find(mark); pos != std::string_view::npos)
+        return std::string(line.substr(pos));
     }
   }
   return "";
 }
 
-std::string signature_of_abort(std::string_view said, std::string_view end) {
-  const std::string reason = abort_reason(said);
-  return word_and_digits("abort", normalised(reason.empty() ? end : std::string_view(reason)));
+std::string signature_of_abort(std::string_view stderr_text, std::string_view end) {
+  const std::string reason = abort_reason(stderr_text);
+  return make_signature("abort",
+                        normalize_failure_text(reason.empty() ? end : std::string_view(reason)));
 }
 
 }  // namespace vordb::sim

@@ -14,15 +14,15 @@ std::string signature_of(Property property, std::string_view text);
 // Returns the signature of an aborted run, given its standard error output and a description of how
 // its process ended. A failed assertion is identified by its file and message, not its line number.
 // `end` is used only if the output has no abort reason.
-std::string signature_of_abort(std::string_view said, std::string_view end);
+std::string signature_of_abort(std::string_view stderr_text, std::string_view end);
 
 // Extracts the reason for an abort: a failed assertion without its directory and line number, or a
 // message of a sanitizer or the C++ runtime. Returns an empty string if there is none.
-std::string abort_reason(std::string_view said);
+std::string abort_reason(std::string_view stderr_text);
 
 // Replaces the parts of `text` that vary between occurrences of a failure with `#`: words that
 // contain digits (keys, nodes, times, values), bucket names and quoted text. A list of such words
 // becomes a single `#`.
-std::string normalised(std::string_view text);
+std::string normalize_failure_text(std::string_view text);
 
 }  // namespace vordb::sim

@@ -13,40 +13,42 @@ namespace vordb::sim::signature_test {
 
 namespace {
 
-std::string of(const char* text) { return signature_of(Property::kConverged, text); }
+std::string signature(const char* text) { return signature_of(Property::kConverged, text); }
 
 }  // namespace
 
 TEST_CASE("signature: ignores keys, nodes, times and values") {
-  CHECK(of("client 5 waits for an answer since 1000000") ==
-        of("client 11 waits for an answer since 2776128"));
-  CHECK(of("3/1: n0 and n4 differ: entry k000001 differs") ==
-        of("1/12: n2 and n3 differ: entry k000417 differs"));
-  CHECK(of("n0, n1 and n2 hold it") == of("n0 and n4 hold it"));
-  CHECK(of("it shows 17:0:3:A!\"'B, node 2 showed -44") ==
-        of("it shows 9:1:2:'XYZ, node 0 showed 3"));
-  CHECK(of("leaves out key 'a b c' of 12") == of("leaves out key 'd' of 3"));
-  CHECK(of("bucket churn-set is missing for call 3 (put)") ==
-        of("bucket strong-lww is missing for call 77 (put)"));
-  CHECK(of("shows e000001 e000002  e000003 , node 1") == of("shows e000004 , node 0"));
+  CHECK(signature("client 5 waits for an answer since 1000000") ==
+        signature("client 11 waits for an answer since 2776128"));
+  CHECK(signature("3/1: n0 and n4 differ: entry k000001 differs") ==
+        signature("1/12: n2 and n3 differ: entry k000417 differs"));
+  CHECK(signature("n0, n1 and n2 hold it") == signature("n0 and n4 hold it"));
+  CHECK(signature("it shows 17:0:3:A!\"'B, node 2 showed -44") ==
+        signature("it shows 9:1:2:'XYZ, node 0 showed 3"));
+  CHECK(signature("leaves out key 'a b c' of 12") == signature("leaves out key 'd' of 3"));
+  CHECK(signature("bucket churn-set is missing for call 3 (put)") ==
+        signature("bucket strong-lww is missing for call 77 (put)"));
+  CHECK(signature("shows e000001 e000002  e000003 , node 1") ==
+        signature("shows e000004 , node 0"));
 }
 
 TEST_CASE("signature: differs for different failures") {
-  const std::set<std::string> all = {of("n0 and n1 have clocks 1 and 2"),
-                                     of("n0 and n1: entry 3 differs"),
-                                     of("n0 is down"),
-                                     of("bucket x is there"),
-                                     of("bucket x is missing"),
-                                     of("bucket x is missing (put)"),
-                                     of("n0 isn't there, n1's is"),
-                                     of("")};
+  const std::set<std::string> all = {signature("n0 and n1 have clocks 1 and 2"),
+                                     signature("n0 and n1: entry 3 differs"),
+                                     signature("n0 is down"),
+                                     signature("bucket x is there"),
+                                     signature("bucket x is missing"),
+                                     signature("bucket x is missing (put)"),
+                                     signature("n0 isn't there, n1's is"),
+                                     signature("")};
   CHECK(all.size() == 8);
-  CHECK(signature_of(Property::kRestarts, "n0 is down") != of("n0 is down"));
+  CHECK(signature_of(Property::kRestarts, "n0 is down") != signature("n0 is down"));
 }
 
 TEST_CASE("signature: is a property name and eight platform-independent hex digits") {
-  CHECK(normalised("client 5 of n0 and n1 waits: 17 us (x2)") == "client # of # waits: # us #)");
-  CHECK(of("client 5 waits for an answer since 1000000") == "converged-1b35dd77");
+  CHECK(normalize_failure_text("client 5 of n0 and n1 waits: 17 us (x2)") ==
+        "client # of # waits: # us #)");
+  CHECK(signature("client 5 waits for an answer since 1000000") == "converged-1b35dd77");
 }
 
 TEST_CASE("signature: a failed assertion is identified by its file and message") {
@@ -70,12 +72,12 @@ TEST_CASE("signature: a failed assertion is identified by its file and message")
 TEST_CASE("properties: each has a unique one-sentence description") {
   std::set<std::string> all;
   for (int property = 0; property < kProperties; ++property) {
-    const std::string promise = promise_of(Property(property));
+    const std::string description = description_of(Property(property));
     CAPTURE(to_string(Property(property)));
-    CHECK(promise.size() > 10);
-    CHECK(promise.back() == '.');
-    CHECK(promise.find('.') == promise.size() - 1);
-    all.insert(promise);
+    CHECK(description.size() > 10);
+    CHECK(description.back() == '.');
+    CHECK(description.find('.') == description.size() - 1);
+    all.insert(description);
   }
   CHECK(all.size() == size_t(kProperties));
 }

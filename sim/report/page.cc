@@ -17,7 +17,7 @@ std::string_view file_named(std::string_view name) {
 }  // namespace
 
 // Substituted text is not scanned again, so the data may contain placeholders.
-std::string page_of(std::string_view data) {
+std::string render_page(std::string_view data) {
   constexpr std::string_view kOpen = "{{", kClose = "}}";
   std::string page;
   std::string_view rest = file_named("page.html");

@@ -17,6 +17,6 @@ struct PageFile {
 std::span<const PageFile> page_files();
 
 // Returns the page for `data`, the output of page_data(). The result is deterministic.
-std::string page_of(std::string_view data);
+std::string render_page(std::string_view data);
 
 }  // namespace vordb::sim

@@ -18,9 +18,9 @@ using Json = nlohmann::json;
 class Strings {
  public:
   uint64_t add(std::string_view text) {
-    const auto [at, added] = numbers_.try_emplace(std::string(text), texts_.size());
-    if (added) texts_.push_back(at->first);
-    return at->second;
+    const auto [it, added] = numbers_.try_emplace(std::string(text), texts_.size());
+    if (added) texts_.push_back(it->first);
+    return it->second;
   }
   const Json& texts() const { return texts_; }
 
@@ -30,12 +30,12 @@ class Strings {
 };
 
 // Lane 0 is the simulator, followed by the nodes and then the clients.
-uint64_t lane_number(const Story& story, const Lane& lane) {
+uint64_t lane_number(const Timeline& timeline, const Lane& lane) {
   switch (lane.kind) {
     case Lane::Kind::kNode:
       return 1 + uint64_t{lane.index};
     case Lane::Kind::kClient:
-      return 1 + uint64_t{story.nodes} + lane.index;
+      return 1 + uint64_t{timeline.nodes} + lane.index;
     case Lane::Kind::kRun:
       break;
   }
@@ -52,32 +52,32 @@ Json digest_text(uint64_t digest) {
 
 class RunData {
  public:
-  RunData(const Story& story, Strings& strings) : story_(story), strings_(strings) {}
+  RunData(const Timeline& timeline, Strings& strings) : timeline_(timeline), strings_(strings) {}
 
-  Json build(const std::string& record, const Blame* blame) {
-    Json run = {{"recording", record},
-                {"scenario", story_.scenario},
+  Json build(const std::string& recording, const Blame* blame) {
+    Json run = {{"recording", recording},
+                {"scenario", timeline_.scenario},
                 // A string, because a JavaScript number cannot hold 64 bits.
-                {"seed", absl::StrCat(story_.seed)},
-                {"nodes", story_.nodes},
-                {"clients", story_.clients},
-                {"complete", story_.over},
-                {"outcome", to_string(story_.outcome)},
-                {"divergence", story_.parting},
-                {"first", story_.events.front().number}};
+                {"seed", absl::StrCat(timeline_.seed)},
+                {"nodes", timeline_.nodes},
+                {"clients", timeline_.clients},
+                {"complete", timeline_.complete},
+                {"outcome", to_string(timeline_.outcome)},
+                {"divergence", timeline_.divergence},
+                {"first", timeline_.events.front().number}};
     run["events"] = events();
     run["messages"] = messages();
     run["notes"] = notes();
     run["faults"] = Json::array();
-    for (const StoryFault& fault : story_.faults)
-      run["faults"].push_back({strings_.add(fault.kind), strings_.add(fault.what), fault.event,
+    for (const TimelineFault& fault : timeline_.faults)
+      run["faults"].push_back({strings_.add(fault.kind), strings_.add(fault.text), fault.event,
                                fault.begin_us, fault.end_us});
     run["downtimes"] = Json::array();
-    for (const StoryDown& down : story_.downs)
-      run["downtimes"].push_back(
-          {down.node, strings_.add(down.why), down.event, down.begin_us, end_of(down.end_us)});
+    for (const TimelineDowntime& downtime : timeline_.downtimes)
+      run["downtimes"].push_back({downtime.node, strings_.add(downtime.reason), downtime.event,
+                                  downtime.begin_us, end_of(downtime.end_us)});
     run["violations"] = Json::array();
-    for (const Violation& violation : story_.violations)
+    for (const Violation& violation : timeline_.violations)
       run["violations"].push_back(
           {to_string(violation.property), violation.step, violation.time_us, violation.text});
     if (blame != nullptr) run["blame"] = blame_of(*blame);
@@ -98,46 +98,47 @@ class RunData {
   Json events() {
     Json columns = Json::object();
     uint64_t time_us = 0, draws = 0;
-    for (const StoryEvent& event : story_.events) {
+    for (const TimelineEvent& event : timeline_.events) {
       columns["cause"].push_back(event.cause);
       columns["time"].push_back(event.time_us - std::exchange(time_us, event.time_us));
       columns["draws"].push_back(event.draws - std::exchange(draws, event.draws));
-      columns["lane"].push_back(lane_number(story_, event.lane));
-      columns["start_id"].push_back(event.life);
+      columns["lane"].push_back(lane_number(timeline_, event.lane));
+      columns["start_id"].push_back(event.start_id);
       columns["shard"].push_back(event.shard);
       columns["kind"].push_back(int(event.kind));
       columns["phase"].push_back(strings_.add(event.phase));
-      columns["input"].push_back(strings_.add(event.brought));
+      columns["input"].push_back(strings_.add(event.input));
       columns["digest"].push_back(digest_text(event.digest));
     }
     return columns;
   }
 
   Json messages() {
-    const std::vector<bool> in_order = arrived_in_order(story_);
+    const std::vector<bool> in_order = arrived_in_order(timeline_);
     Json rows = Json::array();
-    for (size_t at = 0; at < story_.events.size(); ++at) {
-      for (const StoryMessage& message : story_.events[at].arrived)
-        rows.push_back(message_row(at, true, in_order[at], message));
-      for (const StoryMessage& message : story_.events[at].lost)
-        rows.push_back(message_row(at, false, true, message));
+    for (size_t index = 0; index < timeline_.events.size(); ++index) {
+      for (const TimelineMessage& message : timeline_.events[index].arrived)
+        rows.push_back(message_row(index, true, in_order[index], message));
+      for (const TimelineMessage& message : timeline_.events[index].lost)
+        rows.push_back(message_row(index, false, true, message));
     }
     return rows;
   }
 
-  Json message_row(size_t at, bool arrived, bool in_order, const StoryMessage& message) {
-    return Json::array({at, int(arrived), int(!in_order), message.from, message.to,
-                        int(message.fate), strings_.add(message.name), strings_.add(message.body),
+  Json message_row(size_t index, bool arrived, bool in_order, const TimelineMessage& message) {
+    return Json::array({index, int(arrived), int(!in_order), message.from, message.to,
+                        int(message.result), strings_.add(message.name), strings_.add(message.body),
                         message.bytes});
   }
 
   Json notes() {
     Json rows = Json::array();
-    for (const StoryNote& note : story_.beginning)
-      rows.push_back(Json::array({-1, strings_.add(note.who.text()), strings_.add(note.what)}));
-    for (size_t at = 0; at < story_.events.size(); ++at) {
-      for (const StoryNote& note : story_.events[at].notes) {
-        rows.push_back(Json::array({at, strings_.add(note.who.text()), strings_.add(note.what)}));
+    for (const TimelineNote& note : timeline_.initial_notes)
+      rows.push_back(Json::array({-1, strings_.add(note.source.text()), strings_.add(note.text)}));
+    for (size_t index = 0; index < timeline_.events.size(); ++index) {
+      for (const TimelineNote& note : timeline_.events[index].notes) {
+        rows.push_back(
+            Json::array({index, strings_.add(note.source.text()), strings_.add(note.text)}));
         if (!note.changes.empty()) rows.back().push_back(changes_of(note));
       }
     }
@@ -145,7 +146,7 @@ class RunData {
   }
 
   // Interning pays off here: the new value of one change is usually the old value of the next.
-  Json changes_of(const StoryNote& note) {
+  Json changes_of(const TimelineNote& note) {
     Json changes = Json::array();
     for (const StateChange& change : note.changes)
       changes.push_back(Json::array(
@@ -153,7 +154,7 @@ class RunData {
     return changes;
   }
 
-  const Story& story_;
+  const Timeline& timeline_;
   Strings& strings_;
 };
 
@@ -165,7 +166,7 @@ Json names_of(int count) {
 }
 
 // Escapes the HTML metacharacters, so that the JSON cannot close its script element.
-std::string safe_in_script(const std::string& json) {
+std::string escape_for_script(const std::string& json) {
   std::string safe;
   safe.reserve(json.size());
   for (const char c : json) {
@@ -180,41 +181,42 @@ std::string safe_in_script(const std::string& json) {
 
 absl::Status too_long(const PageRun& run) {
   return absl::InvalidArgumentError(
-      absl::StrCat(run.record, ": a report is limited to ", kPageEventsMax,
+      absl::StrCat(run.recording, ": a report is limited to ", kPageEventsMax,
                    " events; select a range with --from-event and --until, or reduce the run with "
                    "`vordb-sim shrink`"));
 }
 
 }  // namespace
 
-StoryBounds page_bounds(const StoryBounds& asked) {
-  const bool fits = asked.until < asked.from + kPageEventsMax;
-  return {asked.from, fits ? asked.until : asked.from + kPageEventsMax, true};
+TimelineBounds page_bounds(const TimelineBounds& requested) {
+  const bool fits = requested.until < requested.from + kPageEventsMax;
+  return {requested.from, fits ? requested.until : requested.from + kPageEventsMax, true};
 }
 
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs) {
   Strings strings;
   Json page = {{"kinds", names_of<EventKind>(kEventKinds)},
-               {"delivery_results", names_of<Fate>(int(Fate::kNobody) + 1)},
+               {"delivery_results", names_of<DeliveryResult>(int(DeliveryResult::kNoListener) + 1)},
                {"runs", Json::array()},
                {"first_difference", 0}};
   for (const PageRun& run : runs) {
-    if (run.story.events.empty())
+    if (run.timeline.events.empty())
       return absl::InvalidArgumentError(
-          run.record + ": no events in the selected range; change --from-event or --until");
-    if (run.story.events.size() > kPageEventsMax) return too_long(run);
-    page["runs"].push_back(RunData(run.story, strings).build(run.record, run.blame));
+          run.recording + ": no events in the selected range; change --from-event or --until");
+    if (run.timeline.events.size() > kPageEventsMax) return too_long(run);
+    page["runs"].push_back(RunData(run.timeline, strings).build(run.recording, run.blame));
   }
-  if (runs.size() == 2) page["first_difference"] = first_difference(runs[0].story, runs[1].story);
+  if (runs.size() == 2)
+    page["first_difference"] = first_difference(runs[0].timeline, runs[1].timeline);
   page["strings"] = strings.texts();
-  return safe_in_script(page.dump(-1, ' ', false, Json::error_handler_t::replace));
+  return escape_for_script(page.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
-uint64_t first_difference(const Story& a, const Story& b) {
+uint64_t first_difference(const Timeline& a, const Timeline& b) {
   const size_t shared = std::min(a.events.size(), b.events.size());
-  for (size_t at = 0; at < shared; ++at) {
-    const StoryEvent& left = a.events[at];
-    const StoryEvent& right = b.events[at];
+  for (size_t index = 0; index < shared; ++index) {
+    const TimelineEvent& left = a.events[index];
+    const TimelineEvent& right = b.events[index];
     const bool same =
         left.kind == right.kind && left.lane == right.lane && left.digest == right.digest;
     if (!same) return left.number;
@@ -223,14 +225,14 @@ uint64_t first_difference(const Story& a, const Story& b) {
   return (a.events.size() > shared ? a : b).events[shared].number;
 }
 
-std::vector<bool> arrived_in_order(const Story& story) {
-  std::vector<bool> in_order(story.events.size(), true);
+std::vector<bool> arrived_in_order(const Timeline& timeline) {
+  std::vector<bool> in_order(timeline.events.size(), true);
   std::map<std::pair<uint32_t, uint32_t>, uint64_t> newest;  // latest send event per link
-  for (size_t at = 0; at < story.events.size(); ++at) {
-    const StoryEvent& event = story.events[at];
-    for (const StoryMessage& message : event.arrived) {
+  for (size_t index = 0; index < timeline.events.size(); ++index) {
+    const TimelineEvent& event = timeline.events[index];
+    for (const TimelineMessage& message : event.arrived) {
       uint64_t& sent = newest[{message.from, message.to}];
-      in_order[at] = event.cause >= sent;
+      in_order[index] = event.cause >= sent;
       sent = std::max(sent, event.cause);
     }
   }

@@ -17,14 +17,14 @@ namespace vordb::sim {
 inline constexpr uint64_t kPageEventsMax = 20'000;
 
 struct PageRun {
-  const Story& story;
-  std::string record;            // file name, as shown in commands
+  const Timeline& timeline;
+  std::string recording;         // file name, as shown in commands
   const Blame* blame = nullptr;  // null: no blame analysis
 };
 
 // Limits `requested` to kPageEventsMax + 1 events; the extra event lets page_data() detect a run
 // that is too long. Also enables field values.
-StoryBounds page_bounds(const StoryBounds& asked);
+TimelineBounds page_bounds(const TimelineBounds& requested);
 
 // Takes one run, or two to compare. Returns InvalidArgument if a timeline has no events or more
 // than kPageEventsMax.
@@ -32,10 +32,10 @@ absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs);
 
 // Returns the number of the first event that differs in kind, lane or digest, or that only one
 // timeline has. Returns 0 if there is none.
-uint64_t first_difference(const Story& a, const Story& b);
+uint64_t first_difference(const Timeline& a, const Timeline& b);
 
 // Returns one flag per event: false if its message was overtaken by one that was sent later on the
 // same link.
-std::vector<bool> arrived_in_order(const Story& story);
+std::vector<bool> arrived_in_order(const Timeline& timeline);
 
 }  // namespace vordb::sim

@@ -12,55 +12,58 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kColumn = 4;  // width of a lane, in characters
-constexpr size_t kWhatMax = 100;
+constexpr size_t kLaneWidth = 4;  // width of a lane, in characters
+constexpr size_t kDescriptionMax = 100;
 
-char sign_of(EventKind kind) {
-  static constexpr char kSigns[kEventKinds + 1] = "^.,loDdqaz?F=!c*";
-  return kSigns[int(kind)];
+char symbol_of(EventKind kind) {
+  static constexpr char kSymbols[kEventKinds + 1] = "^.,loDdqaz?F=!c*";
+  return kSymbols[int(kind)];
 }
 
 // Returns the lanes that have events, in the same order as the HTML report.
-std::vector<Lane> lanes_of(const Story& story) {
+std::vector<Lane> lanes_of(const Timeline& timeline) {
   std::vector<Lane> all = {{}};
-  for (uint32_t client = 0; client < story.clients; ++client)
+  for (uint32_t client = 0; client < timeline.clients; ++client)
     all.push_back({Lane::Kind::kClient, client});
-  for (uint32_t node = 0; node < story.nodes; ++node) all.push_back({Lane::Kind::kNode, node});
+  for (uint32_t node = 0; node < timeline.nodes; ++node) all.push_back({Lane::Kind::kNode, node});
   std::erase_if(all, [&](const Lane& lane) {
-    return std::none_of(story.events.begin(), story.events.end(),
-                        [&](const StoryEvent& event) { return event.lane == lane; });
+    return std::none_of(timeline.events.begin(), timeline.events.end(),
+                        [&](const TimelineEvent& event) { return event.lane == lane; });
   });
   return all;
 }
 
 class Grid {
  public:
-  explicit Grid(const Story& story) : story_(story), lanes_(lanes_of(story)) {}
+  explicit Grid(const Timeline& timeline) : timeline_(timeline), lanes_(lanes_of(timeline)) {}
 
-  std::string head() const {
+  std::string header() const {
     std::string names;
-    for (const Lane& lane : lanes_) names += padded(lane.name(), kColumn);
-    return absl::StrCat(right("event", 7), right("time us", 12), "  ", names, " description\n");
+    for (const Lane& lane : lanes_) names += padded(lane.name(), kLaneWidth);
+    return absl::StrCat(right_aligned("event", 7), right_aligned("time us", 12), "  ", names,
+                        " description\n");
   }
 
-  std::string line(const StoryEvent& event) const {
-    std::string row = status(event);
+  std::string line(const TimelineEvent& event) const {
+    std::string row = background(event);
     const size_t here = column_of(event.lane);
-    for (const StoryMessage& message : event.arrived) {
-      const bool came = message.fate == Fate::kArrived;
-      draw(row, column_of({Lane::Kind::kNode, message.from}), here, came ? '>' : 'x');
+    for (const TimelineMessage& message : event.arrived) {
+      const bool delivered = message.result == DeliveryResult::kArrived;
+      draw(row, column_of({Lane::Kind::kNode, message.from}), here, delivered ? '>' : 'x');
     }
     if (event.arrived.empty()) {
-      const StoryEvent* cause = story_.find(event.cause);
-      const bool of_client = event.kind == EventKind::kRequest || event.kind == EventKind::kReply;
-      if (cause && of_client) draw(row, column_of(cause->lane), here, '>');
+      const TimelineEvent* cause = timeline_.find(event.cause);
+      const bool is_client_message =
+          event.kind == EventKind::kRequest || event.kind == EventKind::kReply;
+      if (cause && is_client_message) draw(row, column_of(cause->lane), here, '>');
     }
-    for (const StoryMessage& message : event.lost)
+    for (const TimelineMessage& message : event.lost)
       draw(row, column_of({Lane::Kind::kNode, message.from}),
            column_of({Lane::Kind::kNode, message.to}), 'x');
-    if (here < row.size()) row[here] = sign_of(event.kind);
-    return absl::StrCat(right(absl::StrCat(event.number), 7),
-                        right(absl::StrCat(event.time_us), 12), "  ", row, " ", what(event), "\n");
+    if (here < row.size()) row[here] = symbol_of(event.kind);
+    return absl::StrCat(right_aligned(absl::StrCat(event.number), 7),
+                        right_aligned(absl::StrCat(event.time_us), 12), "  ", row, " ",
+                        description(event), "\n");
   }
 
  private:
@@ -68,23 +71,24 @@ class Grid {
     text.resize(std::max(width, text.size()), ' ');
     return text;
   }
-  static std::string right(const std::string& text, size_t width) {
+  static std::string right_aligned(const std::string& text, size_t width) {
     return std::string(width - std::min(width, text.size()), ' ') + text;
   }
 
   // A hidden lane maps to the position after the last column.
   size_t column_of(const Lane& lane) const {
-    return size_t(std::find(lanes_.begin(), lanes_.end(), lane) - lanes_.begin()) * kColumn;
+    return size_t(std::find(lanes_.begin(), lanes_.end(), lane) - lanes_.begin()) * kLaneWidth;
   }
 
   // Returns the row's background: a bar for each lane, except for nodes that are down.
-  std::string status(const StoryEvent& event) const {
-    std::string row(lanes_.size() * kColumn, ' ');
-    for (size_t i = 0; i < lanes_.size(); ++i) row[i * kColumn] = '|';
-    for (const StoryDown& down : story_.downs) {
-      const size_t at = column_of({Lane::Kind::kNode, down.node});
-      if (at < row.size() && down.begin_us <= event.time_us && event.time_us < down.end_us)
-        row[at] = ' ';
+  std::string background(const TimelineEvent& event) const {
+    std::string row(lanes_.size() * kLaneWidth, ' ');
+    for (size_t i = 0; i < lanes_.size(); ++i) row[i * kLaneWidth] = '|';
+    for (const TimelineDowntime& downtime : timeline_.downtimes) {
+      const size_t column = column_of({Lane::Kind::kNode, downtime.node});
+      if (column < row.size() && downtime.begin_us <= event.time_us &&
+          event.time_us < downtime.end_us)
+        row[column] = ' ';
     }
     return row;
   }
@@ -94,43 +98,45 @@ class Grid {
     if (from >= row.size() || to >= row.size() || from == to) return;
     const bool to_right = from < to;
     row[from] = '+';
-    for (size_t at = std::min(from, to) + 1; at < std::max(from, to); ++at) row[at] = '-';
+    for (size_t column = std::min(from, to) + 1; column < std::max(from, to); ++column)
+      row[column] = '-';
     row[to_right ? to - 1 : to + 1] = end == '>' && !to_right ? '<' : end;
   }
 
-  static std::string what(const StoryEvent& event) {
-    std::string text = event.brought.empty() ? to_string(event.kind) : event.brought;
-    for (const StoryMessage& message : event.arrived) {
-      if (message.fate != Fate::kArrived)
-        absl::StrAppend(&text, " (", to_string(message.fate), ")");
+  static std::string description(const TimelineEvent& event) {
+    std::string text = event.input.empty() ? to_string(event.kind) : event.input;
+    for (const TimelineMessage& message : event.arrived) {
+      if (message.result != DeliveryResult::kArrived)
+        absl::StrAppend(&text, " (", to_string(message.result), ")");
     }
-    for (const StoryMessage& message : event.lost)
+    for (const TimelineMessage& message : event.lost)
       absl::StrAppend(&text, "; ", message.name, " to n", message.to, ": ",
-                      to_string(message.fate));
-    for (const StoryNote& note : event.notes) {
-      const bool state = note.who.kind == Voice::Kind::kNode && *note.who.name == '\0';
-      if (!state) absl::StrAppend(&text, "; ", note.who.text(), ": ", note.what);
+                      to_string(message.result));
+    for (const TimelineNote& note : event.notes) {
+      const bool is_state_change =
+          note.source.kind == EventSource::Kind::kNode && *note.source.name == '\0';
+      if (!is_state_change) absl::StrAppend(&text, "; ", note.source.text(), ": ", note.text);
     }
-    return printable(std::move(text), kWhatMax);
+    return printable(std::move(text), kDescriptionMax);
   }
 
-  const Story& story_;
+  const Timeline& timeline_;
   std::vector<Lane> lanes_;
 };
 
 }  // namespace
 
-std::string text_grid(const Story& story) {
-  std::string text = absl::StrCat(story.scenario, " seed ", story.seed, "\n");
+std::string text_grid(const Timeline& timeline) {
+  std::string text = absl::StrCat(timeline.scenario, " seed ", timeline.seed, "\n");
   for (int kind = 0; kind < kEventKinds; ++kind)
-    absl::StrAppend(&text, kind % 7 == 0 ? "" : "  ", std::string(1, sign_of(EventKind(kind))), " ",
-                    to_string(EventKind(kind)),
+    absl::StrAppend(&text, kind % 7 == 0 ? "" : "  ", std::string(1, symbol_of(EventKind(kind))),
+                    " ", to_string(EventKind(kind)),
                     kind % 7 == 6 || kind == kEventKinds - 1 ? "\n" : "");
   absl::StrAppend(&text, "| running  + sender  --> delivered  --x lost\n\n");
-  const Grid grid(story);
-  text += grid.head();
-  for (const StoryEvent& event : story.events) text += grid.line(event);
-  for (const Violation& violation : story.violations)
+  const Grid grid(timeline);
+  text += grid.header();
+  for (const TimelineEvent& event : timeline.events) text += grid.line(event);
+  for (const Violation& violation : timeline.violations)
     absl::StrAppend(&text, "violated ", to_string(violation.property), " at event ", violation.step,
                     ": ", violation.text, "\n");
   return text;

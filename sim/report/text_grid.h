@@ -8,6 +8,6 @@
 
 namespace vordb::sim {
 
-std::string text_grid(const Story& story);
+std::string text_grid(const Timeline& timeline);
 
 }  // namespace vordb::sim

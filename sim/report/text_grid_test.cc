@@ -26,13 +26,13 @@ c cpu_free  * open_loop
       7          70  |   a<--+        reply
 violated converged at event 6: n0 and n1 differ
 )";
-  CHECK(text_grid(hand_made_story()) == golden);
+  CHECK(text_grid(hand_made_timeline()) == golden);
 }
 
 TEST_CASE("report: the text grid replaces control characters") {
-  Story story = hand_made_story();
-  story.events[3].notes[0].what = "a\x1b[2Jb\nc";
-  const std::string grid = text_grid(story);
+  Timeline timeline = hand_made_timeline();
+  timeline.events[3].notes[0].text = "a\x1b[2Jb\nc";
+  const std::string grid = text_grid(timeline);
   CHECK(grid.find('\x1b') == std::string::npos);
   CHECK(grid.find("split: a?[2Jb?c\n") != std::string::npos);
 }

@@ -19,9 +19,9 @@ using Json = nlohmann::json;
 constexpr int kDepthMax = 16;  // nesting depth of objects and arrays
 
 // Tracks the parser's position as a JSON pointer.
-class ParsePlace {
+class ParsePosition {
  public:
-  void at(Json::parse_event_t event, const Json& parsed) {
+  void advance(Json::parse_event_t event, const Json& parsed) {
     using Event = Json::parse_event_t;
     if (event == Event::key) {
       names_.back() = parsed.get<std::string>();
@@ -52,23 +52,23 @@ class ParsePlace {
 
 // Rejects deeply nested input, because later processing is recursive.
 absl::StatusOr<Json> parse_json(std::string_view text) {
-  bool deep = false;
-  ParsePlace place;
-  const auto look = [&](int depth, Json::parse_event_t event, Json& parsed) {
+  bool too_deep = false;
+  ParsePosition position;
+  const auto on_event = [&](int depth, Json::parse_event_t event, Json& parsed) {
     if (depth > kDepthMax) {
-      deep = true;
+      too_deep = true;
       return false;
     }
-    place.at(event, parsed);
+    position.advance(event, parsed);
     return true;
   };
   try {
-    Json json = Json::parse(text, look);
-    if (!deep) return json;
+    Json json = Json::parse(text, on_event);
+    if (!too_deep) return json;
   } catch (const Json::parse_error& error) {
     return absl::InvalidArgumentError(absl::StrCat("byte ", error.byte, ": invalid JSON"));
   } catch (const Json::out_of_range&) {
-    return absl::InvalidArgumentError(absl::StrCat(place.pointer(), ": number out of range"));
+    return absl::InvalidArgumentError(absl::StrCat(position.pointer(), ": number out of range"));
   }
   return absl::InvalidArgumentError(
       absl::StrCat("JSON is nested more than ", kDepthMax, " levels deep"));
@@ -77,31 +77,31 @@ absl::StatusOr<Json> parse_json(std::string_view text) {
 // Replaces or adds the value at a JSON pointer, creating missing objects. An array can grow by only
 // one element, so that a huge index cannot exhaust memory.
 absl::Status apply_override(Json& json, const std::string& pointer, const std::string& value) {
-  const auto no_such_place = [&] {
+  const auto invalid_path = [&] {
     return absl::InvalidArgumentError(absl::StrCat(pointer, ": no such path in the scenario"));
   };
-  if (std::count(pointer.begin(), pointer.end(), '/') > kDepthMax) return no_such_place();
+  if (std::count(pointer.begin(), pointer.end(), '/') > kDepthMax) return invalid_path();
   absl::StatusOr<Json> parsed = parse_json(value);
   try {
     Json::json_pointer rest(pointer);
     std::vector<std::string> names;
     for (; !rest.empty(); rest.pop_back()) names.push_back(rest.back());
-    Json* place = &json;
+    Json* position = &json;
     for (auto name = names.rbegin(); name != names.rend(); ++name) {
-      if (!place->is_array()) {
-        place = &(*place)[*name];
+      if (!position->is_array()) {
+        position = &(*position)[*name];
         continue;
       }
       size_t index = 0;
       const auto [end, error] = std::from_chars(name->data(), name->data() + name->size(), index);
-      if (error != std::errc() || end != name->data() + name->size() || index > place->size())
-        return no_such_place();
-      if (index == place->size()) place->push_back(nullptr);
-      place = &(*place)[index];
+      if (error != std::errc() || end != name->data() + name->size() || index > position->size())
+        return invalid_path();
+      if (index == position->size()) position->push_back(nullptr);
+      position = &(*position)[index];
     }
-    *place = parsed.ok() ? *std::move(parsed) : Json(value);
+    *position = parsed.ok() ? *std::move(parsed) : Json(value);
   } catch (const Json::exception&) {
-    return no_such_place();
+    return invalid_path();
   }
   return absl::OkStatus();
 }
@@ -116,7 +116,7 @@ absl::StatusOr<Scenario> parse_scenario(
   for (const auto& [pointer, value] : overrides) {
     if (absl::Status status = apply_override(json, pointer, value); !status.ok()) return status;
   }
-  if (absl::Status status = check_by_schema(json); !status.ok()) return status;
+  if (absl::Status status = check_against_schema(json); !status.ok()) return status;
   Scenario scenario = read_scenario(json);
   if (absl::Status status = check_scenario(scenario); !status.ok()) return status;
   // Only editors use this key.

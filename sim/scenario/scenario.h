@@ -40,7 +40,7 @@ struct Scenario {
   enum class Durability : uint8_t { kFsync, kBuffered, kEither };
   // kJoin: node 0 bootstraps the cluster and the others join. Otherwise all nodes bootstrap it
   // together, under faults.
-  enum class Founding : uint8_t { kJoin, kMembers, kSeeds };
+  enum class Bootstrap : uint8_t { kJoin, kMembers, kSeeds };
 
   std::string text;  // the source JSON, with overrides applied
   std::string name;
@@ -51,12 +51,12 @@ struct Scenario {
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
   struct Nodes {
-    uint32_t count = 1;  // form the cluster before the load begins
-    uint32_t spare = 0;  // may join during the load
-    uint32_t least = 1;  // operators keep at least this many nodes serving
-    uint32_t zones = 0;  // assigned round-robin; 0: none
-    Founding founding = Founding::kJoin;
-    VORDB_FIELDS(Nodes, count, spare, least, zones, founding)
+    uint32_t count = 1;        // form the cluster before the load begins
+    uint32_t spare = 0;        // may join during the load
+    uint32_t min_serving = 1;  // operators keep at least this many nodes serving
+    uint32_t zones = 0;        // assigned round-robin; 0: none
+    Bootstrap bootstrap = Bootstrap::kJoin;
+    VORDB_FIELDS(Nodes, count, spare, min_serving, zones, bootstrap)
   } nodes;
   Durability durability = Durability::kFsync;
   WorkloadPlan workload;

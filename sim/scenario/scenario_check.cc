@@ -16,10 +16,10 @@ namespace {
 // Limits on the memory of one run. The final audit reads every key through every node, and every
 // node may hold a value of maximum size for each key.
 constexpr uint64_t kAuditedMax = 1'000'000;
-constexpr uint64_t kHeldBytesMax = 1ull << 30;
+constexpr uint64_t kStoredBytesMax = 1ull << 30;
 
-absl::Status wrong(const std::string& place, const std::string& why) {
-  return absl::InvalidArgumentError(absl::StrCat(place, ": ", why));
+absl::Status setting_error(const std::string& pointer, const std::string& reason) {
+  return absl::InvalidArgumentError(absl::StrCat(pointer, ": ", reason));
 }
 
 bool is_default_name(const std::string& name) {
@@ -28,18 +28,20 @@ bool is_default_name(const std::string& name) {
 }
 
 absl::Status check_nodes(const Scenario::Nodes& nodes) {
-  if (nodes.least > nodes.count) return wrong("/nodes/least", "must be at most /nodes/count");
-  if (nodes.founding != Scenario::Founding::kJoin && nodes.count > cluster::kFoundersMax)
-    return wrong("/nodes/count", absl::StrCat("must be at most ", cluster::kFoundersMax,
-                                              " when all nodes bootstrap together"));
+  if (nodes.min_serving > nodes.count)
+    return setting_error("/nodes/least", "must be at most /nodes/count");
+  if (nodes.bootstrap != Scenario::Bootstrap::kJoin && nodes.count > cluster::kInitialMembersMax)
+    return setting_error("/nodes/count",
+                         absl::StrCat("must be at most ", cluster::kInitialMembersMax,
+                                      " when all nodes bootstrap together"));
   return absl::OkStatus();
 }
 
 absl::Status check_node(const NodeOptions& node) {
   if (node.default_write_quorum > node.replication_n)
-    return wrong("/node/default_write_quorum", "must be at most replication_n");
+    return setting_error("/node/default_write_quorum", "must be at most replication_n");
   if (node.default_read_quorum > node.replication_n)
-    return wrong("/node/default_read_quorum", "must be at most replication_n");
+    return setting_error("/node/default_read_quorum", "must be at most replication_n");
   return absl::OkStatus();
 }
 
@@ -47,34 +49,36 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
   const std::vector<BucketPlan>& buckets = scenario.workload.buckets;
   const BucketPlan& plan = buckets[index];
   const BucketConfig& config = plan.config;
-  const auto wrong_here = [&](const std::string& name, const std::string& why) {
-    return wrong(absl::StrCat("/buckets/", index, "/", name), why);
+  const auto bucket_error = [&](const std::string& name, const std::string& reason) {
+    return setting_error(absl::StrCat("/buckets/", index, "/", name), reason);
   };
   const BucketTypeRow& type = row_of(config.type);
   if (!plan.is_default && is_default_name(config.name))
-    return wrong_here(
+    return bucket_error(
         "name", "is reserved for a default bucket: set \"default\": true or choose another name");
   if (plan.is_default && config.name != type.default_bucket)
-    return wrong_here(
+    return bucket_error(
         "name", absl::StrCat("must be ", type.default_bucket, ", the default bucket of this type"));
   if (plan.is_default && config.ttl_seconds > 0)
-    return wrong_here("ttl_seconds", "must be 0: default buckets have no TTL");
+    return bucket_error("ttl_seconds", "must be 0: default buckets have no TTL");
   if (plan.churns && (plan.is_default || config.ttl_seconds > 0))
-    return wrong_here("churns", "must be false for default buckets and buckets with a TTL");
+    return bucket_error("churns", "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
-    return wrong_here("write_quorum", "write_quorum and read_quorum must be at most replication_n");
+    return bucket_error("write_quorum",
+                        "write_quorum and read_quorum must be at most replication_n");
   if (const absl::Status valid = check_bucket_config(config); !valid.ok())
-    return wrong_here("name", std::string(valid.message()));
+    return bucket_error("name", std::string(valid.message()));
   for (size_t other = 0; other < index; ++other) {
     if (buckets[other].config.name == config.name)
-      return wrong_here("name", "duplicates the name of an earlier bucket");
+      return bucket_error("name", "duplicates the name of an earlier bucket");
   }
   // The final audit would wait indefinitely for an unreachable read quorum.
-  if (config.read_quorum > scenario.nodes.least)
-    return wrong(plan.is_default ? "/node/default_read_quorum"
-                                 : absl::StrCat("/buckets/", index, "/read_quorum"),
-                 absl::StrCat("must be at most the minimum number of serving nodes, which is ",
-                              scenario.nodes.least));
+  if (config.read_quorum > scenario.nodes.min_serving)
+    return setting_error(
+        plan.is_default ? "/node/default_read_quorum"
+                        : absl::StrCat("/buckets/", index, "/read_quorum"),
+        absl::StrCat("must be at most the minimum number of serving nodes, which is ",
+                     scenario.nodes.min_serving));
   return absl::OkStatus();
 }
 
@@ -84,13 +88,14 @@ absl::Status check_faults(const Scenario& scenario) {
   for (int number = 0; number < kFaultKinds; ++number) {
     const FaultKind kind = FaultKind(number);
     if (scenario.faults.every_ms[size_t(number)] == 0) continue;
-    const std::string place = absl::StrCat("/faults/", setting_of(kind));
-    if (machines == 1 && kind >= FaultKind::kCrashAll) return wrong(place, "needs several nodes");
+    const std::string pointer = absl::StrCat("/faults/", setting_of(kind));
+    if (machines == 1 && kind >= FaultKind::kCrashAll)
+      return setting_error(pointer, "needs several nodes");
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
-    if (joins && scenario.nodes.spare == 0) return wrong(place, "needs spare nodes");
+    if (joins && scenario.nodes.spare == 0) return setting_error(pointer, "needs spare nodes");
     if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
-      return wrong(
-          place,
+      return setting_error(
+          pointer,
           "must be 0 with buffered durability, which may lose acknowledged writes on power loss");
   }
   return absl::OkStatus();
@@ -101,19 +106,21 @@ absl::Status check_open_loop(const Scenario& scenario) {
   const size_t reserved = size_t(std::count_if(
       buckets.begin(), buckets.end(), [](const BucketPlan& plan) { return plan.open_loop; }));
   if (reserved == buckets.size())
-    return wrong("/buckets", "clients need a bucket without \"open_loop\": add one");
+    return setting_error("/buckets", "clients need a bucket without \"open_loop\": add one");
   const OpenLoopPlan& plan = scenario.open_loop;
   if (plan.rate == 0) return absl::OkStatus();
-  if (reserved == 0) return wrong("/open_loop/rate", "needs a bucket with \"open_loop\": true");
+  if (reserved == 0)
+    return setting_error("/open_loop/rate", "needs a bucket with \"open_loop\": true");
   if (plan.triggers.empty())
-    return wrong("/open_loop/triggers", "is empty: list pause, spike or outage");
+    return setting_error("/open_loop/triggers", "is empty: list pause, spike or outage");
   if (scenario.nodes.count < 3)
-    return wrong("/open_loop/rate", "needs replicas: set /nodes/count to at least 3");
+    return setting_error("/open_loop/rate", "needs replicas: set /nodes/count to at least 3");
   const auto& periods = scenario.faults.every_ms;
   if (scenario.permanent_faults_ms > 0 || scenario.faults.aimed_per_million > 0 ||
       std::any_of(periods.begin(), periods.end(), [](uint64_t period) { return period > 0; }))
-    return wrong("/open_loop/rate",
-                 "goodput cannot be checked under other faults: remove them, or set the rate to 0");
+    return setting_error(
+        "/open_loop/rate",
+        "goodput cannot be checked under other faults: remove them, or set the rate to 0");
   return absl::OkStatus();
 }
 
@@ -121,28 +128,29 @@ absl::Status check_open_loop(const Scenario& scenario) {
 absl::Status check_size(const Scenario& scenario) {
   const uint64_t machines = scenario.nodes.count + scenario.nodes.spare;
   uint64_t audited = 0;
-  uint64_t held = 0;
+  uint64_t stored_bytes = 0;
   uint64_t longest = 0;
   for (const BucketPlan& plan : scenario.workload.buckets) {
     audited += plan.keys * machines;
     const bool is_set = plan.config.type == BucketType::kOrswot;
-    held += plan.keys * (is_set ? plan.elements * 100ull : plan.value_bytes_max) * machines;
+    stored_bytes += plan.keys * (is_set ? plan.elements * 100ull : plan.value_bytes_max) * machines;
     longest = std::max<uint64_t>(longest, plan.value_bytes_max);
   }
   if (audited > kAuditedMax)
-    return wrong("/buckets",
-                 absl::StrCat("the total number of keys times the number of nodes must be at most ",
-                              kAuditedMax));
-  if (held > kHeldBytesMax)
-    return wrong(
+    return setting_error(
+        "/buckets",
+        absl::StrCat("the total number of keys times the number of nodes must be at most ",
+                     kAuditedMax));
+  if (stored_bytes > kStoredBytesMax)
+    return setting_error(
         "/buckets",
         absl::StrCat(
-            "must hold at most ", kHeldBytesMax,
+            "must hold at most ", kStoredBytesMax,
             " bytes: nodes x keys x value_bytes_max, or nodes x keys x elements x 100 for sets"));
-  if (longest * scenario.workload.clients > kHeldBytesMax)
-    return wrong(
+  if (longest * scenario.workload.clients > kStoredBytesMax)
+    return setting_error(
         "/clients/count",
-        absl::StrCat("count times the largest value_bytes_max must be at most ", kHeldBytesMax));
+        absl::StrCat("count times the largest value_bytes_max must be at most ", kStoredBytesMax));
   return absl::OkStatus();
 }
 
@@ -157,10 +165,10 @@ absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
   if (scenario.workload.hostile > scenario.workload.clients)
-    return wrong("/clients/hostile", "must be at most /clients/count");
+    return setting_error("/clients/hostile", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)
-    return wrong("/permanent_faults_ms",
-                 "needs a healthy majority: set /nodes/count to at least 3");
+    return setting_error("/permanent_faults_ms",
+                         "needs a healthy majority: set /nodes/count to at least 3");
   return check_size(scenario);
 }
 

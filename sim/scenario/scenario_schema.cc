@@ -38,52 +38,52 @@ const valijson::Schema& schema() {
 }
 
 // A value in a scenario, with its JSON pointer and its subschema.
-struct SchemaPlace {
+struct SchemaLocation {
   std::string pointer;
   const Json* value;
   const Json* schema;
 };
 
 // `context`: "<root>", "[buckets]", "[0]", ...
-SchemaPlace place_of(const std::vector<std::string>& context, const Json& scenario) {
-  SchemaPlace place{"", &scenario, &schema_json()};
+SchemaLocation locate(const std::vector<std::string>& context, const Json& scenario) {
+  SchemaLocation location{"", &scenario, &schema_json()};
   for (size_t i = 1; i < context.size(); ++i) {
     const std::string name = context[i].substr(1, context[i].size() - 2);
-    absl::StrAppend(&place.pointer, "/", name);
-    if (place.value->is_array()) {
-      place.value = &(*place.value)[std::stoul(name)];
-      place.schema = &place.schema->at("items");
+    absl::StrAppend(&location.pointer, "/", name);
+    if (location.value->is_array()) {
+      location.value = &(*location.value)[std::stoul(name)];
+      location.schema = &location.schema->at("items");
     } else {
-      place.value = &place.value->at(name);
-      place.schema = &place.schema->at("properties").at(name);
+      location.value = &location.value->at(name);
+      location.schema = &location.schema->at("properties").at(name);
     }
   }
-  return place;
+  return location;
 }
 
-std::string or_meant(std::string_view name, const std::vector<std::string_view>& names) {
+std::string suggestion_for(std::string_view name, const std::vector<std::string_view>& names) {
   const std::string_view closest = closest_name(name, names);
   return closest.empty() ? "" : absl::StrCat("; did you mean ", std::string(closest), "?");
 }
 
-std::string not_known_here(const std::string& name, const Json& settings) {
+std::string unknown_setting_error(const std::string& name, const Json& settings) {
   std::vector<std::string_view> names;
   for (const auto& [known, setting] : settings.items()) names.push_back(known);
-  return absl::StrCat("unknown setting", or_meant(name, names));
+  return absl::StrCat("unknown setting", suggestion_for(name, names));
 }
 
-std::string must_be_one_of_these(const Json& names, const Json& value) {
+std::string enum_error(const Json& names, const Json& value) {
   if (names.size() <= kNamesListed) return must_be_one_of(names.get<std::vector<std::string>>());
   std::vector<std::string_view> known;
   for (const Json& name : names) known.push_back(name.get_ref<const std::string&>());
   return absl::StrCat(
       "must be one of the names listed in docs/scenario_settings.md",
-      value.is_string() ? or_meant(value.get_ref<const std::string&>(), known) : "");
+      value.is_string() ? suggestion_for(value.get_ref<const std::string&>(), known) : "");
 }
 
-std::string must_be(const Json& schema, const Json& value) {
+std::string constraint_error(const Json& schema, const Json& value) {
   const std::string type = schema.at("type");
-  if (schema.contains("enum")) return must_be_one_of_these(schema["enum"], value);
+  if (schema.contains("enum")) return enum_error(schema["enum"], value);
   if (type == "boolean") return "must be true or false";
   if (type == "object") return "must be an object";
   if (type == "integer")
@@ -101,38 +101,39 @@ std::string must_be(const Json& schema, const Json& value) {
 }
 
 // Returns the error message for this location, or "" if the error is in a nested value.
-std::string complaint(const SchemaPlace& place) {
-  const Json& schema = *place.schema;
-  const Json& value = *place.value;
+std::string error_at(const SchemaLocation& location) {
+  const Json& schema = *location.schema;
+  const Json& value = *location.value;
   if (value.is_object() && schema.at("type") == "object") {
-    for (const auto& [name, held] : value.items()) {
+    for (const auto& [name, member] : value.items()) {
       if (!schema.at("properties").contains(name))
-        return absl::StrCat(place.pointer, "/", name, ": ",
-                            not_known_here(name, schema["properties"]));
+        return absl::StrCat(location.pointer, "/", name, ": ",
+                            unknown_setting_error(name, schema["properties"]));
     }
     if (schema.contains("required")) {
       for (const Json& name : schema["required"]) {
         if (!value.contains(name.get<std::string>()))
-          return absl::StrCat(place.pointer, "/", name.get<std::string>(), ": is required");
+          return absl::StrCat(location.pointer, "/", name.get<std::string>(), ": is required");
       }
     }
     return "";
   }
-  const bool is_fit = value.is_array() && schema.at("type") == "array" &&
-                      value.size() >= schema.value("minItems", 0u) &&
-                      value.size() <= schema.value("maxItems", value.size());
-  if (is_fit) return "";
-  return absl::StrCat(place.pointer, place.pointer.empty() ? "" : ": ", must_be(schema, value));
+  const bool is_valid_array = value.is_array() && schema.at("type") == "array" &&
+                              value.size() >= schema.value("minItems", 0u) &&
+                              value.size() <= schema.value("maxItems", value.size());
+  if (is_valid_array) return "";
+  return absl::StrCat(location.pointer, location.pointer.empty() ? "" : ": ",
+                      constraint_error(schema, value));
 }
 
 }  // namespace
 
-absl::Status check_by_schema(const Json& scenario) {
+absl::Status check_against_schema(const Json& scenario) {
   valijson::ValidationResults results;
   if (valijson::Validator().validate(schema(), Adapter(scenario), &results))
     return absl::OkStatus();
   for (const auto& error : results) {
-    const std::string text = complaint(place_of(error.context, scenario));
+    const std::string text = error_at(locate(error.context, scenario));
     if (!text.empty()) return absl::InvalidArgumentError(text);
   }
   return absl::InvalidArgumentError(results.begin()->description);

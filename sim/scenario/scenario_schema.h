@@ -16,7 +16,7 @@ std::string_view schema_text();
 
 // Checks names, types and ranges. Returns InvalidArgument with the setting and its constraint, such
 // as "/faults/crash_every_ms: must be an integer in [0, 1000000000]".
-absl::Status check_by_schema(const nlohmann::json& scenario);
+absl::Status check_against_schema(const nlohmann::json& scenario);
 
 // Returns the contents of docs/scenario_settings.md, with one table per object of the schema.
 std::string settings_page();

@@ -28,9 +28,9 @@ struct Setting {
   const Json* schema;
 };
 
-void add_settings(const std::string& place, const Json& object, std::vector<Setting>& out) {
+void add_settings(const std::string& prefix, const Json& object, std::vector<Setting>& out) {
   for (const auto& [name, setting] : object.at("properties").items()) {
-    const std::string pointer = place + "/" + name;
+    const std::string pointer = prefix + "/" + name;
     if (setting.at("type") == "object") {
       add_settings(pointer, setting, out);
     } else if (pointer == "/buckets") {
@@ -64,29 +64,29 @@ absl::StatusOr<Scenario> parsed(const Json& json,
   return scenario;
 }
 
-const Json kPlain = {{"name", "x"}, {"buckets", {{{"name", "b"}}}}};
+const Json kMinimal = {{"name", "x"}, {"buckets", {{{"name", "b"}}}}};
 
 }  // namespace
 
 TEST_CASE("schema: each default equals the value used when the setting is omitted") {
-  const auto plain = parsed(kPlain, {});
-  REQUIRE(plain.ok());
-  Json whole = kPlain;
+  const auto minimal = parsed(kMinimal, {});
+  REQUIRE(minimal.ok());
+  Json whole = kMinimal;
   size_t defaults = 0;
   for (const Setting& setting : settings()) {
     const auto found = setting.schema->find("default");
     if (found == setting.schema->end()) continue;
     ++defaults;
     whole[Json::json_pointer(setting.pointer)] = *found;
-    const auto one = parsed(kPlain, {{setting.pointer, found->dump()}});
+    const auto one = parsed(kMinimal, {{setting.pointer, found->dump()}});
     REQUIRE_MESSAGE(one.ok(), one.status().ToString());  // the default is within its range
-    CHECK_MESSAGE(same_fields(*one, *plain),
+    CHECK_MESSAGE(same_fields(*one, *minimal),
                   setting.pointer << " does not default to " << found->dump());
   }
   CHECK(defaults > 85);
   const auto scenario = parsed(whole, {});
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
-  CHECK(same_fields(*scenario, *plain));
+  CHECK(same_fields(*scenario, *minimal));
 }
 
 TEST_CASE("schema: each setting is read into its own field, up to its maximum") {
@@ -164,17 +164,17 @@ TEST_CASE("schema: every setting has a description, and every object rejects unk
     CAPTURE(setting.pointer);
     CHECK(setting.schema->value("description", "").ends_with('.'));
   }
-  const std::function<void(const Json&)> look = [&](const Json& part) {
+  const std::function<void(const Json&)> check_objects = [&](const Json& part) {
     if (part.is_object() && part.contains("properties")) {
       CAPTURE(part["title"]);
       CHECK(part["additionalProperties"] == false);
       CHECK(part["description"].get<std::string>().ends_with('.'));
     }
     for (const Json& inner : part) {
-      if (inner.is_structured()) look(inner);
+      if (inner.is_structured()) check_objects(inner);
     }
   };
-  look(schema());
+  check_objects(schema());
 }
 
 TEST_CASE("schema: a $schema key does not change the scenario") {
@@ -182,7 +182,7 @@ TEST_CASE("schema: a $schema key does not change the scenario") {
       R"({"$schema": "schema.json", "name": "x", "buckets": [{"name": "b"}]})";
   const auto scenario = parse_scenario(named);
   REQUIRE(scenario.ok());
-  CHECK(same_fields(*scenario, *parse_scenario(kPlain.dump())));
+  CHECK(same_fields(*scenario, *parse_scenario(kMinimal.dump())));
   CHECK_FALSE(parse_scenario(named, {{"/$schema", "5"}}).ok());
 }
 

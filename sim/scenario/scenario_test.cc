@@ -131,10 +131,10 @@ TEST_CASE("scenarios: an error identifies the offending setting") {
           "clients": {"count": 10000}})",
        "/clients/count: count times the largest value_bytes_max"},
   };
-  for (const auto& [text, place] : cases) {
+  for (const auto& [text, expected] : cases) {
     const auto scenario = parse_scenario(text);
     CHECK_FALSE(scenario.ok());
-    CHECK_MESSAGE(scenario.status().message().find(place) != std::string::npos,
+    CHECK_MESSAGE(scenario.status().message().find(expected) != std::string::npos,
                   scenario.status().message());
   }
 }
@@ -148,7 +148,7 @@ TEST_CASE("scenarios: default buckets use the quorums of the node settings") {
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
   CHECK(scenario->nodes.count == 3);
   CHECK(scenario->nodes.spare == 2);
-  CHECK(scenario->nodes.least == 3);
+  CHECK(scenario->nodes.min_serving == 3);
   CHECK(scenario->nodes.zones == 2);
   CHECK(scenario->workload.buckets[0].config.write_quorum == 2);
   CHECK(scenario->workload.buckets[0].config.read_quorum == 3);
@@ -166,7 +166,7 @@ TEST_CASE("scenarios: a value can be overridden by its JSON pointer") {
   CHECK(parse_scenario(text, {{"/buckets/0/keys", "9"}})->workload.buckets[0].keys == 9);
   CHECK(parse_scenario(text, {{"/buckets/1/name", "c"}})->workload.buckets.size() == 2);
   CHECK(parse_scenario(text, {{"/clients/count", "3"}})->workload.clients == 3);
-  const std::vector<std::pair<std::string, std::string>> mistakes = {
+  const std::vector<std::pair<std::string, std::string>> bad_overrides = {
       {"no pointer", "1"},
       {"/buckets/4294967295/keys", "1"},
       {"/buckets/2/name", "c"},
@@ -176,9 +176,9 @@ TEST_CASE("scenarios: a value can be overridden by its JSON pointer") {
       {"/buckets/0/name", "\xff"},
       {"/minimum/relevant", "[\"\xff\"]"},
       {"/duration_ms", std::string(100'000, '[') + std::string(100'000, ']')}};
-  for (const auto& mistake : mistakes) {
-    const auto refused = parse_scenario(text, {mistake});
-    CHECK_MESSAGE(!refused.ok(), mistake.first);
+  for (const auto& bad_override : bad_overrides) {
+    const auto result = parse_scenario(text, {bad_override});
+    CHECK_MESSAGE(!result.ok(), bad_override.first);
   }
   CHECK_FALSE(parse_scenario(text, {{"/duration_ms", "soon"}}).ok());
 }

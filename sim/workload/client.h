@@ -37,93 +37,93 @@ class ClientHost {
   // Chooses the user for a generated call.
   virtual UserId pick_user(const Choices& choices) const = 0;
   // Schedules a call of the client's on_wakeup().
-  virtual void think_later(uint32_t client, uint64_t delay_us) = 0;
+  virtual void schedule_wakeup(uint32_t client, uint64_t delay_us) = 0;
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;
   virtual const uint64_t& now_us() const = 0;
   // The clock bounds for a call that begins (low) or ends (high) now, and the total number of
   // wall-clock steps on all nodes.
-  virtual NowBounds now_bounds() const = 0;
+  virtual ClockBounds clock_bounds() const = 0;
   virtual uint32_t clock_steps() const = 0;
   // The conditions that could justify an error from `node` for a request sent at or after
   // `since_us`.
-  virtual ErrorCauses causes(uint32_t node, uint64_t since_us) const = 0;
+  virtual ErrorCauses error_causes(uint32_t node, uint64_t since_us) const = 0;
   // Requests sent before this time are no longer queued at any coordinator or vnode. Their effects
   // may still be propagating.
-  virtual uint64_t carried_out_before_us() const = 0;
+  virtual uint64_t drained_before_us() const = 0;
   // Adds a line to the trace without affecting its hash. Useful only if is_tracing().
   virtual void note(uint32_t client, const std::string& text) = 0;
-  virtual bool is_heard() const = 0;
+  virtual bool is_tracing() const = 0;
   // An attempt that was sent at `sent_at_us` got this response, which may be an error.
   virtual void check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) = 0;
   // Called for an acknowledged mutation, after the oracles have recorded it.
-  virtual void acknowledged(const Call& call, const ClientReply& reply) = 0;
+  virtual void on_acknowledged(const Call& call, const ClientReply& reply) = 0;
   // Reports a response that is malformed or matches no open request.
-  virtual void late_answer(uint32_t client, const std::string& text) = 0;
+  virtual void report_bad_response(uint32_t client, const std::string& text) = 0;
 };
 
 // Totals over all clients of a run.
-struct ClientFigures {
+struct ClientStats {
   uint64_t calls = 0;
   uint64_t acknowledged = 0;  // mutations
-  uint64_t answered = 0;      // reads
-  uint64_t refused = 0;
+  uint64_t reads = 0;         // reads
+  uint64_t rejected = 0;
   uint64_t unknown = 0;
   uint64_t retries = 0;
   uint64_t abandoned = 0;
   uint64_t repeats = 0;
   uint64_t pipelined = 0;  // calls sent before the previous response
   uint64_t ordered = 0;    // pipelined calls that had to wait for the previous one
-  uint64_t contexts_given = 0;
+  uint64_t contexts_sent = 0;
   uint64_t timeouts = 0;  // calls abandoned after a client timeout
   uint64_t switches = 0;  // to another node
   std::array<uint64_t, kOperations> by_operation{};
 };
 
 // Upper bound on the time until which a client may idle. Longer than any run.
-inline constexpr uint64_t kRestUsMax = uint64_t{1} << 37;
+inline constexpr uint64_t kIdleUsMax = uint64_t{1} << 37;
 
 class SimClient {
  public:
-  enum class Mode : uint8_t { kSilent, kLoad, kScript };
+  enum class Mode : uint8_t { kIdle, kLoad, kScript };
 
   SimClient(uint32_t index, const WorkloadPlan& plan, const Catalogue& catalogue,
-            const Workload& workload, Chooser& chooser, Oracles& oracles, ClientFigures& figures,
+            const Workload& workload, Chooser& chooser, Oracles& oracles, ClientStats& stats,
             ClientHost& host);
 
   // Rebinds a copy of this object to another world.
-  void attach(const Workload& workload, Chooser& chooser, Oracles& oracles, ClientFigures& figures,
+  void attach(const Workload& workload, Chooser& chooser, Oracles& oracles, ClientStats& stats,
               ClientHost& host) {
     workload_.bind(workload);
     choices_.bind(chooser);
     calls_.bind(chooser);
-    calls_behind_.bind(chooser);
+    pipelined_calls_.bind(chooser);
     oracles_.bind(oracles);
-    figures_.bind(figures);
+    stats_.bind(stats);
     host_.bind(host);
   }
 
   void set_mode(Mode mode) { mode_ = mode; }
   // Sets the calls to make, in order, in mode kScript. Each is retried until it gets a final
   // response.
-  void give_script(std::vector<Call> calls) { script_.assign(calls.begin(), calls.end()); }
+  void set_script(std::vector<Call> calls) { script_.assign(calls.begin(), calls.end()); }
 
   // Performs the client's next action: a retry or a new call.
-  void think();
+  void on_wakeup();
   // `before_crash` means that the node has crashed since it sent the response.
-  void answer(std::string_view bytes, bool of_earlier_life);
+  void on_response(std::string_view bytes, bool before_crash);
   // Whether this response must be delivered without delay, because a pipelined call begins at that
   // step.
-  bool takes_at_once(std::string_view bytes) const;
+  bool needs_immediate_delivery(std::string_view bytes) const;
   // A node crashed and will not respond to its open requests.
-  void node_crashed(uint32_t node);
+  void on_node_crash(uint32_t node);
   // The client detects that its connection is closed.
-  void disconnected();
+  void on_disconnect();
   // Every call that has no response has by now taken effect on all nodes, or never will: the only
   // node has crashed, or the cluster has been healthy and quiescent for long enough.
-  void settled();
+  void on_settled();
   // Marks abandoned calls as drained and checks the client's timeout.
-  void look_at_clock();
+  void on_tick();
 
   bool busy() const { return current_.has_value(); }
   bool done() const { return !busy() && (mode_ != Mode::kScript || script_.empty()); }
@@ -134,14 +134,14 @@ class SimClient {
   const Call* current() const { return current_.has_value() ? &*current_ : nullptr; }
 
  private:
-  struct Seen {  // a causal token and the call that returned it
+  struct SavedContext {  // a causal token and the call that returned it
     uint32_t bucket;
     uint32_t key;
     std::string context;
     Span origin;
-    bool of_all;  // that call read the whole key
-    std::shared_ptr<const std::vector<uint32_t>> shows;
-    std::shared_ptr<const Promise> promise;
+    bool whole_key;  // that call read the whole key
+    std::shared_ptr<const std::vector<uint32_t>> elements;
+    std::shared_ptr<const SessionGuarantee> guarantee;
   };
   struct Abandoned {
     Call call;            // ID 0: nothing remains to be reported to the oracles
@@ -154,62 +154,63 @@ class SimClient {
   };
 
   // A call that was sent on the same connection before the response to `current_`.
-  struct Behind {
+  struct PipelinedCall {
     Call call;
     uint32_t request_id = 0;
-    bool begun = false;                // reported to the oracles
-    std::optional<std::string> early;  // its response, if it arrived before that of `current_`
+    bool begun = false;  // reported to the oracles
+    std::optional<std::string>
+        early_response;  // its response, if it arrived before that of `current_`
   };
 
-  void think_again();
-  bool asks();
+  void schedule_next_call();
+  bool should_issue_call();
   void begin_call(Call call);
-  void send_behind();
-  void take_behind();
-  void drop_behind();
-  void tell_begun(Call& call, Step step);
+  void send_pipelined();
+  void promote_pipelined();
+  void drop_pipelined();
+  void report_begin(Call& call, Step step);
   void give_up(Call call);
   void send();
   void choose_node(Call& call);
-  void look_elsewhere();
-  bool sticky() const;
+  void switch_node();
+  bool is_sticky() const;
   void finish(const ClientReply& reply);
   void finish_page(const ClientReply& reply);
-  void failed(const ClientError& error);
-  void abandon(bool may_be_answered);
-  void lose(Call call);
-  void late(uint32_t request_id, const ClientReply& reply);
-  void remember_context(const Call& call, const ClientReply& reply);
+  void on_error(const ClientError& error);
+  void abandon(bool response_possible);
+  void keep_unresolved(Call call);
+  void on_late_response(uint32_t request_id, const ClientReply& reply);
+  void save_context(const Call& call, const ClientReply& reply);
   void end_call();
-  NowBounds bounds_at_end(const Call& call) const;
-  void dress(Call& call, const Choices& choices);
-  void trace_call(const Call& call, const std::string& how);
+  ClockBounds bounds_at_end(const Call& call) const;
+  void add_request_options(Call& call, const Choices& choices);
+  void trace_call(const Call& call, const std::string& status);
 
   const uint32_t index_;
   const WorkloadPlan& plan_;
   const Catalogue& catalogue_;
-  Bound<const Workload> workload_;
+  BoundRef<const Workload> workload_;
   Choices choices_;
-  Choices calls_;         // generates calls
-  Choices calls_behind_;  // generates pipelined calls
-  Bound<Oracles> oracles_;
-  Bound<ClientFigures> figures_;
-  Bound<ClientHost> host_;
+  Choices calls_;            // generates calls
+  Choices pipelined_calls_;  // generates pipelined calls
+  BoundRef<Oracles> oracles_;
+  BoundRef<ClientStats> stats_;
+  BoundRef<ClientHost> host_;
 
-  Mode mode_ = Mode::kSilent;
+  Mode mode_ = Mode::kIdle;
   std::optional<Call> current_;
-  std::optional<Behind> behind_;
-  std::optional<std::string> early_answer_;  // for `current_`; handled next
-  std::optional<Repeat> repeating_;          // set while `current_` is being resent
+  std::optional<PipelinedCall> pipelined_;
+  std::optional<std::string> early_response_;  // for `current_`; handled next
+  std::optional<Repeat> repeating_;            // set while `current_` is being resent
   std::optional<Repeat> to_repeat_;
   std::vector<Abandoned> abandoned_;
-  std::vector<Seen> seen_;
+  std::vector<SavedContext> contexts_;
   CollidingKeys colliding_keys_;
   std::deque<Call> script_;
   uint32_t node_ = 0;
-  uint32_t unheard_ = 0;             // consecutive refused connections
-  bool chosen_ = false;              // `node_` is initialized
-  bool impatient_ = false;           // the current call has a client timeout
+  uint32_t connect_failures_ = 0;    // consecutive refused connections
+  bool node_chosen_ = false;         // `node_` is initialized
+  bool has_timeout_ = false;         // the current call has a client timeout
   std::vector<std::string> listed_;  // the pages of a listing so far
   uint32_t request_id_ = 0;
   uint64_t sent_at_us_ = 0;

@@ -13,18 +13,18 @@ constexpr size_t kContextsKept = 8;
 
 // Always true in a normal run. An edited recording can skip a call here and still keep the timing
 // of the next one.
-bool SimClient::asks() {
-  if (calls_.yes(Decision::kAsks)) return true;
-  if (calls_.chance(Decision::kRestsLong, 0)) {
-    const uint64_t until_us = calls_.below(Decision::kRest, kRestUsMax);
-    host_->think_later(index_, std::max(until_us, host_->now_us()) - host_->now_us());
+bool SimClient::should_issue_call() {
+  if (calls_.yes(Decision::kSendsRequest)) return true;
+  if (calls_.chance(Decision::kIdlesLong, 0)) {
+    const uint64_t until_us = calls_.below(Decision::kIdleTime, kIdleUsMax);
+    host_->schedule_wakeup(index_, std::max(until_us, host_->now_us()) - host_->now_us());
   } else {
-    think_again();
+    schedule_next_call();
   }
   return false;
 }
 
-bool SimClient::sticky() const {
+bool SimClient::is_sticky() const {
   // Scripted calls must complete, so the client does not wait for an unavailable node.
   if (mode_ == Mode::kScript) return false;
   return uint64_t{index_} * 1'000'000 < uint64_t{plan_.sticky_per_million} * plan_.clients;
@@ -32,27 +32,27 @@ bool SimClient::sticky() const {
 
 void SimClient::choose_node(Call& call) {
   if (call.pinned) return;
-  if (!chosen_) {
+  if (!node_chosen_) {
     node_ = index_ % host_->nodes();
-    chosen_ = true;
-  } else if (host_->nodes() > 1 && !sticky() &&
+    node_chosen_ = true;
+  } else if (host_->nodes() > 1 && !is_sticky() &&
              choices_.chance(Decision::kSwitchesNode, plan_.switch_per_million)) {
-    look_elsewhere();
+    switch_node();
   }
   call.node = node_;
 }
 
-void SimClient::look_elsewhere() {
+void SimClient::switch_node() {
   if (host_->nodes() == 1) return;
   const uint32_t next = uint32_t(choices_.below(Decision::kNode, host_->nodes()));
-  figures_->switches += next != node_;
+  stats_->switches += next != node_;
   node_ = next;
 }
 
 // Adds a user to the call, and possibly an idempotency key and a saved causal token.
-void SimClient::dress(Call& call, const Choices& choices) {
+void SimClient::add_request_options(Call& call, const Choices& choices) {
   call.user = host_->pick_user(choices);
-  const bool on_key = row_of(call.operation).of_key;
+  const bool on_key = row_of(call.operation).is_key_op;
   const bool churns = catalogue_.bucket(call.bucket).churns;
   // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated
   // one.
@@ -63,8 +63,8 @@ void SimClient::dress(Call& call, const Choices& choices) {
   const bool hostile = index_ < plan_.hostile;
   if (hostile && !call.request_token.empty())
     call.request_token = colliding_keys_.next(call) + "-" + std::to_string(index_);
-  if (hostile && on_key && !seen_.empty() && choices.chance(Decision::kForges, 500'000)) {
-    call.context = forge_context(seen_.back().context, choices);
+  if (hostile && on_key && !contexts_.empty() && choices.chance(Decision::kForges, 500'000)) {
+    call.context = forge_context(contexts_.back().context, choices);
     call.forged = true;
     return;
   }
@@ -72,36 +72,36 @@ void SimClient::dress(Call& call, const Choices& choices) {
     return;
   // A counter reset with a context has special semantics, which the oracles do not model.
   if (call.operation == Operation::kDelete) return;
-  for (const Seen& seen : seen_) {
-    if (seen.bucket != call.bucket || seen.key != call.key) continue;
-    call.context = seen.context;
-    call.context_origin = seen.origin;
-    call.context_of_all = seen.of_all;
-    call.context_shows = seen.shows;
-    call.promise = seen.promise;
-    ++figures_->contexts_given;
+  for (const SavedContext& saved : contexts_) {
+    if (saved.bucket != call.bucket || saved.key != call.key) continue;
+    call.context = saved.context;
+    call.context_origin = saved.origin;
+    call.context_of_whole_key = saved.whole_key;
+    call.context_elements = saved.elements;
+    call.guarantee = saved.guarantee;
+    ++stats_->contexts_sent;
     return;
   }
 }
 
-void SimClient::remember_context(const Call& call, const ClientReply& reply) {
+void SimClient::save_context(const Call& call, const ClientReply& reply) {
   if (reply.context.empty()) return;
-  std::erase_if(seen_, [&](const Seen& s) {
+  std::erase_if(contexts_, [&](const SavedContext& s) {
     return s.bucket == call.bucket && s.key == call.key &&
            choices_.chance(Decision::kForgetsContext, 500'000);
   });
-  if (seen_.size() >= kContextsKept) seen_.erase(seen_.begin());
-  const bool of_all = !call.is_mutation() && call.operation != Operation::kSetContains &&
-                      call.limit == 0 && !call.after;
-  std::shared_ptr<std::vector<uint32_t>> shows;
-  if (of_all && call.operation == Operation::kSetMembers) {
-    shows = std::make_shared<std::vector<uint32_t>>();
+  if (contexts_.size() >= kContextsKept) contexts_.erase(contexts_.begin());
+  const bool whole_key = !call.is_mutation() && call.operation != Operation::kSetContains &&
+                         call.limit == 0 && !call.after;
+  std::shared_ptr<std::vector<uint32_t>> elements;
+  if (whole_key && call.operation == Operation::kSetMembers) {
+    elements = std::make_shared<std::vector<uint32_t>>();
     for (const std::string& item : reply.items) {
-      if (const auto element = Catalogue::element_index(item)) shows->push_back(*element);
+      if (const auto element = Catalogue::element_index(item)) elements->push_back(*element);
     }
   }
-  seen_.push_back({call.bucket, call.key, reply.context, call.span, of_all, std::move(shows),
-                   oracles_->promise_of(call, reply)});
+  contexts_.push_back({call.bucket, call.key, reply.context, call.span, whole_key,
+                       std::move(elements), oracles_->guarantee_of(call, reply)});
 }
 
 }  // namespace vordb::sim

@@ -29,7 +29,8 @@ void fill(const Catalogue& catalogue, const Call& call, Body* body) {
   if constexpr (requires { body->set_bucket(""); }) {
     // An empty name selects the default bucket of the operation's type; for a delete, that of
     // registers.
-    const bool must_name = !row_of(call.operation).of_key || call.operation == Operation::kDelete;
+    const bool must_name =
+        !row_of(call.operation).is_key_op || call.operation == Operation::kDelete;
     if (must_name || !plan.is_default) body->set_bucket(plan.config.name);
   }
   if constexpr (requires { body->set_key(""); }) {
@@ -68,14 +69,14 @@ ErrorCode code_of(std::string_view code) {
   return ErrorCode::kBadRequest;
 }
 
-BucketConfig config_of(const pb::BucketConfig& shown) {
+BucketConfig config_of(const pb::BucketConfig& proto) {
   BucketConfig config;
-  config.name = shown.name();
-  if (const BucketTypeRow* row = find_bucket_type(shown.type())) config.type = row->type;
-  config.ttl_seconds = uint64_t(shown.ttl_seconds());
-  config.replication_n = uint8_t(shown.replication_n());
-  config.write_quorum = uint8_t(shown.write_quorum());
-  config.read_quorum = uint8_t(shown.read_quorum());
+  config.name = proto.name();
+  if (const BucketTypeRow* row = find_bucket_type(proto.type())) config.type = row->type;
+  config.ttl_seconds = uint64_t(proto.ttl_seconds());
+  config.replication_n = uint8_t(proto.replication_n());
+  config.write_quorum = uint8_t(proto.write_quorum());
+  config.read_quorum = uint8_t(proto.read_quorum());
   return config;
 }
 
@@ -105,8 +106,8 @@ void decode_read(const pb::Response& response, ClientReply& reply) {
       break;
     case pb::Response::kBuckets:
       reply.kind = ClientReply::Kind::kBuckets;
-      for (const auto& shown : response.buckets().buckets())
-        reply.buckets.push_back(config_of(shown));
+      for (const auto& proto : response.buckets().buckets())
+        reply.buckets.push_back(config_of(proto));
       break;
     case pb::Response::kKeys:
       reply.kind = ClientReply::Kind::kKeys;
@@ -127,12 +128,12 @@ std::string encode_call(const Catalogue& catalogue, const Call& call, uint32_t r
   return request.SerializeAsString();
 }
 
-std::optional<Answer> decode_answer(std::string_view bytes) {
+std::optional<DecodedResponse> decode_client_response(std::string_view bytes) {
   pb::Response response;
   if (!response.ParseFromArray(bytes.data(), int(bytes.size()))) return std::nullopt;
-  Answer answer;
-  answer.request_id = response.request_id();
-  ClientReply& reply = answer.reply;
+  DecodedResponse decoded;
+  decoded.request_id = response.request_id();
+  ClientReply& reply = decoded.reply;
   switch (response.body_case()) {
     case pb::Response::kOk:
       reply.kind = ClientReply::Kind::kOk;
@@ -160,7 +161,7 @@ std::optional<Answer> decode_answer(std::string_view bytes) {
     default:
       decode_read(response, reply);
   }
-  return answer;
+  return decoded;
 }
 
 }  // namespace vordb::sim

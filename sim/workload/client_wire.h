@@ -15,13 +15,13 @@ namespace vordb::sim {
 // Returns the serialized Request, without the frame's length prefix.
 std::string encode_call(const Catalogue& catalogue, const Call& call, uint32_t request_id);
 
-struct Answer {
+struct DecodedResponse {
   uint32_t request_id = 0;
   ClientReply reply;
 };
 
 // Returns nullopt if `bytes` is not a valid Response. The protocol merges some error codes:
 // UNAVAILABLE is always decoded as kUnavailable, and BAD_REQUEST as kBadRequest.
-std::optional<Answer> decode_answer(std::string_view bytes);
+std::optional<DecodedResponse> decode_client_response(std::string_view bytes);
 
 }  // namespace vordb::sim

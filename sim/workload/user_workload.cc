@@ -4,21 +4,21 @@
 
 namespace vordb::sim {
 
-void UserWorkload::used(const Configuration& configuration) {
+void UserWorkload::on_configuration(const Configuration& configuration) {
   if (configuration.epoch <= newest_epoch_) return;
   newest_epoch_ = configuration.epoch;
   present_.clear();
   for (const User& user : configuration.users) {
     present_.push_back(user.id);
-    if (user.id > ever_.back()) ever_.push_back(user.id);
+    if (user.id > all_users_.back()) all_users_.push_back(user.id);
   }
 }
 
 UserId UserWorkload::pick_user(const Choices& choices) const {
-  if (plan_.users == 0 || !choices.chance(Decision::kAsksAsUser, 700'000)) return kAdminUser;
+  if (plan_.users == 0 || !choices.chance(Decision::kSendsAsUser, 700'000)) return kAdminUser;
   const bool any = present_.empty() || choices.chance(Decision::kUserMayBeGone, 200'000);
-  const std::vector<UserId>& among = any ? ever_ : present_;
-  return among[size_t(choices.below(Decision::kUser, among.size()))];
+  const std::vector<UserId>& candidates = any ? all_users_ : present_;
+  return candidates[size_t(choices.below(Decision::kUser, candidates.size()))];
 }
 
 Grant UserWorkload::pick_grant(const Choices& choices) const {
@@ -39,10 +39,10 @@ ClusterChange UserWorkload::next_change(const Configuration& known, const Choice
   using Kind = UserChange::Kind;
   constexpr Kind kKinds[] = {Kind::kGrant,  Kind::kGrant,  Kind::kGrant,  Kind::kRevoke,
                              Kind::kRevoke, Kind::kRotate, Kind::kRotate, Kind::kDelete};
-  ClusterChange asked;
-  asked.kind = ClusterChange::Kind::kUser;
-  asked.request = kFirstUserRequest + ++changes_;
-  UserChange& change = asked.user;
+  ClusterChange request;
+  request.kind = ClusterChange::Kind::kUser;
+  request.request = kFirstUserRequest + ++changes_;
+  UserChange& change = request.user;
   change.name = "u" + std::to_string(choices.below(Decision::kUser, plan_.users));
   const User* user = known.user(std::string_view(change.name));
   change.kind =
@@ -63,7 +63,7 @@ ClusterChange UserWorkload::next_change(const Configuration& known, const Choice
     if (const uint32_t part = held.rights & pick_grant(choices).rights) held.rights = part;
     change.grants.push_back(held);
   }
-  return asked;
+  return request;
 }
 
 }  // namespace vordb::sim

@@ -22,7 +22,7 @@ class UserWorkload {
 
   // Records that some shard uses `configuration`. Clients start to use its users immediately,
   // possibly before it reaches other nodes.
-  void used(const Configuration& configuration);
+  void on_configuration(const Configuration& configuration);
   // Returns admin, a user of the newest configuration, or occasionally a deleted user or kNoUser.
   UserId pick_user(const Choices& choices) const;
   // Returns a change that is valid in `known`. It may still conflict with a concurrent change, or
@@ -35,7 +35,7 @@ class UserWorkload {
   const WorkloadPlan& plan_;
   uint64_t newest_epoch_ = 0;
   std::vector<UserId> present_;
-  std::vector<UserId> ever_ = {kNoUser};  // ascending
+  std::vector<UserId> all_users_ = {kNoUser};  // ascending
   uint64_t changes_ = 0;
 };
 

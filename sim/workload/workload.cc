@@ -17,7 +17,7 @@ constexpr uint32_t kSameKeyPerMillion = 850'000;
 std::vector<Operation> operations_of(BucketType type) {
   std::vector<Operation> operations;
   for (const OperationRow& row : kOperationTable) {
-    if (row.of_key && row.type == type && row.operation != Operation::kDelete)
+    if (row.is_key_op && row.type == type && row.operation != Operation::kDelete)
       operations.push_back(row.operation);
   }
   operations.insert(operations.end(),
@@ -79,7 +79,7 @@ Call Workload::next(const Choices& choices) const {
   Call call;
   call.bucket = buckets_[choices.below(Decision::kBucket, buckets_.size())];
   call.key = pick_key(catalogue_.bucket(call.bucket), choices);
-  pick_rest(call, choices);
+  pick_operation_and_args(call, choices);
   return call;
 }
 
@@ -88,12 +88,12 @@ Call Workload::next_after(const Call& first, const Choices& choices) const {
   Call call;
   call.bucket = first.bucket;
   call.key = first.key;
-  pick_rest(call, choices);
+  pick_operation_and_args(call, choices);
   return call;
 }
 
 // Chooses everything except the bucket and the key.
-void Workload::pick_rest(Call& call, const Choices& choices) const {
+void Workload::pick_operation_and_args(Call& call, const Choices& choices) const {
   const BucketPlan& plan = catalogue_.bucket(call.bucket);
   call.operation = pick_operation(plan, choices);
   pb::Request empty;
@@ -116,8 +116,8 @@ void Workload::pick_rest(Call& call, const Choices& choices) const {
     call.limit = uint32_t(choices.between(Decision::kLimit, 1, kPageMax));
   // Request more replicas than a single node has. Never go below the bucket's quorums, because the
   // checked guarantees depend on them.
-  if (choices.chance(Decision::kAsksForQuorum, plan_.quorum_per_million) &&
-      row_of(call.operation).of_key) {
+  if (choices.chance(Decision::kRequestsQuorum, plan_.quorum_per_million) &&
+      row_of(call.operation).is_key_op) {
     call.w = std::max<uint32_t>(2, plan.config.write_quorum);
     call.r = std::max<uint32_t>(2, plan.config.read_quorum);
   }
@@ -130,18 +130,18 @@ std::vector<Call> Workload::audit(const std::vector<uint32_t>& nodes) const {
     Call call;
     call.bucket = bucket;
     call.pinned = true;
-    call.audits = true;
-    const auto ask_all = [&] {
+    call.is_audit = true;
+    const auto add_for_each_node = [&] {
       for (const uint32_t node : nodes) {
         call.node = node;
         calls.push_back(call);
       }
     };
     call.operation = row_of(plan.config.type).read;
-    for (call.key = 0; call.key < plan.keys; ++call.key) ask_all();
+    for (call.key = 0; call.key < plan.keys; ++call.key) add_for_each_node();
     call.key = 0;
     call.operation = Operation::kListKeys;
-    ask_all();
+    add_for_each_node();
   }
   return calls;
 }

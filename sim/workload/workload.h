@@ -27,19 +27,19 @@ struct WorkloadPlan {
   uint32_t pipeline_per_million = 100'000;  // calls followed by a pipelined call
   // Acknowledged calls with an idempotency key that are resent.
   uint32_t repeat_per_million = 50'000;
-  uint64_t patience_ms = 13'000;  // a slower response is a violation
+  uint64_t response_deadline_ms = 13'000;  // a slower response is a violation
   // Clusters only: the share of clients that stay with one node, of the other clients' calls that
   // switch to a random node, and of calls that are abandoned after timeout_ms.
   uint32_t sticky_per_million = 400'000;
   uint32_t switch_per_million = 100'000;
-  uint32_t impatient_per_million = 100'000;
+  uint32_t timeout_per_million = 100'000;
   uint64_t timeout_ms = 1'000;
   uint32_t users = 0;    // user names that operators create, change and delete (user_workload.h)
   uint32_t hostile = 0;  // clients that forge contexts and reuse idempotency keys (hostile.h)
   VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, think_us_max, hot_per_million, hot_keys,
                token_per_million, context_per_million, quorum_per_million, abandon_per_million,
-               pipeline_per_million, repeat_per_million, patience_ms, sticky_per_million,
-               switch_per_million, impatient_per_million, timeout_ms, users, hostile)
+               pipeline_per_million, repeat_per_million, response_deadline_ms, sticky_per_million,
+               switch_per_million, timeout_per_million, timeout_ms, users, hostile)
 };
 
 class Workload {
@@ -55,7 +55,7 @@ class Workload {
   std::vector<Call> audit(const std::vector<uint32_t>& nodes) const;
 
  private:
-  void pick_rest(Call& call, const Choices& choices) const;
+  void pick_operation_and_args(Call& call, const Choices& choices) const;
   Operation pick_operation(const BucketPlan& plan, const Choices& choices) const;
   uint32_t pick_key(const BucketPlan& plan, const Choices& choices) const;
 

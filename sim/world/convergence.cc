@@ -25,8 +25,8 @@ std::string text_of(const crdt::VnodeClock& clock) {
   std::string text;
   for (const crdt::VnodeClock::Replica& replica : clock.replicas()) {
     text += (text.empty() ? "" : " ") + std::to_string(replica.id.node) + "." +
-            std::to_string(replica.id.incarnation) + "." + std::to_string(replica.id.life >> 16) +
-            ":" + std::to_string(replica.base);
+            std::to_string(replica.id.incarnation) + "." +
+            std::to_string(replica.id.generation >> 16) + ":" + std::to_string(replica.base);
     for (const auto& [first, last] : replica.above)
       text += "+" + std::to_string(first) + (first == last ? "" : ".." + std::to_string(last));
   }
@@ -40,7 +40,7 @@ crdt::VnodeClock clock_of(const SimDiskImage& disk, PlacementId id) {
   vnode::StoredVnode stored;
   for (auto at = records.lower_bound(range.begin); at != records.end() && (*at)->key < range.end;
        ++at) {
-    if (!stored.take(id, {(*at)->key, (*at)->value}).ok()) return {};
+    if (!stored.add_record(id, {(*at)->key, (*at)->value}).ok()) return {};
   }
   return stored.record.dropped() ? crdt::VnodeClock{} : stored.clock;
 }
@@ -85,14 +85,15 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
     if (!node->up()) return label_of(*node) + " is down";
     for (size_t shard = 0; shard < node->shards().size(); ++shard) {
       const auto configuration = node->shards()[shard].configuration();
-      const std::string who = label_of(*node) + " shard " + std::to_string(shard);
-      if (configuration->epoch == 0) return who + " has joined no cluster";
-      if (node->shards()[shard].service() != Service::kFull) return who + " does not serve all yet";
+      const std::string label = label_of(*node) + " shard " + std::to_string(shard);
+      if (configuration->epoch == 0) return label + " has joined no cluster";
+      if (node->shards()[shard].service() != Service::kFull)
+        return label + " does not serve all yet";
       if (!first) first = configuration;
       if (configuration->cluster_hash() != first->cluster_hash())
-        return who + " is in another cluster than " + label_of(*nodes[0]);
+        return label + " is in another cluster than " + label_of(*nodes[0]);
       if (configuration->epoch != first->epoch)
-        return who + " is at epoch " + std::to_string(configuration->epoch) + ", " +
+        return label + " is at epoch " + std::to_string(configuration->epoch) + ", " +
                label_of(*nodes[0]) + " at " + std::to_string(first->epoch);
     }
   }
@@ -101,20 +102,20 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
   for (const Member& member : first->members) {
     if (member.status == MemberStatus::kRemoved) continue;
     ++members;
-    const std::string who = member.node_id + " (" + std::to_string(member.node) + ")";
-    if (member.status != MemberStatus::kUp) return who + " is " + to_string(member.status);
+    const std::string label = member.node_id + " (" + std::to_string(member.node) + ")";
+    if (member.status != MemberStatus::kUp) return label + " is " + to_string(member.status);
     const auto node = std::find_if(nodes.begin(), nodes.end(), [&](const SimNode* one) {
       return one->options().node_id == member.node_id;
     });
-    if (node == nodes.end()) return who + " is a member, and no longer there";
+    if (node == nodes.end()) return label + " is a member, and no longer there";
     if ((*node)->options().address != member.address)
-      return who + " listens at " + (*node)->options().address + ", not at " + member.address;
+      return label + " listens at " + (*node)->options().address + ", not at " + member.address;
     if ((*node)->options().features != member.features)
-      return who + " runs a program of other features than its entry says";
+      return label + " runs a program of other features than its entry says";
   }
   if (members != nodes.size())
     return std::to_string(members) + " members of " + std::to_string(nodes.size());
-  if (!to_switch_on(*first).empty()) return "a feature waits to be switched on";
+  if (!features_to_enable(*first).empty()) return "a feature waits to be switched on";
   for (size_t p = 0; p < first->partitions.size(); ++p) {
     const Partition& partition = first->partitions[p];
     if (partition.move != 0) return "partition " + std::to_string(p) + " moves";
@@ -125,10 +126,10 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
   return "";
 }
 
-std::string why_not_in_touch(const std::vector<const SimNode*>& nodes) {
+std::string why_not_connected(const std::vector<const SimNode*>& nodes) {
   for (const SimNode* node : nodes) {
     for (const Shard& shard : node->shards()) {
-      const std::vector<NodeNumber> suspected = shard.figures(0).suspected;
+      const std::vector<NodeNumber> suspected = shard.stats(0).suspected;
       if (!suspected.empty())
         return label_of(*node) + " does not hear member " + std::to_string(suspected[0]);
     }

@@ -17,7 +17,7 @@ namespace vordb::sim {
 std::string why_not_settled(const std::vector<const SimNode*>& nodes);
 
 // Connected: no node suspects another one. Requires a settled cluster.
-std::string why_not_in_touch(const std::vector<const SimNode*>& nodes);
+std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 
 // Converged: the owners of each placement have equal durable clocks and byte-identical entries, and
 // no other node has entries of it. Requires a settled cluster.

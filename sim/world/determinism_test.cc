@@ -21,7 +21,7 @@ namespace {
 struct Subject {
   const char* scenario;
   uint64_t seeds;
-  uint64_t of_gcc;  // seeds for the much slower g++ -O0 build
+  uint64_t gcc_seeds;  // seeds for the much slower g++ -O0 build
   std::vector<std::pair<std::string, std::string>> overrides;
 };
 
@@ -107,12 +107,13 @@ void check_gcc(const Subject& subject) {
                   "set VORDB_SIM_GCC to a vordb-sim built with g++ -O0; `make test` sets it");
   const uint64_t first = first_fresh_seed();
   std::string command = std::string(program) + " swarm " + path_of(subject) + " --seeds " +
-                        std::to_string(first) + ".." + std::to_string(first + subject.of_gcc - 1) +
-                        " --jobs 2 --json";
-  for (const auto& [place, value] : subject.overrides) command += " --set " + place + "=" + value;
+                        std::to_string(first) + ".." +
+                        std::to_string(first + subject.gcc_seeds - 1) + " --jobs 2 --json";
+  for (const auto& [pointer, value] : subject.overrides)
+    command += " --set " + pointer + "=" + value;
   const auto json = nlohmann::json::parse(output_of(command), nullptr, false);
   REQUIRE_FALSE(json.is_discarded());
-  REQUIRE(json["seeds"].size() == subject.of_gcc);
+  REQUIRE(json["seeds"].size() == subject.gcc_seeds);
   const Scenario scenario = load(subject);
   for (const auto& seed : json["seeds"])
     CHECK_MESSAGE(seed["hash"] == hash_of(scenario, seed["seed"]), "seed ",

@@ -26,177 +26,184 @@ FaultInjector::FaultInjector(const FaultPlan& plan, const Limits& limits, Choose
       chooser_(chooser),
       host_(host),
       network_(host.links(), chooser),
-      paces_(plan),
-      sick_(limits.machines) {
+      rates_(plan),
+      machine_faults_(limits.machines) {
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const bool aimed = FaultKind(kind) == FaultKind::kAimedCrash;
     const uint64_t every_ms = plan.every_ms[size_t(kind)];
-    bool on =
+    bool is_enabled =
         aimed ? plan.aimed_per_million > 0 : every_ms > 0 && every_ms <= limits.duration_ms * 2;
     // These faults may lose buffered writes. `buffered` durability permits that, but the oracles do
     // not model it.
     const bool loses_buffers =
         FaultKind(kind) == FaultKind::kPowerLoss || FaultKind(kind) == FaultKind::kSyncFailure;
-    if (limits.buffered && loses_buffers) on = false;
-    if (on && plan.swarm) on = when(FaultKind(kind)).chance(Decision::kFaultIsOn, 500'000);
-    figures_.on[size_t(kind)] = on;
+    if (limits.buffered && loses_buffers) is_enabled = false;
+    if (is_enabled && plan.swarm)
+      is_enabled = timing_choices(FaultKind(kind)).chance(Decision::kFaultIsOn, 500'000);
+    stats_.enabled[size_t(kind)] = is_enabled;
   }
 }
 
 void FaultInjector::start(uint64_t now_us) {
   running_ = true;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    if (!figures_.on[size_t(kind)] || FaultKind(kind) == FaultKind::kAimedCrash) continue;
-    paces_.opens(FaultKind(kind), now_us);
-    plan_next(FaultKind(kind));
+    if (!stats_.enabled[size_t(kind)] || FaultKind(kind) == FaultKind::kAimedCrash) continue;
+    rates_.arm(FaultKind(kind), now_us);
+    schedule_next(FaultKind(kind));
   }
 }
 
 void FaultInjector::stop(uint64_t now_us) {
   running_ = false;
   ++period_;
-  paces_.close(now_us);
+  rates_.disarm_all(now_us);
   for (uint32_t machine = 0; machine < limits_.machines; ++machine) {
     SimNode& node = host_->machine(machine);
     node.time().drift(0);
     node.disk().set_space(SimDiskImage::Space::kPlenty);
     node.disk().knobs() = SimDiskKnobs{};
-    sick_[machine].no_space.end(now_us);
+    machine_faults_[machine].no_space.end(now_us);
   }
   host_->links().repair();
-  if (disturbed_ > 0) disturbed_until_us_ = now_us;
-  disturbed_ = 0;
+  if (network_faults_active_ > 0) disturbed_until_us_ = now_us;
+  network_faults_active_ = 0;
 }
 
-FaultFigures FaultInjector::figures(uint64_t now_us) const {
-  FaultFigures figures = figures_;
-  FaultPaces until_now = paces_;
-  until_now.close(now_us);
-  figures.paces = until_now.paces();
-  return figures;
+FaultStats FaultInjector::stats(uint64_t now_us) const {
+  FaultStats stats = stats_;
+  FaultRateTracker until_now = rates_;
+  until_now.disarm_all(now_us);
+  stats.rates = until_now.rates();
+  return stats;
 }
 
 bool FaultInjector::no_space_since(uint64_t time_us) const {
-  return std::any_of(sick_.begin(), sick_.end(), [time_us](const Sick& sick) {
-    return sick.no_space.was_there_since(time_us);
-  });
+  return std::any_of(
+      machine_faults_.begin(), machine_faults_.end(),
+      [time_us](const MachineFaults& faults) { return faults.no_space.was_active_since(time_us); });
 }
 
-bool FaultInjector::damaged_since(uint64_t time_us) const {
-  return std::any_of(sick_.begin(), sick_.end(),
-                     [time_us](const Sick& sick) { return sick.damaged.was_there_since(time_us); });
+bool FaultInjector::corrupt_since(uint64_t time_us) const {
+  return std::any_of(machine_faults_.begin(), machine_faults_.end(),
+                     [time_us](const MachineFaults& faults) {
+                       return faults.corruption.was_active_since(time_us);
+                     });
 }
 
-void FaultInjector::disk_damaged(uint32_t machine, bool damaged, uint64_t now_us) {
-  Ailment& ailment = sick_[machine].damaged;
-  if (damaged) {
-    ailment.lasts = true;
+void FaultInjector::set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t now_us) {
+  ActiveFault& fault = machine_faults_[machine].corruption;
+  if (corrupt) {
+    fault.active = true;
   } else {
-    ailment.end(now_us);
+    fault.end(now_us);
   }
 }
 
-void FaultInjector::plan_next(FaultKind kind) {
-  host_->plan_fault(kind, 0,
-                    1 + when(kind).below(Decision::kFaultDue, longest_wait_us(plan_, kind)), false);
+void FaultInjector::schedule_next(FaultKind kind) {
+  host_->schedule_fault(
+      kind, 0, 1 + timing_choices(kind).below(Decision::kFaultDue, longest_wait_us(plan_, kind)),
+      false);
 }
 
-void FaultInjector::came(FaultKind kind, uint64_t now_us, uint64_t again_us) {
-  if (kind == FaultKind::kAimedCrash) return paces_.taken(kind);
-  paces_.came(kind, now_us);
-  paces_.opens(kind, again_us);
+void FaultInjector::record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t again_us) {
+  if (kind == FaultKind::kAimedCrash) return rates_.record_hit(kind);
+  rates_.record_due(kind, now_us);
+  rates_.arm(kind, again_us);
 }
 
 SimDiskImage::Crash FaultInjector::crash_kind(FaultKind kind) {
-  if (limits_.buffered || how(kind).chance(Decision::kIsKill, 500'000))
+  if (limits_.buffered || injection_choices(kind).chance(Decision::kIsKill, 500'000))
     return SimDiskImage::Crash::kKill;
   return SimDiskImage::Crash::kPowerLoss;
 }
 
 void FaultInjector::step_clock(uint32_t machine) {
   // Usually by seconds, sometimes by minutes, in either direction.
-  const Choices choices = how(FaultKind::kClockStep);
+  const Choices choices = injection_choices(FaultKind::kClockStep);
   const int64_t limit_ms = limits_.clock_offset_ms;
   const uint64_t reach_ms = choices.chance(Decision::kStepIsFar, 300'000)
                                 ? uint64_t(limit_ms)
                                 : std::min<uint64_t>(uint64_t(limit_ms), 3'000);
   int64_t by_ms =
       int64_t(choices.below(Decision::kClockStep, 2 * reach_ms + 1)) - int64_t(reach_ms);
-  int64_t& offset_ms = sick_[machine].clock_offset_ms;
+  int64_t& offset_ms = machine_faults_[machine].clock_offset_ms;
   if (offset_ms + by_ms > limit_ms || offset_ms + by_ms < -limit_ms) by_ms = -by_ms;
   offset_ms += by_ms;
   host_->machine(machine).time().step(by_ms);
-  host_->note_fault(FaultKind::kClockStep,
-                    std::to_string(by_ms) + " ms at n" + std::to_string(machine));
+  host_->trace_fault(FaultKind::kClockStep,
+                     std::to_string(by_ms) + " ms at n" + std::to_string(machine));
 }
 
-void FaultInjector::due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us) {
+void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us) {
   if (!running_) return;
   if (ends) return end(kind, machine, now_us);
   // An aimed crash was scheduled at its crash point and does not reschedule itself.
   const bool aimed = kind == FaultKind::kAimedCrash;
-  if (!how(kind).yes(Decision::kStrikes)) {
-    came(kind, now_us, now_us);
-    return aimed ? void() : plan_next(kind);
+  if (!injection_choices(kind).yes(Decision::kFires)) {
+    record_and_rearm(kind, now_us, now_us);
+    return aimed ? void() : schedule_next(kind);
   }
-  if (is_of_network(kind)) return strike_network(kind, now_us);
+  if (is_network_fault(kind)) return inject_network(kind, now_us);
   // In a cluster, bit rot requires the other machines to be healthy, like the loss of a disk.
-  const bool rots_at_rest = kind == FaultKind::kBitRot && limits_.machines > 1;
-  if (is_of_membership(kind) || is_of_addresses(kind) || rots_at_rest) {
-    paces_.came(kind, now_us);
-    if (!host_->change_membership(kind)) return host_->plan_fault(kind, 0, kRetryUs, false);
-    ++figures_.hits[size_t(kind)];
-    paces_.opens(kind, now_us);
-    return plan_next(kind);
+  const bool needs_settled = kind == FaultKind::kBitRot && limits_.machines > 1;
+  if (is_membership_fault(kind) || is_address_fault(kind) || needs_settled) {
+    rates_.record_due(kind, now_us);
+    if (!host_->change_membership(kind)) return host_->schedule_fault(kind, 0, kRetryUs, false);
+    ++stats_.hits[size_t(kind)];
+    rates_.arm(kind, now_us);
+    return schedule_next(kind);
   }
   // kNoSpace is rescheduled only when it ends.
-  const bool lasts = kind == FaultKind::kNoSpace;
-  if (!aimed && !lasts) plan_next(kind);
-  if (!lasts) came(kind, now_us, now_us);
-  const std::vector<uint32_t> there = host_->in_service();
-  if (there.empty()) return;
+  const bool has_duration = kind == FaultKind::kNoSpace;
+  if (!aimed && !has_duration) schedule_next(kind);
+  if (!has_duration) record_and_rearm(kind, now_us, now_us);
+  const std::vector<uint32_t> candidates = host_->in_service();
+  if (candidates.empty()) return;
   if (kind == FaultKind::kCrashAll) {
-    ++figures_.hits[size_t(kind)];
-    for (const uint32_t one : there) host_->crash(one, crash_kind(kind), "crash of all");
+    ++stats_.hits[size_t(kind)];
+    for (const uint32_t one : candidates) host_->crash(one, crash_kind(kind), "crash of all");
     return;
   }
-  if (!aimed) machine = there[size_t(how(kind).below(Decision::kTarget, there.size()))];
-  if (!host_->machine(machine).up() && kind != FaultKind::kClockStep && !lasts) return;
-  ++figures_.hits[size_t(kind)];
-  strike(kind, machine, now_us);
+  if (!aimed)
+    machine =
+        candidates[size_t(injection_choices(kind).below(Decision::kTarget, candidates.size()))];
+  if (!host_->machine(machine).up() && kind != FaultKind::kClockStep && !has_duration) return;
+  ++stats_.hits[size_t(kind)];
+  inject(kind, machine, now_us);
 }
 
 void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
-  if (is_of_network(kind)) {
+  if (is_network_fault(kind)) {
     network_.end(kind);
-    --disturbed_;
+    --network_faults_active_;
     disturbed_until_us_ = now_us;
   } else {
-    sick_[machine].no_space.end(now_us);
+    machine_faults_[machine].no_space.end(now_us);
     host_->machine(machine).disk().set_space(SimDiskImage::Space::kPlenty);
   }
-  host_->note_fault(kind, "over");
-  plan_next(kind);
+  host_->trace_fault(kind, "over");
+  schedule_next(kind);
 }
 
-void FaultInjector::strike_network(FaultKind kind, uint64_t now_us) {
-  const uint64_t for_us = 50'000 + draw_length(how(kind), 150'000, kNetworkFaultUsMax, 1'500'000);
-  const std::string what = network_.begin(kind, host_->in_service(), now_us + for_us);
-  paces_.came(kind, now_us);
-  if (what.empty()) return host_->plan_fault(kind, 0, kRetryUs, false);
-  paces_.opens(kind, now_us + for_us);
-  ++figures_.hits[size_t(kind)];
-  ++disturbed_;
-  host_->note_fault(kind, what + " for " + std::to_string(for_us) + " us", for_us);
-  host_->plan_fault(kind, 0, for_us, true);
+void FaultInjector::inject_network(FaultKind kind, uint64_t now_us) {
+  const uint64_t duration_us =
+      50'000 + draw_length(injection_choices(kind), 150'000, kNetworkFaultUsMax, 1'500'000);
+  const std::string text = network_.begin(kind, host_->in_service(), now_us + duration_us);
+  rates_.record_due(kind, now_us);
+  if (text.empty()) return host_->schedule_fault(kind, 0, kRetryUs, false);
+  rates_.arm(kind, now_us + duration_us);
+  ++stats_.hits[size_t(kind)];
+  ++network_faults_active_;
+  host_->trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
+  host_->schedule_fault(kind, 0, duration_us, true);
 }
 
-void FaultInjector::stall(uint64_t now_us, uint64_t for_us) {
+void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
   if (now_us > stalled_until_us_) stalled_from_us_ = now_us;
-  stalled_until_us_ = std::max(stalled_until_us_, now_us + for_us);
+  stalled_until_us_ = std::max(stalled_until_us_, now_us + duration_us);
 }
 
-void FaultInjector::strike(FaultKind kind, uint32_t machine, uint64_t now_us) {
+void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
   SimNode& node = host_->machine(machine);
   const std::string where = " at n" + std::to_string(machine);
   switch (kind) {
@@ -209,59 +216,64 @@ void FaultInjector::strike(FaultKind kind, uint32_t machine, uint64_t now_us) {
     case FaultKind::kClockStep:
       return step_clock(machine);
     case FaultKind::kClockDrift: {
-      const int32_t ppm = int32_t(how(kind).below(Decision::kClockDrift, 1001)) - 500;
+      const int32_t ppm = int32_t(injection_choices(kind).below(Decision::kClockDrift, 1001)) - 500;
       node.time().drift(ppm);
-      return host_->note_fault(kind, std::to_string(ppm) + " ppm" + where);
+      return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where);
     }
     case FaultKind::kPause: {
-      const uint64_t for_us = 1000 + draw_length(how(kind), 100'000, kPauseUsMax, 300'000);
-      stall(now_us, for_us);
-      node.pause(now_us + for_us);
-      return host_->note_fault(kind, std::to_string(for_us) + " us" + where, for_us);
+      const uint64_t duration_us =
+          1000 + draw_length(injection_choices(kind), 100'000, kPauseUsMax, 300'000);
+      record_stall(now_us, duration_us);
+      node.pause(now_us + duration_us);
+      return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
     }
     case FaultKind::kSlowDisk: {
-      const uint64_t for_us = 1000 + draw_length(how(kind), 100'000, 3'000'000, 300'000);
-      stall(now_us, for_us);
-      node.disk().stall(now_us + for_us);
-      return host_->note_fault(kind, std::to_string(for_us) + " us" + where, for_us);
+      const uint64_t duration_us =
+          1000 + draw_length(injection_choices(kind), 100'000, 3'000'000, 300'000);
+      record_stall(now_us, duration_us);
+      node.disk().stall(now_us + duration_us);
+      return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
     }
     case FaultKind::kNoSpace: {
-      sick_[machine].no_space.lasts = true;
-      const bool full = !limits_.buffered && how(kind).chance(Decision::kDiskIsFull, 100'000);
-      const bool little = !full && how(kind).chance(Decision::kDiskIsBelowHalf, 300'000);
+      machine_faults_[machine].no_space.active = true;
+      const bool full =
+          !limits_.buffered && injection_choices(kind).chance(Decision::kDiskIsFull, 100'000);
+      const bool little =
+          !full && injection_choices(kind).chance(Decision::kDiskIsBelowHalf, 300'000);
       node.disk().set_space(full     ? SimDiskImage::Space::kFull
                             : little ? SimDiskImage::Space::kBelowHalf
                                      : SimDiskImage::Space::kBelowReserve);
-      const uint64_t for_us = 1 + how(kind).below(Decision::kDuration, 500'000);
+      const uint64_t duration_us = 1 + injection_choices(kind).below(Decision::kDuration, 500'000);
       const char* const left = full     ? "full"
                                : little ? "below half of the reserve"
                                         : "below the reserve";
-      host_->note_fault(kind, left + where, for_us);
-      came(kind, now_us, now_us + for_us);
-      return host_->plan_fault(kind, machine, for_us, true);
+      host_->trace_fault(kind, left + where, duration_us);
+      record_and_rearm(kind, now_us, now_us + duration_us);
+      return host_->schedule_fault(kind, machine, duration_us, true);
     }
     case FaultKind::kSyncFailure:
       node.disk().fail_next_write();
-      return host_->note_fault(kind, "the next write fails" + where);
+      return host_->trace_fault(kind, "the next write fails" + where);
     case FaultKind::kReadError:
-      sick_[machine].damaged.lasts = true;
+      machine_faults_[machine].corruption.active = true;
       node.disk().fail_next_read();
-      return host_->note_fault(kind, "the next read fails" + where);
+      return host_->trace_fault(kind, "the next read fails" + where);
     case FaultKind::kUpgrade: {
       // Upgrade the chosen machine, or the next one that still runs the previous version.
-      const std::vector<uint32_t> there = host_->in_service();
-      const auto drawn = std::find(there.begin(), there.end(), machine);
-      for (size_t i = 0; i < there.size(); ++i) {
-        const uint32_t one = there[(size_t(drawn - there.begin()) + i) % there.size()];
-        if (host_->machine(one).is_former()) return host_->upgrade(one);
+      const std::vector<uint32_t> candidates = host_->in_service();
+      const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
+      for (size_t i = 0; i < candidates.size(); ++i) {
+        const uint32_t one =
+            candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
+        if (host_->machine(one).is_old_version()) return host_->upgrade(one);
       }
       return;
     }
     case FaultKind::kBitRot: {
-      sick_[machine].damaged.lasts = true;
-      const bool detected = how(kind).chance(Decision::kRotIsDetected, 800'000);
-      const bool rotted = node.disk().rot(detected);
-      return host_->note_fault(
+      machine_faults_[machine].corruption.active = true;
+      const bool detected = injection_choices(kind).chance(Decision::kRotIsDetected, 800'000);
+      const bool rotted = node.disk().inject_rot(detected);
+      return host_->trace_fault(
           kind, (rotted ? (detected ? "detected" : "silent") : "nothing to rot") + where);
     }
     default:
@@ -269,20 +281,20 @@ void FaultInjector::strike(FaultKind kind, uint32_t machine, uint64_t now_us) {
   }
 }
 
-void FaultInjector::moment(uint32_t machine, Moment moment) {
-  ++figures_.moments[size_t(moment)];
-  if (!running_ || !figures_.on[size_t(FaultKind::kAimedCrash)]) return;
+void FaultInjector::on_crash_point(uint32_t machine, CrashPoint point) {
+  ++stats_.crash_points[size_t(point)];
+  if (!running_ || !stats_.enabled[size_t(FaultKind::kAimedCrash)]) return;
   const Choices choices =
-      chooser_->stream(StreamKind::kMoment, machine * kMoments + uint32_t(moment));
+      chooser_->stream(StreamKind::kCrashPoint, machine * kCrashPoints + uint32_t(point));
   // Rare crash points get a higher rate, so that they are hit about as often as common ones.
-  const bool rare = is_rare(moment);
+  const bool rare = is_rare(point);
   const uint32_t per_million = rare ? plan_.aimed_per_million * 50 : plan_.aimed_per_million;
-  paces_.offered(FaultKind::kAimedCrash, std::min(per_million, 1'000'000u));
+  rates_.record_trial(FaultKind::kAimedCrash, std::min(per_million, 1'000'000u));
   if (!choices.chance(Decision::kAims, per_million)) return;
-  ++figures_.moment_hits[size_t(moment)];
+  ++stats_.crash_point_hits[size_t(point)];
   const bool now = choices.chance(Decision::kAimsAtOnce, 500'000);
-  const uint64_t in_us = now ? 0 : choices.below(Decision::kAimedDelay, kAimedDelayUsMax);
-  host_->plan_fault(FaultKind::kAimedCrash, machine, in_us, false);
+  const uint64_t delay_us = now ? 0 : choices.below(Decision::kAimedDelay, kAimedDelayUsMax);
+  host_->schedule_fault(FaultKind::kAimedCrash, machine, delay_us, false);
 }
 
 }  // namespace vordb::sim

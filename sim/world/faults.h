@@ -23,12 +23,12 @@
 
 namespace vordb::sim {
 
-struct FaultFigures {
-  std::array<bool, kFaultKinds> on{};
+struct FaultStats {
+  std::array<bool, kFaultKinds> enabled{};
   std::array<uint64_t, kFaultKinds> hits{};
-  std::array<FaultPace, kFaultKinds> paces{};
-  std::array<uint64_t, kMoments> moments{};      // how often each was reached
-  std::array<uint64_t, kMoments> moment_hits{};  // how often a crash was aimed at it
+  std::array<FaultRate, kFaultKinds> rates{};
+  std::array<uint64_t, kCrashPoints> crash_points{};      // how often each was reached
+  std::array<uint64_t, kCrashPoints> crash_point_hits{};  // how often a crash was aimed at it
 
   uint64_t crashes() const {
     return hits[size_t(FaultKind::kCrash)] + hits[size_t(FaultKind::kPowerLoss)] +
@@ -46,16 +46,16 @@ class FaultHost {
   virtual SimNode& machine(uint32_t index) = 0;
   virtual Links& links() = 0;
   // Schedules the start of a fault, or its end if `ends` is set.
-  virtual void plan_fault(FaultKind kind, uint32_t machine, uint64_t in_us, bool ends) = 0;
-  virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* why) = 0;
-  virtual void plan_boot(uint32_t machine, uint64_t in_us) = 0;
+  virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) = 0;
+  virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) = 0;
+  virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   // Restarts the machine with the current version.
   virtual void upgrade(uint32_t machine) = 0;
   // Starts a fault that affects a disk, the membership or addresses. Returns false if that is not
   // possible now.
   virtual bool change_membership(FaultKind kind) = 0;
   // Writes the fault to the trace. `duration_us` is 0 if it is instantaneous or of unknown length.
-  virtual void note_fault(FaultKind kind, const std::string& what, uint64_t lasts_us = 0) = 0;
+  virtual void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us = 0) = 0;
 };
 
 class FaultInjector {
@@ -81,20 +81,20 @@ class FaultInjector {
   // Stops injecting and heals the transient faults.
   void stop(uint64_t now_us);
 
-  void due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us);
-  void moment(uint32_t machine, Moment moment);
+  void on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us);
+  void on_crash_point(uint32_t machine, CrashPoint point);
 
   // Statistics up to `now_us`.
-  FaultFigures figures(uint64_t now_us) const;
-  bool on(FaultKind kind) const { return figures_.on[size_t(kind)]; }
+  FaultStats stats(uint64_t now_us) const;
+  bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
   // True if some disk was short of space at or after this time.
   bool no_space_since(uint64_t time_us) const;
-  bool no_space(uint32_t machine) const { return sick_[machine].no_space.lasts; }
-  bool damaged(uint32_t machine) const { return sick_[machine].damaged.lasts; }
+  bool no_space(uint32_t machine) const { return machine_faults_[machine].no_space.active; }
+  bool is_corrupt(uint32_t machine) const { return machine_faults_[machine].corruption.active; }
   // True if some disk had corrupt data or read errors at or after this time.
-  bool damaged_since(uint64_t time_us) const;
+  bool corrupt_since(uint64_t time_us) const;
   // Marks the machine's disk as corrupt, or as repaired.
-  void disk_damaged(uint32_t machine, bool damaged, uint64_t now_us);
+  void set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t now_us);
   // The end of the latest pause or disk stall. Responses may be delayed until then.
   uint64_t stalled_until_us() const { return stalled_until_us_; }
   // True if a stall long enough to cause timeouts was in progress at or after this time.
@@ -103,56 +103,61 @@ class FaultInjector {
   }
   // True if a network fault, pause or disk stall was active at or after this time.
   bool disturbed_since(uint64_t time_us) const {
-    return disturbed_ > 0 || disturbed_until_us_ >= time_us || stalled_until_us_ >= time_us;
+    return network_faults_active_ > 0 || disturbed_until_us_ >= time_us ||
+           stalled_until_us_ >= time_us;
   }
   bool running() const { return running_; }
   // The number of calls of stop(). Fault events scheduled in an earlier period are ignored.
   uint64_t period() const { return period_; }
 
  private:
-  void stall(uint64_t now_us, uint64_t for_us);
+  void record_stall(uint64_t now_us, uint64_t duration_us);
   // A fault with its end time, because its effects may be observed after it has ended.
-  struct Ailment {
-    bool lasts = false;
+  struct ActiveFault {
+    bool active = false;
     uint64_t until_us = 0;  // when it last ended
     void end(uint64_t now_us) {
-      if (lasts) until_us = now_us;
-      lasts = false;
+      if (active) until_us = now_us;
+      active = false;
     }
-    bool was_there_since(uint64_t time_us) const { return lasts || until_us >= time_us; }
+    bool was_active_since(uint64_t time_us) const { return active || until_us >= time_us; }
   };
   // The persistent effects of faults on one machine.
-  struct Sick {
-    Ailment no_space;
-    Ailment damaged;
+  struct MachineFaults {
+    ActiveFault no_space;
+    ActiveFault corruption;
     int64_t clock_offset_ms = 0;
   };
 
-  void plan_next(FaultKind kind);
+  void schedule_next(FaultKind kind);
   // Counts an occurrence and arms the fault again from `again_us`.
-  void came(FaultKind kind, uint64_t now_us, uint64_t again_us);
-  Choices when(FaultKind kind) { return chooser_->stream(StreamKind::kFault, uint32_t(kind)); }
-  Choices how(FaultKind kind) { return chooser_->stream(StreamKind::kStrike, uint32_t(kind)); }
+  void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t again_us);
+  Choices timing_choices(FaultKind kind) {
+    return chooser_->stream(StreamKind::kFault, uint32_t(kind));
+  }
+  Choices injection_choices(FaultKind kind) {
+    return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
+  }
   SimDiskImage::Crash crash_kind(FaultKind kind);
   void step_clock(uint32_t machine);
-  void strike(FaultKind kind, uint32_t machine, uint64_t now_us);
-  void strike_network(FaultKind kind, uint64_t now_us);
+  void inject(FaultKind kind, uint32_t machine, uint64_t now_us);
+  void inject_network(FaultKind kind, uint64_t now_us);
   void end(FaultKind kind, uint32_t machine, uint64_t now_us);
 
   const FaultPlan& plan_;
   const Limits limits_;
-  Bound<Chooser> chooser_;
-  Bound<FaultHost> host_;
+  BoundRef<Chooser> chooser_;
+  BoundRef<FaultHost> host_;
   NetworkFaults network_;
-  FaultFigures figures_;
-  FaultPaces paces_;
-  std::vector<Sick> sick_;
+  FaultStats stats_;
+  FaultRateTracker rates_;
+  std::vector<MachineFaults> machine_faults_;
   static constexpr uint64_t kLongStallUs = 1'000'000;
 
   uint64_t stalled_from_us_ = 0;
   uint64_t stalled_until_us_ = 0;
   uint64_t disturbed_until_us_ = 0;
-  uint32_t disturbed_ = 0;  // the number of active network faults
+  uint32_t network_faults_active_ = 0;  // the number of active network faults
   bool running_ = false;
   uint64_t period_ = 0;
 };

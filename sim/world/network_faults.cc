@@ -25,18 +25,18 @@ std::string names(const std::vector<uint32_t>& machines) {
   return text;
 }
 
-uint32_t& chance_of(FaultKind kind, LinkChances& chances) {
+uint32_t& rate_of(FaultKind kind, LinkFaultRates& rates) {
   switch (kind) {
     case FaultKind::kLoss:
-      return chances.loss;
-    case FaultKind::kDoubling:
-      return chances.doubling;
+      return rates.loss;
+    case FaultKind::kDuplication:
+      return rates.duplication;
     case FaultKind::kReordering:
-      return chances.reordering;
+      return rates.reordering;
     case FaultKind::kDelay:
-      return chances.delay_us_max;
+      return rates.delay_us_max;
     default:
-      return chances.reset;
+      return rates.reset;
   }
 }
 
@@ -54,7 +54,7 @@ void NetworkFaults::cut_halves(const Cut& cut, const std::vector<uint32_t>& firs
   }
 }
 
-std::string NetworkFaults::weather(FaultKind kind, const std::vector<uint32_t>& present) {
+std::string NetworkFaults::degrade_links(FaultKind kind, const std::vector<uint32_t>& present) {
   const uint32_t highest = kind == FaultKind::kDelay   ? kSlowLinkUsMax
                            : kind == FaultKind::kReset ? kResetChanceMax
                                                        : kChanceMax;
@@ -65,7 +65,7 @@ std::string NetworkFaults::weather(FaultKind kind, const std::vector<uint32_t>& 
   for (uint32_t from = 0; from < links_->machines(); ++from) {
     for (uint32_t to = 0; to < links_->machines(); ++to) {
       if (!everywhere && from != center && to != center) continue;
-      chance_of(kind, links_->chances(from, to)) = rate;
+      rate_of(kind, links_->fault_rates(from, to)) = rate;
     }
   }
   return (everywhere ? std::string("everywhere") : "around n" + std::to_string(center)) + ", " +
@@ -87,11 +87,11 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
   };
   switch (kind) {
     case FaultKind::kLoss:
-    case FaultKind::kDoubling:
+    case FaultKind::kDuplication:
     case FaultKind::kReordering:
     case FaultKind::kDelay:
     case FaultKind::kReset:
-      return weather(kind, present);
+      return degrade_links(kind, present);
     case FaultKind::kSplit: {
       const auto [first, second] =
           split(0, size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1)));
@@ -104,10 +104,11 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
       return "n" + std::to_string(present[0]) + held;
     }
     case FaultKind::kOneWay: {
-      const size_t deaf = size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1));
-      for (size_t i = 1; i <= deaf; ++i)
+      const size_t receivers = size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1));
+      for (size_t i = 1; i <= receivers; ++i)
         links_->cut(cut.cause, present[0], present[i], cut.held_until_us);
-      return "n" + std::to_string(present[0]) + " is not heard by " + std::to_string(deaf) + held;
+      return "n" + std::to_string(present[0]) + " is not heard by " + std::to_string(receivers) +
+             held;
     }
     case FaultKind::kBridge: {
       if (present.size() < 3) return "";
@@ -143,10 +144,10 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
 
 void NetworkFaults::end(FaultKind kind) {
   links_->heal(cause_of(kind));
-  if (!is_weather(kind)) return;
+  if (!is_link_degradation(kind)) return;
   for (uint32_t from = 0; from < links_->machines(); ++from) {
     for (uint32_t to = 0; to < links_->machines(); ++to) {
-      chance_of(kind, links_->chances(from, to)) = 0;
+      rate_of(kind, links_->fault_rates(from, to)) = 0;
     }
   }
 }

@@ -38,12 +38,12 @@ class NetworkFaults {
   void cut_halves(const Cut& cut, const std::vector<uint32_t>& first,
                   const std::vector<uint32_t>& second);
   Choices choices_of(FaultKind kind) {
-    return chooser_->stream(StreamKind::kStrike, uint32_t(kind));
+    return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
   }
-  std::string weather(FaultKind kind, const std::vector<uint32_t>& present);
+  std::string degrade_links(FaultKind kind, const std::vector<uint32_t>& present);
 
-  Bound<Links> links_;
-  Bound<Chooser> chooser_;
+  BoundRef<Links> links_;
+  BoundRef<Chooser> chooser_;
 };
 
 }  // namespace vordb::sim

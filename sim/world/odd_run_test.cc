@@ -19,7 +19,7 @@ using namespace vordb::sim;
 
 namespace {
 
-Scenario odd_scenario(const std::string& name) {
+Scenario buggify_scenario(const std::string& name) {
   return load_scenario(name, {{"/duration_ms", "2000"},
                               {"/settle_ms", "100"},
                               {"/faults/swarm", "false"},
@@ -32,39 +32,39 @@ Scenario odd_scenario(const std::string& name) {
 
 TEST_CASE(
     "buggify: a cluster with randomized knobs and fault points loses nothing and replays exactly") {
-  std::set<std::string> struck;
+  std::set<std::string> fired;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
-    const Scenario scenario = odd_scenario(seed % 2 == 0 ? "partitions" : "three-node-crashes");
+    const Scenario scenario = buggify_scenario(seed % 2 == 0 ? "partitions" : "three-node-crashes");
     const RecordedResult run = run_and_record(scenario, seed);
     for (const Violation& violation : run.result.findings.violations())
       FAIL_CHECK(seed << ": " << to_string(violation.property) << ": " << violation.text);
     for (size_t site = 0; site < site_count(); ++site) {
-      if (run.result.sites.sites[site].struck > 0) struck.insert(site_name(site));
+      if (run.result.sites.sites[site].fired > 0) fired.insert(site_name(site));
     }
-    Replay replay(run.record, scenario);
+    Replay replay(run.recording, scenario);
     while (replay.advance()) {
     }
     CHECK(replay.result().hash == run.result.hash);
     CHECK_MESSAGE(replay.verdict().same, replay.verdict().text);
   }
-  CHECK(struck.size() > site_count() / 3);
+  CHECK(fired.size() > site_count() / 3);
 }
 
 TEST_CASE("buggify: knobs return to their defaults when faults stop") {
-  const Scenario scenario = odd_scenario("three-node-crashes");
+  const Scenario scenario = buggify_scenario("three-node-crashes");
   World world(scenario, 5);
   world.start();
-  uint64_t odd = 0;
+  uint64_t non_default = 0;
   while (world.advance()) {
-    const bool over = std::string_view(world.phase()) == "settle";
+    const bool faults_stopped = std::string_view(world.phase()) == "settle";
     for (uint32_t node = 0; node < world.nodes(); ++node) {
       if (world.node(node).knobs() == kDefaultKnobs) continue;
-      ++odd;
-      CHECK_FALSE(over);
+      ++non_default;
+      CHECK_FALSE(faults_stopped);
     }
   }
   CHECK(world.result().findings.clean());
-  CHECK(odd > 0);
+  CHECK(non_default > 0);
 }
 
 TEST_CASE("disk oracle: a corrupt clock record is not reported as a missing dot") {
@@ -73,7 +73,7 @@ TEST_CASE("disk oracle: a corrupt clock record is not reported as a missing dot"
     "operations": {"put": 1, "get": 1}, "faults": {"bit_rot_every_ms": 100, "swarm": false}})")
                                 .value();
   for (uint64_t seed = 1; seed <= 10; ++seed)
-    CHECK(World(scenario, seed).run().findings.count(Property::kClockGrows).violated == 0);
+    CHECK(World(scenario, seed).run().findings.count(Property::kVnodeClockMonotonic).violated == 0);
 }
 
 }  // namespace odd_run_test

@@ -83,12 +83,12 @@ void OpenLoopLoad::step(FaultHost& host, const Choices& choices, Findings& findi
 void OpenLoopLoad::fire_trigger(FaultHost& host, uint64_t now_us) {
   const uint32_t last = scenario_.nodes.count - 1;
   if (trigger_ == Trigger::kPause) {
-    host.note_fault(FaultKind::kPause, "all nodes but n0 pause", kReplicaPauseUs);
+    host.trace_fault(FaultKind::kPause, "all nodes but n0 pause", kReplicaPauseUs);
     for (uint32_t machine = 1; machine <= last; ++machine)
       host.machine(machine).pause(trigger_end_us());
   } else if (trigger_ == Trigger::kOutage) {
     host.crash(last, SimDiskImage::Crash::kKill, "outage");
-    host.plan_boot(last, trigger_end_us() - now_us);
+    host.schedule_boot(last, trigger_end_us() - now_us);
   }
 }
 
@@ -119,18 +119,19 @@ void OpenLoopLoad::send(FaultHost& host, uint32_t connection, const Call& call) 
 }
 
 void OpenLoopLoad::record_response(uint32_t client, std::string_view bytes, Findings& findings) {
-  const std::optional<Answer> response = decode_answer(bytes);
+  const std::optional<DecodedResponse> response = decode_client_response(bytes);
   const auto request = in_flight_.extract(response ? response->request_id : 0);
   if (!request)
-    return findings.violated(Property::kAnsweredOnce, "a response matches no open-loop request");
+    return findings.record_violation(Property::kRespondsOnce,
+                                     "a response matches no open-loop request");
   --depth_[client - scenario_.workload.clients];
   const ClientReply& reply = response->reply;
   if (reply.kind == ClientReply::Kind::kCounter || reply.kind == ClientReply::Kind::kNotFound) {
     const uint64_t value = uint64_t(reply.counter);
-    findings.evaluated(Property::kCounterExplained, true);
+    findings.record_check(Property::kCounterSumValid, true);
     if (value >= hot_key_.acknowledged && value <= hot_key_.acknowledged + hot_key_.unknown) return;
-    return findings.violated(
-        Property::kCounterExplained,
+    return findings.record_violation(
+        Property::kCounterSumValid,
         absl::StrCat("the hot counter is ", value, " after ", hot_key_.acknowledged,
                      " acknowledged and ", hot_key_.unknown, " unknown increments", description_));
   }
@@ -156,8 +157,8 @@ void OpenLoopLoad::check_window(FaultHost& host, Findings& findings, uint64_t no
       (cpu_us - std::exchange(cpu_us_, cpu_us)) / std::max<uint64_t>(window.acknowledged, 1);
   const bool recovered = now_us - kWindowUs >= recovered_us();
   const auto check = [&](Property property, bool relevant, bool holds, const std::string& text) {
-    findings.evaluated(property, relevant);
-    if (!holds) findings.violated(property, text + description_);
+    findings.record_check(property, relevant);
+    if (!holds) findings.record_violation(property, text + description_);
   };
   const std::string goodput =
       absl::StrCat(window.acknowledged, " of ", window.offered, " writes in one second succeeded");
@@ -190,9 +191,9 @@ void OpenLoopLoad::audit(FaultHost& host, Findings& findings) {
     // Closed-loop clients have stopped too, and converged replicas may still be trimming.
     const uint64_t records = count_log_records(host.machine(index));
     if (records > plan().rate / 10)
-      findings.violated(Property::kLogBounded,
-                        absl::StrCat("the dot log of n", index, " still has ", records,
-                                     " records after the load", description_));
+      findings.record_violation(Property::kLogBounded,
+                                absl::StrCat("the dot log of n", index, " still has ", records,
+                                             " records after the load", description_));
   }
   const BucketConfig& config = catalogue_.bucket(bucket_).config;
   if (config.type != BucketType::kPnCounter || config.ttl_seconds != 0) return;

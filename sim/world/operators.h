@@ -25,7 +25,7 @@ struct ClusterChangeReply;
 namespace vordb::sim {
 
 // The role of a machine in the simulated cluster.
-enum class Duty : uint8_t {
+enum class MachineRole : uint8_t {
   kSpare,    // off, with an empty disk
   kServing,  // a member, or joining
   kLeaving,  // a leave was requested and is not complete
@@ -41,24 +41,24 @@ class OperatorHost {
   virtual ~OperatorHost() = default;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual const uint64_t& now_us() const = 0;
-  virtual bool at_rest() const = 0;
+  virtual bool is_settled() const = 0;
   // True while a network fault, pause or disk stall is active.
-  virtual bool disturbed() const = 0;
-  virtual void plan_boot(uint32_t machine, uint64_t in_us) = 0;
-  virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* why) = 0;
+  virtual bool is_disturbed() const = 0;
+  virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
+  virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) = 0;
   // Replaces the disk of a stopped machine with `older`, or with an empty one if that is null.
   // `loses_replica` is true if the cluster relied on its contents.
-  virtual void change_disk(uint32_t machine, const SimRecords* older, bool counts) = 0;
+  virtual void change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) = 0;
   // Marks the machine's disk as corrupt, or as repaired.
-  virtual void disk_damaged(uint32_t machine, bool damaged) = 0;
-  virtual void note_operator(const std::string& text) = 0;
+  virtual void set_disk_corrupt(uint32_t machine, bool corrupt) = 0;
+  virtual void trace_operator(const std::string& text) = 0;
 };
 
-struct OperatorFigures {
-  uint64_t asked = 0;
+struct OperatorStats {
+  uint64_t requested = 0;
   uint64_t done = 0;
-  uint64_t refused = 0;  // error responses
-  uint64_t unknown = 0;  // the process ended before it responded
+  uint64_t rejected = 0;  // error responses
+  uint64_t unknown = 0;   // the process ended before it responded
 };
 
 class Operators {
@@ -75,23 +75,23 @@ class Operators {
   // Starts a change. Returns false if the budget does not allow it now or no machine is available.
   bool begin(FaultKind kind);
   // Advances the changes in progress. Called several times per second.
-  void look();
-  void answered(uint32_t machine, const ClusterChangeReply& reply);
-  void crashed(uint32_t machine);
+  void poll();
+  void on_response(uint32_t machine, const ClusterChangeReply& reply);
+  void on_crash(uint32_t machine);
 
-  Duty duty(uint32_t machine) const { return machines_[machine].duty; }
+  MachineRole role(uint32_t machine) const { return machines_[machine].role; }
   // False for a machine with a pending join command. Until it has joined it is a separate cluster,
   // so its writes would not reach this one.
-  bool open_to_clients(uint32_t machine) const;
+  bool accepts_clients(uint32_t machine) const;
   // Members, including those that are joining or leaving.
   std::vector<uint32_t> in_service() const;
   // Describes the changes in progress; empty if there are none.
   std::string pending() const;
-  const OperatorFigures& figures() const { return figures_; }
+  const OperatorStats& stats() const { return stats_; }
 
  private:
   struct Machine {
-    Duty duty = Duty::kSpare;
+    MachineRole role = MachineRole::kSpare;
     std::optional<SimRecords> backup;
     bool restored = false;  // restored from its backup, and has not served since
     uint64_t clone_until_us = 0;
@@ -102,7 +102,7 @@ class Operators {
     FaultKind kind;
     uint32_t subject;
     uint32_t step = 0;
-    uint32_t asked = 0;
+    uint32_t contact = 0;
     uint64_t request = 0;  // the ID of the request in flight; 0: none
     uint64_t not_before_us = 0;
     bool accept_loss = false;
@@ -117,33 +117,33 @@ class Operators {
   // ---- operators_clones.cc
   uint64_t boots_in_service() const;
   bool begin_clone();
-  void look_at_clones();
-  void look_for_yielding();
-  void look_for_damage(Job& job);
+  void check_clones();
+  void check_false_clone_detection();
+  void poll_corruption(Job& job);
   Choices choices_of(FaultKind kind) {
     return chooser_->stream(StreamKind::kOperator, uint32_t(kind));
   }
   uint32_t pick(FaultKind kind, const std::vector<uint32_t>& from) {
     return from[size_t(choices_of(kind).below(Decision::kMachine, from.size()))];
   }
-  std::vector<uint32_t> of_duty(Duty duty) const;
+  std::vector<uint32_t> with_role(MachineRole role) const;
   // Serving machines, except those with a pending join command, which may still be separate
   // clusters.
   std::vector<uint32_t> members() const;
-  std::vector<std::string> addresses_but(uint32_t machine) const;
-  void ask(Job& job);
-  bool done(const Job& job) const;
+  std::vector<std::string> addresses_except(uint32_t machine) const;
+  void send_request(Job& job);
+  bool is_done(const Job& job) const;
   void finish(const Job& job);
-  bool is_member(const SimNode& looks, const SimNode& subject) const;
+  bool is_member(const SimNode& observer, const SimNode& subject) const;
 
   const Scenario& scenario_;
-  Bound<Chooser> chooser_;
-  Bound<Findings> findings_;
-  Bound<OperatorHost> host_;
+  BoundRef<Chooser> chooser_;
+  BoundRef<Findings> findings_;
+  BoundRef<OperatorHost> host_;
   std::vector<Machine> machines_;
   std::vector<Job> jobs_;
   uint64_t last_request_ = 0;
-  OperatorFigures figures_;
+  OperatorStats stats_;
 };
 
 }  // namespace vordb::sim

@@ -57,7 +57,7 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
   const uint64_t duration_us = scenario_.permanent_faults_ms * 1000;
   const auto describe = [&](FaultKind kind, const std::string& fault) {
     const std::string text = absl::StrCat("n", machine, " ", fault);
-    host.note_fault(kind, "permanent: " + text, duration_us);
+    host.trace_fault(kind, "permanent: " + text, duration_us);
     absl::StrAppend(&description_, "; ", text);
   };
   // The guarantee covers one wrong clock.
@@ -126,7 +126,7 @@ void PermanentFaults::tick(FaultHost& host, const Choices& choices, Findings& fi
     if (node.exempt_until_us != UINT64_MAX) continue;
     if (node.fault == Fault::kStalledDisk || node.fault == Fault::kSlowDisk) {
       // A faulty disk can be detected only once it is used.
-      if (machine.disk().writing())
+      if (machine.disk().is_writing())
         node.exempt_until_us = now_us + DiskBacklog::kStalledUs + kLivenessMarginUs;
     } else {
       // A restarted node waits for unresponsive members (C24).
@@ -155,17 +155,17 @@ void PermanentFaults::check_queues(const SimNode& machine, Findings& findings) {
   const bool stalled =
       machine.disk().backlog().age_us > DiskBacklog::kStalledUs + kLivenessMarginUs;
   at_stall = stalled ? std::optional(at_stall.value_or(operations)) : std::nullopt;
-  findings.evaluated(Property::kQueuesBounded, stalled);
+  findings.record_check(Property::kQueuesBounded, stalled);
   if (stalled && operations > *at_stall + kStalledOperationsMax) {
-    findings.violated(
+    findings.record_violation(
         Property::kQueuesBounded,
         absl::StrCat("the queue of the stalled disk of n", machine.number(), " grew from ",
                      *at_stall, " to ", operations, " operations", description_));
   }
   for (const Shard& shard : machine.shards()) {
-    const uint64_t pending = shard.figures(0).waiting_operations;
+    const uint64_t pending = shard.stats(0).waiting_operations;
     if (pending <= kPendingPerClientMax * scenario_.workload.clients) continue;
-    findings.violated(
+    findings.record_violation(
         Property::kQueuesBounded,
         absl::StrCat("n", machine.number(), " has ", pending, " pending requests", description_));
   }
@@ -191,7 +191,7 @@ bool PermanentFaults::has_healthy_quorum(std::span<const NodeNumber> members, si
 bool PermanentFaults::must_succeed(const Call& call, const Configuration& configuration,
                                    uint64_t sent_at_us) const {
   if (!has_healthy_quorum({&nodes_[call.node].number, 1}, 1, sent_at_us)) return false;
-  if (changes_table(call.operation)) {
+  if (changes_bucket_table(call.operation)) {
     const std::vector<NodeNumber> voters = cluster::acceptors(configuration);
     return has_healthy_quorum(voters, smallest_majority(voters.size()), sent_at_us);
   }
@@ -206,21 +206,21 @@ bool PermanentFaults::must_succeed(const Call& call, const Configuration& config
         return false;
     }
   }
-  if (!row_of(call.operation).of_key) return true;
+  if (!row_of(call.operation).is_key_op) return true;
 
   const uint64_t hash = cluster::ring_hash(bucket->id, Catalogue::key_name(call.key));
   const PlacementId placement{config.replication_n,
                               cluster::partition_of(hash, configuration.ring_size)};
   const std::span<const NodeNumber> owners = configuration.owners(placement);
-  const NodeNumber answerer = configuration.answerer(placement);
-  if (!call.request_token.empty() && !has_healthy_quorum({&answerer, 1}, 1, sent_at_us))
+  const NodeNumber idempotency_owner = configuration.idempotency_owner(placement);
+  if (!call.request_token.empty() && !has_healthy_quorum({&idempotency_owner, 1}, 1, sent_at_us))
     return false;
   // A context may cover a write that only a faulty replica has.
   if (!call.context.empty()) return has_healthy_quorum(owners, owners.size(), sent_at_us);
   const size_t w = std::max<size_t>(call.w, config.write_quorum);
   const size_t r = std::max<size_t>(call.r, config.read_quorum);
   const bool needs_both =
-      quorums_meet(config.write_quorum, config.read_quorum, config.replication_n);
+      quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n);
   return has_healthy_quorum(owners,
                             needs_both           ? std::max(w, r)
                             : call.is_mutation() ? w
@@ -233,16 +233,16 @@ void PermanentFaults::check_response(FaultHost& host, const Call& call, const Cl
   const SimNode& coordinator = host.machine(call.node);
   if (!active_ || !coordinator.up() || nodes_[call.node].number == 0) return;
   const bool required = must_succeed(call, *coordinator.shards()[0].configuration(), sent_at_us);
-  findings.evaluated(Property::kQuorumAvailable, required);
+  findings.record_check(Property::kQuorumAvailable, required);
   if (!required || reply.kind != ClientReply::Kind::kError) return;
   // Other errors do not concern availability; `errors_have_cause` checks them.
   const ErrorCode code = reply.error.code;
   if (code != ErrorCode::kUnavailable && code != ErrorCode::kNotReady &&
       code != ErrorCode::kPurging)
     return;
-  findings.violated(Property::kQuorumAvailable,
-                    absl::StrCat(name_of(call), " failed although its quorum is healthy: ",
-                                 reply.error.message, description_));
+  findings.record_violation(Property::kQuorumAvailable,
+                            absl::StrCat(name_of(call), " failed although its quorum is healthy: ",
+                                         reply.error.message, description_));
 }
 
 }  // namespace vordb::sim

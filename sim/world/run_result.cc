@@ -16,7 +16,7 @@ const char* to_string(RunOutcome outcome) {
   return "";
 }
 
-void judge(const Scenario& scenario, RunResult& result) {
+void evaluate_outcome(const Scenario& scenario, RunResult& result) {
   result.untested.clear();
   if (!result.findings.clean()) {
     result.outcome = RunOutcome::kViolation;
@@ -25,17 +25,17 @@ void judge(const Scenario& scenario, RunResult& result) {
   const Scenario::Minimum& minimum = scenario.minimum;
   // A short run needs only a share of the minimum activity, proportional to the time for which a
   // node was up.
-  const bool whole = scenario.duration_ms >= minimum.run_relevant_ms && !result.node_lost;
-  const uint64_t needed = whole ? minimum.acknowledged
-                                : minimum.acknowledged * (result.up_us / 1000) /
-                                      std::max<uint64_t>(minimum.run_relevant_ms, 1) / 4;
+  const bool full_length = scenario.duration_ms >= minimum.run_relevant_ms && !result.node_lost;
+  const uint64_t needed = full_length ? minimum.acknowledged
+                                      : minimum.acknowledged * (result.up_us / 1000) /
+                                            std::max<uint64_t>(minimum.run_relevant_ms, 1) / 4;
   if (!result.node_lost && result.clients.acknowledged < needed)
     result.untested.push_back("only " + std::to_string(result.clients.acknowledged) +
                               " mutations were acknowledged");
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    const uint64_t overdue_us = result.faults.paces[size_t(kind)].overdue_us;
+    const uint64_t overdue_us = result.faults.rates[size_t(kind)].overdue_us;
     if (overdue_us > 0)
       result.untested.push_back(std::string("the injector of ") + to_string(FaultKind(kind)) +
                                 " stopped: it is overdue by " + std::to_string(overdue_us) + " us");
@@ -48,7 +48,7 @@ void judge(const Scenario& scenario, RunResult& result) {
       result.findings.count(Property::kGoodputRecovers).relevant == 0)
     result.untested.emplace_back(
         "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
-  if (whole && result.findings.count(Property::kAnsweredOnce).evaluated == 0)
+  if (full_length && result.findings.count(Property::kRespondsOnce).evaluated == 0)
     result.untested.push_back("no response was checked");
   result.outcome = result.untested.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
 }

@@ -32,11 +32,11 @@ struct RunResult {
   uint64_t up_us = 0;  // the longest uptime of any machine during the load
   bool buffered = false;
   bool node_lost = false;  // unrecoverable disk corruption ended the run early
-  ClientFigures clients;
-  FaultFigures faults;
-  SiteFigures sites;
-  NetworkFigures network;
-  OperatorFigures operators;
+  ClientStats clients;
+  FaultStats faults;
+  SiteStats sites;
+  NetworkStats network;
+  OperatorStats operators;
   DiskFaultCounts disk;
   MessageCoverage messages;
   Findings findings;
@@ -45,6 +45,6 @@ struct RunResult {
 
 // Sets `outcome` and `untested` of a finished run from its findings and the scenario's minimum
 // activity.
-void judge(const Scenario& scenario, RunResult& result);
+void evaluate_outcome(const Scenario& scenario, RunResult& result);
 
 }  // namespace vordb::sim

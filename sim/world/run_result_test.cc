@@ -6,7 +6,7 @@
 
 namespace run_result_test {
 
-using vordb::sim::judge;
+using vordb::sim::evaluate_outcome;
 using vordb::sim::RunOutcome;
 using vordb::sim::RunResult;
 using vordb::sim::Scenario;
@@ -20,7 +20,7 @@ TEST_CASE("run result: the minimum activity of a short run scales with its uptim
     RunResult result;
     result.up_us = up_us;
     result.clients.acknowledged = acknowledged;
-    judge(scenario, result);
+    evaluate_outcome(scenario, result);
     return result.outcome;
   };
   CHECK(outcome(3'000'000, 30) == RunOutcome::kPass);

@@ -16,12 +16,12 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kStartingUs = 2'000'000;  // a starting node may report "not ready" this long
-constexpr uint64_t kStartingBeats = 30;      // extra heartbeats in a cluster, for silent peers
-constexpr uint64_t kStallLagUs = 1'000'000;  // timeouts may be reported this long after a stall
-constexpr uint64_t kSpaceLagUs = 1'000'000;  // a node may detect freed space this late
-constexpr uint64_t kFeltUs = 5'000'000;      // a cluster fault may cause errors this long after
-constexpr uint64_t kHorizonEvery = 64;       // events
+constexpr uint64_t kStartingUs = 2'000'000;     // a starting node may report "not ready" this long
+constexpr uint64_t kStartingHeartbeats = 30;    // extra heartbeats in a cluster, for silent peers
+constexpr uint64_t kStallLagUs = 1'000'000;     // timeouts may be reported this long after a stall
+constexpr uint64_t kSpaceLagUs = 1'000'000;     // a node may detect freed space this late
+constexpr uint64_t kAftereffectUs = 5'000'000;  // a cluster fault may cause errors this long after
+constexpr uint64_t kHorizonEvery = 64;          // events
 constexpr uint32_t kCanaryPerMillion = 10'000;
 // The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its
 // time.
@@ -31,17 +31,17 @@ constexpr int64_t kClockMarginMs = 5'000;
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
   NodeOptions options = scenario.node;
   // If the scenario has upgrades, the initial machines start on the previous version.
-  const bool former = scenario.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0;
-  options.features =
-      former && machine < scenario.nodes.count ? former_features() : program_features();
+  const bool has_upgrades = scenario.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0;
+  options.features = has_upgrades && machine < scenario.nodes.count ? previous_version_features()
+                                                                    : supported_features();
   options.durability_buffered = buffered;
   options.node_id = "n" + std::to_string(machine);
   options.address = address_of(machine);
   if (scenario.nodes.zones > 0) options.zone = "z" + std::to_string(machine % scenario.nodes.zones);
-  const Scenario::Founding founding = scenario.nodes.founding;
-  if (founding != Scenario::Founding::kJoin && machine < scenario.nodes.count) {
+  const Scenario::Bootstrap bootstrap = scenario.nodes.bootstrap;
+  if (bootstrap != Scenario::Bootstrap::kJoin && machine < scenario.nodes.count) {
     for (uint32_t one = 0; one < scenario.nodes.count; ++one) {
-      if (founding == Scenario::Founding::kSeeds) {
+      if (bootstrap == Scenario::Bootstrap::kSeeds) {
         options.seed_nodes.push_back(address_of(one));
       } else {
         options.initial_members.push_back("n" + std::to_string(one) + "=" + address_of(one));
@@ -61,9 +61,10 @@ int64_t clock_offset_ms(const Scenario& scenario, uint32_t machines) {
   return std::clamp<int64_t>(tolerated_ms, 0, kClockOffsetMsMax);
 }
 
-bool has_odd_knobs(const FaultPlan& plan, Chooser& chooser) {
-  if (plan.odd_knobs_max == 0) return false;
-  return !plan.swarm || chooser.stream(StreamKind::kKnobs).chance(Decision::kKnobsAreOdd, 500'000);
+bool has_random_knobs(const FaultPlan& plan, Chooser& chooser) {
+  if (plan.random_knobs_max == 0) return false;
+  return !plan.swarm ||
+         chooser.stream(StreamKind::kKnobs).chance(Decision::kKnobsAreRandom, 500'000);
 }
 
 }  // namespace
@@ -78,11 +79,11 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       disk_oracle_(findings_),
       configuration_oracle_(findings_),
       // Uses a separate Chooser, so that the canary does not change the run.
-      canary_dies_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
+      canary_fails_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
       permanent_(scenario),
       open_loop_(scenario, *catalogue_),
       sites_(scenario.faults, chooser_),
-      odd_knobs_(has_odd_knobs(scenario.faults, chooser_)) {}
+      random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
 
 World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
     : World(scenario, Chooser(seed), std::move(sink)) {}
@@ -106,15 +107,15 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
   ClusterShape shape;
   shape.nodes = nodes();
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    const bool takes_disks = is_of_membership(FaultKind(kind)) ||
+    const bool takes_disks = is_membership_fault(FaultKind(kind)) ||
                              FaultKind(kind) == FaultKind::kReadError ||
                              FaultKind(kind) == FaultKind::kBitRot;
-    if (takes_disks && faults_->on(FaultKind(kind))) shape.stable = false;
+    if (takes_disks && faults_->is_enabled(FaultKind(kind))) shape.stable = false;
   }
   oracles_ = Box<Oracles>(Oracles(*catalogue_, findings_, shape));
   for (uint32_t client = 0; client < scenario.workload.clients; ++client) {
     clients_.emplace_back(client, scenario_.workload, *catalogue_, workload_, chooser_, *oracles_,
-                          client_figures_, *this);
+                          client_stats_, *this);
   }
   last_reply_us_.resize(clients_.size(), 0);
   attach();
@@ -138,7 +139,7 @@ void World::attach() {
   faults_->attach(chooser_, *this);
   oracles_->attach(findings_);
   for (SimClient& client : clients_) {
-    client.attach(workload_, chooser_, *oracles_, client_figures_, *this);
+    client.attach(workload_, chooser_, *oracles_, client_stats_, *this);
   }
 }
 
@@ -152,11 +153,12 @@ RunResult World::run() {
 }
 
 void World::start() {
-  plan_boot(0, 0);
+  schedule_boot(0, 0);
   for (uint32_t machine = 1; machine < scenario_.nodes.count; ++machine)
-    plan_boot(machine, chooser_.stream(StreamKind::kWorld).below(Decision::kFirstStart, 200'000));
+    schedule_boot(machine,
+                  chooser_.stream(StreamKind::kWorld).below(Decision::kFirstStart, 200'000));
   check();
-  enter(alone() ? Phase::kSetup : Phase::kForm);
+  enter_phase(is_single_node() ? Phase::kSetup : Phase::kForm);
 }
 
 bool World::advance() {
@@ -164,32 +166,33 @@ bool World::advance() {
   const Event event = last_event_ = queue_.pop();
   now_us_ = event.time_us;
   trace_.event(event, chooser_.draws());
-  queue_.during(trace_.events());
-  chooser_.at_event(trace_.events(), now_us_);
-  findings_.at(trace_.events(), now_us_);
-  findings_.evaluated(Property::kAssertionsHold, true);
-  const ThrownAssertions thrown;
+  queue_.set_cause(trace_.events());
+  chooser_.set_event(trace_.events(), now_us_);
+  findings_.set_position(trace_.events(), now_us_);
+  findings_.record_check(Property::kAssertionsHold, true);
+  const ScopedThrowOnAssert thrown;
   try {
     handle(event);
     if (trace_.events() % kHorizonEvery == 0) update_horizon();
-  } catch (const BrokenAssertion& broken) {
-    findings_.violated(Property::kAssertionsHold, broken.text);
+  } catch (const AssertionFailure& broken) {
+    findings_.record_violation(Property::kAssertionsHold, broken.text);
   }
   return true;
 }
 
-std::string World::carries(const Event& planned) const {
-  switch (planned.kind) {
+std::string World::describe_payload(const Event& event) const {
+  switch (event.kind) {
     case EventKind::kPeerMessage: {
-      const UnderWay& message = under_way_.look_at(planned.payload);
+      const InFlightMessage& message = in_flight_.peek(event.payload);
       return name_of_message(message.message.bytes) + " of n" + std::to_string(message.from);
     }
     case EventKind::kFault:
-      return to_string(FaultKind(planned.payload & 0xff));
+      return to_string(FaultKind(event.payload & 0xff));
     case EventKind::kReply:
-      return "response of n" + std::to_string(planned.shard);
+      return "response of n" + std::to_string(event.shard);
     default:
-      return is_of_client(planned.kind) ? "" : machines_[planned.actor].node->carries(planned);
+      return is_client_event(event.kind) ? ""
+                                         : machines_[event.actor].node->describe_payload(event);
   }
 }
 
@@ -213,27 +216,27 @@ void World::handle(const Event& event) {
     case EventKind::kBoot:
       return boot(event.actor);
     case EventKind::kReply:
-      return clients_[event.actor].answer(replies_.take(event.payload),
-                                          event.life != machines_[event.shard].node->life());
+      return clients_[event.actor].on_response(
+          replies_.take(event.payload), event.start_id != machines_[event.shard].node->start_id());
     case EventKind::kDisconnect:
-      return clients_[event.actor].disconnected();
+      return clients_[event.actor].on_disconnect();
     case EventKind::kThink:
-      return clients_[event.actor].think();
+      return clients_[event.actor].on_wakeup();
     case EventKind::kFault:
       // Ignore events that were scheduled before faults were stopped.
       if ((event.payload >> 16) != faults_->period()) return;
-      return faults_->due(FaultKind(event.payload & 0xff), event.actor,
-                          ((event.payload >> 8) & 1) == 1, now_us_);
+      return faults_->on_due(FaultKind(event.payload & 0xff), event.actor,
+                             ((event.payload >> 8) & 1) == 1, now_us_);
     case EventKind::kCheck:
       return check();
     case EventKind::kOpenLoop:
       if (phase_ != Phase::kLoad) return;
       open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
-      return plan_open_loop();
+      return schedule_open_loop();
     case EventKind::kOperator: {
       const ClusterChangeReply reply = operator_replies_.take(event.payload);
-      if (event.life == machines_[event.actor].node->life())
-        operators_->answered(event.actor, reply);
+      if (event.start_id == machines_[event.actor].node->start_id())
+        operators_->on_response(event.actor, reply);
       return;
     }
     default:
@@ -243,22 +246,22 @@ void World::handle(const Event& event) {
 
 // ---- Faults and operators
 
-void World::plan_fault(FaultKind kind, uint32_t machine, uint64_t in_us, bool ends) {
+void World::schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) {
   Event event;
   event.kind = EventKind::kFault;
   event.actor = machine;
-  event.time_us = now_us_ + in_us;
+  event.time_us = now_us_ + delay_us;
   event.payload = uint64_t(kind) | (ends ? 0x100 : 0) | faults_->period() << 16;
   event.digest = event.payload;
   queue_.push(event);
 }
 
-void World::note_fault(FaultKind kind, const std::string& what, uint64_t lasts_us) {
-  trace_.note(now_us_, {Voice::Kind::kFault, 0, to_string(kind)}, what, lasts_us);
+void World::trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) {
+  trace_.note(now_us_, {EventSource::Kind::kFault, 0, to_string(kind)}, text, duration_us);
 }
 
-void World::note_operator(const std::string& text) {
-  trace_.note(now_us_, {Voice::Kind::kOperator, 0, "operator"}, text);
+void World::trace_operator(const std::string& text) {
+  trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "operator"}, text);
 }
 
 // ---- Peer messages
@@ -268,53 +271,54 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
   while (machine < machines_.size() && machines_[machine].node->options().address != address)
     ++machine;
   if (machine == machines_.size()) {
-    ++links_->figures().nobody;
+    ++links_->stats().no_listener;
     return;
   }
-  const Links::Sending sending = links_->send(from, machine, message.bytes.size());
-  if (sending.copies == 0 && trace_.heard())
-    trace_.passage(now_us_, {from, machine, sending.fate, message.bytes});
-  for (uint32_t copy = 0; copy < sending.copies; ++copy) {
+  const Links::SendResult sent = links_->send(from, machine, message.bytes.size());
+  if (sent.copies == 0 && trace_.has_observers())
+    trace_.report_delivery(now_us_, {from, machine, sent.result, message.bytes});
+  for (uint32_t copy = 0; copy < sent.copies; ++copy) {
     Event event;
     event.kind = EventKind::kPeerMessage;
     event.actor = machine;
-    event.time_us = sending.at_us[copy];
+    event.time_us = sent.at_us[copy];
     event.digest = digest_of(message.bytes);
     // If the receiving process ends, its connections and the messages in flight on them are lost.
-    event.life = machines_[machine].node->life();
-    UnderWay under_way{from, machines_[from].node->life(), sending.connection, {}};
-    if (copy + 1 < sending.copies) {
-      under_way.message = message;
+    event.start_id = machines_[machine].node->start_id();
+    InFlightMessage in_flight{from, machines_[from].node->start_id(), sent.connection, {}};
+    if (copy + 1 < sent.copies) {
+      in_flight.message = message;
     } else {
-      under_way.message = std::move(message);
+      in_flight.message = std::move(message);
     }
-    event.payload = under_way_.put(std::move(under_way));
+    event.payload = in_flight_.put(std::move(in_flight));
     queue_.push(event);
   }
 }
 
 std::optional<PeerBytes> World::take_peer_message(const Event& event) {
-  UnderWay arrived = under_way_.take(event.payload);
-  NetworkFigures& figures = links_->figures();
+  InFlightMessage arrived = in_flight_.take(event.payload);
+  NetworkStats& stats = links_->stats();
   const SimNode& receiver = *machines_[event.actor].node;
-  const bool listens = receiver.up() && receiver.life() == event.life;
-  const Fate fate = links_->arrived(arrived.from, event.actor, arrived.connection);
-  const bool came = fate == Fate::kArrived;
-  if (trace_.heard())
-    trace_.passage(now_us_, {arrived.from, event.actor, came && !listens ? Fate::kNobody : fate,
-                             arrived.message.bytes});
-  if (!came) return std::nullopt;
-  ++(listens ? figures.arrived : figures.nobody);
-  if (arrived.life != machines_[arrived.from].node->life()) ++figures.orphans;
+  const bool listening = receiver.up() && receiver.start_id() == event.start_id;
+  const DeliveryResult result = links_->deliver(arrived.from, event.actor, arrived.connection);
+  const bool delivered = result == DeliveryResult::kArrived;
+  if (trace_.has_observers())
+    trace_.report_delivery(now_us_, {arrived.from, event.actor,
+                                     delivered && !listening ? DeliveryResult::kNoListener : result,
+                                     arrived.message.bytes});
+  if (!delivered) return std::nullopt;
+  ++(listening ? stats.arrived : stats.no_listener);
+  if (arrived.start_id != machines_[arrived.from].node->start_id()) ++stats.orphans;
   return std::move(arrived.message);
 }
 
-void World::operator_answered(uint32_t node, ClusterChangeReply&& reply) {
-  if (reply.request >= kFirstUserRequest) return user_change_answered(node, reply);
+void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
+  if (reply.request >= kFirstUserRequest) return on_user_change_response(node, reply);
   Event event;
   event.kind = EventKind::kOperator;
   event.actor = node;
-  event.life = machines_[node].node->life();
+  event.start_id = machines_[node].node->start_id();
   event.time_us = now_us_ + 1 +
                   chooser_.stream(StreamKind::kMachine, node).below(Decision::kOperatorDelay, 100);
   event.digest = reply.request * 2 + reply.error.has_value();
@@ -325,13 +329,14 @@ void World::operator_answered(uint32_t node, ClusterChangeReply&& reply) {
 // ---- Clients
 
 bool World::send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) {
-  if (!operators_->open_to_clients(node)) return false;
+  if (!operators_->accepts_clients(node)) return false;
   return machines_[node].node->request(client, user, std::move(bytes));
 }
 
 void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
   if (client >= clients_.size()) return open_loop_.record_response(client, bytes, findings_);
-  if (clients_[client].takes_at_once(bytes)) return clients_[client].answer(bytes, false);
+  if (clients_[client].needs_immediate_delivery(bytes))
+    return clients_[client].on_response(bytes, false);
   const uint64_t delay_us =
       5 + chooser_.stream(StreamKind::kConnection, client).below(Decision::kReplyDelay, 100);
   last_reply_us_[client] = std::max(last_reply_us_[client], now_us_ + delay_us);
@@ -340,13 +345,13 @@ void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
   event.actor = client;
   event.shard = uint16_t(node);
   event.time_us = last_reply_us_[client];
-  event.life = machines_[node].node->life();
+  event.start_id = machines_[node].node->start_id();
   event.digest = digest_of(bytes);
   event.payload = replies_.put(std::move(bytes));
   queue_.push(event);
 }
 
-void World::think_later(uint32_t client, uint64_t delay_us) {
+void World::schedule_wakeup(uint32_t client, uint64_t delay_us) {
   Event event;
   event.kind = EventKind::kThink;
   event.actor = client;
@@ -354,22 +359,24 @@ void World::think_later(uint32_t client, uint64_t delay_us) {
   queue_.push(event);
 }
 
-void World::plan_open_loop() {
+void World::schedule_open_loop() {
   Event event;
   event.kind = EventKind::kOpenLoop;
   event.time_us = now_us_ + OpenLoopLoad::kStepUs;
   queue_.push(event);
 }
 
-void World::note_lead(int64_t lead_ms) { highest_lead_ms_ = std::max(highest_lead_ms_, lead_ms); }
+void World::record_clock_lead(int64_t lead_ms) {
+  highest_lead_ms_ = std::max(highest_lead_ms_, lead_ms);
+}
 
 // Timestamps may be ahead of true time because some wall clock once was. They advance no faster
 // than true time, so their lead never exceeds the highest lead of a clock.
-NowBounds World::now_bounds() const {
-  NowBounds bounds{UINT64_MAX, 0};
+ClockBounds World::clock_bounds() const {
+  ClockBounds bounds{UINT64_MAX, 0};
   int64_t lead_ms = highest_lead_ms_;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    if (operators_->duty(machine) == Duty::kSpare) continue;
+    if (operators_->role(machine) == MachineRole::kSpare) continue;
     const NodeTime& time = machines_[machine].node->time();
     bounds.low_ms = std::min(bounds.low_ms, time.wall_ms());
     lead_ms = std::max(lead_ms, time.highest_lead_ms());
@@ -386,39 +393,40 @@ uint32_t World::clock_steps() const {
   return steps;
 }
 
-bool World::strikes(Site site) {
-  if (!faults_->running() || !sites_.strikes(index_of(site), chooser_)) return false;
+bool World::should_fire(Site site) {
+  if (!faults_->running() || !sites_.should_fire(index_of(site), chooser_)) return false;
   // Requests that only one owner can serve are rejected while that owner is suspected.
-  if (site == MembershipSite::kSuspects || site == MembershipSite::kSkipsHeartbeat)
-    misjudged_us_ = now_us_;
-  if (site == CoordinatorSite::kAsksSelfLast) asked_others_us_ = now_us_;
+  if (site == MembershipSite::kSuspectsMember || site == MembershipSite::kSkipsHeartbeat)
+    false_suspicion_us_ = now_us_;
+  if (site == CoordinatorSite::kAvoidsLocalReplica) preferred_remote_us_ = now_us_;
   return true;
 }
 
-ErrorCauses World::causes(uint32_t node, uint64_t since_us) const {
-  const uint64_t felt_us = since_us - std::min(since_us, kFeltUs);
+ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
+  const uint64_t affected_us = since_us - std::min(since_us, kAftereffectUs);
   ErrorCauses causes;
   const uint64_t starting_us =
-      alone() ? kStartingUs : kStartingUs + kStartingBeats * scenario_.node.heartbeat_us();
+      is_single_node() ? kStartingUs
+                       : kStartingUs + kStartingHeartbeats * scenario_.node.heartbeat_us();
   causes.starting = machines_[node].last_boot_us + starting_us >= since_us;
   causes.no_space = faults_->no_space_since(since_us - std::min(since_us, kSpaceLagUs));
-  causes.damaged = faults_->damaged_since(since_us);
+  causes.corrupted = faults_->corrupt_since(since_us);
   causes.clock_stepped = clock_steps() > 0;
   causes.stalled = faults_->stalled_long_since(since_us - std::min(since_us, kStallLagUs));
   causes.overloaded = open_loop_.overloaded_since(since_us);
-  if (alone()) return causes;
+  if (is_single_node()) return causes;
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.
-  const bool permanent = permanent_.drained_us() > felt_us;
-  causes.elsewhere = asked_others_us_ >= since_us || causes.stalled || permanent;
-  causes.unreachable = permanent || std::max(unwell_us_, misjudged_us_) >= felt_us ||
-                       faults_->disturbed_since(felt_us);
-  causes.changing = restless_us_ >= felt_us;
-  causes.outside = operators_->duty(node) != Duty::kServing || causes.changing;
+  const bool permanent = permanent_.drained_us() > affected_us;
+  causes.forwarded = preferred_remote_us_ >= since_us || causes.stalled || permanent;
+  causes.unreachable = permanent || std::max(unhealthy_us_, false_suspicion_us_) >= affected_us ||
+                       faults_->disturbed_since(affected_us);
+  causes.membership_changing = unsettled_us_ >= affected_us;
+  causes.non_member = operators_->role(node) != MachineRole::kServing || causes.membership_changing;
   return causes;
 }
 
-uint64_t World::carried_out_before_us() const {
-  if (alone()) return machines_[0].last_crash_us;
+uint64_t World::drained_before_us() const {
+  if (is_single_node()) return machines_[0].last_crash_us;
   // A request may be delayed in the network, at a paused node, at a coordinator, and in the network
   // again.
   const uint64_t longest_us =
@@ -431,37 +439,39 @@ uint64_t World::carried_out_before_us() const {
 }
 
 void World::note(uint32_t client, const std::string& text) {
-  trace_.comment(now_us_, Voice::client(client), text);
+  trace_.comment(now_us_, EventSource::client(client), text);
 }
 
 void World::check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
   if (!call.forged) return permanent_.check_response(*this, call, reply, sent_at_us, findings_);
-  findings_.evaluated(Property::kForgedContextRejected, true);
+  findings_.record_check(Property::kForgedContextRejected, true);
   if (reply.kind != ClientReply::Kind::kError || reply.error.outcome != Outcome::kRejected)
-    findings_.violated(Property::kForgedContextRejected,
-                       name_of(call) + " was executed with a forged context");
+    findings_.record_violation(Property::kForgedContextRejected,
+                               name_of(call) + " was executed with a forged context");
 }
 
-void World::acknowledged(const Call& call, const ClientReply& reply) {
+void World::on_acknowledged(const Call& call, const ClientReply& reply) {
   const BucketPlan& plan = catalogue_->bucket(call.bucket);
   const bool plain =
       plan.is_default && plan.config.type == BucketType::kLww && plan.config.ttl_seconds == 0;
-  if (call.operation != Operation::kPut || !plain || !oracles_->surely_there(call.bucket, call.key))
+  if (call.operation != Operation::kPut || !plain ||
+      !oracles_->is_certainly_present(call.bucket, call.key))
     return;
   // A disk that acknowledged the write may have been replaced since, so the count would be too low.
-  if (disk_changed_us_ != 0 && disk_changed_us_ + kFeltUs >= now_us_) return;
+  if (disk_changed_us_ != 0 && disk_changed_us_ + kAftereffectUs >= now_us_) return;
   std::vector<const SimDiskImage*> disks;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    if (operators_->duty(machine) != Duty::kClone)
+    if (operators_->role(machine) != MachineRole::kClone)
       disks.push_back(&machines_[machine].node->disk());
   }
-  disk_oracle_.acknowledged(
+  disk_oracle_.check_durable(
       disks, plan.config.write_quorum, kDefaultLww, Catalogue::key_name(call.key),
       catalogue_->value_of(call.bucket, call.key, call.id), reply.timestamp_ms);
 }
 
-void World::late_answer(uint32_t client, const std::string& text) {
-  findings_.violated(Property::kAnsweredOnce, "client " + std::to_string(client) + " got " + text);
+void World::report_bad_response(uint32_t client, const std::string& text) {
+  findings_.record_violation(Property::kRespondsOnce,
+                             "client " + std::to_string(client) + " got " + text);
 }
 
 }  // namespace vordb::sim

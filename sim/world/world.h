@@ -74,19 +74,19 @@ class World : public ClientHost,
   const Event& last_event() const { return last_event_; }
   const Event* next_event() const { return queue_.next(); }
   // The pending events in order, and a description of the payload of one (empty if it has none).
-  std::vector<Event> planned() const { return queue_.planned(); }
-  std::string carries(const Event& planned) const;
+  std::vector<Event> pending_events() const { return queue_.pending(); }
+  std::string describe_payload(const Event& event) const;
   const SimNode& node(uint32_t index) const { return *machines_[index].node; }
   const std::vector<Violation>& violations() const { return findings_.violations(); }
 
   // ---- Recording of decisions (sim/random/chooser.h).
   const Chooser& decisions() const { return chooser_; }
-  void decide(Decision decision, uint64_t value) { chooser_.decide(decision, value); }
+  void force_next(Decision decision, uint64_t value) { chooser_.force_next(decision, value); }
   void record_to(DecisionSink* sink) { chooser_.record_to(sink); }
 
   // Describes the current time and phase, the condition that the phase waits for, and which nodes
   // are up.
-  std::string where() const;
+  std::string status_text() const;
   // For reports of failed assertions.
   uint64_t events() const { return trace_.events(); }
   TraceHash trace_hash() const { return trace_.hash(); }
@@ -101,81 +101,83 @@ class World : public ClientHost,
   // ---- ClientHost
   bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) override;
   UserId pick_user(const Choices& choices) const override { return users_.pick_user(choices); }
-  void think_later(uint32_t client, uint64_t delay_us) override;
+  void schedule_wakeup(uint32_t client, uint64_t delay_us) override;
   uint64_t next_call_id() override { return ++last_call_; }
   Step step() const override { return trace_.events(); }
-  NowBounds now_bounds() const override;
+  ClockBounds clock_bounds() const override;
   uint32_t clock_steps() const override;
-  ErrorCauses causes(uint32_t node, uint64_t since_us) const override;
-  uint64_t carried_out_before_us() const override;
+  ErrorCauses error_causes(uint32_t node, uint64_t since_us) const override;
+  uint64_t drained_before_us() const override;
   void note(uint32_t client, const std::string& text) override;
-  bool is_heard() const override { return trace_.heard(); }
+  bool is_tracing() const override { return trace_.has_observers(); }
   void check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) override;
-  void acknowledged(const Call& call, const ClientReply& reply) override;
-  void late_answer(uint32_t client, const std::string& text) override;
+  void on_acknowledged(const Call& call, const ClientReply& reply) override;
+  void report_bad_response(uint32_t client, const std::string& text) override;
 
   // ---- NodeHost
   Chooser& chooser() override { return chooser_; }
   Trace& trace() override { return trace_; }
   Findings& findings() override { return findings_; }
-  void plan(Event event) override { queue_.push(event); }
+  void schedule(Event event) override { queue_.push(event); }
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
-  void operator_answered(uint32_t node, ClusterChangeReply&& reply) override;
-  void moment(uint32_t node, Moment moment) override { faults_->moment(node, moment); }
-  void configuration_used(uint32_t node, uint64_t before,
-                          const Configuration& configuration) override {
-    configuration_oracle_.used(node, before, configuration);
-    user_oracle_.used(configuration, findings_);
-    users_.used(configuration);
+  void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
+  void on_crash_point(uint32_t node, CrashPoint moment) override {
+    faults_->on_crash_point(node, moment);
+  }
+  void on_configuration_change(uint32_t node, uint64_t before,
+                               const Configuration& configuration) override {
+    configuration_oracle_.on_configuration(node, before, configuration);
+    user_oracle_.on_configuration(configuration, findings_);
+    users_.on_configuration(configuration);
   }
   std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) override;
-  bool strikes(Site site) override;
-  void died(uint32_t node) override;
+  bool should_fire(Site site) override;
+  void on_process_exit(uint32_t node) override;
 
   // ---- FaultHost, OperatorHost
   std::vector<uint32_t> in_service() const override { return operators_->in_service(); }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
   Links& links() override { return *links_; }
-  void plan_fault(FaultKind kind, uint32_t machine, uint64_t in_us, bool ends) override;
-  void crash(uint32_t machine, SimDiskImage::Crash kind, const char* why) override;
+  void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) override;
+  void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) override;
   void upgrade(uint32_t machine) override;
   bool change_membership(FaultKind kind) override { return operators_->begin(kind); }
-  void note_fault(FaultKind kind, const std::string& what, uint64_t lasts_us) override;
-  bool at_rest() const override { return why_members_change().empty(); }
-  bool disturbed() const override { return faults_->disturbed_since(now_us_); }
-  void plan_boot(uint32_t machine, uint64_t in_us) override;
-  void change_disk(uint32_t machine, const SimRecords* older, bool counts) override;
-  void disk_damaged(uint32_t machine, bool damaged) override;
-  void note_operator(const std::string& text) override;
+  void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) override;
+  bool is_settled() const override { return why_membership_unsettled().empty(); }
+  bool is_disturbed() const override { return faults_->disturbed_since(now_us_); }
+  void schedule_boot(uint32_t machine, uint64_t delay_us) override;
+  void change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) override;
+  void set_disk_corrupt(uint32_t machine, bool damaged) override;
+  void trace_operator(const std::string& text) override;
 
   void attach();
   void handle(const Event& event);
   void boot(uint32_t machine);
   // Called before the machine stops, and at the end of the load.
-  void count_up(Machine& machine);
-  void note_lead(int64_t lead_ms);
+  void add_uptime(Machine& machine);
+  void record_clock_lead(int64_t lead_ms);
   void check();
-  void plan_open_loop();
-  bool alone() const { return machines_.size() == 1; }
+  void schedule_open_loop();
+  bool is_single_node() const { return machines_.size() == 1; }
   // ---- world_users.cc
   void change_users();
-  void user_change_answered(uint32_t node, const ClusterChangeReply& reply);
+  void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);
   // ---- world_phases.cc
   void advance_phase();
-  void enter(Phase phase);
-  void give_scripts(std::vector<Call> calls);
-  std::string why_members_change() const;
-  std::string why_not_at_rest() const;
+  void enter_phase(Phase phase);
+  void assign_scripts(std::vector<Call> calls);
+  std::string why_membership_unsettled() const;
+  std::string why_not_quiescent() const;
   std::string why_not_done() const;
   std::string why_not_converged_now();
-  void look_at_calm();
-  void look_for_two_clusters();
+  void track_quiescence();
+  void check_single_cluster();
   bool clients_done() const;
   void update_horizon();
   std::vector<const SimNode*> serving() const;
-  void look_at_scrubs();
-  void look_at_canary();
+  void check_scrubs();
+  void check_canary();
 };
 
 }  // namespace vordb::sim

@@ -19,17 +19,17 @@ namespace {
 constexpr uint64_t kSeeds = 6;
 
 // The final state of a run, and its trace text since run_to_end() was called.
-struct End {
+struct FinalState {
   TraceHash hash;
   std::pair<uint64_t, uint64_t> fingerprint;
   uint64_t events = 0;
   uint64_t draws = 0;
   std::string text;
-  bool operator==(const End&) const = default;
+  bool operator==(const FinalState&) const = default;
 };
 
-End run_to_end(World& world) {
-  End end;
+FinalState run_to_end(World& world) {
+  FinalState end;
   world.set_sink([&end](std::string_view line) { end.text.append(line); });
   while (world.advance()) {
   }
@@ -42,7 +42,7 @@ End run_to_end(World& world) {
   return end;
 }
 
-std::unique_ptr<World> begun(const Scenario& scenario, uint64_t seed, uint64_t events) {
+std::unique_ptr<World> run_until(const Scenario& scenario, uint64_t seed, uint64_t events) {
   auto world = std::make_unique<World>(scenario, seed);
   world->start();
   while (world->events() < events && world->advance()) {
@@ -55,19 +55,19 @@ void check_copies(const std::string& name, uint64_t seed) {
   CAPTURE(name);
   CAPTURE(seed);
   const Scenario scenario = short_scenario(name);
-  World whole(scenario, seed);
-  const RunResult straight = whole.run();
-  REQUIRE(straight.events > 100);
-  const uint64_t at = 1 + Chooser(seed).below(straight.events - 1);
+  World reference(scenario, seed);
+  const RunResult expected = reference.run();
+  REQUIRE(expected.events > 100);
+  const uint64_t at = 1 + Chooser(seed).below(expected.events - 1);
 
-  auto original = begun(scenario, seed, at);
+  auto original = run_until(scenario, seed, at);
   World copy(*original);
   std::optional<World> later;
   later.emplace(copy);
   CHECK(copy.fingerprint() == original->fingerprint());
   const auto fingerprint = copy.fingerprint();
-  const End first = run_to_end(*original);
-  CHECK(first.hash == straight.hash);
+  const FinalState first = run_to_end(*original);
+  CHECK(first.hash == expected.hash);
   CHECK_FALSE(first.text.empty());
   // Neither running nor destroying the original affects the copy.
   CHECK(copy.fingerprint() == fingerprint);
@@ -94,8 +94,8 @@ TEST_CASE("world copy: a copy continues exactly like the original for fresh seed
 
 TEST_CASE("world copy: copying at every step does not change the run") {
   const Scenario scenario = short_scenario("everything");
-  World whole(scenario, 7);
-  const RunResult straight = whole.run();
+  World reference(scenario, 7);
+  const RunResult expected = reference.run();
   auto world = std::make_unique<World>(scenario, 7);
   world->start();
   // Continue sometimes with the copy and sometimes with the original.
@@ -109,20 +109,20 @@ TEST_CASE("world copy: copying at every step does not change the run") {
     }
     keep = world->events() % 3 == 0;
   }
-  CHECK(world->trace_hash() == straight.hash);
+  CHECK(world->trace_hash() == expected.hash);
 }
 
 TEST_CASE("world copy: a reseeded copy diverges without affecting the original") {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const Scenario scenario = short_scenario("everything");
-    World whole(scenario, seed);
-    const RunResult straight = whole.run();
-    const auto original = begun(scenario, seed, straight.events / 2);
+    World reference(scenario, seed);
+    const RunResult expected = reference.run();
+    const auto original = run_until(scenario, seed, expected.events / 2);
     World other(*original);
     other.reseed(seed + 1000);
-    const End changed = run_to_end(other);
-    CHECK(changed.hash != straight.hash);
-    CHECK(run_to_end(*original).hash == straight.hash);
+    const FinalState changed = run_to_end(other);
+    CHECK(changed.hash != expected.hash);
+    CHECK(run_to_end(*original).hash == expected.hash);
   }
 }
 

@@ -40,11 +40,11 @@ struct WorldState {
     uint64_t last_crash_us = 0;
     uint64_t up_us = 0;  // during the load phase
     uint32_t failed_boots = 0;
-    std::pair<uint64_t, uint64_t> looked_at{0, 0};  // the disk digest at the last inspection
+    std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
   };
-  struct UnderWay {
+  struct InFlightMessage {
     uint32_t from = 0;
-    uint32_t life = 0;  // of the sending process
+    uint32_t start_id = 0;  // of the sending process
     uint32_t connection = 0;
     PeerBytes message;
   };
@@ -62,8 +62,8 @@ struct WorldState {
   UserOracle user_oracle_;
   DiskOracle disk_oracle_;
   ConfigurationOracle configuration_oracle_;
-  const bool canary_dies_;
-  ClientFigures client_figures_;
+  const bool canary_fails_;
+  ClientStats client_stats_;
   uint64_t now_us_ = 0;
   EventQueue queue_;
   Event last_event_;
@@ -74,12 +74,12 @@ struct WorldState {
   PermanentFaults permanent_;
   OpenLoopLoad open_loop_;
   SiteFaults sites_;
-  const bool odd_knobs_;
+  const bool random_knobs_;
   Box<Oracles> oracles_;
   std::vector<SimClient> clients_;
   std::vector<uint64_t> last_reply_us_;  // by client; keeps each connection in order
   Pool<std::string> replies_;
-  Pool<UnderWay> under_way_;
+  Pool<InFlightMessage> in_flight_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kForm;
   std::string waits_for_;    // why the next phase has not started
@@ -90,10 +90,10 @@ struct WorldState {
   uint64_t form_faults_until_us_ = 0;  // the end of faults in the kForm phase
   uint64_t last_call_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;  // the maximum lead over true time at a boot or crash
-  uint64_t restless_us_ = 0;             // when the membership was last seen changing
-  uint64_t unwell_us_ = 0;               // when some node was last seen down, stalled or cut off
-  uint64_t misjudged_us_ = 0;            // when a node may last have been falsely suspected
-  uint64_t asked_others_us_ = 0;         // when a node may last have preferred a remote replica
+  uint64_t unsettled_us_ = 0;            // when the membership was last seen changing
+  uint64_t unhealthy_us_ = 0;            // when some node was last seen down, stalled or cut off
+  uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
+  uint64_t preferred_remote_us_ = 0;     // when a node may last have preferred a remote replica
   uint64_t disk_changed_us_ = 0;
   uint64_t quiet_from_us_ = 0;  // when the delays caused by faults have all ended
   bool buffered_ = false;

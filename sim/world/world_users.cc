@@ -28,26 +28,26 @@ void World::change_users() {
        --left) {
     SimNode& node = machine(uint32_t(choices.below(Decision::kMachine, nodes())));
     const bool runs = node.up() && node.paused_until_us() <= now_us_;
-    if (!runs || !operators_->open_to_clients(node.number())) continue;
+    if (!runs || !operators_->accepts_clients(node.number())) continue;
     const std::shared_ptr<const Configuration> known = node.shards()[0].configuration();
     const ClusterChange change = users_.next_change(*known, choices);
-    note_operator(absl::StrCat("user change ", change.request - kFirstUserRequest, " at ",
-                               machine_name(node.number()), ": ", user_change_text(change.user)));
-    user_oracle_.asked(change, *known);
+    trace_operator(absl::StrCat("user change ", change.request - kFirstUserRequest, " at ",
+                                machine_name(node.number()), ": ", user_change_text(change.user)));
+    user_oracle_.on_request(change, *known);
     node.change_cluster(change);
   }
 }
 
 // Checked immediately, because a little later every shard would have caught up anyway.
-void World::user_change_answered(uint32_t node, const ClusterChangeReply& reply) {
-  note_operator(absl::StrCat("user change ", reply.request - kFirstUserRequest, ": ",
-                             reply.error ? reply.error->message : "ok"));
+void World::on_user_change_response(uint32_t node, const ClusterChangeReply& reply) {
+  trace_operator(absl::StrCat("user change ", reply.request - kFirstUserRequest, ": ",
+                              reply.error ? reply.error->message : "ok"));
   uint64_t in_use = UINT64_MAX;
   for (const Shard& shard : machine(node).shards()) {
-    user_oracle_.used(*shard.configuration(), findings_);
+    user_oracle_.on_configuration(*shard.configuration(), findings_);
     in_use = std::min(in_use, shard.configuration()->epoch);
   }
-  user_oracle_.answered(reply, in_use, findings_);
+  user_oracle_.on_response(reply, in_use, findings_);
 }
 
 }  // namespace vordb::sim

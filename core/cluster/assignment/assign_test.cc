@@ -37,9 +37,9 @@ size_t load(const OwnerLists& lists, NodeNumber node) {
   return count;
 }
 
-size_t load_at(const OwnerLists& lists, NodeNumber node, size_t place) {
+size_t load_at(const OwnerLists& lists, NodeNumber node, size_t position) {
   size_t count = 0;
-  for (const auto& list : lists) count += place < list.size() && list[place] == node;
+  for (const auto& list : lists) count += position < list.size() && list[position] == node;
   return count;
 }
 
@@ -49,8 +49,8 @@ size_t ceil_115(size_t total, size_t members) {
 }
 
 struct Bounds {
-  bool loads = true;   // check that loads are within 85% to 115% of the mean
-  bool places = true;  // also check the load of the first position
+  bool loads = true;      // check that loads are within 85% to 115% of the mean
+  bool positions = true;  // also check the load of the first position
 };
 
 void check(const OwnerLists& lists, const std::vector<RingMember>& members, size_t replication,
@@ -82,7 +82,7 @@ void check(const OwnerLists& lists, const std::vector<RingMember>& members, size
       REQUIRE(own >= floor_085(total, members.size()));
       REQUIRE(own <= ceil_115(total, members.size()));
     }
-    if (bounds.places) {
+    if (bounds.positions) {
       const size_t first = load_at(lists, m.node, 0);
       REQUIRE(first + 1 >= floor_085(lists.size(), members.size()) * 85 / 100);
       REQUIRE(first <= ceil_115(ceil_115(lists.size(), members.size()), 1));
@@ -90,7 +90,7 @@ void check(const OwnerLists& lists, const std::vector<RingMember>& members, size
   }
 }
 
-OwnerLists founded() { return OwnerLists(kPartitions, std::vector<NodeNumber>{1}); }
+OwnerLists single_owner() { return OwnerLists(kPartitions, std::vector<NodeNumber>{1}); }
 
 std::string zone_of(NodeNumber node, size_t zones) {
   return zones == 0 ? "" : "z" + std::to_string(node % zones);
@@ -103,7 +103,7 @@ TEST_CASE(
   for (const size_t replication : {1, 2, 3, 5}) {
     CAPTURE(replication);
     std::vector<RingMember> members{{1, ""}};
-    OwnerLists lists = founded();
+    OwnerLists lists = single_owner();
     for (NodeNumber node = 2; node <= 100; ++node) {
       members.push_back({node, ""});
       const OwnerLists next = assign_owners(lists, members, replication);
@@ -120,7 +120,7 @@ TEST_CASE("ring assignment: shrinking moves little more than each leaving member
     CAPTURE(replication);
     std::vector<RingMember> members;
     for (NodeNumber node = 1; node <= 100; ++node) members.push_back({node, ""});
-    OwnerLists lists = assign_owners(founded(), members, replication);
+    OwnerLists lists = assign_owners(single_owner(), members, replication);
     check(lists, members, replication);
     uint64_t random = 17;
     while (members.size() > 3) {
@@ -140,13 +140,13 @@ TEST_CASE("ring assignment: owners span as many zones as possible") {
   for (const size_t zones : {2, 3, 4, 7}) {
     CAPTURE(zones);
     std::vector<RingMember> members{{1, zone_of(1, zones)}};
-    OwnerLists lists = founded();
+    OwnerLists lists = single_owner();
     for (NodeNumber node = 2; node <= 60; ++node) {
       members.push_back({node, zone_of(node, zones)});
       const OwnerLists next = assign_owners(lists, members, 3);
       // All bounds can be met if the zones have equal sizes.
       const bool even = members.size() % zones == 0;
-      check(next, members, 3, {.loads = even, .places = false});
+      check(next, members, 3, {.loads = even, .positions = false});
       CHECK(moved(lists, next) * 10 <= std::max(load(next, node), size_t{1}) * 12);
       CHECK(assign_owners(next, members, 3) == next);
       lists = next;
@@ -157,7 +157,7 @@ TEST_CASE("ring assignment: owners span as many zones as possible") {
       const size_t leaver = size_t(random >> 33) % members.size();
       members.erase(members.begin() + long(leaver));
       const OwnerLists next = assign_owners(lists, members, 3);
-      check(next, members, 3, {.loads = false, .places = false});
+      check(next, members, 3, {.loads = false, .positions = false});
       lists = next;
     }
   }
@@ -173,23 +173,23 @@ TEST_CASE("ring assignment: random joins and leaves keep all bounds") {
     CAPTURE(zones);
     std::vector<RingMember> members;
     for (NodeNumber node = 1; node <= 9; ++node) members.push_back({node, zone_of(node, zones)});
-    OwnerLists lists = assign_owners(founded(), members, 3);
+    OwnerLists lists = assign_owners(single_owner(), members, 3);
     NodeNumber last = 9;
     for (int change = 0; change < 300; ++change) {
       const bool grow = members.size() < 5 || (members.size() < 40 && below(2) == 0);
-      size_t least = 0;
+      size_t min_moved = 0;
       if (grow) {
         ++last;
         members.push_back({last, zone_of(last, zones)});
       } else {
         const size_t leaver = below(members.size());
-        least = load(lists, members[leaver].node);
+        min_moved = load(lists, members[leaver].node);
         members.erase(members.begin() + long(leaver));
       }
       const OwnerLists next = assign_owners(lists, members, 3);
-      if (grow) least = load(next, last);
-      check(next, members, 3, {.loads = zones == 0, .places = zones == 0});
-      CHECK(moved(lists, next) * 10 <= least * 12 + 10);
+      if (grow) min_moved = load(next, last);
+      check(next, members, 3, {.loads = zones == 0, .positions = zones == 0});
+      CHECK(moved(lists, next) * 10 <= min_moved * 12 + 10);
       lists = next;
     }
   }
@@ -198,7 +198,7 @@ TEST_CASE("ring assignment: random joins and leaves keep all bounds") {
 TEST_CASE("ring assignment: replacing a member moves only that member's replicas") {
   const std::vector<RingMember> before{{1, ""}, {2, ""}, {3, ""}};
   const std::vector<RingMember> after{{1, ""}, {3, ""}, {4, ""}};
-  const OwnerLists lists = assign_owners(founded(), before, 3);
+  const OwnerLists lists = assign_owners(single_owner(), before, 3);
   const OwnerLists next = assign_owners(lists, after, 3);
   check(next, after, 3);
   CHECK(moved(lists, next) == kPartitions);
@@ -207,13 +207,13 @@ TEST_CASE("ring assignment: replacing a member moves only that member's replicas
 TEST_CASE("ring assignment: handles too few members, odd ring sizes and unequal zones") {
   CHECK(assign_owners({{1}}, {{1, ""}, {2, ""}}, 3)[0].size() == 2);
   const std::vector<RingMember> lopsided{{1, "a"}, {2, "b"}, {3, "b"}, {4, "b"}, {5, "b"}};
-  const OwnerLists lists = assign_owners(founded(), lopsided, 2);
-  check(lists, lopsided, 2, {.loads = false, .places = false});
+  const OwnerLists lists = assign_owners(single_owner(), lopsided, 2);
+  check(lists, lopsided, 2, {.loads = false, .positions = false});
   CHECK(load(lists, 1) == kPartitions);
   const OwnerLists three = assign_owners(lists, lopsided, 3);
-  check(three, lopsided, 3, {.loads = false, .places = false});
+  check(three, lopsided, 3, {.loads = false, .positions = false});
   const OwnerLists small = assign_owners(OwnerLists(7, {1}), {{1, ""}, {2, ""}, {3, ""}}, 2);
-  check(small, {{1, ""}, {2, ""}, {3, ""}}, 2, {.loads = true, .places = false});
+  check(small, {{1, ""}, {2, ""}, {3, ""}}, 2, {.loads = true, .positions = false});
 }
 
 }  // namespace assign_test

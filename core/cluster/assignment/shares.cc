@@ -8,40 +8,40 @@ namespace {
 
 struct Zone {
   uint64_t members = 0;
-  uint64_t least = 0;
-  uint64_t most = 0;
-  uint64_t copies = 0;
-  bool settled = false;
+  uint64_t min_replicas = 0;
+  uint64_t max_replicas = 0;
+  uint64_t replicas = 0;
+  bool fixed = false;
 };
 
 // Distributes replicas in proportion to zone size. A zone whose proportional share violates its
 // bounds is fixed at the bound, and the remainder is redistributed among the other zones.
-void share_out(std::vector<Zone>& zones, uint64_t copies) {
+void distribute_replicas(std::vector<Zone>& zones, uint64_t replicas) {
   for (;;) {
     uint64_t members = 0;
-    for (const Zone& zone : zones) members += zone.settled ? 0 : zone.members;
+    for (const Zone& zone : zones) members += zone.fixed ? 0 : zone.members;
     if (members == 0) return;
     uint64_t above = 0;  // total violation of the upper bounds
     uint64_t below = 0;
     for (const Zone& zone : zones) {
-      if (zone.settled) continue;
-      const uint64_t wanted = copies * zone.members / members;
-      if (wanted > zone.most) above += wanted - zone.most;
-      if (wanted < zone.least) below += zone.least - wanted;
+      if (zone.fixed) continue;
+      const uint64_t proportional = replicas * zone.members / members;
+      if (proportional > zone.max_replicas) above += proportional - zone.max_replicas;
+      if (proportional < zone.min_replicas) below += zone.min_replicas - proportional;
     }
-    const uint64_t left = copies;
-    bool bound = false;
+    const uint64_t remaining = replicas;
+    bool any_fixed = false;
     for (Zone& zone : zones) {
-      if (zone.settled) continue;
-      const uint64_t wanted = left * zone.members / members;
-      const bool at_most = above >= below && wanted > zone.most;
-      const bool at_least = above < below && wanted < zone.least;
-      zone.copies = at_most ? zone.most : at_least ? zone.least : wanted;
-      if (!at_most && !at_least) continue;
-      zone.settled = bound = true;
-      copies -= zone.copies;
+      if (zone.fixed) continue;
+      const uint64_t proportional = remaining * zone.members / members;
+      const bool at_max = above >= below && proportional > zone.max_replicas;
+      const bool at_min = above < below && proportional < zone.min_replicas;
+      zone.replicas = at_max ? zone.max_replicas : at_min ? zone.min_replicas : proportional;
+      if (!at_max && !at_min) continue;
+      zone.fixed = any_fixed = true;
+      replicas -= zone.replicas;
     }
-    if (!bound) return;
+    if (!any_fixed) return;
   }
 }
 
@@ -51,14 +51,14 @@ std::vector<uint64_t> fair_shares(const std::vector<size_t>& zones, size_t zone_
                                   size_t partitions) {
   std::vector<Zone> by_zone(zone_count);
   for (const size_t zone : zones) ++by_zone[zone].members;
-  const uint64_t each = uint64_t{partitions} * kShareUnit;
+  const uint64_t one_per_partition = uint64_t{partitions} * kShareUnit;
   for (Zone& zone : by_zone) {
-    zone.least = zone_count <= width ? each : 0;
-    zone.most = zone_count >= width ? each : each * zone.members;
+    zone.min_replicas = zone_count <= width ? one_per_partition : 0;
+    zone.max_replicas = zone_count >= width ? one_per_partition : one_per_partition * zone.members;
   }
-  share_out(by_zone, each * width);
+  distribute_replicas(by_zone, one_per_partition * width);
   std::vector<uint64_t> shares;
-  for (const size_t zone : zones) shares.push_back(by_zone[zone].copies / by_zone[zone].members);
+  for (const size_t zone : zones) shares.push_back(by_zone[zone].replicas / by_zone[zone].members);
   return shares;
 }
 

@@ -25,7 +25,7 @@ void ClockMonitor::record(const std::string& peer, const Reading& reading, const
   if (samples_.size() >= kSamplesMax && !samples_.contains(peer)) samples_.clear();
   const bool has_round_trip = reading.echo_us != 0 && reading.echo_us <= now.monotonic_us;
   samples_[peer] = {.offset_ms = clock_offset_ms({reading.wall_ms, now.monotonic_us}),
-                    .hybrid_offset_ms = clock_offset_ms({reading.hybrid_ms, now.monotonic_us}),
+                    .hlc_offset_ms = clock_offset_ms({reading.hlc_ms, now.monotonic_us}),
                     .delay_ms_max = has_round_trip
                                         ? int64_t((now.monotonic_us - reading.echo_us) / 1000)
                                         : kAssumedDelayMs,
@@ -33,7 +33,7 @@ void ClockMonitor::record(const std::string& peer, const Reading& reading, const
                     .sent_us = reading.sent_us,
                     .received_us = now.monotonic_us};
   // The data of a confirmed peer advances the local HLCs (D4).
-  if (reading.hybrid_confirmed) observe(reading.hybrid_ms, now.monotonic_us);
+  if (reading.hlc_confirmed) observe(reading.hlc_ms, now.monotonic_us);
 }
 
 const ClockMonitor::Sample* ClockMonitor::find_recent(std::string_view peer,
@@ -65,28 +65,28 @@ void ClockMonitor::defer_to_peers() {
 
 void ClockMonitor::forget_history() {
   stored_ms_ = 0;
-  hybrid_ = HlcClock();
+  hlc_ = HlcClock();
   verdict_ = Verdict::kUnconfirmed;
 }
 
 // One confirmation suffices: if only this node's time is wrong, no peer gives one.
-ClockMonitor::Verdict ClockMonitor::compare_hybrid_time(std::span<const std::string_view> peers,
-                                                        int64_t drift_ms, uint64_t now_us) const {
+ClockMonitor::Verdict ClockMonitor::compare_hlc(std::span<const std::string_view> peers,
+                                                int64_t drift_ms, uint64_t now_us) const {
   if (peers.empty()) return Verdict::kConfirmed;
   // Two clocks that are each within the allowed drift of the cluster time differ by twice as much.
   const int64_t tolerance_ms = 2 * drift_ms + kStoredLeadMs;
-  const int64_t own = clock_offset_ms({hybrid_ms(now_us), now_us});
+  const int64_t own = clock_offset_ms({hlc_ms(now_us), now_us});
   const int64_t cluster = *cluster_offset_ms_;
   Verdict verdict = Verdict::kUnconfirmed;
   for (const std::string_view peer : peers) {
     const Sample* sample = find_recent(peer, now_us);
     if (!sample) continue;
     // The stored time of a peer that has just started may be old, so its wall clock counts too.
-    const int64_t theirs = std::max(sample->hybrid_offset_ms, std::min(sample->offset_ms, cluster));
+    const int64_t theirs = std::max(sample->hlc_offset_ms, std::min(sample->offset_ms, cluster));
     // If the cluster's clocks were ahead and have been corrected, the remaining leads differ,
     // because an HLC does not advance on a stopped node.
     const bool is_ahead_too =
-        sample->hybrid_offset_ms > std::max(sample->offset_ms, cluster) + tolerance_ms;
+        sample->hlc_offset_ms > std::max(sample->offset_ms, cluster) + tolerance_ms;
     if (own <= theirs + tolerance_ms || is_ahead_too) return Verdict::kConfirmed;
     if (own > theirs + tolerance_ms + sample->delay_ms_max) verdict = Verdict::kQuarantined;
   }
@@ -146,8 +146,7 @@ bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drif
     state_ = error_ms > 0 ? State::kAhead : State::kBehind;
   }
   observe(now.wall_ms - uint64_t(error_ms), now.monotonic_us);
-  if (verdict_ != Verdict::kConfirmed)
-    verdict_ = compare_hybrid_time(peers, drift_ms, now.monotonic_us);
+  if (verdict_ != Verdict::kConfirmed) verdict_ = compare_hlc(peers, drift_ms, now.monotonic_us);
   return before != std::tuple(state_, cluster_offset_ms_, verdict_);
 }
 

@@ -39,7 +39,7 @@ class ClockMonitor {
 
   // `stored_ms`: the latest wall time on this node's disk; 0: none.
   explicit ClockMonitor(uint64_t stored_ms = 0, Verdict verdict = Verdict::kUnconfirmed)
-      : stored_ms_(stored_ms), hybrid_(Hlc::from_ms(stored_ms)), verdict_(verdict) {}
+      : stored_ms_(stored_ms), hlc_(Hlc::from_ms(stored_ms)), verdict_(verdict) {}
   // Called when the HLCs of the vnodes start to run.
   void start(uint64_t now_us) { observe(stored_ms_, now_us); }
   // The node has become a member with an empty store.
@@ -50,10 +50,10 @@ class ClockMonitor {
   // The clock fields of a peer's message (pb::Heartbeat).
   struct Reading {
     uint64_t wall_ms = 0;
-    uint64_t sent_us = 0;    // the peer's monotonic time; 0: unknown
-    uint64_t echo_us = 0;    // see echo_us(); 0: unknown
-    uint64_t hybrid_ms = 0;  // 0: unknown
-    bool hybrid_confirmed = false;
+    uint64_t sent_us = 0;  // the peer's monotonic time; 0: unknown
+    uint64_t echo_us = 0;  // see echo_us(); 0: unknown
+    uint64_t hlc_ms = 0;   // 0: unknown
+    bool hlc_confirmed = false;
   };
   // Peers are identified by name, because a joining node has no member numbers yet.
   void record(const std::string& peer, const Reading& reading, const Instant& now);
@@ -79,27 +79,27 @@ class ClockMonitor {
 
   // An upper bound of the node's HLCs, to within the allowed drift: it covers the stored time,
   // every estimate of the cluster time, and the HLCs of confirmed peers.
-  uint64_t hybrid_ms(uint64_t now_us) const { return hybrid_.at({0, now_us}).ms(); }
+  uint64_t hlc_ms(uint64_t now_us) const { return hlc_.at({0, now_us}).ms(); }
   Verdict verdict() const { return verdict_; }
 
  private:
   struct Sample {
-    int64_t offset_ms = 0;         // a lower bound: the message may have been delayed
-    int64_t hybrid_offset_ms = 0;  // likewise
+    int64_t offset_ms = 0;      // a lower bound: the message may have been delayed
+    int64_t hlc_offset_ms = 0;  // likewise
     int64_t delay_ms_max = 0;
     int64_t lead_ms = 0;
     uint64_t sent_us = 0;
     uint64_t received_us = 0;
-    VORDB_FIELDS(Sample, offset_ms, hybrid_offset_ms, delay_ms_max, lead_ms, sent_us, received_us)
+    VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, delay_ms_max, lead_ms, sent_us, received_us)
   };
 
   void observe(uint64_t time_ms, uint64_t now_us) {
-    hybrid_.observe(Hlc::from_ms(time_ms), {0, now_us});
+    hlc_.observe(Hlc::from_ms(time_ms), {0, now_us});
   }
   // Null if there is no recent sample of the peer.
   const Sample* find_recent(std::string_view peer, uint64_t now_us) const;
-  Verdict compare_hybrid_time(std::span<const std::string_view> peers, int64_t drift_ms,
-                              uint64_t now_us) const;
+  Verdict compare_hlc(std::span<const std::string_view> peers, int64_t drift_ms,
+                      uint64_t now_us) const;
   int64_t median(std::span<int64_t> offsets, int64_t drift_ms, const Instant& now) const;
 
   std::map<std::string, Sample, std::less<>> samples_;
@@ -108,10 +108,10 @@ class ClockMonitor {
   uint64_t stored_ms_;
   bool joining_ = false;
   State state_ = State::kInSync;
-  HlcClock hybrid_;
+  HlcClock hlc_;
   Verdict verdict_;
   VORDB_FIELDS(ClockMonitor, samples_, cluster_offset_ms_, previous_offset_ms_, stored_ms_,
-               joining_, state_, hybrid_, verdict_)
+               joining_, state_, hlc_, verdict_)
 };
 
 }  // namespace vordb::cluster

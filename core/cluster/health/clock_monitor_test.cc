@@ -105,14 +105,14 @@ TEST_CASE("clock monitor: after a restart, a clock behind the stored time loses 
 
 TEST_CASE("clock monitor: only a peer's HLC can confirm an HLC that is ahead (C35)") {
   using Verdict = ClockMonitor::Verdict;
-  const auto verdict = [](int64_t peer_wall_error_ms, int64_t peer_hybrid_error_ms) {
+  const auto verdict = [](int64_t peer_wall_error_ms, int64_t peer_hlc_error_ms) {
     Fixture f;
     f.monitor = ClockMonitor(f.reading(600'000).wall_ms);
     f.receive("a", 0);
-    f.monitor.record("b",
-                     {f.reading(peer_wall_error_ms).wall_ms, 1, f.now_us,
-                      f.reading(peer_hybrid_error_ms).wall_ms},
-                     f.reading(0));
+    f.monitor.record(
+        "b",
+        {f.reading(peer_wall_error_ms).wall_ms, 1, f.now_us, f.reading(peer_hlc_error_ms).wall_ms},
+        f.reading(0));
     f.update(0);
     return f.monitor.verdict();
   };

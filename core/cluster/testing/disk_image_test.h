@@ -9,7 +9,7 @@
 #include "core/env/batch.h"
 #include "core/env/disk.h"
 
-namespace vordb::cluster::lab {
+namespace vordb::cluster::harness {
 
 struct DiskImage {
   std::map<std::pair<Family, std::string>, std::string> records;
@@ -43,4 +43,4 @@ struct DiskImage {
   }
 };
 
-}  // namespace vordb::cluster::lab
+}  // namespace vordb::cluster::harness

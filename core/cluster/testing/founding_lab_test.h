@@ -12,92 +12,97 @@
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 
-namespace vordb::cluster::lab {
+namespace vordb::cluster::harness {
 
-inline bool says(const Lab& lab, size_t index, const std::string& text) {
-  for (const std::string& warning : lab.nodes[index]->warnings) {
+inline bool has_logged(const MembershipHarness& harness, size_t index, const std::string& text) {
+  for (const std::string& warning : harness.nodes[index]->warnings) {
     if (warning.find(text) != std::string::npos) return true;
   }
   return false;
 }
 
-inline bool serves(const Lab& lab, size_t index) { return lab.used(index).epoch != 0; }
+inline bool is_serving(const MembershipHarness& harness, size_t index) {
+  return harness.configuration_of(index).epoch != 0;
+}
 
-inline size_t serving(const Lab& lab) {
+inline size_t count_serving(const MembershipHarness& harness) {
   size_t count = 0;
-  for (size_t i = 0; i < lab.nodes.size(); ++i) count += serves(lab, i);
+  for (size_t i = 0; i < harness.nodes.size(); ++i) count += is_serving(harness, i);
   return count;
 }
 
 // Checks that all serving nodes are in the same cluster.
-inline void check_one_cluster(const Lab& lab) {
+inline void check_one_cluster(const MembershipHarness& harness) {
   std::set<std::string> clusters;
-  for (size_t i = 0; i < lab.nodes.size(); ++i) {
-    if (serves(lab, i)) clusters.insert(lab.used(i).cluster_id);
+  for (size_t i = 0; i < harness.nodes.size(); ++i) {
+    if (is_serving(harness, i)) clusters.insert(harness.configuration_of(i).cluster_id);
   }
   CHECK(clusters.size() <= 1);
 }
 
-inline void start_all(Lab& lab) {
-  for (size_t i = 0; i < lab.nodes.size(); ++i) {
-    if (!lab.nodes[i]->up()) lab.start(i);
+inline void start_all(MembershipHarness& harness) {
+  for (size_t i = 0; i < harness.nodes.size(); ++i) {
+    if (!harness.nodes[i]->is_up()) harness.start(i);
   }
 }
 
-inline void crash_and_wipe(Lab& lab, size_t index) {
-  lab.crash(index);
-  lab.wipe(index);
-  lab.nodes[index]->used = std::make_shared<const Configuration>();
+inline void crash_and_wipe(MembershipHarness& harness, size_t index) {
+  harness.crash(index);
+  harness.wipe(index);
+  harness.nodes[index]->configuration = std::make_shared<const Configuration>();
 }
 
-inline bool all_serve(Lab& lab, uint64_t ms = 10'000) {
-  return lab.run_until(ms, [&] { return serving(lab) == lab.nodes.size() && lab.settled(); });
+inline bool wait_until_all_serve(MembershipHarness& harness, uint64_t ms = 10'000) {
+  return harness.run_until(
+      ms, [&] { return count_serving(harness) == harness.nodes.size() && harness.is_settled(); });
 }
 
-inline pb::NodeRecord record_of(const Lab& lab, size_t index) {
+inline pb::NodeRecord record_of(const MembershipHarness& harness, size_t index) {
   pb::NodeRecord record;
   const std::string key = vnode::node_record_key();
-  const auto at = lab.nodes[index]->disk.records.find({kMetaFamily, key});
-  if (at == lab.nodes[index]->disk.records.end()) return record;
-  REQUIRE(open_record(key, at->second, &record).ok());
+  const auto at = harness.nodes[index]->disk.records.find({kMetaFamily, key});
+  if (at == harness.nodes[index]->disk.records.end()) return record;
+  REQUIRE(decode_record(key, at->second, &record).ok());
   return record;
 }
 
-inline bool has_answered(const Lab& lab, size_t index) {
-  return !record_of(lab, index).founder().empty();
+inline bool is_bound(const MembershipHarness& harness, size_t index) {
+  return !record_of(harness, index).leader_disk_id().empty();
 }
-inline bool has_decided(const Lab& lab) { return record_of(lab, 0).has_founding_entry(); }
+inline bool has_entry(const MembershipHarness& harness) {
+  return record_of(harness, 0).has_bootstrap_entry();
+}
 
 // Random crashes, restarts and partitions during bootstrap, followed by a fault-free period.
 // `swaps`: a stopped node may restart at the address of another.
-struct Storm {
+struct FaultPlan {
   int rounds = 40;
   uint64_t pause_ms = 400;  // maximum between rounds
-  uint64_t patience_ms = 30'000;
+  uint64_t timeout_ms = 30'000;
   bool swaps = false;
 };
-inline void found_in(const Storm& storm, Lab& lab) {
-  lab.loss_percent = 20;
-  for (int i = 0; i < storm.rounds; ++i) {
-    const size_t at = lab.below(lab.nodes.size());
-    const size_t other = storm.swaps ? lab.below(lab.nodes.size()) : at;
-    if (!lab.nodes[at]->up()) {
-      if (!lab.nodes[other]->up())
-        std::swap(lab.nodes[at]->options.address, lab.nodes[other]->options.address);
-      lab.start(at);
-    } else if (lab.below(2) == 0) {
-      lab.crash(at);
+inline void bootstrap_with_faults(const FaultPlan& faults, MembershipHarness& harness) {
+  harness.loss_percent = 20;
+  for (int i = 0; i < faults.rounds; ++i) {
+    const size_t at = harness.below(harness.nodes.size());
+    const size_t other = faults.swaps ? harness.below(harness.nodes.size()) : at;
+    if (!harness.nodes[at]->is_up()) {
+      if (!harness.nodes[other]->is_up())
+        std::swap(harness.nodes[at]->options.address, harness.nodes[other]->options.address);
+      harness.start(at);
+    } else if (harness.below(2) == 0) {
+      harness.crash(at);
     } else {
-      lab.isolate(at, lab.below(2) == 0);
+      harness.isolate(at, harness.below(2) == 0);
     }
-    lab.run_ms(lab.below(storm.pause_ms));
-    check_one_cluster(lab);
+    harness.run_ms(harness.below(faults.pause_ms));
+    check_one_cluster(harness);
   }
-  lab.cut.clear();
-  lab.loss_percent = 0;
-  start_all(lab);
-  CHECK(all_serve(lab, storm.patience_ms));
-  check_one_cluster(lab);
+  harness.cut.clear();
+  harness.loss_percent = 0;
+  start_all(harness);
+  CHECK(wait_until_all_serve(harness, faults.timeout_ms));
+  check_one_cluster(harness);
 }
 
-}  // namespace vordb::cluster::lab
+}  // namespace vordb::cluster::harness

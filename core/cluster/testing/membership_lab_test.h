@@ -22,14 +22,14 @@
 #include "core/cluster/testing/disk_image_test.h"
 #include "proto/peer.pb.h"
 
-namespace vordb::cluster::lab {
+namespace vordb::cluster::harness {
 
-class Lab {
+class MembershipHarness {
  public:
   static constexpr uint64_t kStepUs = 10'000;
   static constexpr uint32_t kRing = 8;
 
-  explicit Lab(uint64_t seed) : state_(seed * 2 + 1) {}
+  explicit MembershipHarness(uint64_t seed) : state_(seed * 2 + 1) {}
 
   uint64_t below(uint64_t n) {
     state_ = state_ * 6364136223846793005u + 1442695040888963407u;
@@ -39,60 +39,63 @@ class Lab {
   struct Node;
 
   // Implements all five environment interfaces for one node.
-  struct Interfaces final : Clock, Random, Disk, Network, Telemetry {
-    Interfaces(Lab& owner, size_t at) : lab(owner), index(at) {}
-    Lab& lab;
+  struct NodeEnv final : Clock, Random, Disk, Network, Telemetry {
+    NodeEnv(MembershipHarness& owner, size_t at) : harness(owner), index(at) {}
+    MembershipHarness& harness;
     size_t index;
 
-    uint64_t wall_ms() override { return lab.now_us / 1000 + lab.nodes[index]->wall_ahead_ms; }
-    uint64_t monotonic_us() override { return lab.now_us; }
-    uint64_t next() override { return lab.below(UINT32_MAX); }
+    uint64_t wall_ms() override {
+      return harness.now_us / 1000 + harness.nodes[index]->wall_ahead_ms;
+    }
+    uint64_t monotonic_us() override { return harness.now_us; }
+    uint64_t next() override { return harness.below(UINT32_MAX); }
 
     void commit(ActorId, OpId op, Batch batch) override {
-      lab.nodes[index]->pending.push_back({op, lab.now_us + lab.below(30'000), std::move(batch)});
+      harness.nodes[index]->pending.push_back(
+          {op, harness.now_us + harness.below(30'000), std::move(batch)});
     }
     void end_turn() override {}
     std::optional<ReadResult> read(ActorId, OpId, const ReadRequest& request) override {
       return read_at_start(request);
     }
     ReadResult read_at_start(const ReadRequest& request) override {
-      return lab.nodes[index]->disk.read(request);
+      return harness.nodes[index]->disk.read(request);
     }
     absl::Status commit_at_start(const Batch& batch) override {
-      lab.nodes[index]->disk.write(batch);
+      harness.nodes[index]->disk.write(batch);
       return absl::OkStatus();
     }
     SnapshotId open_snapshot() override { return 0; }
     void close_snapshot(SnapshotId) override {}
     FreeSpace free_space() override { return FreeSpace::kEnough; }
-    bool damaged() override { return false; }
-    uint64_t position() override { return lab.nodes[index]->disk.batches; }
+    bool has_corruption() override { return false; }
+    uint64_t position() override { return harness.nodes[index]->disk.batches; }
 
     void send(NodeNumber to, const pb::PeerMessage& message) override {
-      const Node& node = *lab.nodes[index];
-      const Member* member = node.used->member(to);
-      const auto found = node.found.find(to);
+      const Node& node = *harness.nodes[index];
+      const Member* member = node.configuration->member(to);
+      const auto found = node.endpoints.find(to);
       if (member)
-        lab.post(index, found == node.found.end() ? member->address : found->second.address, to,
-                 message);
+        harness.post(index, found == node.endpoints.end() ? member->address : found->second.address,
+                     to, message);
     }
     void send_to(std::string_view address, const pb::PeerMessage& message) override {
-      lab.last_to_address = message;
-      lab.post(index, address, 0, message);
+      harness.last_to_address = message;
+      harness.post(index, address, 0, message);
     }
     void set_peers(const Peers&) override {}
     void send_local(Envelope&&) override {}
     void reply(ClientId, ClientReply&&) override {}
     void reply_to_operator(ClusterChangeReply&& reply) override {
-      REQUIRE_FALSE(lab.answers.contains(reply.request));
-      lab.answers[reply.request] = reply.error;
+      REQUIRE_FALSE(harness.responses.contains(reply.request));
+      harness.responses[reply.request] = reply.error;
     }
     void received(ActorKind, uint8_t) override {}
     void sent(ActorKind, uint8_t) override {}
     void transition(ActorKind, uint8_t) override {}
     void violated(std::string_view) override {}
     void log(LogLevel level, std::string_view text) override {
-      if (level >= LogLevel::kWarning) lab.nodes[index]->warnings.emplace_back(text);
+      if (level >= LogLevel::kWarning) harness.nodes[index]->warnings.emplace_back(text);
     }
   };
 
@@ -103,33 +106,33 @@ class Lab {
   };
   struct Node {
     NodeOptions options;
-    std::unique_ptr<Interfaces> interfaces;
+    std::unique_ptr<NodeEnv> node_env;
     DiskImage disk;
     std::deque<Commit> pending;
     std::optional<Membership> membership;
-    std::shared_ptr<const Configuration> used;
-    std::map<NodeNumber, FoundMember> found;
+    std::shared_ptr<const Configuration> configuration;
+    std::map<NodeNumber, MemberEndpoint> endpoints;
     NodeNumber number = 0;
-    uint64_t life = 0;
+    uint64_t start_id = 0;
     std::vector<NodeNumber> suspected;
     uint64_t wall_ahead_ms = 0;
     bool clock_ahead = false;
     bool paused = false;
     bool has_data = false;
-    bool damaged = false;
-    bool counts = true;  // whether its vnodes catch up in moves
+    bool corrupt = false;
+    bool catches_up = true;  // whether its vnodes catch up in moves
     uint64_t ticks = 0;
     std::vector<std::string> warnings;
 
-    bool up() const { return membership.has_value(); }
+    bool is_up() const { return membership.has_value(); }
     MemberStatus status() const {
-      const Member* self = used->member(number);
+      const Member* self = configuration->member(number);
       return self ? self->status : MemberStatus::kRemoved;
     }
   };
 
   size_t add(const std::string& id, std::vector<size_t> seeds = {}) {
-    const size_t index = place(id);
+    const size_t index = create_node(id);
     for (const size_t seed : seeds) {
       nodes[index]->options.seed_nodes.push_back("h" + std::to_string(seed) + ":1");
     }
@@ -138,19 +141,19 @@ class Lab {
   }
 
   // Creates nodes n1, n2, ... with the same initial_members, without starting them.
-  void place_founders(size_t count) {
+  void create_initial_members(size_t count) {
     std::vector<std::string> listed;
     for (size_t i = 0; i < count; ++i) {
       const std::string id = "n" + std::to_string(i + 1);
-      place(id);
+      create_node(id);
       listed.push_back(id + "=" + address(i));
     }
     for (size_t i = 0; i < count; ++i) nodes[i]->options.initial_members = listed;
   }
 
   // Like create_initial_members(), but with the same seed_nodes instead.
-  void place_seekers(size_t count) {
-    place_founders(count);
+  void create_seeded_nodes(size_t count) {
+    create_initial_members(count);
     for (const auto& node : nodes) {
       node->options.initial_members.clear();
       for (size_t i = 0; i < count; ++i) node->options.seed_nodes.push_back(address(i));
@@ -158,7 +161,7 @@ class Lab {
   }
 
   // Creates a node without starting it, and returns its index.
-  size_t place(const std::string& id) {
+  size_t create_node(const std::string& id) {
     const size_t index = nodes.size();
     nodes.push_back(std::make_unique<Node>());
     Node& node = *nodes.back();
@@ -168,26 +171,26 @@ class Lab {
     node.options.column_families = 1;
     node.options.ring_gossip_interval_ms = 1000;
     node.options.features = features;
-    node.interfaces = std::make_unique<Interfaces>(*this, index);
-    node.used = std::make_shared<const Configuration>();
+    node.node_env = std::make_unique<NodeEnv>(*this, index);
+    node.configuration = std::make_shared<const Configuration>();
     return index;
   }
 
   void start(size_t index) {
     Node& node = *nodes[index];
-    Interfaces& interfaces = *node.interfaces;
-    Env env{interfaces, interfaces, interfaces, interfaces, interfaces};
+    NodeEnv& node_env = *node.node_env;
+    Env env{node_env, node_env, node_env, node_env, node_env};
     const absl::StatusOr<StartState> started = start_node(0, node.options, env);
     INFO(started.status().message());
     REQUIRE(started.ok());
-    node.used = started->configuration;
+    node.configuration = started->configuration;
     node.number = started->node;
     node.paused = started->service != Service::kFull;
-    node.life = started->life.now.id;
-    node.found = started->lives.found();
+    node.start_id = started->history.current.id;
+    node.endpoints = started->peer_starts.endpoints();
     node.suspected.clear();
     node.membership.emplace(*started, node.options);
-    note(*node.used);
+    check_chosen(*node.configuration);
   }
 
   // Keeps a random prefix of the commits in flight and loses the rest.
@@ -210,19 +213,20 @@ class Lab {
     change.request = ++last_request;
     change.node = subject;
     change.accept_loss = accept_loss;
-    with(index, [&](Membership& m, Turn& c) { m.step(change, c); });
+    with_membership(index, [&](Membership& m, Turn& turn) { m.step(change, turn); });
     return last_request;
   }
-  uint64_t create(size_t index, const std::string& name, BucketType type = BucketType::kLww) {
+  uint64_t create_bucket(size_t index, const std::string& name,
+                         BucketType type = BucketType::kLww) {
     return change_bucket(index, name, true, type);
   }
-  uint64_t drop(size_t index, const std::string& name) {
+  uint64_t drop_bucket(size_t index, const std::string& name) {
     return change_bucket(index, name, false, BucketType::kLww);
   }
   std::string address(size_t index) const { return nodes[index]->options.address; }
 
-  bool answered(uint64_t request) const { return answers.contains(request); }
-  bool ok(uint64_t request) const { return answered(request) && !answers.at(request); }
+  bool has_response(uint64_t request) const { return responses.contains(request); }
+  bool ok(uint64_t request) const { return has_response(request) && !responses.at(request); }
 
   void run_ms(uint64_t ms) {
     for (const uint64_t end = now_us + ms * 1000; now_us < end;) step();
@@ -238,45 +242,45 @@ class Lab {
 
   // Whether all running members use the same configuration, with no join, leave or move in
   // progress.
-  bool settled() {
+  bool is_settled() {
     uint64_t epoch = 0;
     for (const auto& node : nodes) {
-      if (!node->up() || node->status() == MemberStatus::kRemoved) continue;
-      if (epoch != 0 && node->used->epoch != epoch) return false;
-      epoch = node->used->epoch;
-      for (const Member& m : node->used->members) {
+      if (!node->is_up() || node->status() == MemberStatus::kRemoved) continue;
+      if (epoch != 0 && node->configuration->epoch != epoch) return false;
+      epoch = node->configuration->epoch;
+      for (const Member& m : node->configuration->members) {
         if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kLeaving) return false;
       }
-      for (const Partition& p : node->used->partitions) {
+      for (const Partition& p : node->configuration->partitions) {
         if (p.move != 0 || !p.draining.empty()) return false;
       }
     }
     return epoch != 0;
   }
 
-  const Configuration& used(size_t index) const { return *nodes[index]->used; }
+  const Configuration& configuration_of(size_t index) const { return *nodes[index]->configuration; }
 
   template <typename Use>
-  void with(size_t index, Use use) {
+  void with_membership(size_t index, Use use) {
     Node& node = *nodes[index];
-    if (!node.up()) return;
-    Interfaces& interfaces = *node.interfaces;
-    Env env{interfaces, interfaces, interfaces, interfaces, interfaces, *knobs};
+    if (!node.is_up()) return;
+    NodeEnv& node_env = *node.node_env;
+    Env env{node_env, node_env, node_env, node_env, node_env, *knobs};
     std::vector<Envelope> outbox;
     Turn turn{env, outbox};
     use(*node.membership, turn);
     node.membership->check();
     for (size_t i = 0; i < outbox.size(); ++i) {
       const Message message = outbox[i].message;
-      shard(node, message, turn);
+      deliver_to_shard(node, message, turn);
     }
   }
 
   uint64_t now_us = 1'000'000;
   std::vector<std::unique_ptr<Node>> nodes;
-  std::map<uint64_t, std::optional<ClientError>> answers;
+  std::map<uint64_t, std::optional<ClientError>> responses;
   uint64_t last_request = 0;
-  Features features = program_features();  // for nodes created from now on
+  Features features = supported_features();  // for nodes created from now on
   const Knobs* knobs = &kDefaultKnobs;
   uint64_t loss_percent = 0;
   uint64_t delay_us = 20'000;
@@ -302,14 +306,14 @@ class Lab {
     change.create = create;
     change.config.name = name;
     change.config.type = type;
-    with(index, [&](Membership& m, Turn& c) { m.step(change, c); });
+    with_membership(index, [&](Membership& m, Turn& turn) { m.step(change, turn); });
     return last_request;
   }
 
-  struct UnderWay {
+  struct InFlight {
     uint64_t due_us;
     size_t to;
-    Delivery by;
+    Addressing addressing;
     std::string bytes;
   };
 
@@ -318,63 +322,65 @@ class Lab {
     for (size_t to = 0; to < nodes.size(); ++to) {
       if (nodes[to]->options.address != address || cut.contains({from, to})) continue;
       if (below(100) < loss_percent) continue;
-      letters_.push_back(
-          {now_us + below(delay_us), to, {member, nodes[from]->life}, message.SerializeAsString()});
-      if (below(100) < loss_percent) letters_.push_back(letters_.back());
+      in_flight_.push_back({now_us + below(delay_us),
+                            to,
+                            {member, nodes[from]->start_id},
+                            message.SerializeAsString()});
+      if (below(100) < loss_percent) in_flight_.push_back(in_flight_.back());
     }
   }
 
-  void note(const Configuration& configuration) {
+  void check_chosen(const Configuration& configuration) {
     if (configuration.epoch == 0) return;
-    const auto [at, fresh] = chosen_.try_emplace({configuration.cluster_id, configuration.epoch},
-                                                 checksum(configuration));
+    const auto [at, inserted] = chosen_.try_emplace({configuration.cluster_id, configuration.epoch},
+                                                    checksum(configuration));
     REQUIRE(at->second == checksum(configuration));
-    const absl::Status sound = check_configuration(configuration);
-    INFO(sound.message());
-    REQUIRE(sound.ok());
+    const absl::Status valid = check_configuration(configuration);
+    INFO(valid.message());
+    REQUIRE(valid.ok());
   }
 
-  void shard(Node& node, const Message& message, Turn& turn) {
+  void deliver_to_shard(Node& node, const Message& message, Turn& turn) {
     const auto use = [&](const std::shared_ptr<const Configuration>& configuration) {
-      const bool same_cluster = node.used->cluster_id == configuration->cluster_id;
-      REQUIRE((!same_cluster || node.used->epoch <= configuration->epoch));
-      node.used = configuration;
-      note(*configuration);
+      const bool same_cluster = node.configuration->cluster_id == configuration->cluster_id;
+      REQUIRE((!same_cluster || node.configuration->epoch <= configuration->epoch));
+      node.configuration = configuration;
+      check_chosen(*configuration);
       node.membership->step(ConfigurationInUse{0, configuration->epoch}, turn);
     };
     if (const auto* chosen = std::get_if<ConfigurationChosen>(&message)) use(chosen->configuration);
-    if (const auto* reborn = std::get_if<NodeReborn>(&message)) {
-      node.number = reborn->node;
-      node.has_data = node.damaged = false;
-      node.found.clear();
-      use(reborn->configuration);
+    if (const auto* rejoined = std::get_if<NodeRejoined>(&message)) {
+      node.number = rejoined->node;
+      node.has_data = node.corrupt = false;
+      node.endpoints.clear();
+      use(rejoined->configuration);
     }
     if (const auto* changed = std::get_if<ServiceChanged>(&message))
       node.paused = changed->service != Service::kFull;
-    if (const auto* found = std::get_if<MembersFound>(&message)) node.found = found->members;
-    if (const auto* clock = std::get_if<ClockJudged>(&message)) node.clock_ahead = clock->ahead;
+    if (const auto* found = std::get_if<MemberEndpoints>(&message)) node.endpoints = found->members;
+    if (const auto* clock = std::get_if<ClockChecked>(&message)) node.clock_ahead = clock->ahead;
     if (const auto* suspects = std::get_if<PeersSuspected>(&message)) {
       node.suspected = suspects->nodes;
     }
     if (const auto* reply = std::get_if<BucketChangeReply>(&message)) {
-      REQUIRE_FALSE(answers.contains(reply->op));
-      answers[reply->op] = reply->error;
+      REQUIRE_FALSE(responses.contains(reply->op));
+      responses[reply->op] = reply->error;
     }
   }
 
   ShardReport report(const Node& node) const {
     ShardReport report;
-    report.epoch = node.used->epoch;
+    report.epoch = node.configuration->epoch;
     report.paused = node.paused;
     report.has_data = node.has_data;
-    report.damaged = node.damaged;
-    for (uint32_t p = 0; p < node.used->partitions.size(); ++p) {
-      const Partition& partition = node.used->partitions[p];
+    report.corrupt = node.corrupt;
+    for (uint32_t p = 0; p < node.configuration->partitions.size(); ++p) {
+      const Partition& partition = node.configuration->partitions[p];
       for (uint8_t n = 1; n <= kReplicationMax; ++n) {
         const PlacementId id{n, uint16_t(p)};
-        const auto next = node.used->next_owners(id);
+        const auto next = node.configuration->next_owners(id);
         const bool is_next = std::find(next.begin(), next.end(), node.number) != next.end();
-        if (is_next && node.counts) report.counted.push_back({id, partition.move});
+        if (is_next && node.catches_up) report.caught_up.push_back({id, partition.move});
       }
       const auto& draining = partition.draining;
       if (std::find(draining.begin(), draining.end(), node.number) != draining.end()) {
@@ -386,42 +392,44 @@ class Lab {
 
   void step() {
     now_us += kStepUs;
-    for (size_t i = 0; i < letters_.size();) {
-      if (letters_[i].due_us > now_us) {
+    for (size_t i = 0; i < in_flight_.size();) {
+      if (in_flight_[i].due_us > now_us) {
         ++i;
         continue;
       }
-      const UnderWay letter = std::move(letters_[i]);
-      letters_.erase(letters_.begin() + ptrdiff_t(i));
+      const InFlight sent = std::move(in_flight_[i]);
+      in_flight_.erase(in_flight_.begin() + ptrdiff_t(i));
       pb::PeerMessage message;
-      REQUIRE(message.ParseFromString(letter.bytes));
-      with(letter.to, [&](Membership& m, Turn& c) { m.step({letter.by, message}, c); });
+      REQUIRE(message.ParseFromString(sent.bytes));
+      with_membership(sent.to, [&](Membership& m, Turn& turn) {
+        m.step({sent.addressing, message}, turn);
+      });
     }
     for (size_t i = 0; i < nodes.size(); ++i) {
       Node& node = *nodes[i];
-      while (node.up() && !node.pending.empty() && node.pending.front().due_us <= now_us) {
+      while (node.is_up() && !node.pending.empty() && node.pending.front().due_us <= now_us) {
         const Commit commit = std::move(node.pending.front());
         node.pending.pop_front();
         node.disk.write(commit.batch);
         DiskEvent event;
         event.op = commit.op;
-        with(i, [&](Membership& m, Turn& c) { m.step(event, c); });
+        with_membership(i, [&](Membership& m, Turn& turn) { m.step(event, turn); });
       }
       ++node.ticks;
-      if (!node.up()) continue;
-      if (node.ticks % 5 == 0) with(i, [&](Membership& m, Turn& c) { m.tick(c); });
+      if (!node.is_up()) continue;
+      if (node.ticks % 5 == 0) with_membership(i, [&](Membership& m, Turn& turn) { m.tick(turn); });
       if (node.ticks % 20 == 0) {
-        with(i, [&](Membership& m, Turn& c) { m.step(report(node), c); });
+        with_membership(i, [&](Membership& m, Turn& turn) { m.step(report(node), turn); });
       }
     }
   }
 
   uint64_t state_;
-  std::vector<UnderWay> letters_;
+  std::vector<InFlight> in_flight_;
   std::map<std::pair<std::string, uint64_t>, uint64_t> chosen_;  // checksum by cluster ID and epoch
 };
 
-inline size_t owned(const Configuration& configuration, NodeNumber node) {
+inline size_t count_owned(const Configuration& configuration, NodeNumber node) {
   size_t count = 0;
   for (const Partition& p : configuration.partitions) {
     count += size_t(std::count(p.owners.begin(), p.owners.end(), node));
@@ -430,18 +438,18 @@ inline size_t owned(const Configuration& configuration, NodeNumber node) {
 }
 
 // Grows the cluster to `size` members. n1 creates it, and the others join through n1.
-inline void grow_to(Lab& lab, size_t size) {
-  if (lab.nodes.empty()) lab.add("n1");
-  while (lab.nodes.size() < size) {
-    lab.add("n" + std::to_string(lab.nodes.size() + 1), {0});
+inline void grow_to(MembershipHarness& harness, size_t size) {
+  if (harness.nodes.empty()) harness.add("n1");
+  while (harness.nodes.size() < size) {
+    harness.add("n" + std::to_string(harness.nodes.size() + 1), {0});
   }
-  REQUIRE(lab.run_until(60'000, [&] {
-    if (!lab.settled()) return false;
-    for (const auto& node : lab.nodes) {
+  REQUIRE(harness.run_until(60'000, [&] {
+    if (!harness.is_settled()) return false;
+    for (const auto& node : harness.nodes) {
       if (node->status() != MemberStatus::kUp) return false;
     }
     return true;
   }));
 }
 
-}  // namespace vordb::cluster::lab
+}  // namespace vordb::cluster::harness

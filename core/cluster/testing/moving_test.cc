@@ -10,33 +10,36 @@ namespace moving_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
-using lab::Lab;
+using harness::MembershipHarness;
 
 constexpr size_t kMembers = 3;
 
-std::unique_ptr<Lab> cluster_of(size_t members, uint64_t seed) {
-  auto lab = std::make_unique<Lab>(seed);
-  grow_to(*lab, members);
-  return lab;
+std::unique_ptr<MembershipHarness> cluster_of(size_t members, uint64_t seed) {
+  auto harness = std::make_unique<MembershipHarness>(seed);
+  grow_to(*harness, members);
+  return harness;
 }
-std::unique_ptr<Lab> cluster_of_three(uint64_t seed) { return cluster_of(kMembers, seed); }
+std::unique_ptr<MembershipHarness> cluster_of_three(uint64_t seed) {
+  return cluster_of(kMembers, seed);
+}
 
-void restart(Lab& lab, const std::vector<std::pair<size_t, std::string>>& moves) {
-  for (const auto& [index, address] : moves) lab.crash(index);
-  for (const auto& [index, address] : moves) lab.nodes[index]->options.address = address;
+void restart(MembershipHarness& harness, const std::vector<std::pair<size_t, std::string>>& moves) {
+  for (const auto& [index, address] : moves) harness.crash(index);
+  for (const auto& [index, address] : moves) harness.nodes[index]->options.address = address;
   for (const auto& [index, address] : moves) {
-    lab.start(index);
-    lab.run_ms(lab.below(1'000));
+    harness.start(index);
+    harness.run_ms(harness.below(1'000));
   }
 }
 
 // Whether every node's configuration has the correct addresses, and no member is suspected.
-bool in_touch(Lab& lab) {
-  if (!lab.settled()) return false;
-  for (const auto& node : lab.nodes) {
+bool is_connected(MembershipHarness& harness) {
+  if (!harness.is_settled()) return false;
+  for (const auto& node : harness.nodes) {
     if (!node->suspected.empty()) return false;
-    for (const auto& other : lab.nodes) {
-      if (node->used->member(other->number)->address != other->options.address) return false;
+    for (const auto& other : harness.nodes) {
+      if (node->configuration->member(other->number)->address != other->options.address)
+        return false;
     }
   }
   return true;
@@ -45,23 +48,24 @@ bool in_touch(Lab& lab) {
 TEST_CASE("membership: a member that restarts at a new address is found") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
-    const auto lab = cluster_of_three(seed);
-    lab->loss_percent = 10;
-    lab->nodes[seed % kMembers]->options.zone = "other";
-    restart(*lab, {{seed % kMembers, "elsewhere:1"}});
-    REQUIRE(lab->run_until(15'000, [&] { return in_touch(*lab); }));
-    CHECK(lab->used(0).member(lab->nodes[seed % kMembers]->number)->zone == "other");
+    const auto harness = cluster_of_three(seed);
+    harness->loss_percent = 10;
+    harness->nodes[seed % kMembers]->options.zone = "other";
+    restart(*harness, {{seed % kMembers, "elsewhere:1"}});
+    REQUIRE(harness->run_until(15'000, [&] { return is_connected(*harness); }));
+    CHECK(harness->configuration_of(0).member(harness->nodes[seed % kMembers]->number)->zone ==
+          "other");
   }
 }
 
 TEST_CASE("membership: two members that have swapped their addresses are found") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
-    const auto lab = cluster_of_three(seed);
-    lab->loss_percent = 10;
+    const auto harness = cluster_of_three(seed);
+    harness->loss_percent = 10;
     const size_t one = seed % kMembers, other = (seed + 1) % kMembers;
-    restart(*lab, {{one, lab->address(other)}, {other, lab->address(one)}});
-    REQUIRE(lab->run_until(15'000, [&] { return in_touch(*lab); }));
+    restart(*harness, {{one, harness->address(other)}, {other, harness->address(one)}});
+    REQUIRE(harness->run_until(15'000, [&] { return is_connected(*harness); }));
   }
 }
 
@@ -69,21 +73,21 @@ TEST_CASE("membership: two members that have swapped their addresses are found")
 // them reaches the other, and the configuration cannot be corrected without n3. Their first
 // handshakes are lost.
 TEST_CASE("membership: a bare majority recovers after two of its members swap addresses") {
-  const auto lab = cluster_of(5, 1);
-  lab->crash(3);
-  lab->crash(4);
-  lab->cut = {{0, 2}, {1, 2}};
-  lab->crash(0);
-  lab->crash(1);
-  std::swap(lab->nodes[0]->options.address, lab->nodes[1]->options.address);
-  lab->start(0);
-  lab->start(1);
-  lab->run_ms(500);
-  lab->cut.clear();
-  REQUIRE(lab->run_until(15'000, [&] {
-    const Configuration& used = lab->used(2);
-    return used.member(lab->nodes[0]->number)->address == lab->address(0) &&
-           used.member(lab->nodes[1]->number)->address == lab->address(1);
+  const auto harness = cluster_of(5, 1);
+  harness->crash(3);
+  harness->crash(4);
+  harness->cut = {{0, 2}, {1, 2}};
+  harness->crash(0);
+  harness->crash(1);
+  std::swap(harness->nodes[0]->options.address, harness->nodes[1]->options.address);
+  harness->start(0);
+  harness->start(1);
+  harness->run_ms(500);
+  harness->cut.clear();
+  REQUIRE(harness->run_until(15'000, [&] {
+    const Configuration& used = harness->configuration_of(2);
+    return used.member(harness->nodes[0]->number)->address == harness->address(0) &&
+           used.member(harness->nodes[1]->number)->address == harness->address(1);
   }));
 }
 
@@ -91,11 +95,11 @@ TEST_CASE("membership: a bare majority recovers after two of its members swap ad
 TEST_CASE("membership: all members change addresses, and one seed list reconnects them") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
-    const auto lab = cluster_of_three(seed);
-    lab->loss_percent = 10;
-    lab->nodes[0]->options.seed_nodes = {"d:1", "e:1"};
-    restart(*lab, {{0, "c:1"}, {1, "d:1"}, {2, "e:1"}});
-    REQUIRE(lab->run_until(20'000, [&] { return in_touch(*lab); }));
+    const auto harness = cluster_of_three(seed);
+    harness->loss_percent = 10;
+    harness->nodes[0]->options.seed_nodes = {"d:1", "e:1"};
+    restart(*harness, {{0, "c:1"}, {1, "d:1"}, {2, "e:1"}});
+    REQUIRE(harness->run_until(20'000, [&] { return is_connected(*harness); }));
   }
 }
 
@@ -103,90 +107,94 @@ TEST_CASE("membership: all members change addresses, and one seed list reconnect
 TEST_CASE("membership: a member is found at an address that another member reports") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
-    const auto lab = cluster_of_three(seed);
-    lab->nodes[0]->options.seed_nodes = {"d:1"};
-    lab->nodes[2]->options.seed_nodes = {"d:1"};
-    restart(*lab, {{0, "c:1"}, {1, "d:1"}, {2, "e:1"}});
-    REQUIRE(lab->run_until(20'000, [&] { return in_touch(*lab); }));
+    const auto harness = cluster_of_three(seed);
+    harness->nodes[0]->options.seed_nodes = {"d:1"};
+    harness->nodes[2]->options.seed_nodes = {"d:1"};
+    restart(*harness, {{0, "c:1"}, {1, "d:1"}, {2, "e:1"}});
+    REQUIRE(harness->run_until(20'000, [&] { return is_connected(*harness); }));
   }
 }
 
 // Returns an empty message from the second member.
-pb::PeerMessage message_of_second(const Lab& lab) {
+pb::PeerMessage message_from_second(const MembershipHarness& harness) {
   pb::PeerMessage message;
-  message.set_from_node(lab.nodes[1]->number);
-  message.set_cluster(lab.used(0).cluster_hash());
-  message.set_epoch(lab.used(0).epoch);
+  message.set_from_node(harness.nodes[1]->number);
+  message.set_cluster(harness.configuration_of(0).cluster_hash());
+  message.set_epoch(harness.configuration_of(0).epoch);
   return message;
 }
 
-void hand(Lab& lab, const Delivery& by, const pb::PeerMessage& message) {
-  lab.with(0, [&](Membership& m, Turn& turn) { m.step({by, message}, turn); });
+void deliver(MembershipHarness& harness, const Addressing& addressing,
+             const pb::PeerMessage& message) {
+  harness.with_membership(0, [&](Membership& m, Turn& turn) {
+    m.step({addressing, message}, turn);
+  });
 }
 
 // The claimed address may be mistyped, behind NAT, or forged.
 TEST_CASE("membership: an address is accepted only after the member has responded there") {
-  const auto lab = cluster_of_three(1);
-  lab->run_ms(3'000);
-  lab->crash(1);
-  lab->run_ms(3'000);
-  pb::PeerMessage message = message_of_second(*lab);
-  pb::Call* call = message.mutable_cluster_message()->mutable_call();
-  call->set_address("nobody:1");
-  call->mutable_heartbeat()->set_life(5);
-  call->mutable_served()->set_life(5);
-  call->mutable_served()->set_boot(99);
-  call->set_step(1);
-  call->set_asks(1);
-  hand(*lab, {}, message);
-  call->set_step(2);
-  call->set_answers(2);
-  hand(*lab, {}, message);
-  for (const auto& [node, found] : lab->nodes[0]->found) CHECK(found.address != "nobody:1");
-  lab->start(1);
-  lab->run_ms(10'000);
-  CHECK(in_touch(*lab));
+  const auto harness = cluster_of_three(1);
+  harness->run_ms(3'000);
+  harness->crash(1);
+  harness->run_ms(3'000);
+  pb::PeerMessage message = message_from_second(*harness);
+  pb::Handshake* handshake = message.mutable_cluster_message()->mutable_handshake();
+  handshake->set_address("nobody:1");
+  handshake->mutable_heartbeat()->set_start_id(5);
+  handshake->mutable_last_serving()->set_start_id(5);
+  handshake->mutable_last_serving()->set_boot(99);
+  handshake->set_step(1);
+  handshake->set_nonce(1);
+  deliver(*harness, {}, message);
+  handshake->set_step(2);
+  handshake->set_echo_nonce(2);
+  deliver(*harness, {}, message);
+  for (const auto& [node, found] : harness->nodes[0]->endpoints) CHECK(found.address != "nobody:1");
+  harness->start(1);
+  harness->run_ms(10'000);
+  CHECK(is_connected(*harness));
 }
 
 TEST_CASE("membership: messages for a previous member at this address are ignored") {
-  const auto lab = cluster_of_three(1);
-  lab->run_ms(3'000);
-  lab->crash(1);
-  const auto second = [&] { return lab->nodes[1]->number; };
+  const auto harness = cluster_of_three(1);
+  harness->run_ms(3'000);
+  harness->crash(1);
+  const auto second = [&] { return harness->nodes[1]->number; };
   const auto is_missing = [&] {
-    const std::vector<NodeNumber>& suspected = lab->nodes[0]->suspected;
+    const std::vector<NodeNumber>& suspected = harness->nodes[0]->suspected;
     return std::find(suspected.begin(), suspected.end(), second()) != suspected.end();
   };
-  REQUIRE(lab->run_until(3'000, is_missing));
-  const Delivery to_another{.to = lab->nodes[2]->number, .life = lab->nodes[1]->life};
-  pb::PeerMessage message = message_of_second(*lab);
-  message.mutable_cluster_message()->mutable_heartbeat()->set_life(lab->nodes[1]->life);
-  hand(*lab, to_another, message);
-  lab->run_ms(100);
+  REQUIRE(harness->run_until(3'000, is_missing));
+  const Addressing to_another{.to = harness->nodes[2]->number,
+                              .start_id = harness->nodes[1]->start_id};
+  pb::PeerMessage message = message_from_second(*harness);
+  message.mutable_cluster_message()->mutable_heartbeat()->set_start_id(harness->nodes[1]->start_id);
+  deliver(*harness, to_another, message);
+  harness->run_ms(100);
   CHECK(is_missing());
   pb::Prepare* prepare = message.mutable_cluster_message()->mutable_prepare();
-  prepare->set_epoch(lab->used(0).epoch + 1);
+  prepare->set_epoch(harness->configuration_of(0).epoch + 1);
   prepare->mutable_ballot()->set_round(99);
   prepare->mutable_ballot()->set_node(second());
-  REQUIRE(lab->nodes[0]->pending.empty());
-  hand(*lab, to_another, message);
-  CHECK(lab->nodes[0]->pending.empty());  // nothing was promised
+  REQUIRE(harness->nodes[0]->pending.empty());
+  deliver(*harness, to_another, message);
+  CHECK(harness->nodes[0]->pending.empty());  // nothing was promised
 }
 
 // Otherwise later writes through other members would lose to this member's writes.
 TEST_CASE("membership: a start serves once its clock has passed the stored HLC upper bound") {
   for (const uint64_t ahead_ms : {400, 8'000}) {  // 8 s: the clock was set back
     CAPTURE(ahead_ms);
-    const auto lab = cluster_of_three(1);
-    lab->crash(0);
+    const auto harness = cluster_of_three(1);
+    harness->crash(0);
     Batch batch;
-    vnode::put_hlc_upper_bound(0, Hlc::from_ms(lab->now_us / 1000 + ahead_ms), &batch);
-    lab->nodes[0]->disk.write(batch);
-    lab->start(0);
-    lab->run_ms(300);
-    CHECK(lab->nodes[0]->paused);
-    lab->run_ms(400);
-    CHECK_FALSE(lab->nodes[0]->paused);
+    vnode::put_hlc_upper_bound(0, Hlc::from_ms(harness->now_us / 1000 + ahead_ms), &batch);
+    harness->nodes[0]->disk.write(batch);
+    harness->start(0);
+    harness->run_ms(300);
+    CHECK(harness->nodes[0]->paused);
+    harness->run_ms(400);
+    CHECK_FALSE(harness->nodes[0]->paused);
   }
 }
 

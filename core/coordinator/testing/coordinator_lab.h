@@ -19,13 +19,13 @@
 
 namespace vordb::coordinator {
 
-class CoordinatorLab {
+class CoordinatorHarness {
  public:
   // The harness creates buckets with N=3, named "<type> <w>,<r>[ ttl]", such as "lww 2,2" and
   // "orswot 1,1 ttl". This is the TTL of the latter.
   static constexpr uint64_t kTtlSeconds = 60;
 
-  explicit CoordinatorLab(std::vector<NodeNumber> owners, NodeNumber self = 1) : node_(self) {
+  explicit CoordinatorHarness(std::vector<NodeNumber> owners, NodeNumber self = 1) : node_(self) {
     configuration_.epoch = 20;
     configuration_.ring_size = 1;
     for (NodeNumber node = 1; node <= 6; ++node) add_member(node);
@@ -64,15 +64,15 @@ class CoordinatorLab {
     request.client = ++last_client_;
     Turn c = turn();
     coordinator_.submit(std::move(request), c);
-    take_out();
+    drain_outbox();
     return last_client_;
   }
   ClientId submit(Operation operation, const std::string& bucket) {
     return submit(request(operation, bucket));
   }
-  bool answered(ClientId client) const { return network_.replies.contains(client); }
+  bool has_reply(ClientId client) const { return network_.replies.contains(client); }
   const ClientReply& reply(ClientId client) const {
-    REQUIRE(answered(client));
+    REQUIRE(has_reply(client));
     return network_.replies.at(client);
   }
   bool failed(ClientId client, Outcome outcome) const {
@@ -102,7 +102,7 @@ class CoordinatorLab {
     FAIL("no such message to node " << to);
     return M{};
   }
-  void lose_all() { sent_.clear(); }
+  void drop_all() { sent_.clear(); }
   // All queued messages in order, with their destination nodes.
   std::deque<std::pair<NodeNumber, Message>>& sent() { return sent_; }
 
@@ -111,9 +111,9 @@ class CoordinatorLab {
   void deliver(M message) {
     Turn c = turn();
     coordinator_.step(std::move(message), c);
-    take_out();
+    drain_outbox();
   }
-  KeyMutationReply done(const KeyMutation& m, NodeNumber node, uint64_t counter = 1) {
+  KeyMutationReply mutation_reply(const KeyMutation& m, NodeNumber node, uint64_t counter = 1) {
     KeyMutationReply out;
     out.op = m.op;
     out.node = node == node_ ? 0 : node;
@@ -121,7 +121,7 @@ class CoordinatorLab {
     if (counter != 0) out.dot = dot(node, counter);
     return out;
   }
-  KeyMutationReply refused(const KeyMutation& m, NodeNumber node, ErrorCode code) {
+  KeyMutationReply rejection(const KeyMutation& m, NodeNumber node, ErrorCode code) {
     KeyMutationReply out;
     out.op = m.op;
     out.node = node == node_ ? 0 : node;
@@ -131,8 +131,9 @@ class CoordinatorLab {
   KeyAck ack(OpId op, NodeNumber node, NodeNumber source) {
     return KeyAck{op, node == node_ ? 0 : node, source, false};
   }
-  KeyReadReply answer(const KeyRead& r, NodeNumber node, std::shared_ptr<KeyState> state = nullptr,
-                      const std::vector<crdt::Dot>& seen = {}) {
+  KeyReadReply read_reply(const KeyRead& r, NodeNumber node,
+                          std::shared_ptr<KeyState> state = nullptr,
+                          const std::vector<crdt::Dot>& seen = {}) {
     KeyReadReply out;
     out.op = r.op;
     out.node = node == node_ ? 0 : node;
@@ -147,12 +148,12 @@ class CoordinatorLab {
     return out;
   }
   // Takes the read that was sent to `node` and responds to it.
-  void answer_read(NodeNumber node, std::shared_ptr<KeyState> state = nullptr,
-                   const std::vector<crdt::Dot>& seen = {}) {
-    deliver(answer(take<KeyRead>(node), node, std::move(state), seen));
+  void respond_to_read(NodeNumber node, std::shared_ptr<KeyState> state = nullptr,
+                       const std::vector<crdt::Dot>& seen = {}) {
+    deliver(read_reply(take<KeyRead>(node), node, std::move(state), seen));
   }
   // Takes the push sent to `sender`, and acknowledges it for each target in `acks`.
-  KeyPush pass_push(NodeNumber sender, const std::vector<NodeNumber>& acks) {
+  KeyPush ack_push(NodeNumber sender, const std::vector<NodeNumber>& acks) {
     const KeyPush push = take<KeyPush>(sender);
     for (const NodeNumber node : acks) deliver(ack(push.op, node, sender));
     return push;
@@ -196,23 +197,23 @@ class CoordinatorLab {
     partition.move = next.empty() ? 0 : partition.pv;
     partition.owners = std::move(owners);
     partition.next = std::move(next);
-    adopt();
+    apply_configuration();
   }
   void remove(NodeNumber node) {
     ++configuration_.epoch;
     for (Member& m : configuration_.members) {
       if (m.node == node) m.status = MemberStatus::kRemoved;
     }
-    adopt();
+    apply_configuration();
   }
-  void adopt() {
+  void apply_configuration() {
     Turn c = turn();
     coordinator_.configuration_changed(c);
-    take_out();
+    drain_outbox();
   }
   void suspect(std::vector<NodeNumber> nodes) { suspected_.nodes = std::move(nodes); }
   PeersSuspected& peers() { return suspected_; }
-  void pause(bool paused) { service_ = paused ? Service::kReading : Service::kFull; }
+  void pause(bool paused) { service_ = paused ? Service::kReadOnly : Service::kFull; }
   void set_clock_ahead(bool ahead) { clock_ahead_ = ahead; }
   void advance(uint64_t ms) {
     for (uint64_t left = ms; left > 0; left -= std::min<uint64_t>(left, 50)) {
@@ -220,7 +221,7 @@ class CoordinatorLab {
       clock_.monotonic += 50'000;
       Turn c = turn();
       coordinator_.tick(c);
-      take_out();
+      drain_outbox();
     }
   }
   const std::string& cluster_id() const { return configuration_.cluster_id; }
@@ -256,7 +257,7 @@ class CoordinatorLab {
     SnapshotId open_snapshot() override { return 1; }
     void close_snapshot(SnapshotId) override {}
     FreeSpace free_space() override { return FreeSpace::kEnough; }
-    bool damaged() override { return false; }
+    bool has_corruption() override { return false; }
     uint64_t position() override { return 0; }
   };
   struct FakeRandom : Random {
@@ -271,7 +272,7 @@ class CoordinatorLab {
   };
 
   // Always misses, so that tests see every read as a message.
-  struct NoneCached final : LocalVnodes {
+  struct EmptyCache final : LocalVnodes {
     std::optional<CachedKey> find_cached(const CachedRead&) override { return std::nullopt; }
   };
 
@@ -286,7 +287,7 @@ class CoordinatorLab {
     return Turn{env_,  configuration_, options_, cache_,       outbox_,
                 node_, suspected_,     service_, clock_ahead_, vnodes_};
   }
-  void take_out() {
+  void drain_outbox() {
     Turn c = turn();
     while (coordinator_.has_ready()) coordinator_.run_ready(c);
     for (Envelope& e : outbox_) {
@@ -296,7 +297,7 @@ class CoordinatorLab {
     outbox_.clear();
   }
 
-  NoneCached vnodes_;
+  EmptyCache vnodes_;
   NodeNumber node_;
   FakeClock clock_;
   FakeNetwork network_;

@@ -6,161 +6,162 @@
 namespace shard_buckets_test {
 
 using namespace vordb;
-using vordb::sim::refused;
-using vordb::sim::ShardLab;
+using vordb::sim::is_rejected;
+using vordb::sim::ShardHarness;
 using Kind = ClientReply::Kind;
 using Names = std::vector<std::string>;
 
 namespace {
 
-Names bucket_names(ShardLab& lab) {
+Names bucket_names(ShardHarness& harness) {
   ClientRequest request;
   request.operation = Operation::kListBuckets;
   Names names;
-  for (const BucketConfig& config : lab.ask(request).buckets) names.push_back(config.name);
+  for (const BucketConfig& config : harness.execute(request).buckets) names.push_back(config.name);
   return names;
 }
 
-Names listed_keys(ShardLab& lab, const std::string& bucket) {
+Names listed_keys(ShardHarness& harness, const std::string& bucket) {
   ClientRequest request;
   request.operation = Operation::kListKeys;
   request.bucket = bucket;
-  return lab.ask(request).items;
+  return harness.execute(request).items;
 }
 
 }  // namespace
 
 TEST_CASE("buckets: can be created, read with defaults filled in, and dropped") {
-  ShardLab lab;
-  CHECK(bucket_names(lab) == Names{"__default_counter__", "__default_lww__", "__default_set__"});
-  CHECK(lab.create("b", BucketType::kOrswot, 9).kind == Kind::kOk);
-  CHECK(refused(lab.create("b", BucketType::kLww), ErrorCode::kBucketExists));
+  ShardHarness harness;
+  CHECK(bucket_names(harness) ==
+        Names{"__default_counter__", "__default_lww__", "__default_set__"});
+  CHECK(harness.create_bucket("b", BucketType::kOrswot, 9).kind == Kind::kOk);
+  CHECK(is_rejected(harness.create_bucket("b", BucketType::kLww), ErrorCode::kBucketExists));
   ClientRequest request;
   request.operation = Operation::kGetBucket;
   request.bucket = "b";
-  const ClientReply shown = lab.ask(request);
-  REQUIRE(shown.buckets.size() == 1);
-  CHECK(shown.buckets[0].type == BucketType::kOrswot);
-  CHECK(shown.buckets[0].ttl_seconds == 9);
-  CHECK(shown.buckets[0].replication_n == 3);
-  CHECK(shown.buckets[0].read_quorum == 1);
-  lab.restart();
-  CHECK(bucket_names(lab).size() == 4);
-  CHECK(lab.drop("b").kind == Kind::kOk);
-  CHECK(refused(lab.drop("b"), ErrorCode::kBucketNotFound));
-  CHECK(refused(lab.ask(request), ErrorCode::kBucketNotFound));
-  CHECK(refused(lab.drop("__default_set__"), ErrorCode::kForbidden));
-  CHECK(refused(lab.create("", BucketType::kLww), ErrorCode::kBadRequest));
-  CHECK(refused(lab.create("w", BucketType::kLww, 0, 4), ErrorCode::kBadRequest));
+  const ClientReply reply = harness.execute(request);
+  REQUIRE(reply.buckets.size() == 1);
+  CHECK(reply.buckets[0].type == BucketType::kOrswot);
+  CHECK(reply.buckets[0].ttl_seconds == 9);
+  CHECK(reply.buckets[0].replication_n == 3);
+  CHECK(reply.buckets[0].read_quorum == 1);
+  harness.restart();
+  CHECK(bucket_names(harness).size() == 4);
+  CHECK(harness.drop_bucket("b").kind == Kind::kOk);
+  CHECK(is_rejected(harness.drop_bucket("b"), ErrorCode::kBucketNotFound));
+  CHECK(is_rejected(harness.execute(request), ErrorCode::kBucketNotFound));
+  CHECK(is_rejected(harness.drop_bucket("__default_set__"), ErrorCode::kForbidden));
+  CHECK(is_rejected(harness.create_bucket("", BucketType::kLww), ErrorCode::kBadRequest));
+  CHECK(is_rejected(harness.create_bucket("w", BucketType::kLww, 0, 4), ErrorCode::kBadRequest));
 }
 
 TEST_CASE("buckets: a recreated bucket shows no old data, before or after cleanup") {
-  ShardLab lab;
-  lab.create("b", BucketType::kLww);
-  for (int i = 0; i < 20; ++i) lab.put("k" + std::to_string(i), "old", "b");
-  const size_t with_data = lab.disk().records().size();
-  lab.drop("b");
-  CHECK(refused(lab.get("k1", "b"), ErrorCode::kBucketNotFound));
-  lab.create("b", BucketType::kLww);
-  CHECK(lab.get("k1", "b").kind == Kind::kNotFound);
-  CHECK(listed_keys(lab, "b").empty());
-  lab.put("k1", "new", "b");
-  lab.drop("b");
-  lab.create("b", BucketType::kOrswot);
-  CHECK(lab.members("k1", "b").kind == Kind::kNotFound);
-  lab.add("k1", {"e"}, "b");
-  lab.run_for(2000);
-  lab.restart();
-  lab.run_for(2000);
-  CHECK(lab.members("k1", "b").items == Names{"e"});
-  CHECK(lab.disk().records().size() < with_data);  // the old data was also deleted from disk
+  ShardHarness harness;
+  harness.create_bucket("b", BucketType::kLww);
+  for (int i = 0; i < 20; ++i) harness.put("k" + std::to_string(i), "old", "b");
+  const size_t with_data = harness.disk().records().size();
+  harness.drop_bucket("b");
+  CHECK(is_rejected(harness.get("k1", "b"), ErrorCode::kBucketNotFound));
+  harness.create_bucket("b", BucketType::kLww);
+  CHECK(harness.get("k1", "b").kind == Kind::kNotFound);
+  CHECK(listed_keys(harness, "b").empty());
+  harness.put("k1", "new", "b");
+  harness.drop_bucket("b");
+  harness.create_bucket("b", BucketType::kOrswot);
+  CHECK(harness.members("k1", "b").kind == Kind::kNotFound);
+  harness.add("k1", {"e"}, "b");
+  harness.run_for(2000);
+  harness.restart();
+  harness.run_for(2000);
+  CHECK(harness.members("k1", "b").items == Names{"e"});
+  CHECK(harness.disk().records().size() < with_data);  // the old data was also deleted from disk
 }
 
 TEST_CASE("buckets: bucket names and keys cannot collide") {
-  ShardLab lab;
-  lab.create("a", BucketType::kLww);
-  lab.create("a:b", BucketType::kLww);
-  lab.put("b:c", "one", "a");
-  CHECK(lab.get("c", "a:b").kind == Kind::kNotFound);
-  lab.put("c", "two", "a:b");
-  CHECK(lab.get("b:c", "a").value == "one");
+  ShardHarness harness;
+  harness.create_bucket("a", BucketType::kLww);
+  harness.create_bucket("a:b", BucketType::kLww);
+  harness.put("b:c", "one", "a");
+  CHECK(harness.get("c", "a:b").kind == Kind::kNotFound);
+  harness.put("c", "two", "a:b");
+  CHECK(harness.get("b:c", "a").value == "one");
 }
 
 TEST_CASE("expiry: an expired key is hidden immediately and is empty when written again") {
-  ShardLab lab;
-  lab.create("r", BucketType::kLww, 60);
-  lab.create("s", BucketType::kOrswot, 60);
-  lab.create("c", BucketType::kPnCounter, 60);
-  lab.put("k", "v", "r");
-  lab.add("k", {"a"}, "s");
-  lab.count("k", 5, "c");
-  lab.advance(30'000);
-  lab.add("k", {"b"}, "s");  // a mutation renews the TTL
-  lab.advance(29'999);
-  CHECK(lab.get("k", "r").value == "v");
-  lab.advance(1);
-  CHECK(lab.get("k", "r").kind == Kind::kNotFound);
-  CHECK(lab.total("k", "c").kind == Kind::kNotFound);
-  CHECK(lab.members("k", "s").items == Names{"a", "b"});
-  CHECK(listed_keys(lab, "r").empty());
-  CHECK(listed_keys(lab, "s") == Names{"k"});
-  lab.advance(30'000);
-  CHECK(lab.members("k", "s").kind == Kind::kNotFound);
-  CHECK(listed_keys(lab, "s").empty());
-  lab.restart();
-  CHECK(lab.members("k", "s").kind == Kind::kNotFound);
-  lab.add("k", {"c"}, "s");
-  lab.count("k", 2, "c");
-  lab.put("k", "w", "r");
-  CHECK(lab.members("k", "s").items == Names{"c"});
-  CHECK(lab.total("k", "c").counter == 2);
-  CHECK(lab.get("k", "r").value == "w");
+  ShardHarness harness;
+  harness.create_bucket("r", BucketType::kLww, 60);
+  harness.create_bucket("s", BucketType::kOrswot, 60);
+  harness.create_bucket("c", BucketType::kPnCounter, 60);
+  harness.put("k", "v", "r");
+  harness.add("k", {"a"}, "s");
+  harness.increment("k", 5, "c");
+  harness.advance(30'000);
+  harness.add("k", {"b"}, "s");  // a mutation renews the TTL
+  harness.advance(29'999);
+  CHECK(harness.get("k", "r").value == "v");
+  harness.advance(1);
+  CHECK(harness.get("k", "r").kind == Kind::kNotFound);
+  CHECK(harness.counter_value("k", "c").kind == Kind::kNotFound);
+  CHECK(harness.members("k", "s").items == Names{"a", "b"});
+  CHECK(listed_keys(harness, "r").empty());
+  CHECK(listed_keys(harness, "s") == Names{"k"});
+  harness.advance(30'000);
+  CHECK(harness.members("k", "s").kind == Kind::kNotFound);
+  CHECK(listed_keys(harness, "s").empty());
+  harness.restart();
+  CHECK(harness.members("k", "s").kind == Kind::kNotFound);
+  harness.add("k", {"c"}, "s");
+  harness.increment("k", 2, "c");
+  harness.put("k", "w", "r");
+  CHECK(harness.members("k", "s").items == Names{"c"});
+  CHECK(harness.counter_value("k", "c").counter == 2);
+  CHECK(harness.get("k", "r").value == "w");
 }
 
 TEST_CASE("expiry: a key that was read as expired stays expired when the wall clock steps back") {
-  ShardLab lab;
-  lab.create("r", BucketType::kLww, 60);
-  lab.put("k", "v", "r");
-  lab.advance(60'000);
-  CHECK(lab.get("k", "r").kind == Kind::kNotFound);
-  lab.step_wall_back(5'000);
-  CHECK(lab.get("k", "r").kind == Kind::kNotFound);
-  lab.run_for(50);  // makes the timestamp of the reads durable
-  lab.restart();
-  CHECK(lab.get("k", "r").kind == Kind::kNotFound);
+  ShardHarness harness;
+  harness.create_bucket("r", BucketType::kLww, 60);
+  harness.put("k", "v", "r");
+  harness.advance(60'000);
+  CHECK(harness.get("k", "r").kind == Kind::kNotFound);
+  harness.step_wall_back(5'000);
+  CHECK(harness.get("k", "r").kind == Kind::kNotFound);
+  harness.run_for(50);  // makes the timestamp of the reads durable
+  harness.restart();
+  CHECK(harness.get("k", "r").kind == Kind::kNotFound);
 }
 
 TEST_CASE("expiry: the sweep deletes expired keys from disk") {
-  ShardLab lab;
-  lab.create("r", BucketType::kLww, 60);
-  lab.create("s", BucketType::kOrswot, 60);
-  lab.create("c", BucketType::kPnCounter, 60);
-  lab.run_for(500);
+  ShardHarness harness;
+  harness.create_bucket("r", BucketType::kLww, 60);
+  harness.create_bucket("s", BucketType::kOrswot, 60);
+  harness.create_bucket("c", BucketType::kPnCounter, 60);
+  harness.run_for(500);
   // Vnode state records remain in the meta family; all other records must be deleted.
   const auto data_records = [&] {
     size_t records = 0;
-    for (const auto& [key, value] : lab.disk().records()) records += key.first != kMetaFamily;
+    for (const auto& [key, value] : harness.disk().records()) records += key.first != kMetaFamily;
     return records;
   };
   CHECK(data_records() == 0);
   for (int i = 0; i < 10; ++i) {
     const std::string key = "k" + std::to_string(i);
-    lab.put(key, "v", "r");
-    lab.add(key, {"a", "b"}, "s");
-    lab.count(key, 1, "c");
+    harness.put(key, "v", "r");
+    harness.add(key, {"a", "b"}, "s");
+    harness.increment(key, 1, "c");
   }
   CHECK(data_records() >= 10 + 30 + 20);
-  lab.run_for(1000);
+  harness.run_for(1000);
   CHECK(data_records() >= 10 + 30 + 20);
-  lab.advance(60'000);
-  lab.run_for(5000);
+  harness.advance(60'000);
+  harness.run_for(5000);
   CHECK(data_records() == 0);
-  CHECK(lab.shard().figures(0).keys_purged >= 20);
+  CHECK(harness.shard().stats(0).keys_purged >= 20);
 }
 
 TEST_CASE("shards: every key can be accessed through every shard") {
-  ShardLab lab(ShardLab::small_node(2));
-  lab.create("b", BucketType::kLww);
+  ShardHarness harness(ShardHarness::small_node(2));
+  harness.create_bucket("b", BucketType::kLww);
   uint64_t crossings = 0;
   for (int i = 0; i < 20; ++i) {
     ClientRequest put;
@@ -169,62 +170,62 @@ TEST_CASE("shards: every key can be accessed through every shard") {
     put.key = "k" + std::to_string(i);
     put.value = "v" + std::to_string(i);
     const uint16_t from = uint16_t(i % 2);
-    const ClientId client = lab.submit(put, from);
-    crossings += lab.local_messages();
-    lab.settle();
-    REQUIRE(lab.answered(client));
-    CHECK(lab.reply(client).kind == Kind::kOk);
+    const ClientId client = harness.submit(put, from);
+    crossings += harness.local_messages();
+    harness.settle();
+    REQUIRE(harness.has_reply(client));
+    CHECK(harness.reply(client).kind == Kind::kOk);
     ClientRequest get;
     get.operation = Operation::kGet;
     get.bucket = "b";
     get.key = put.key;
-    CHECK(lab.ask(get, 0).value == put.value);
-    CHECK(lab.ask(get, 1).value == put.value);
+    CHECK(harness.execute(get, 0).value == put.value);
+    CHECK(harness.execute(get, 1).value == put.value);
   }
   CHECK(crossings > 0);
   CHECK(crossings < 20);
-  CHECK(listed_keys(lab, "b").size() == 20);
-  lab.restart();
-  CHECK(listed_keys(lab, "b").size() == 20);
+  CHECK(listed_keys(harness, "b").size() == 20);
+  harness.restart();
+  CHECK(listed_keys(harness, "b").size() == 20);
 }
 
 TEST_CASE("shards: bucket creation is acknowledged only once every shard uses the bucket") {
-  ShardLab lab(ShardLab::small_node(2));
+  ShardHarness harness(ShardHarness::small_node(2));
   ClientRequest create;
   create.operation = Operation::kCreateBucket;
   create.config.name = "b";
-  const ClientId client = lab.submit(create, 1);
-  CHECK_FALSE(lab.answered(client));
-  lab.settle();
-  REQUIRE(lab.answered(client));
-  CHECK(lab.reply(client).kind == Kind::kOk);
+  const ClientId client = harness.submit(create, 1);
+  CHECK_FALSE(harness.has_reply(client));
+  harness.settle();
+  REQUIRE(harness.has_reply(client));
+  CHECK(harness.reply(client).kind == Kind::kOk);
   for (const uint16_t shard : {0, 1}) {
     ClientRequest get;
     get.operation = Operation::kGet;
     get.bucket = "b";
     get.key = "k";
-    CHECK(lab.ask(get, shard).kind == Kind::kNotFound);
+    CHECK(harness.execute(get, shard).kind == Kind::kNotFound);
   }
 }
 
 TEST_CASE("shards: the state that caused a change to be rejected is visible on every shard") {
-  ShardLab lab(ShardLab::small_node(2));
+  ShardHarness harness(ShardHarness::small_node(2));
   ClientRequest change;
   change.config.name = "b";
   change.bucket = "b";
   for (const Operation operation : {Operation::kCreateBucket, Operation::kDeleteBucket}) {
     change.operation = operation;
-    const ClientId first = lab.submit(change);
-    const ClientId second = lab.submit(change);
-    while (!lab.answered(second)) REQUIRE(lab.step());
-    CHECK(lab.reply(second).kind == Kind::kError);
+    const ClientId first = harness.submit(change);
+    const ClientId second = harness.submit(change);
+    while (!harness.has_reply(second)) REQUIRE(harness.step());
+    CHECK(harness.reply(second).kind == Kind::kError);
     ClientRequest get;
     get.operation = Operation::kGetBucket;
     get.bucket = "b";
-    const ClientId other = lab.submit(get, 1);
-    lab.settle();
-    CHECK(lab.reply(first).kind == Kind::kOk);
-    CHECK(lab.reply(other).kind ==
+    const ClientId other = harness.submit(get, 1);
+    harness.settle();
+    CHECK(harness.reply(first).kind == Kind::kOk);
+    CHECK(harness.reply(other).kind ==
           (operation == Operation::kCreateBucket ? Kind::kBuckets : Kind::kError));
   }
 }

@@ -5,9 +5,9 @@
 namespace vordb::sim {
 
 // Implements the parts of the Env other than the clock and the disk.
-class ShardLab::Interfaces : public Network, public Random, public Telemetry {
+class ShardHarness::FakeEnv : public Network, public Random, public Telemetry {
  public:
-  explicit Interfaces(ShardLab& lab) : lab_(lab) {}
+  explicit FakeEnv(ShardHarness& harness) : harness_(harness) {}
 
   void send(NodeNumber, const pb::PeerMessage&) override {
     VORDB_ASSERT(false, "a single node must not send peer messages");
@@ -20,11 +20,11 @@ class ShardLab::Interfaces : public Network, public Random, public Telemetry {
     VORDB_ASSERT(!reply.error, "cluster change failed");
   }
   void send_local(Envelope&& envelope) override {
-    lab_.messages_.emplace_back(envelope.to, std::move(envelope.message));
+    harness_.messages_.emplace_back(envelope.to, std::move(envelope.message));
   }
   void reply(ClientId client, ClientReply&& reply) override {
-    const bool first = lab_.replies_.emplace(client, std::move(reply)).second;
-    VORDB_ASSERT(first && client < lab_.next_client_,
+    const bool first = harness_.replies_.emplace(client, std::move(reply)).second;
+    VORDB_ASSERT(first && client < harness_.next_client_,
                  "duplicate reply, or reply to an unknown request");
   }
 
@@ -37,11 +37,11 @@ class ShardLab::Interfaces : public Network, public Random, public Telemetry {
   void log(LogLevel, std::string_view) override {}
 
  private:
-  ShardLab& lab_;
+  ShardHarness& harness_;
   uint64_t last_ = 0;
 };
 
-NodeOptions ShardLab::small_node(uint16_t shards) {
+NodeOptions ShardHarness::small_node(uint16_t shards) {
   NodeOptions options;
   options.ring_size = 8;
   options.column_families = 4;
@@ -51,17 +51,17 @@ NodeOptions ShardLab::small_node(uint16_t shards) {
   return options;
 }
 
-ShardLab::ShardLab(NodeOptions options)
+ShardHarness::ShardHarness(NodeOptions options)
     : options_(std::move(options)),
-      interfaces_(std::make_unique<Interfaces>(*this)),
-      env_{clock_, *interfaces_, disk_, *interfaces_, *interfaces_} {
+      fake_env_(std::make_unique<FakeEnv>(*this)),
+      env_{clock_, *fake_env_, disk_, *fake_env_, *fake_env_} {
   const absl::Status started = start();
   VORDB_ASSERT(started.ok(), "node failed to start on an empty disk");
 }
 
-ShardLab::~ShardLab() = default;
+ShardHarness::~ShardHarness() = default;
 
-absl::Status ShardLab::start() {
+absl::Status ShardHarness::start() {
   shards_.clear();
   for (uint16_t index = 0; index < options_.shards; ++index) {
     Shard& shard = shards_.emplace_back(index, options_);
@@ -70,19 +70,19 @@ absl::Status ShardLab::start() {
   return absl::OkStatus();
 }
 
-absl::Status ShardLab::try_restart() {
+absl::Status ShardHarness::try_restart() {
   disk_.crash();
   messages_.clear();
   return start();
 }
 
-void ShardLab::restart() {
+void ShardHarness::restart() {
   const absl::Status started = try_restart();
   VORDB_ASSERT(started.ok(), "node failed to restart");
 }
 
 // The shards share one disk, so each completion is routed to the shard of its actor.
-uint16_t ShardLab::shard_of(const ActorId& actor) const {
+uint16_t ShardHarness::shard_of(const ActorId& actor) const {
   switch (actor.kind) {
     case ActorKind::kMembership:
       return 0;
@@ -94,35 +94,35 @@ uint16_t ShardLab::shard_of(const ActorId& actor) const {
   return 0;
 }
 
-ClientId ShardLab::submit(ClientRequest request, uint16_t shard) {
+ClientId ShardHarness::submit(ClientRequest request, uint16_t shard) {
   request.client = next_client_++;
   const ClientId client = request.client;
   shards_[shard].submit(std::move(request), env_);
   return client;
 }
 
-ClientReply ShardLab::ask(ClientRequest request, uint16_t shard) {
+ClientReply ShardHarness::execute(ClientRequest request, uint16_t shard) {
   const ClientId client = submit(std::move(request), shard);
   settle();
-  VORDB_ASSERT(answered(client), "request has no reply after settle()");
+  VORDB_ASSERT(has_reply(client), "request has no reply after settle()");
   return replies_.at(client);
 }
 
-void ShardLab::change_user(UserChange change) {
+void ShardHarness::change_user(UserChange change) {
   shards_[0].change_cluster({ClusterChange::Kind::kUser, 0, "", false, std::move(change)}, env_);
 }
 
-void ShardLab::flush() {
+void ShardHarness::flush() {
   for (Shard& shard : shards_) shard.end_turn(env_);
 }
 
-bool ShardLab::step() {
+bool ShardHarness::step() {
   flush();
   if (!messages_.empty()) {
     auto [to, message] = std::move(messages_.front());
     messages_.pop_front();
-    const uint16_t at = shard_of(to);
-    shards_[at].on_message({to, std::move(message)}, env_);
+    const uint16_t target = shard_of(to);
+    shards_[target].on_message({to, std::move(message)}, env_);
     return true;
   }
   std::vector<DiskEvent> events;
@@ -132,19 +132,19 @@ bool ShardLab::step() {
     events = disk_.take_reads();
   }
   for (DiskEvent& event : events) {
-    const uint16_t at = shard_of(event.actor);
-    shards_[at].on_disk(std::move(event), env_);
+    const uint16_t target = shard_of(event.actor);
+    shards_[target].on_disk(std::move(event), env_);
   }
   return !events.empty();
 }
 
-void ShardLab::settle() {
+void ShardHarness::settle() {
   while (step()) {
   }
 }
 
-void ShardLab::run_for(uint64_t ms) {
-  for (uint64_t passed = 0; passed < ms; passed += kTickMs) {
+void ShardHarness::run_for(uint64_t ms) {
+  for (uint64_t elapsed_ms = 0; elapsed_ms < ms; elapsed_ms += kTickMs) {
     advance(kTickMs);
     for (Shard& shard : shards_) shard.tick(env_);
     settle();
@@ -153,7 +153,7 @@ void ShardLab::run_for(uint64_t ms) {
 
 namespace {
 
-ClientRequest request_of(Operation operation, const std::string& key, const std::string& bucket) {
+ClientRequest make_request(Operation operation, const std::string& key, const std::string& bucket) {
   ClientRequest request;
   request.operation = operation;
   request.key = key;
@@ -163,70 +163,70 @@ ClientRequest request_of(Operation operation, const std::string& key, const std:
 
 }  // namespace
 
-ClientReply ShardLab::put(const std::string& key, const std::string& value,
-                          const std::string& bucket) {
-  ClientRequest request = request_of(Operation::kPut, key, bucket);
+ClientReply ShardHarness::put(const std::string& key, const std::string& value,
+                              const std::string& bucket) {
+  ClientRequest request = make_request(Operation::kPut, key, bucket);
   request.value = value;
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
-ClientReply ShardLab::get(const std::string& key, const std::string& bucket) {
-  return ask(request_of(Operation::kGet, key, bucket));
+ClientReply ShardHarness::get(const std::string& key, const std::string& bucket) {
+  return execute(make_request(Operation::kGet, key, bucket));
 }
 
-ClientReply ShardLab::erase(const std::string& key, const std::string& bucket,
-                            const std::string& context) {
-  ClientRequest request = request_of(Operation::kDelete, key, bucket);
+ClientReply ShardHarness::erase(const std::string& key, const std::string& bucket,
+                                const std::string& context) {
+  ClientRequest request = make_request(Operation::kDelete, key, bucket);
   request.context = context;
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
-ClientReply ShardLab::add(const std::string& key, std::vector<std::string> elements,
-                          const std::string& bucket) {
-  ClientRequest request = request_of(Operation::kSetAdd, key, bucket);
+ClientReply ShardHarness::add(const std::string& key, std::vector<std::string> elements,
+                              const std::string& bucket) {
+  ClientRequest request = make_request(Operation::kSetAdd, key, bucket);
   request.elements = std::move(elements);
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
-ClientReply ShardLab::remove(const std::string& key, std::vector<std::string> elements,
-                             const std::string& bucket, const std::string& context) {
-  ClientRequest request = request_of(Operation::kSetRemove, key, bucket);
+ClientReply ShardHarness::remove(const std::string& key, std::vector<std::string> elements,
+                                 const std::string& bucket, const std::string& context) {
+  ClientRequest request = make_request(Operation::kSetRemove, key, bucket);
   request.elements = std::move(elements);
   request.context = context;
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
-ClientReply ShardLab::members(const std::string& key, const std::string& bucket) {
-  return ask(request_of(Operation::kSetMembers, key, bucket));
+ClientReply ShardHarness::members(const std::string& key, const std::string& bucket) {
+  return execute(make_request(Operation::kSetMembers, key, bucket));
 }
 
-ClientReply ShardLab::count(const std::string& key, int64_t by, const std::string& bucket) {
+ClientReply ShardHarness::increment(const std::string& key, int64_t by, const std::string& bucket) {
   const Operation operation = by < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
-  ClientRequest request = request_of(operation, key, bucket);
+  ClientRequest request = make_request(operation, key, bucket);
   request.amount = by < 0 ? uint64_t(-by) : uint64_t(by);
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
-ClientReply ShardLab::total(const std::string& key, const std::string& bucket) {
-  return ask(request_of(Operation::kCounterValue, key, bucket));
+ClientReply ShardHarness::counter_value(const std::string& key, const std::string& bucket) {
+  return execute(make_request(Operation::kCounterValue, key, bucket));
 }
 
-ClientReply ShardLab::create(const std::string& bucket, BucketType type, uint64_t ttl_seconds,
-                             uint8_t write_quorum) {
+ClientReply ShardHarness::create_bucket(const std::string& bucket, BucketType type,
+                                        uint64_t ttl_seconds, uint8_t write_quorum) {
   ClientRequest request;
   request.operation = Operation::kCreateBucket;
   request.config.name = bucket;
   request.config.type = type;
   request.config.ttl_seconds = ttl_seconds;
   request.config.write_quorum = write_quorum;
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
-ClientReply ShardLab::drop(const std::string& bucket) {
+ClientReply ShardHarness::drop_bucket(const std::string& bucket) {
   ClientRequest request;
   request.operation = Operation::kDeleteBucket;
   request.bucket = bucket;
-  return ask(std::move(request));
+  return execute(std::move(request));
 }
 
 }  // namespace vordb::sim

@@ -18,21 +18,21 @@
 
 namespace vordb::sim {
 
-class ShardLab {
+class ShardHarness {
  public:
   static NodeOptions small_node(uint16_t shards = 1);
 
-  explicit ShardLab(NodeOptions options = small_node());
-  ~ShardLab();
-  ShardLab(const ShardLab&) = delete;
-  ShardLab& operator=(const ShardLab&) = delete;
+  explicit ShardHarness(NodeOptions options = small_node());
+  ~ShardHarness();
+  ShardHarness(const ShardHarness&) = delete;
+  ShardHarness& operator=(const ShardHarness&) = delete;
 
   // ---- requests
   // Submits the request to a shard without running anything else.
   ClientId submit(ClientRequest request, uint16_t shard = 0);
   // Submits the request, calls settle(), and returns the reply, which must exist by then.
-  ClientReply ask(ClientRequest request, uint16_t shard = 0);
-  bool answered(ClientId client) const { return replies_.contains(client); }
+  ClientReply execute(ClientRequest request, uint16_t shard = 0);
+  bool has_reply(ClientId client) const { return replies_.contains(client); }
   const ClientReply& reply(ClientId client) const { return replies_.at(client); }
 
   ClientReply put(const std::string& key, const std::string& value, const std::string& bucket = "");
@@ -44,11 +44,11 @@ class ShardLab {
   ClientReply remove(const std::string& key, std::vector<std::string> elements,
                      const std::string& bucket = "", const std::string& context = "");
   ClientReply members(const std::string& key, const std::string& bucket = "");
-  ClientReply count(const std::string& key, int64_t by, const std::string& bucket = "");
-  ClientReply total(const std::string& key, const std::string& bucket = "");
-  ClientReply create(const std::string& bucket, BucketType type, uint64_t ttl_seconds = 0,
-                     uint8_t write_quorum = 1);
-  ClientReply drop(const std::string& bucket);
+  ClientReply increment(const std::string& key, int64_t by, const std::string& bucket = "");
+  ClientReply counter_value(const std::string& key, const std::string& bucket = "");
+  ClientReply create_bucket(const std::string& bucket, BucketType type, uint64_t ttl_seconds = 0,
+                            uint8_t write_quorum = 1);
+  ClientReply drop_bucket(const std::string& bucket);
   // Submits the change to shard 0 without running anything else. The change must succeed.
   void change_user(UserChange change);
 
@@ -77,21 +77,21 @@ class ShardLab {
   Env& env() { return env_; }
 
  private:
-  struct LabClock : Clock {
+  struct ManualClock : Clock {
     uint64_t now_ms = 1'700'000'000'000;
     uint64_t back_ms = 0;
     uint64_t wall_ms() override { return now_ms - back_ms; }
     uint64_t monotonic_us() override { return now_ms * 1000; }
   };
-  class Interfaces;
+  class FakeEnv;
 
   absl::Status start();
   uint16_t shard_of(const ActorId& actor) const;
 
   NodeOptions options_;
   MemoryDisk disk_;
-  LabClock clock_;
-  std::unique_ptr<Interfaces> interfaces_;
+  ManualClock clock_;
+  std::unique_ptr<FakeEnv> fake_env_;
   Env env_;
   std::vector<Shard> shards_;
   std::deque<std::pair<ActorId, Message>> messages_;
@@ -100,7 +100,7 @@ class ShardLab {
 };
 
 // Whether the request was rejected with `code`, which implies that nothing was applied.
-inline bool refused(const ClientReply& reply, ErrorCode code) {
+inline bool is_rejected(const ClientReply& reply, ErrorCode code) {
   return reply.kind == ClientReply::Kind::kError && reply.error.code == code &&
          reply.error.outcome == Outcome::kRejected;
 }

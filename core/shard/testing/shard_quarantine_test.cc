@@ -23,7 +23,7 @@ constexpr size_t kKeys = 8;
 
 struct Packet {
   std::string address;
-  Delivery by;
+  Addressing addressing;
   pb::PeerMessage message;
 };
 
@@ -37,16 +37,16 @@ struct Shared {
 
 // A node with one shard.
 struct Node final : Clock, Network, Random, Telemetry {
-  explicit Node(Shared& of) : shared(of) {}
+  explicit Node(Shared& state) : shared(state) {}
 
   uint64_t wall_ms() override { return shared.true_ms() + uint64_t(error_ms); }
   uint64_t monotonic_us() override { return shared.now_ms * 1000; }
   uint64_t next() override { return shared.random += 0x9e3779b97f4a7c15; }
   void send(NodeNumber to, const pb::PeerMessage& message) override {
-    shared.packets.push_back({peers.addresses[to], {to, peers.life}, in_full_form(message)});
+    shared.packets.push_back({peers.addresses[to], {to, peers.start_id}, in_full_form(message)});
   }
   void send_to(std::string_view address, const pb::PeerMessage& message) override {
-    shared.packets.push_back({std::string(address), {0, peers.life}, message});
+    shared.packets.push_back({std::string(address), {0, peers.start_id}, message});
   }
   void set_peers(const Peers& to) override { peers = to; }
   void send_local(Envelope&&) override {}
@@ -66,7 +66,7 @@ struct Node final : Clock, Network, Random, Telemetry {
   bool is_quarantined() const { return shard->service() == Service::kQuarantined; }
 
   Shared& shared;
-  NodeOptions options = ShardLab::small_node();
+  NodeOptions options = ShardHarness::small_node();
   MemoryDisk disk;
   Env env{*this, *this, disk, *this, *this};
   std::optional<Shard> shard;
@@ -111,7 +111,7 @@ struct Cluster {
       for (const Packet& packet : std::exchange(shared.packets, {})) {
         for (Node* node : all) {
           if (node->shard && node->receives && node->options.address == packet.address)
-            node->shard->on_peer_message(packet.by, packet.message, node->env);
+            node->shard->on_peer_message(packet.addressing, packet.message, node->env);
         }
       }
       for (Node* node : all) {
@@ -191,9 +191,9 @@ TEST_CASE("quarantine: a member that served alone with a wrong clock expires no 
 
     cluster.c.start(corrected ? 0 : kDayMs);
     cluster.run(5);
-    CHECK(refused(cluster.access(cluster.c, Operation::kPut, "new", 1), ErrorCode::kNotReady));
+    CHECK(is_rejected(cluster.access(cluster.c, Operation::kPut, "new", 1), ErrorCode::kNotReady));
     CHECK(cluster.c.logged.find("--fresh-start") != std::string::npos);
-    CHECK(cluster.a.shard->figures(0).suspected == std::vector{cluster.c.shard->node()});
+    CHECK(cluster.a.shard->stats(0).suspected == std::vector{cluster.c.shard->node()});
     cluster.check_intact(cluster.b);
 
     cluster.c.disk.wipe();

@@ -15,115 +15,117 @@ using vordb::ClientReply;
 using vordb::ClientRequest;
 using vordb::DiskEvent;
 using vordb::Operation;
-using vordb::sim::ShardLab;
+using vordb::sim::ShardHarness;
 
 namespace {
 
 ClientRequest request(Operation operation, const std::string& bucket, const std::string& key) {
-  ClientRequest made;
-  made.operation = operation;
-  made.bucket = bucket;
-  made.key = key;
-  return made;
+  ClientRequest result;
+  result.operation = operation;
+  result.bucket = bucket;
+  result.key = key;
+  return result;
 }
 
 // Makes all pending batches durable and returns their completion events without delivering them.
-std::vector<DiskEvent> make_durable(ShardLab& lab) {
-  lab.flush();
+std::vector<DiskEvent> make_durable(ShardHarness& harness) {
+  harness.flush();
   std::vector<DiskEvent> events;
-  while (lab.disk().pending() > 0) events.push_back(lab.disk().make_durable());
+  while (harness.disk().pending() > 0) events.push_back(harness.disk().make_durable());
   return events;
 }
 
-void tell(ShardLab& lab, DiskEvent event) { lab.shard().on_disk(std::move(event), lab.env()); }
+void deliver(ShardHarness& harness, DiskEvent event) {
+  harness.shard().on_disk(std::move(event), harness.env());
+}
 
 // Executes a read that must complete immediately.
-ClientReply read(ShardLab& lab, ClientRequest asked) {
-  const ClientId client = lab.submit(std::move(asked));
-  REQUIRE(lab.answered(client));
-  return lab.reply(client);
+ClientReply read(ShardHarness& harness, ClientRequest query) {
+  const ClientId client = harness.submit(std::move(query));
+  REQUIRE(harness.has_reply(client));
+  return harness.reply(client);
 }
 
 }  // namespace
 
 TEST_CASE("shard: a full read of a set includes an element that an earlier paged read returned") {
-  ShardLab lab;
+  ShardHarness harness;
   const std::string bucket = "__default_set__";
-  CHECK(lab.members("s").items.empty());  // cached from now on
+  CHECK(harness.members("s").items.empty());  // cached from now on
   ClientRequest add = request(Operation::kSetAdd, bucket, "s");
   add.elements = {"e"};
-  lab.submit(add);
-  std::vector<DiskEvent> events = make_durable(lab);
+  harness.submit(add);
+  std::vector<DiskEvent> events = make_durable(harness);
 
   ClientRequest page = request(Operation::kSetMembers, bucket, "s");
   page.limit = 10;
-  CHECK(read(lab, page).items == std::vector<std::string>{"e"});
-  CHECK(read(lab, request(Operation::kSetMembers, bucket, "s")).items ==
+  CHECK(read(harness, page).items == std::vector<std::string>{"e"});
+  CHECK(read(harness, request(Operation::kSetMembers, bucket, "s")).items ==
         std::vector<std::string>{"e"});
-  for (DiskEvent& event : events) tell(lab, std::move(event));
-  CHECK(lab.members("s").items == std::vector<std::string>{"e"});
+  for (DiskEvent& event : events) deliver(harness, std::move(event));
+  CHECK(harness.members("s").items == std::vector<std::string>{"e"});
 }
 
 TEST_CASE("shard: a read never returns an older value than an earlier read") {
-  ShardLab lab;
+  ShardHarness harness;
   const std::string bucket = "__default_lww__";
   std::vector<DiskEvent> events;
   for (const char* value : {"first", "second"}) {
     ClientRequest put = request(Operation::kPut, bucket, "r");
     put.value = value;
-    lab.submit(put);
-    lab.flush();
+    harness.submit(put);
+    harness.flush();
   }
-  events = make_durable(lab);
+  events = make_durable(harness);
   REQUIRE(events.size() == 2);
 
   const ClientRequest get = request(Operation::kGet, bucket, "r");
-  CHECK(read(lab, get).value == "second");
+  CHECK(read(harness, get).value == "second");
   for (DiskEvent& event : events) {
-    tell(lab, std::move(event));
-    CHECK(read(lab, get).value == "second");
+    deliver(harness, std::move(event));
+    CHECK(read(harness, get).value == "second");
   }
 }
 
 TEST_CASE(
     "shard: a cached read completes immediately unless its connection has an earlier write "
     "pending") {
-  ShardLab lab;
-  lab.put("k", "old");
+  ShardHarness harness;
+  harness.put("k", "old");
   ClientRequest put = request(Operation::kPut, "", "k");
   put.value = "new";
   put.connection = 1;
-  lab.submit(put);
+  harness.submit(put);
   ClientRequest get = request(Operation::kGet, "", "k");
   get.connection = 2;
-  CHECK(read(lab, get).value == "old");
+  CHECK(read(harness, get).value == "old");
   get.connection = 1;
-  const ClientId own = lab.submit(get);
-  CHECK_FALSE(lab.answered(own));
-  lab.settle();
-  CHECK(lab.reply(own).value == "new");
+  const ClientId own = harness.submit(get);
+  CHECK_FALSE(harness.has_reply(own));
+  harness.settle();
+  CHECK(harness.reply(own).value == "new");
 }
 
 TEST_CASE("shard: a read is consistent with an earlier listing of the key") {
-  ShardLab lab;
+  ShardHarness harness;
   const std::string bucket = "__default_lww__";
   const ClientRequest get = request(Operation::kGet, bucket, "r");
   const ClientRequest list = request(Operation::kListKeys, bucket, "");
-  CHECK(lab.get("r").kind == ClientReply::Kind::kNotFound);  // cached from now on
+  CHECK(harness.get("r").kind == ClientReply::Kind::kNotFound);  // cached from now on
   ClientRequest put = request(Operation::kPut, bucket, "r");
   put.value = "v";
-  lab.submit(put);
-  std::vector<DiskEvent> events = make_durable(lab);
-  CHECK(read(lab, list).items == std::vector<std::string>{"r"});
-  CHECK(read(lab, get).value == "v");
-  for (DiskEvent& event : events) tell(lab, std::move(event));
+  harness.submit(put);
+  std::vector<DiskEvent> events = make_durable(harness);
+  CHECK(read(harness, list).items == std::vector<std::string>{"r"});
+  CHECK(read(harness, get).value == "v");
+  for (DiskEvent& event : events) deliver(harness, std::move(event));
 
-  lab.submit(request(Operation::kDelete, bucket, "r"));
-  events = make_durable(lab);
-  CHECK(read(lab, list).items.empty());
-  CHECK(read(lab, get).kind == ClientReply::Kind::kNotFound);
-  for (DiskEvent& event : events) tell(lab, std::move(event));
-  CHECK(lab.get("r").kind == ClientReply::Kind::kNotFound);
+  harness.submit(request(Operation::kDelete, bucket, "r"));
+  events = make_durable(harness);
+  CHECK(read(harness, list).items.empty());
+  CHECK(read(harness, get).kind == ClientReply::Kind::kNotFound);
+  for (DiskEvent& event : events) deliver(harness, std::move(event));
+  CHECK(harness.get("r").kind == ClientReply::Kind::kNotFound);
 }
 
 }  // namespace shard_read_order_test

@@ -10,8 +10,8 @@
 namespace shard_time_test {
 
 using namespace vordb;
-using vordb::sim::refused;
-using vordb::sim::ShardLab;
+using vordb::sim::is_rejected;
+using vordb::sim::ShardHarness;
 using Kind = ClientReply::Kind;
 using Names = std::vector<std::string>;
 
@@ -19,7 +19,7 @@ namespace {
 
 constexpr uint64_t kHourMs = 3'600'000;
 
-ClientRequest read_of(Operation operation, const std::string& key, const std::string& bucket) {
+ClientRequest key_request(Operation operation, const std::string& key, const std::string& bucket) {
   ClientRequest request;
   request.operation = operation;
   request.key = key;
@@ -27,151 +27,151 @@ ClientRequest read_of(Operation operation, const std::string& key, const std::st
   return request;
 }
 
-Names keys_of(ShardLab& lab, const std::string& bucket) {
-  return lab.ask(read_of(Operation::kListKeys, "", bucket)).items;
+Names keys_of(ShardHarness& harness, const std::string& bucket) {
+  return harness.execute(key_request(Operation::kListKeys, "", bucket)).items;
 }
 
 // A node with one key of each type, 3.1 s after they were written with a TTL of 3 s. The TTL is
 // longer than the lead of the HLC upper bound.
 struct Expired {
   Expired() {
-    lab.create("lww", BucketType::kLww, 3);
-    lab.create("set", BucketType::kOrswot, 3);
-    lab.create("counter", BucketType::kPnCounter, 3);
-    lab.put("k", "v", "lww");
-    lab.add("k", {"e"}, "set");
-    lab.count("k", 1, "counter");
-    lab.advance(3'100);
+    harness.create_bucket("lww", BucketType::kLww, 3);
+    harness.create_bucket("set", BucketType::kOrswot, 3);
+    harness.create_bucket("counter", BucketType::kPnCounter, 3);
+    harness.put("k", "v", "lww");
+    harness.add("k", {"e"}, "set");
+    harness.increment("k", 1, "counter");
+    harness.advance(3'100);
   }
-  ShardLab lab;
+  ShardHarness harness;
 };
 
 }  // namespace
 
 TEST_CASE("expiry: a response that exposes an expiry waits until its timestamp is durable") {
   Expired expired;
-  ShardLab& lab = expired.lab;
-  const ClientId read = lab.submit(read_of(Operation::kGet, "k", "lww"));
-  CHECK_FALSE(lab.answered(read));
+  ShardHarness& harness = expired.harness;
+  const ClientId read = harness.submit(key_request(Operation::kGet, "k", "lww"));
+  CHECK_FALSE(harness.has_reply(read));
   // The process crashes and the wall clock is set back by an hour. No client has observed the
   // expiry.
-  lab.restart();
-  lab.step_wall_back(kHourMs);
-  CHECK(lab.get("k", "lww").kind == Kind::kValue);
+  harness.restart();
+  harness.step_wall_back(kHourMs);
+  CHECK(harness.get("k", "lww").kind == Kind::kValue);
 }
 
 TEST_CASE("expiry: an observed expiry survives a crash and a backward clock step") {
   Expired expired;
-  ShardLab& lab = expired.lab;
-  CHECK(lab.get("k", "lww").kind == Kind::kNotFound);
-  CHECK(lab.members("k", "set").items.empty());
-  CHECK(keys_of(lab, "counter").empty());
-  lab.restart();
-  lab.step_wall_back(kHourMs);
-  CHECK(lab.get("k", "lww").kind == Kind::kNotFound);
-  CHECK(lab.members("k", "set").items.empty());
-  CHECK(keys_of(lab, "counter").empty());
-  CHECK(lab.total("k", "counter").counter == 0);
+  ShardHarness& harness = expired.harness;
+  CHECK(harness.get("k", "lww").kind == Kind::kNotFound);
+  CHECK(harness.members("k", "set").items.empty());
+  CHECK(keys_of(harness, "counter").empty());
+  harness.restart();
+  harness.step_wall_back(kHourMs);
+  CHECK(harness.get("k", "lww").kind == Kind::kNotFound);
+  CHECK(harness.members("k", "set").items.empty());
+  CHECK(keys_of(harness, "counter").empty());
+  CHECK(harness.counter_value("k", "counter").counter == 0);
 }
 
 TEST_CASE("expiry: a response that exposes no expiry causes no write") {
   Expired expired;
-  ShardLab& lab = expired.lab;
-  lab.put("fresh", "v", "lww");
-  lab.submit(read_of(Operation::kGet, "fresh", "lww"));
-  lab.submit(read_of(Operation::kGet, "never", "lww"));
-  lab.flush();
-  CHECK(lab.disk().pending() == 0);
+  ShardHarness& harness = expired.harness;
+  harness.put("fresh", "v", "lww");
+  harness.submit(key_request(Operation::kGet, "fresh", "lww"));
+  harness.submit(key_request(Operation::kGet, "never", "lww"));
+  harness.flush();
+  CHECK(harness.disk().pending() == 0);
   // One commit covers all expiries of the next two seconds.
-  lab.get("k", "lww");
-  const ClientId again = lab.submit(read_of(Operation::kGet, "k", "lww"));
-  CHECK(lab.answered(again));
+  harness.get("k", "lww");
+  const ClientId again = harness.submit(key_request(Operation::kGet, "k", "lww"));
+  CHECK(harness.has_reply(again));
   // Keys that will expire within that time are still visible.
-  lab.put("k", "v", "lww");
-  const ClientId listed = lab.submit(read_of(Operation::kListKeys, "", "lww"));
-  REQUIRE(lab.answered(listed));
-  CHECK(lab.reply(listed).items.size() == 2);
+  harness.put("k", "v", "lww");
+  const ClientId listed = harness.submit(key_request(Operation::kListKeys, "", "lww"));
+  REQUIRE(harness.has_reply(listed));
+  CHECK(harness.reply(listed).items.size() == 2);
 }
 
 TEST_CASE("expiry: a TTL elapses although the wall clock was set back by an hour") {
-  ShardLab lab;
-  lab.create("lww", BucketType::kLww, 2);
-  lab.create("set", BucketType::kOrswot, 2);
-  lab.put("before", "v", "lww");
-  lab.step_wall_back(kHourMs);
-  lab.put("k", "v", "lww");
-  lab.add("k", {"e"}, "set");
-  lab.run_for(1'500);
-  CHECK(lab.get("k", "lww").kind == Kind::kValue);
-  lab.run_for(850);
-  CHECK(lab.get("k", "lww").kind == Kind::kNotFound);
-  CHECK(lab.get("before", "lww").kind == Kind::kNotFound);
-  CHECK(lab.members("k", "set").items.empty());
+  ShardHarness harness;
+  harness.create_bucket("lww", BucketType::kLww, 2);
+  harness.create_bucket("set", BucketType::kOrswot, 2);
+  harness.put("before", "v", "lww");
+  harness.step_wall_back(kHourMs);
+  harness.put("k", "v", "lww");
+  harness.add("k", {"e"}, "set");
+  harness.run_for(1'500);
+  CHECK(harness.get("k", "lww").kind == Kind::kValue);
+  harness.run_for(850);
+  CHECK(harness.get("k", "lww").kind == Kind::kNotFound);
+  CHECK(harness.get("before", "lww").kind == Kind::kNotFound);
+  CHECK(harness.members("k", "set").items.empty());
 }
 
 TEST_CASE("causal context: covers the data read but not writes made while the read was pending") {
-  ShardLab lab;
-  lab.add("s", {"seen"});
-  lab.restart();  // empties the cache
-  lab.disk().reads_wait = true;
-  const ClientId read = lab.submit(read_of(Operation::kSetMembers, "s", ""));
-  std::vector<DiskEvent> results = lab.disk().take_reads();
+  ShardHarness harness;
+  harness.add("s", {"seen"});
+  harness.restart();  // empties the cache
+  harness.disk().async_reads = true;
+  const ClientId read = harness.submit(key_request(Operation::kSetMembers, "s", ""));
+  std::vector<DiskEvent> results = harness.disk().take_reads();
   REQUIRE(results.size() == 1);
-  lab.add("s", {"unseen"});
-  lab.shard().on_disk(std::move(results[0]), lab.env());
-  REQUIRE(lab.answered(read));
-  CHECK(lab.reply(read).items == Names{"seen"});
-  const std::string context = lab.reply(read).context;
-  CHECK(lab.remove("s", {"seen", "unseen"}, "", context).kind == Kind::kOk);
-  CHECK(lab.members("s").items == Names{"unseen"});
+  harness.add("s", {"unseen"});
+  harness.shard().on_disk(std::move(results[0]), harness.env());
+  REQUIRE(harness.has_reply(read));
+  CHECK(harness.reply(read).items == Names{"seen"});
+  const std::string context = harness.reply(read).context;
+  CHECK(harness.remove("s", {"seen", "unseen"}, "", context).kind == Kind::kOk);
+  CHECK(harness.members("s").items == Names{"unseen"});
 }
 
 TEST_CASE(
     "causal context: a mutation's context covers the mutation and the context of its request") {
-  ShardLab lab;
-  lab.add("s", {"others"});
-  const std::string own = lab.add("s", {"own"}).context;
-  CHECK(lab.remove("s", {"others", "own"}, "", own).kind == Kind::kOk);
-  CHECK(lab.members("s").items == Names{"others"});
-  ClientRequest add = read_of(Operation::kSetAdd, "s", "");
+  ShardHarness harness;
+  harness.add("s", {"others"});
+  const std::string own = harness.add("s", {"own"}).context;
+  CHECK(harness.remove("s", {"others", "own"}, "", own).kind == Kind::kOk);
+  CHECK(harness.members("s").items == Names{"others"});
+  ClientRequest add = key_request(Operation::kSetAdd, "s", "");
   add.elements = {"more"};
-  add.context = lab.members("s").context;
-  const std::string both = lab.ask(add).context;
-  CHECK(lab.remove("s", {"others", "more"}, "", both).kind == Kind::kOk);
-  CHECK(lab.members("s").items.empty());
+  add.context = harness.members("s").context;
+  const std::string both = harness.execute(add).context;
+  CHECK(harness.remove("s", {"others", "more"}, "", both).kind == Kind::kOk);
+  CHECK(harness.members("s").items.empty());
 }
 
 TEST_CASE("causal context: stays small and valid after a thousand restarts") {
-  ShardLab lab;
+  ShardHarness harness;
   std::string early;
-  for (int life = 0; life < 1'000; ++life) {
-    lab.add("s", {std::to_string(life)});
-    if (life == 500) early = lab.members("s").context;
-    lab.restart();
+  for (int start = 0; start < 1'000; ++start) {
+    harness.add("s", {std::to_string(start)});
+    if (start == 500) early = harness.members("s").context;
+    harness.restart();
   }
-  lab.add("s", {"last"});
-  const ClientReply read = lab.members("s");
+  harness.add("s", {"last"});
+  const ClientReply read = harness.members("s");
   CHECK(read.items.size() == 1'001);
   REQUIRE_FALSE(read.context.empty());
   CHECK(read.context.size() < 200);
-  CHECK(lab.shard().figures(0).contexts_withheld == 0);
+  CHECK(harness.shard().stats(0).contexts_withheld == 0);
   Names all = {"0", "500", "501", "999", "last"};
   // An old context covers the elements that its client had read, and no later ones.
-  CHECK(lab.remove("s", all, "", early).kind == Kind::kOk);
-  CHECK(lab.members("s").items.size() == 999);
-  CHECK(lab.remove("s", all, "", read.context).kind == Kind::kOk);
-  CHECK(lab.members("s").items.size() == 996);
-  lab.restart();
-  CHECK(lab.erase("s", "__default_set__", read.context).kind == Kind::kOk);
-  CHECK(lab.members("s").items.empty());
+  CHECK(harness.remove("s", all, "", early).kind == Kind::kOk);
+  CHECK(harness.members("s").items.size() == 999);
+  CHECK(harness.remove("s", all, "", read.context).kind == Kind::kOk);
+  CHECK(harness.members("s").items.size() == 996);
+  harness.restart();
+  CHECK(harness.erase("s", "__default_set__", read.context).kind == Kind::kOk);
+  CHECK(harness.members("s").items.empty());
 }
 
 TEST_CASE("causal context: a forged one is rejected and expires no key (C32)") {
-  ShardLab lab;
-  lab.create("sessions", BucketType::kLww, 2);
-  lab.put("k", "v", "sessions");
-  const std::string genuine = lab.put("other", "v").context;
-  CausalToken future = *verify_token(lab.shard().configuration()->cluster_id, genuine);
+  ShardHarness harness;
+  harness.create_bucket("sessions", BucketType::kLww, 2);
+  harness.put("k", "v", "sessions");
+  const std::string genuine = harness.put("other", "v").context;
+  CausalToken future = *verify_token(harness.shard().configuration()->cluster_id, genuine);
   future.hlc = Hlc::from_ms(future.hlc.ms() + 4'000);
 
   Names forgeries = {encode_token(future), encode_token(future), genuine + "x",
@@ -182,29 +182,29 @@ TEST_CASE("causal context: a forged one is rejected and expires no key (C32)") {
     if (i > 0) forgeries.push_back(genuine.substr(0, i));
   }
   for (const Operation operation : {Operation::kGet, Operation::kPut, Operation::kDelete}) {
-    ClientRequest request = read_of(operation, "other", "");
+    ClientRequest request = key_request(operation, "other", "");
     for (const std::string& forgery : forgeries) {
       request.context = forgery;
-      CHECK(refused(lab.ask(request), ErrorCode::kBadRequest));
+      CHECK(is_rejected(harness.execute(request), ErrorCode::kBadRequest));
     }
     request.context = genuine;
-    CHECK(lab.ask(request).kind != Kind::kError);
+    CHECK(harness.execute(request).kind != Kind::kError);
   }
-  CHECK(lab.get("k", "sessions").value == "v");
+  CHECK(harness.get("k", "sessions").value == "v");
 }
 
 TEST_CASE("expiry: background work does not use a clock that no peer has confirmed (C33)") {
   for (const bool uncompared : {true, false}) {
-    ShardLab lab;
-    lab.step_wall_back(kHourMs);
-    lab.create("sessions", BucketType::kLww, 600);
-    lab.put("k", "v", "sessions");
-    lab.shard().on_message(
-        {{ActorKind::kCoordinator, 0, {}}, ClockJudged{.uncompared = uncompared}}, lab.env());
-    lab.step_wall_back(-kHourMs);
-    lab.run_for(61'000);
-    lab.step_wall_back(kHourMs);
-    CHECK(lab.get("k", "sessions").kind == (uncompared ? Kind::kValue : Kind::kNotFound));
+    ShardHarness harness;
+    harness.step_wall_back(kHourMs);
+    harness.create_bucket("sessions", BucketType::kLww, 600);
+    harness.put("k", "v", "sessions");
+    harness.shard().on_message(
+        {{ActorKind::kCoordinator, 0, {}}, ClockChecked{.uncompared = uncompared}}, harness.env());
+    harness.step_wall_back(-kHourMs);
+    harness.run_for(61'000);
+    harness.step_wall_back(kHourMs);
+    CHECK(harness.get("k", "sessions").kind == (uncompared ? Kind::kValue : Kind::kNotFound));
   }
 }
 

@@ -11,7 +11,7 @@ const ReplicaId* Fence::latest(NodeNumber node) const {
   return row == rows_.end() ? nullptr : &row->second;
 }
 
-bool Fence::retired(const ReplicaId& id) const {
+bool Fence::is_retired(const ReplicaId& id) const {
   const ReplicaId* newest = latest(id.node);
   return newest && id < *newest;
 }
@@ -38,12 +38,12 @@ bool Fence::covers_members(const Fence& other, const Configuration& configuratio
   });
 }
 
-bool Fence::alike(const Fence& other, const Configuration& configuration) const {
+bool Fence::agrees_with(const Fence& other, const Configuration& configuration) const {
   return covers_members(other, configuration) && other.covers_members(*this, configuration);
 }
 
-bool retired(const ReplicaId& id, const Fence& fence, const Configuration& configuration) {
-  return !configuration.is_member(id.node) || fence.retired(id);
+bool is_retired(const ReplicaId& id, const Fence& fence, const Configuration& configuration) {
+  return !configuration.is_member(id.node) || fence.is_retired(id);
 }
 
 }  // namespace vordb::vnode

@@ -16,13 +16,13 @@ class Fence {
   // Returns the node's latest known replica id, or null if there is none.
   const crdt::ReplicaId* latest(NodeNumber node) const;
   // Whether a newer generation of the same node is known.
-  bool retired(const crdt::ReplicaId& id) const;
+  bool is_retired(const crdt::ReplicaId& id) const;
   // Both return true if the table changed.
   bool raise(const crdt::ReplicaId& id);
   bool join(const Fence& other);
 
   // Whether both fences have the same row for every member that appears in either.
-  bool alike(const Fence& other, const Configuration& configuration) const;
+  bool agrees_with(const Fence& other, const Configuration& configuration) const;
 
   const std::map<NodeNumber, crdt::ReplicaId>& rows() const { return rows_; }
 
@@ -37,6 +37,6 @@ class Fence {
 
 // Whether messages from this replica must be rejected, because its node has a newer generation or
 // is not a member.
-bool retired(const crdt::ReplicaId& id, const Fence& fence, const Configuration& configuration);
+bool is_retired(const crdt::ReplicaId& id, const Fence& fence, const Configuration& configuration);
 
 }  // namespace vordb::vnode

@@ -13,7 +13,7 @@ using vordb::crdt::Dot;
 using vordb::crdt::ReplicaId;
 using vordb::crdt::VnodeClock;
 using vordb::vnode::Fence;
-using vordb::vnode::retired;
+using vordb::vnode::is_retired;
 using vordb::vnode::Seals;
 
 namespace {
@@ -37,10 +37,10 @@ TEST_CASE("fence: a node's latest generation retires earlier ones and never decr
   CHECK(!fence.raise({1, 16, 5}));
   CHECK(!fence.raise({1, 16, 4}));
   CHECK(*fence.latest(1) == ReplicaId{1, 16, 5});
-  CHECK(fence.retired({1, 16, 4}));
-  CHECK(!fence.retired({1, 16, 5}));
-  CHECK(!fence.retired({1, 17, 1}));
-  CHECK(!fence.retired({2, 16, 1}));
+  CHECK(fence.is_retired({1, 16, 4}));
+  CHECK(!fence.is_retired({1, 16, 5}));
+  CHECK(!fence.is_retired({1, 17, 1}));
+  CHECK(!fence.is_retired({2, 16, 1}));
 }
 
 TEST_CASE("fence: join keeps the later generation of each node") {
@@ -61,41 +61,41 @@ TEST_CASE("fence: two fences agree if their rows for all members are equal") {
   Fence mine;
   mine.raise({1, 16, 5});
   Fence theirs = mine;
-  CHECK(mine.alike(theirs, configuration));
+  CHECK(mine.agrees_with(theirs, configuration));
   theirs.raise({3, 16, 1});  // not a member
-  CHECK(mine.alike(theirs, configuration));
+  CHECK(mine.agrees_with(theirs, configuration));
   theirs.raise({2, 16, 1});
-  CHECK(!mine.alike(theirs, configuration));
-  CHECK(!theirs.alike(mine, configuration));
+  CHECK(!mine.agrees_with(theirs, configuration));
+  CHECK(!theirs.agrees_with(mine, configuration));
   mine.raise({2, 16, 2});
-  CHECK(!mine.alike(theirs, configuration));
+  CHECK(!mine.agrees_with(theirs, configuration));
 }
 
 TEST_CASE("fence: replicas of non-members are retired") {
   const Configuration configuration = members({1});
-  CHECK(!retired({1, 16, 1}, Fence{}, configuration));
-  CHECK(retired({2, 16, 1}, Fence{}, configuration));
+  CHECK(!is_retired({1, 16, 1}, Fence{}, configuration));
+  CHECK(is_retired({2, 16, 1}, Fence{}, configuration));
 }
 
 TEST_CASE("seals: without_voids() removes the dots that a seal added to the clock") {
-  const ReplicaId dead{2, 16, 1};
-  const ReplicaId living{1, 16, 1};
+  const ReplicaId old_replica{2, 16, 1};
+  const ReplicaId live_replica{1, 16, 1};
   VnodeClock clock;
-  clock.raise_base(living, 7);
-  clock.raise_base(dead, 2);
-  clock.add({dead, 4});
+  clock.raise_base(live_replica, 7);
+  clock.raise_base(old_replica, 2);
+  clock.add({old_replica, 4});
   Seals seals;
-  CHECK(seals.known(clock) == clock);
+  CHECK(seals.without_voids(clock) == clock);
   const VnodeClock before = clock;
   for (const VnodeClock::Replica& r : before.replicas()) {
-    if (r.id == dead) seals.add(r);
+    if (r.id == old_replica) seals.add(r);
   }
-  clock.raise_base(dead, 9);
-  CHECK(seals.known(clock) == before);
+  clock.raise_base(old_replica, 9);
+  CHECK(seals.without_voids(clock) == before);
   // A second, higher seal does not change the pre-seal clock.
-  seals.add({dead, 9, {}});
-  clock.raise_base(dead, 11);
-  CHECK(seals.known(clock) == before);
+  seals.add({old_replica, 9, {}});
+  clock.raise_base(old_replica, 11);
+  CHECK(seals.without_voids(clock) == before);
 }
 
 TEST_CASE("seals: cover a member's earlier generations and all generations of a non-member") {
@@ -103,11 +103,11 @@ TEST_CASE("seals: cover a member's earlier generations and all generations of a 
   fence.raise({1, 16, 5});
   fence.raise({2, 16, 3});
   Seals seals;
-  CHECK(!seals.closed(fence, members({1})));
-  seals.close(fence, members({1}));
-  CHECK(seals.closed(fence, members({1})));
-  CHECK(seals.below().at(1) == ReplicaId{1, 16, 5});
-  CHECK(seals.below().at(2) == ReplicaId{2, UINT64_MAX, UINT64_MAX});
+  CHECK(!seals.all_sealed(fence, members({1})));
+  seals.mark_all_sealed(fence, members({1}));
+  CHECK(seals.all_sealed(fence, members({1})));
+  CHECK(seals.sealed_below().at(1) == ReplicaId{1, 16, 5});
+  CHECK(seals.sealed_below().at(2) == ReplicaId{2, UINT64_MAX, UINT64_MAX});
 }
 
 }  // namespace fence_test

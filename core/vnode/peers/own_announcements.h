@@ -15,35 +15,35 @@ class OwnAnnouncements {
  public:
   // After a start or a change of owners, the next announcement is urgent: it is sent immediately
   // and requests the peers' announcements in return.
-  void hurry() { in_a_hurry_ = true; }
-  bool in_a_hurry() const { return in_a_hurry_; }
-  void told_in_a_hurry() { in_a_hurry_ = false; }
+  void mark_urgent() { urgent_ = true; }
+  bool is_urgent() const { return urgent_; }
+  void clear_urgent() { urgent_ = false; }
 
   // Records the announcement_hash() of an announcement that was sent to all peers.
-  void told_all(uint32_t content) { content_ = content; }
-  bool all_know(uint32_t content) const { return content_ == content; }
+  void record_broadcast(uint32_t content_hash) { content_hash_ = content_hash; }
+  bool is_last_broadcast(uint32_t content_hash) const { return content_hash_ == content_hash; }
   // Whether no announcement has been sent to all peers yet.
-  bool none() const { return content_ == 0; }
+  bool never_broadcast() const { return content_hash_ == 0; }
 
   // Schedules an announcement to `peer` for when its gossip is durably merged. This acknowledges
   // the gossip, so that the peer can send more.
-  void owe(NodeNumber peer) { owed_ = peer; }
-  void cancel_owed(NodeNumber peer) {
-    if (owed_ == peer) owed_ = 0;
+  void schedule_ack(NodeNumber peer) { ack_peer_ = peer; }
+  void cancel_ack(NodeNumber peer) {
+    if (ack_peer_ == peer) ack_peer_ = 0;
   }
   // Returns and clears the scheduled peer; 0 if there is none.
-  NodeNumber take_owed() { return std::exchange(owed_, 0); }
+  NodeNumber take_ack_peer() { return std::exchange(ack_peer_, 0); }
 
   // Returns true if the peer's announcement may be requested: at most once per sync interval.
-  bool ask(NodeNumber peer) { return asked_.insert(peer).second; }
-  void begin_interval() { asked_.clear(); }
+  bool try_request(NodeNumber peer) { return requested_.insert(peer).second; }
+  void begin_interval() { requested_.clear(); }
 
  private:
-  bool in_a_hurry_ = true;
-  uint32_t content_ = 0;
-  NodeNumber owed_ = 0;
-  std::set<NodeNumber> asked_;
-  VORDB_FIELDS(OwnAnnouncements, in_a_hurry_, content_, owed_, asked_)
+  bool urgent_ = true;
+  uint32_t content_hash_ = 0;
+  NodeNumber ack_peer_ = 0;
+  std::set<NodeNumber> requested_;
+  VORDB_FIELDS(OwnAnnouncements, urgent_, content_hash_, ack_peer_, requested_)
 };
 
 }  // namespace vordb::vnode

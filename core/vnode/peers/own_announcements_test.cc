@@ -8,33 +8,33 @@ using vordb::vnode::OwnAnnouncements;
 
 TEST_CASE("own announcements: are urgent after a start and after a change of owners") {
   OwnAnnouncements announced;
-  CHECK(announced.in_a_hurry());
-  announced.told_in_a_hurry();
-  CHECK_FALSE(announced.in_a_hurry());
-  announced.hurry();
-  CHECK(announced.in_a_hurry());
+  CHECK(announced.is_urgent());
+  announced.clear_urgent();
+  CHECK_FALSE(announced.is_urgent());
+  announced.mark_urgent();
+  CHECK(announced.is_urgent());
 }
 
 TEST_CASE("own announcements: only the last broadcast is recorded") {
   OwnAnnouncements announced;
-  CHECK(announced.none());
-  announced.told_all(7);
-  CHECK_FALSE(announced.none());
-  CHECK(announced.all_know(7));
-  announced.told_all(8);
-  CHECK_FALSE(announced.all_know(7));
+  CHECK(announced.never_broadcast());
+  announced.record_broadcast(7);
+  CHECK_FALSE(announced.never_broadcast());
+  CHECK(announced.is_last_broadcast(7));
+  announced.record_broadcast(8);
+  CHECK_FALSE(announced.is_last_broadcast(7));
 }
 
 TEST_CASE("own announcements: one request per peer and interval, and one ack per gossip") {
   OwnAnnouncements announced;
-  CHECK(announced.ask(2));
-  CHECK_FALSE(announced.ask(2));
-  CHECK(announced.ask(3));
+  CHECK(announced.try_request(2));
+  CHECK_FALSE(announced.try_request(2));
+  CHECK(announced.try_request(3));
   announced.begin_interval();
-  CHECK(announced.ask(2));
-  announced.owe(3);
-  CHECK(announced.take_owed() == 3);
-  CHECK(announced.take_owed() == 0);
+  CHECK(announced.try_request(2));
+  announced.schedule_ack(3);
+  CHECK(announced.take_ack_peer() == 3);
+  CHECK(announced.take_ack_peer() == 0);
 }
 
 }  // namespace own_announcements_test

@@ -18,7 +18,8 @@ namespace vnode {
 
 // Returns true if any dot, clock or context in `message` has a counter of `self` above `highest`,
 // the highest counter that `self` has issued.
-bool names_future_of(const crdt::ReplicaId& self, uint64_t highest, const pb::PeerMessage& message);
+bool has_unissued_dots(const crdt::ReplicaId& self, uint64_t highest,
+                       const pb::PeerMessage& message);
 
 }  // namespace vnode
 }  // namespace vordb

@@ -4,7 +4,7 @@
 
 namespace vordb::vnode {
 
-uint32_t announced_content(const PeerView& view) {
+uint32_t announcement_hash(const PeerView& view) {
   Fingerprint fingerprint;
   add_fields(view.replica, fingerprint);
   add_fields(view.pv, fingerprint);

@@ -26,7 +26,7 @@ struct PeerView {
   uint64_t pv = 0;               // placement version in that configuration
   bool fenced = false;
   bool complete = false;
-  uint32_t content = 0;  // announcement_hash()
+  uint32_t content_hash = 0;  // announcement_hash()
   bool operator==(const PeerView&) const = default;
 
   // The dots that need not be sent to the owner: those it has, and those it has sealed.
@@ -36,19 +36,19 @@ struct PeerView {
   }
   bool has_seen(const crdt::Dot& dot) const { return clock.contains(dot) || sealed.covers(dot); }
   VORDB_FIELDS(PeerView, replica, clock, sealed, hlc, stable, fence, contexts, epoch, pv, fenced,
-               complete, content)
+               complete, content_hash)
 };
 
 // One vnode's item in a shard's digest (heartbeat), which replaces an announcement when only the
 // timestamps have changed.
 struct IdleDigest {
-  uint32_t content = 0;  // announcement_hash() of the last announcement
+  uint32_t content_hash = 0;  // announcement_hash() of the last announcement
   Hlc hlc;
   Hlc stable;
   Hlc requested_stable_time;  // time that the owner needs all peers to announce; 0: none
 };
 
 // Hashes an announcement, excluding its timestamps and epoch. Never returns 0.
-uint32_t announced_content(const PeerView& view);
+uint32_t announcement_hash(const PeerView& view);
 
 }  // namespace vordb::vnode

@@ -5,18 +5,18 @@
 namespace vordb::vnode {
 
 const PeerView* Peers::find(NodeNumber node) const {
-  const auto at = views_.find(node);
-  return at == views_.end() ? nullptr : &at->second;
+  const auto it = views_.find(node);
+  return it == views_.end() ? nullptr : &it->second;
 }
 
-bool Peers::hear(const PeerView& view) {
+bool Peers::update(const PeerView& view) {
   PeerView& known = views_[view.replica.node];
   if (known.replica == view.replica && view.hlc < known.hlc) return false;
   known = view;
   return true;
 }
 
-void Peers::hear_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch) {
+void Peers::update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch) {
   PeerView& known = views_.at(node);
   known.hlc = std::max(known.hlc, hlc);
   known.stable = std::max(known.stable, stable);
@@ -27,27 +27,28 @@ void Peers::keep_only(const std::vector<NodeNumber>& nodes) {
   std::erase_if(views_, [&](const auto& view) { return !contains(nodes, view.first); });
 }
 
-const PeerView* Peers::counting(NodeNumber node, const PeerContext& at) const {
+const PeerView* Peers::find_current(NodeNumber node, const PeerContext& context) const {
   const PeerView* view = find(node);
-  const bool counts = view && view->fenced && view->pv == at.roles.pv &&
-                      !retired(view->replica, at.fence, at.configuration);
-  return counts ? view : nullptr;
+  const bool is_current = view && view->fenced && view->pv == context.roles.pv &&
+                          !is_retired(view->replica, context.fence, context.configuration);
+  return is_current ? view : nullptr;
 }
 
-bool Peers::all_have(const crdt::Dot& dot, const PeerContext& at) const {
-  return std::all_of(at.roles.receivers.begin(), at.roles.receivers.end(), [&](NodeNumber node) {
-    const PeerView* view = counting(node, at);
-    return view && view->has_seen(dot);
-  });
+bool Peers::all_have(const crdt::Dot& dot, const PeerContext& context) const {
+  return std::all_of(context.roles.receivers.begin(), context.roles.receivers.end(),
+                     [&](NodeNumber node) {
+                       const PeerView* view = find_current(node, context);
+                       return view && view->has_seen(dot);
+                     });
 }
 
 crdt::VersionVector Peers::acknowledged(const crdt::VersionVector& base,
                                         std::span<const NodeNumber> nodes,
-                                        const PeerContext& at) const {
+                                        const PeerContext& context) const {
   crdt::VersionVector common;
   for (auto [replica, counter] : base.components()) {
     for (const NodeNumber node : nodes) {
-      const PeerView* view = counting(node, at);
+      const PeerView* view = find_current(node, context);
       if (!view) return {};
       counter = std::min(counter, view->seen_base(replica));
     }
@@ -56,13 +57,14 @@ crdt::VersionVector Peers::acknowledged(const crdt::VersionVector& base,
   return common;
 }
 
-std::optional<std::vector<const PeerView*>> Peers::agreeing(const PeerContext& at) const {
+std::optional<std::vector<const PeerView*>> Peers::agreeing_views(
+    const PeerContext& context) const {
   std::vector<const PeerView*> views;
-  for (const NodeNumber node : at.roles.others) {
-    const PeerView* view = counting(node, at);
+  for (const NodeNumber node : context.roles.others) {
+    const PeerView* view = find_current(node, context);
     // A peer that has not seen the latest removal may still wait for the removed owner.
-    if (!view || view->epoch < at.configuration.removed_epoch ||
-        !at.fence.alike(view->fence, at.configuration)) {
+    if (!view || view->epoch < context.configuration.removed_epoch ||
+        !context.fence.agrees_with(view->fence, context.configuration)) {
       return std::nullopt;
     }
     views.push_back(view);

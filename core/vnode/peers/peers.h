@@ -33,22 +33,23 @@ class Peers {
   const PeerView* find(NodeNumber node) const;
   // Stores an announcement. Returns false and ignores it if it was reordered, that is, if the same
   // replica has already announced a higher timestamp.
-  bool hear(const PeerView& view);
+  bool update(const PeerView& view);
   // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
-  void hear_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch);
+  void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch);
   void keep_only(const std::vector<NodeNumber>& nodes);
 
   // Returns the node's announcement if it is current, otherwise null.
-  const PeerView* counting(NodeNumber node, const PeerContext& at) const;
+  const PeerView* find_current(NodeNumber node, const PeerContext& context) const;
   // Whether every node in Roles::receivers has announced the dot.
-  bool all_have(const crdt::Dot& dot, const PeerContext& at) const;
+  bool all_have(const crdt::Dot& dot, const PeerContext& context) const;
   // Returns the part of `base` that all `nodes` have announced without gaps (D15).
   crdt::VersionVector acknowledged(const crdt::VersionVector& base,
-                                   std::span<const NodeNumber> nodes, const PeerContext& at) const;
+                                   std::span<const NodeNumber> nodes,
+                                   const PeerContext& context) const;
   // Returns the announcements of all peers if all are current and agree with this vnode on the
   // fence and on member removals; otherwise nullopt. Sealing and advancing the stable time require
   // this agreement (D9, D10).
-  std::optional<std::vector<const PeerView*>> agreeing(const PeerContext& at) const;
+  std::optional<std::vector<const PeerView*>> agreeing_views(const PeerContext& context) const;
 
   bool operator==(const Peers&) const = default;
 

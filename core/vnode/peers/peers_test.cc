@@ -25,8 +25,8 @@ namespace {
 constexpr uint64_t kPv = 20;
 
 // Node 1 and two other owners, all with the same fence.
-struct Case {
-  Case() {
+struct Fixture {
+  Fixture() {
     for (const NodeNumber node : {1, 2, 3}) {
       Member member;
       member.node = node;
@@ -47,11 +47,11 @@ struct Case {
     view.hlc = Hlc{100};
     return view;
   }
-  void hear_both() {
-    peers.hear(view(2));
-    peers.hear(view(3));
+  void announce_both() {
+    peers.update(view(2));
+    peers.update(view(3));
   }
-  PeerContext at() const { return {roles, fence, configuration}; }
+  PeerContext context() const { return {roles, fence, configuration}; }
 
   Configuration configuration;
   Fence fence;
@@ -62,17 +62,17 @@ struct Case {
 }  // namespace
 
 TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
-  Case c;
+  Fixture c;
   PeerView newer = c.view(2);
   newer.hlc = Hlc{200};
-  CHECK(c.peers.hear(newer));
-  CHECK(!c.peers.hear(c.view(2)));
+  CHECK(c.peers.update(newer));
+  CHECK(!c.peers.update(c.view(2)));
   CHECK(c.peers.find(2)->hlc == Hlc{200});
-  PeerView next_life = c.view(2);
-  next_life.replica.life = 2;
-  CHECK(c.peers.hear(next_life));
+  PeerView next_generation = c.view(2);
+  next_generation.replica.generation = 2;
+  CHECK(c.peers.update(next_generation));
   CHECK(c.peers.find(2)->hlc == Hlc{100});
-  c.peers.hear_times(2, Hlc{150}, Hlc{50}, 7);
+  c.peers.update_times(2, Hlc{150}, Hlc{50}, 7);
   CHECK(c.peers.find(2)->hlc == Hlc{150});
   CHECK(c.peers.find(2)->stable == Hlc{50});
   c.peers.keep_only({3});
@@ -81,10 +81,10 @@ TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
 
 TEST_CASE(
     "peers: an announcement is current only for the current generation and placement version") {
-  Case c;
-  CHECK(c.peers.counting(2, c.at()) == nullptr);
-  c.hear_both();
-  CHECK(c.peers.counting(2, c.at()) != nullptr);
+  Fixture c;
+  CHECK(c.peers.find_current(2, c.context()) == nullptr);
+  c.announce_both();
+  CHECK(c.peers.find_current(2, c.context()) != nullptr);
   SUBCASE("retired generation") { c.fence.raise({2, 16, 2}); }
   SUBCASE("removed member") { c.configuration.members.erase(c.configuration.members.begin() + 1); }
   SUBCASE("different placement version") { c.roles.pv = kPv + 1; }
@@ -92,52 +92,52 @@ TEST_CASE(
     PeerView unfenced = c.view(2);
     unfenced.fenced = false;
     unfenced.hlc = Hlc{200};
-    c.peers.hear(unfenced);
+    c.peers.update(unfenced);
   }
-  CHECK(c.peers.counting(2, c.at()) == nullptr);
-  CHECK(!c.peers.agreeing(c.at()));
+  CHECK(c.peers.find_current(2, c.context()) == nullptr);
+  CHECK(!c.peers.agreeing_views(c.context()));
 }
 
 TEST_CASE("peers: all_have() requires an announcement from each receiver's current generation") {
-  Case c;
+  Fixture c;
   const Dot dot{{1, 16, 1}, 4};
   PeerView view = c.view(2);
   view.clock.add(dot);
-  c.peers.hear(view);
-  c.peers.hear(c.view(3));
-  CHECK(!c.peers.all_have(dot, c.at()));
+  c.peers.update(view);
+  c.peers.update(c.view(3));
+  CHECK(!c.peers.all_have(dot, c.context()));
   view = c.view(3);
   view.clock.add(dot);
-  c.peers.hear(view);
-  CHECK(c.peers.all_have(dot, c.at()));
+  c.peers.update(view);
+  CHECK(c.peers.all_have(dot, c.context()));
   // A sealed dot counts too, although the owner has no data for it.
   view.clock = {};
   view.sealed.raise(dot);
   view.hlc = Hlc{200};
-  c.peers.hear(view);
-  CHECK(c.peers.all_have(dot, c.at()));
+  c.peers.update(view);
+  CHECK(c.peers.all_have(dot, c.context()));
   // The generation that had the dot is retired, and its disk may be lost.
   c.fence.raise({3, 17, 1});
-  CHECK(!c.peers.all_have(dot, c.at()));
+  CHECK(!c.peers.all_have(dot, c.context()));
 }
 
 TEST_CASE("peers: agreement requires the same fence and the same member removals") {
-  Case c;
-  c.hear_both();
-  REQUIRE(c.peers.agreeing(c.at()));
-  CHECK(c.peers.agreeing(c.at())->size() == 2);
+  Fixture c;
+  c.announce_both();
+  REQUIRE(c.peers.agreeing_views(c.context()));
+  CHECK(c.peers.agreeing_views(c.context())->size() == 2);
   SUBCASE("a peer has a later generation in its fence") {
     PeerView view = c.view(3);
     view.fence.raise({2, 16, 1});
     view.fence.raise({1, 16, 9});
-    c.peers.hear(view);
+    c.peers.update(view);
   }
   SUBCASE("an announcement predates a removal") { c.configuration.removed_epoch = 30; }
-  CHECK(!c.peers.agreeing(c.at()));
+  CHECK(!c.peers.agreeing_views(c.context()));
 }
 
 TEST_CASE("stable time: advances to the lowest announced time once all announced dots are merged") {
-  Case c;
+  Fixture c;
   PeerView two = c.view(2);
   two.hlc = Hlc{80};
   two.stable = Hlc{40};
@@ -161,7 +161,7 @@ TEST_CASE("stable time: advances to the lowest announced time once all announced
 }
 
 TEST_CASE("stable time: an owner's own pending mutation holds it back") {
-  Case c;
+  Fixture c;
   const PeerView two = c.view(2);
   StableTime time;
   time.advance(Hlc{60}, VnodeClock{}, {&two});

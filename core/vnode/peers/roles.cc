@@ -12,11 +12,11 @@ Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNu
   const auto owners = configuration.owners(placement);
   const auto next = configuration.next_owners(placement);
   roles.owners.assign(owners.begin(), owners.end());
-  roles.next.assign(next.begin(), next.end());
-  roles.answers_tokens = configuration.answerer(placement) == self;
-  roles.answering_since = partition.answering_since;
+  roles.next_owners.assign(next.begin(), next.end());
+  roles.is_idempotency_owner = configuration.idempotency_owner(placement) == self;
+  roles.idempotency_owner_since = partition.idempotency_owner_since;
   roles.owner = contains(roles.owners, self);
-  roles.next_owner = contains(roles.next, self);
+  roles.pending_owner = contains(roles.next_owners, self);
   roles.draining = !roles.serves() && contains(partition.draining, self);
   const auto add = [&](const std::vector<NodeNumber>& nodes, std::vector<NodeNumber>& to) {
     for (const NodeNumber node : nodes) {
@@ -24,7 +24,7 @@ Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNu
     }
   };
   add(roles.owners, roles.receivers);
-  add(roles.next, roles.receivers);
+  add(roles.next_owners, roles.receivers);
   roles.others = roles.receivers;
   add(partition.draining, roles.others);
   return roles;

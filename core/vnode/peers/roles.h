@@ -18,22 +18,22 @@ struct Roles {
   // The owners before and after the move. Removed members stay in both sets, so that quorums do not
   // shrink, but never count toward a quorum.
   std::vector<NodeNumber> owners;
-  std::vector<NodeNumber> next;
+  std::vector<NodeNumber> next_owners;
   // The other nodes that must store all data. They receive deltas and gossip.
   std::vector<NodeNumber> receivers;
   // The receivers plus the draining nodes: all other nodes that may have data that this vnode
   // lacks. Stable time and seals wait for them.
   std::vector<NodeNumber> others;
-  bool answers_tokens = false;   // this node deduplicates requests by idempotency key (D17)
-  uint64_t answering_since = 0;  // epoch at which that role last changed hands
-  bool owner = false;            // this node is in `owners`
-  bool next_owner = false;       // this node is in `next_owners`
-  bool draining = false;         // this node is a former owner that is handing off its data
+  bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
+  uint64_t idempotency_owner_since = 0;  // epoch at which that role last changed hands
+  bool owner = false;                    // this node is in `owners`
+  bool pending_owner = false;            // this node is in `next_owners`
+  bool draining = false;                 // this node is a former owner that is handing off its data
 
-  bool serves() const { return owner || next_owner; }
+  bool serves() const { return owner || pending_owner; }
   bool operator==(const Roles&) const = default;
-  VORDB_FIELDS(Roles, epoch, pv, move, owners, next, receivers, others, answers_tokens,
-               answering_since, owner, next_owner, draining)
+  VORDB_FIELDS(Roles, epoch, pv, move, owners, next_owners, receivers, others, is_idempotency_owner,
+               idempotency_owner_since, owner, pending_owner, draining)
 };
 
 Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNumber self);

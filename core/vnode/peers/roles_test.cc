@@ -40,7 +40,7 @@ TEST_CASE("roles: both owner sets are receivers, and draining nodes are only pee
   CHECK(roles.pv == 29);
   CHECK(roles.move == 28);
   CHECK(roles.owner);
-  CHECK(roles.next_owner);
+  CHECK(roles.pending_owner);
   CHECK(roles.receivers == Nodes{1, 3, 4});
   CHECK(roles.others == Nodes{1, 3, 4, 5});
 }
@@ -53,9 +53,9 @@ TEST_CASE("roles: a pending owner serves, and draining and unrelated nodes do no
   CHECK(draining.draining);
   CHECK_FALSE(draining.serves());
   CHECK(draining.receivers == Nodes{1, 2, 3, 4});
-  const Roles stranger = roles_of(configuration, kPlacement, 6);
-  CHECK_FALSE(stranger.draining);
-  CHECK_FALSE(stranger.serves());
+  const Roles unrelated = roles_of(configuration, kPlacement, 6);
+  CHECK_FALSE(unrelated.draining);
+  CHECK_FALSE(unrelated.serves());
 }
 
 TEST_CASE("roles: a removed member stays in the owner sets but is not a receiver") {
@@ -69,9 +69,9 @@ TEST_CASE("roles: a removed member stays in the owner sets but is not a receiver
 TEST_CASE("roles: a smaller placement has the first owners only") {
   const Roles roles = roles_of(moving(), PlacementId{1, 0}, 2);
   CHECK(roles.owners == Nodes{1});
-  CHECK(roles.next == Nodes{2});
+  CHECK(roles.next_owners == Nodes{2});
   CHECK_FALSE(roles.owner);
-  CHECK(roles.next_owner);
+  CHECK(roles.pending_owner);
 }
 
 }  // namespace roles_test

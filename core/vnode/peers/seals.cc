@@ -9,32 +9,32 @@ using crdt::VnodeClock;
 
 namespace {
 
-ReplicaId first_not_closed(const ReplicaId& latest, const Configuration& configuration) {
-  const bool gone = !configuration.is_member(latest.node);
-  return gone ? ReplicaId{latest.node, UINT64_MAX, UINT64_MAX} : latest;
+ReplicaId first_unsealed(const ReplicaId& latest, const Configuration& configuration) {
+  const bool removed = !configuration.is_member(latest.node);
+  return removed ? ReplicaId{latest.node, UINT64_MAX, UINT64_MAX} : latest;
 }
 
 }  // namespace
 
-bool Seals::closed(const Fence& fence, const Configuration& configuration) const {
+bool Seals::all_sealed(const Fence& fence, const Configuration& configuration) const {
   return std::all_of(fence.rows().begin(), fence.rows().end(), [&](const auto& row) {
-    const auto at = below_.find(row.first);
-    return at != below_.end() && at->second == first_not_closed(row.second, configuration);
+    const auto it = sealed_below_.find(row.first);
+    return it != sealed_below_.end() && it->second == first_unsealed(row.second, configuration);
   });
 }
 
-void Seals::close(const Fence& fence, const Configuration& configuration) {
+void Seals::mark_all_sealed(const Fence& fence, const Configuration& configuration) {
   for (const auto& [node, latest] : fence.rows()) {
-    set_below(first_not_closed(latest, configuration));
+    set_sealed_below(first_unsealed(latest, configuration));
   }
 }
 
-VnodeClock Seals::known(const VnodeClock& clock) const {
-  if (before_.empty()) return clock;
+VnodeClock Seals::without_voids(const VnodeClock& clock) const {
+  if (pre_seal_clocks_.empty()) return clock;
   VnodeClock known;
   for (const VnodeClock::Replica& replica : clock.replicas()) {
-    const auto at = before_.find(replica.id);
-    known.join(at == before_.end() ? replica : at->second);
+    const auto it = pre_seal_clocks_.find(replica.id);
+    known.join(it == pre_seal_clocks_.end() ? replica : it->second);
   }
   return known;
 }

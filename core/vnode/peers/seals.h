@@ -14,30 +14,34 @@ namespace vordb::vnode {
 
 class Seals {
  public:
-  bool contains(const crdt::ReplicaId& id) const { return before_.contains(id); }
+  bool contains(const crdt::ReplicaId& id) const { return pre_seal_clocks_.contains(id); }
   // Records a seal. `known` is the replica's part of the clock before sealing. No further dots of a
   // sealed replica can arrive, so a second call for the same replica has no effect.
-  void add(const crdt::VnodeClock::Replica& known) { before_.try_emplace(known.id, known); }
+  void add(const crdt::VnodeClock::Replica& known) {
+    pre_seal_clocks_.try_emplace(known.id, known);
+  }
   // Whether all retired replicas are sealed: every generation before a node's latest, and all
   // generations of non-members.
-  bool closed(const Fence& fence, const Configuration& configuration) const;
-  void close(const Fence& fence, const Configuration& configuration);
+  bool all_sealed(const Fence& fence, const Configuration& configuration) const;
+  void mark_all_sealed(const Fence& fence, const Configuration& configuration);
 
   // Returns `clock` without its void dots: the dots that peers may request and wait for.
-  crdt::VnodeClock known(const crdt::VnodeClock& clock) const;
+  crdt::VnodeClock without_voids(const crdt::VnodeClock& clock) const;
 
   // For each sealed replica, its part of the clock before sealing.
-  const std::map<crdt::ReplicaId, crdt::VnodeClock::Replica>& before() const { return before_; }
+  const std::map<crdt::ReplicaId, crdt::VnodeClock::Replica>& pre_seal_clocks() const {
+    return pre_seal_clocks_;
+  }
   // For each node, the replica id below which all its generations are sealed.
-  const std::map<NodeNumber, crdt::ReplicaId>& below() const { return below_; }
-  void set_below(const crdt::ReplicaId& life) { below_[life.node] = life; }
+  const std::map<NodeNumber, crdt::ReplicaId>& sealed_below() const { return sealed_below_; }
+  void set_sealed_below(const crdt::ReplicaId& id) { sealed_below_[id.node] = id; }
 
   bool operator==(const Seals&) const = default;
 
  private:
-  std::map<crdt::ReplicaId, crdt::VnodeClock::Replica> before_;
-  std::map<NodeNumber, crdt::ReplicaId> below_;
-  VORDB_FIELDS(Seals, before_, below_)
+  std::map<crdt::ReplicaId, crdt::VnodeClock::Replica> pre_seal_clocks_;
+  std::map<NodeNumber, crdt::ReplicaId> sealed_below_;
+  VORDB_FIELDS(Seals, pre_seal_clocks_, sealed_below_)
 };
 
 }  // namespace vordb::vnode

@@ -8,17 +8,17 @@ namespace vordb::vnode {
 
 void StableTime::advance(Hlc own, const crdt::VnodeClock& durable,
                          const std::vector<const PeerView*>& views) {
-  Hlc others = Hlc{Hlc::kWordMax};
-  Hlc everywhere = own;
+  Hlc lowest_peer_hlc = Hlc{Hlc::kWordMax};
+  Hlc lowest_stable = own;
   for (const PeerView* view : views) {
     if (!durable.covers(view->clock)) return;
-    others = std::min(others, view->hlc);
-    everywhere = std::min(everywhere, view->stable);
+    lowest_peer_hlc = std::min(lowest_peer_hlc, view->hlc);
+    lowest_stable = std::min(lowest_stable, view->stable);
   }
-  held_back = own < others;
-  const Hlc here = std::min(own, others);
-  stable = std::max(stable, here);
-  global = std::max(global, std::min(everywhere, stable));
+  limited_locally = own < lowest_peer_hlc;
+  const Hlc local = std::min(own, lowest_peer_hlc);
+  stable = std::max(stable, local);
+  global = std::max(global, std::min(lowest_stable, stable));
   VORDB_ASSERT(global <= stable, "the global stable time must not exceed the local one");
 }
 

@@ -16,7 +16,7 @@ struct StableTime {
   Hlc stable;  // T: this vnode has merged all mutations of all owners up to this time
   Hlc global;  // G: every owner has done so
   // Whether a local commit may advance `stable` without a further announcement.
-  bool held_back = true;
+  bool limited_locally = true;
 
   // Advances T and G. All mutations of this vnode up to the time `own`, including future ones, must
   // be in its `durable` clock. `views` are the announcements of all peers, which must agree on the
@@ -24,13 +24,13 @@ struct StableTime {
   void advance(Hlc own, const crdt::VnodeClock& durable, const std::vector<const PeerView*>& views);
 
   // Records that garbage collection or a scrub is blocked until `global` reaches `time`.
-  void await(Hlc time) { requested = std::max(requested, time); }
+  void request(Hlc time) { requested = std::max(requested, time); }
   // The requested time if `global` has not reached it yet, otherwise 0.
-  Hlc awaiting() const { return global < requested ? requested : Hlc{}; }
+  Hlc pending_request() const { return global < requested ? requested : Hlc{}; }
   Hlc requested;
 
   bool operator==(const StableTime&) const = default;
-  VORDB_FIELDS(StableTime, stable, global, held_back, requested)
+  VORDB_FIELDS(StableTime, stable, global, limited_locally, requested)
 };
 
 }  // namespace vordb::vnode

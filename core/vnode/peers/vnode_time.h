@@ -32,21 +32,21 @@ class VnodeTime {
   // Returns the highest timestamp that may be announced. `pending` is the lowest timestamp of a
   // mutation that is not durable yet, or all ones if there is none. `hlc_upper_bound` is the
   // durable bound above which the clock would resume after a restart.
-  Hlc tellable(Hlc pending, Hlc hlc_upper_bound, const Instant& now) const {
+  Hlc announceable(Hlc pending, Hlc hlc_upper_bound, const Instant& now) const {
     return std::min({clock_.at(now), hlc_upper_bound, Hlc{pending.word - 1}});
   }
   // Returns announceable() and records it as announced.
   Hlc announce(Hlc pending, Hlc hlc_upper_bound, const Instant& now) {
-    const Hlc told = tellable(pending, hlc_upper_bound, now);
-    VORDB_ASSERT(told <= hlc_upper_bound,
+    const Hlc hlc = announceable(pending, hlc_upper_bound, now);
+    VORDB_ASSERT(hlc <= hlc_upper_bound,
                  "an announced timestamp must not exceed the durable upper bound");
-    promise(told, now);
-    return told;
+    record_announced(hlc, now);
+    return hlc;
   }
   // Ensures that every later tick() is above `hlc`.
-  void promise(Hlc told, const Instant& now) {
-    announced_ = std::max(announced_, told);
-    clock_.observe(told, now);
+  void record_announced(Hlc hlc, const Instant& now) {
+    announced_ = std::max(announced_, hlc);
+    clock_.observe(hlc, now);
   }
   Hlc announced() const { return announced_; }
 

@@ -26,8 +26,8 @@ TEST_CASE("vnode time: the announced time is limited by pending mutations and th
 TEST_CASE(
     "D2: a mutation's timestamp exceeds the announced time even if the wall clock steps back") {
   VnodeTime time;
-  const Hlc told = time.announce(kNone, kNone, at_ms(5000));
-  CHECK(time.tick({10, 5'000'000}) > told);
+  const Hlc announced = time.announce(kNone, kNone, at_ms(5000));
+  CHECK(time.tick({10, 5'000'000}) > announced);
 }
 
 TEST_CASE("vnode time: a mutation's timestamp exceeds all observed timestamps") {

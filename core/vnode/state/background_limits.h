@@ -28,16 +28,16 @@ class SlotLeases {
     return true;
   }
   void release(PlacementId id) {
-    if (expiry_us_.erase(id) > 0 && std::exchange(contended_, false)) wakes_ = true;
+    if (expiry_us_.erase(id) > 0 && std::exchange(contended_, false)) wakeup_pending_ = true;
   }
   // Returns true once after the release of a slot for which another vnode may be waiting.
-  bool take_wakeup() { return std::exchange(wakes_, false); }
+  bool take_wakeup() { return std::exchange(wakeup_pending_, false); }
 
  private:
   std::map<PlacementId, uint64_t> expiry_us_;
   bool contended_ = false;
-  bool wakes_ = false;
-  VORDB_FIELDS(SlotLeases, expiry_us_, contended_, wakes_)
+  bool wakeup_pending_ = false;
+  VORDB_FIELDS(SlotLeases, expiry_us_, contended_, wakeup_pending_)
 };
 
 // Rate-limits transfers whose size is known only afterwards. Allows a burst of one tick.

@@ -5,7 +5,7 @@
 namespace vordb::vnode {
 
 BodyLimits BodyLimits::of(const VnodeKnobs& knobs) {
-  return {knobs.body_bytes_max, knobs.body_dots_max, knobs.body_asked_max,
+  return {knobs.body_bytes_max, knobs.body_dots_max, knobs.body_requested_max,
           uint32_t(knobs.entry_dots_max)};
 }
 

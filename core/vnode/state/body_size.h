@@ -19,9 +19,9 @@ struct BodyLimits {
 
   size_t bytes_max = SIZE_MAX;
   size_t dots_max = SIZE_MAX;
-  size_t asked_max = SIZE_MAX;           // requested dots
+  size_t requested_max = SIZE_MAX;       // requested dots
   uint32_t entry_dots_max = UINT32_MAX;  // per entry and replica, in addition to the newest
-  VORDB_FIELDS(BodyLimits, bytes_max, dots_max, asked_max, entry_dots_max)
+  VORDB_FIELDS(BodyLimits, bytes_max, dots_max, requested_max, entry_dots_max)
 };
 
 struct BodySize {
@@ -29,7 +29,7 @@ struct BodySize {
   size_t dots = 0;
 
   // Accounts for one more key. Returns true if the body is now full.
-  bool fills(size_t key_bytes, size_t key_dots, const BodyLimits& limits) {
+  bool add_and_check_full(size_t key_bytes, size_t key_dots, const BodyLimits& limits) {
     bytes += key_bytes;
     dots += key_dots;
     return bytes >= limits.bytes_max || dots >= limits.dots_max;

@@ -36,25 +36,25 @@ std::optional<Dot> dot_of(const Record& row) {
 
 CausalDelta CausalDelta::of_dots(const Bounds& bounds, std::vector<Dot> dots) {
   CausalDelta causal_delta(bounds);
-  causal_delta.wanted_ = std::move(dots);
-  std::reverse(causal_delta.wanted_.begin(), causal_delta.wanted_.end());
+  causal_delta.remaining_ = std::move(dots);
+  std::reverse(causal_delta.remaining_.begin(), causal_delta.remaining_.end());
   return causal_delta;
 }
 
 CausalDelta CausalDelta::of_entries(const Bounds& bounds, BucketId bucket, std::string key,
                                     const std::vector<std::string>& subkeys) {
   CausalDelta causal_delta(bounds);
-  Work& work = causal_delta.works_.emplace_back();
-  work.key.bucket = bucket;
-  work.key.key = std::move(key);
-  for (const std::string& subkey : subkeys) add_subkey(work, subkey);
+  PendingKey& pending = causal_delta.pending_.emplace_back();
+  pending.key.bucket = bucket;
+  pending.key.key = std::move(key);
+  for (const std::string& subkey : subkeys) add_subkey(pending, subkey);
   return causal_delta;
 }
 
-ReadRequest CausalDelta::point(Family data, Table table, std::string_view name) const {
+ReadRequest CausalDelta::point_read(Family data, Table table, std::string_view name) const {
   ReadRequest request;
   request.family = data;
-  request.snapshot = bounds_.view;
+  request.snapshot = bounds_.disk_snapshot;
   request.begin = record_key(bounds_.id, table, name);
   return request;
 }
@@ -62,163 +62,171 @@ ReadRequest CausalDelta::point(Family data, Table table, std::string_view name) 
 // The log records of all requested dots are read first, so that each key is collected only once.
 std::optional<ReadRequest> CausalDelta::next_read(Family data) {
   if (!clock_) {
-    reading_ = Reading::kBase;
+    step_ = Step::kBase;
     ReadRequest request = read_stored(bounds_.id);
-    request.snapshot = bounds_.view;
+    request.snapshot = bounds_.disk_snapshot;
     return request;
   }
-  if (!wanted_.empty()) return read_requested(data);
-  while (next_work_ < works_.size()) {
-    Work& work = works_[next_work_];
-    if (work.bytes > bounds_.key_bytes_max) {
-      if (!unlogged_ && !work.key.dots.empty()) unlogged_ = work.key.dots.front().dot;
-    } else if (std::optional<ReadRequest> request = read_of_work(data)) {
+  if (!remaining_.empty()) return read_requested(data);
+  while (next_pending_ < pending_.size()) {
+    PendingKey& pending = pending_[next_pending_];
+    if (pending.bytes > bounds_.key_bytes_max) {
+      if (!unlogged_ && !pending.key.dots.empty()) unlogged_ = pending.key.dots.front().dot;
+    } else if (std::optional<ReadRequest> request = read_for_pending_key(data)) {
       return request;
     } else {
-      for (const LoggedDot& logged : work.key.dots) settled_.insert(logged.dot);
+      for (const LoggedDot& logged : pending.key.dots) included_.insert(logged.dot);
       // Keys that do not fit are dropped. The peer's next announcement shows that it still lacks
       // them.
-      if (size_.fills(work.bytes, work.key.dots.size(), bounds_.body)) next_work_ = works_.size();
-      done_.push_back(std::move(work.key));
+      if (size_.add_and_check_full(pending.bytes, pending.key.dots.size(), bounds_.body))
+        next_pending_ = pending_.size();
+      done_.push_back(std::move(pending.key));
     }
-    ++next_work_;
+    ++next_pending_;
   }
   return std::nullopt;
 }
 
 // Consecutive dots are read as one range.
 ReadRequest CausalDelta::read_requested(Family data) {
-  reading_ = Reading::kRequested;
-  const Dot first = wanted_.back();
+  step_ = Step::kRequested;
+  const Dot first = remaining_.back();
   const auto next = [&] { return Dot{first.replica, first.counter + run_}; };
   run_ = 1;
-  while (run_ < wanted_.size() && wanted_[wanted_.size() - 1 - run_] == next()) ++run_;
-  ReadRequest request = point(data, Table::kDots, dot_name(first));
+  while (run_ < remaining_.size() && remaining_[remaining_.size() - 1 - run_] == next()) ++run_;
+  ReadRequest request = point_read(data, Table::kDots, dot_name(first));
   if (run_ == 1) return request;
   request.end = record_key(bounds_.id, Table::kDots, dot_name(next()));
-  request.limit_records = uint32_t(std::min(run_, bounds_.body.asked_max - requested_.dots));
+  request.limit_records =
+      uint32_t(std::min(run_, bounds_.body.requested_max - requested_size_.dots));
   request.limit_bytes = bounds_.body.bytes_max;
   return request;
 }
 
 // Follows entries to dots and dots to entries until the closure is complete, then reads the entries
 // in order.
-std::optional<ReadRequest> CausalDelta::read_of_work(Family data) {
-  Work& work = works_[next_work_];
-  while (work.searches.empty() && !work.untouched.empty()) plan_searches(work);
-  if (!work.searches.empty()) {
-    reading_ = Reading::kTouches;
-    const TouchSearch& search = work.searches.back();
-    const std::string prefix = touched_prefix(work.key.bucket, work.key.key, search.subkey);
+std::optional<ReadRequest> CausalDelta::read_for_pending_key(Family data) {
+  PendingKey& pending = pending_[next_pending_];
+  while (pending.searches.empty() && !pending.unsearched.empty()) plan_searches(pending);
+  if (!pending.searches.empty()) {
+    step_ = Step::kTouches;
+    const TouchSearch& search = pending.searches.back();
+    const std::string prefix = touched_prefix(pending.key.bucket, pending.key.key, search.subkey);
     ReadRequest request =
-        point(data, Table::kTouched, prefix + dot_name({search.replica, search.from}));
+        point_read(data, Table::kTouched, prefix + dot_name({search.replica, search.from}));
     request.end = record_key(bounds_.id, Table::kTouched,
                              prefix + dot_name({search.replica, search.last + 1}));
     request.limit_records = bounds_.body.entry_dots_max;
     return request;
   }
-  if (work.omits_dots && !work.purges_read) {
-    reading_ = Reading::kPurges;
-    ReadRequest request = point(data, Table::kPurges, key_begin(work.key.bucket, work.key.key));
-    request.end = record_key(bounds_.id, Table::kPurges, key_end(work.key.bucket, work.key.key));
+  if (pending.omits_dots && !pending.purges_read) {
+    step_ = Step::kPurges;
+    ReadRequest request =
+        point_read(data, Table::kPurges, key_begin(pending.key.bucket, pending.key.key));
+    request.end =
+        record_key(bounds_.id, Table::kPurges, key_end(pending.key.bucket, pending.key.key));
     request.limit_records = UINT32_MAX;
     return request;
   }
-  if (!work.unread.empty()) {
-    reading_ = Reading::kRecord;
-    dot_ = work.unread.back();
-    work.unread.pop_back();
-    return point(data, Table::kDots, dot_name(dot_));
+  if (!pending.unread.empty()) {
+    step_ = Step::kRecord;
+    dot_ = pending.unread.back();
+    pending.unread.pop_back();
+    return point_read(data, Table::kDots, dot_name(dot_));
   }
-  const std::vector<KeyEntry>& entries = work.key.entries;
-  const auto next =
-      entries.empty() ? work.subkeys.begin() : work.subkeys.upper_bound(entries.back().subkey);
-  if (next == work.subkeys.end()) return std::nullopt;
-  reading_ = Reading::kEntry;
+  const std::vector<KeyEntry>& entries = pending.key.entries;
+  const auto next = entries.empty() ? pending.subkeys.begin()
+                                    : pending.subkeys.upper_bound(entries.back().subkey);
+  if (next == pending.subkeys.end()) return std::nullopt;
+  step_ = Step::kEntry;
   subkey_ = *next;
-  return point(data, Table::kEntries, entry_name(work.key.bucket, work.key.key, subkey_));
+  return point_read(data, Table::kEntries,
+                    entry_name(pending.key.bucket, pending.key.key, subkey_));
 }
 
-void CausalDelta::plan_searches(Work& work) const {
+void CausalDelta::plan_searches(PendingKey& pending) const {
   for (const crdt::VnodeClock::Replica& replica : clock_->replicas()) {
     if (bounds_.known.covers(replica)) continue;
-    work.searches.push_back({work.untouched.back(), replica.id,
-                             bounds_.known.base_of(replica.id) + 1,
-                             clock_->highest_of(replica.id)});
+    pending.searches.push_back({pending.unsearched.back(), replica.id,
+                                bounds_.known.base_of(replica.id) + 1,
+                                clock_->highest_of(replica.id)});
   }
-  work.untouched.pop_back();
+  pending.unsearched.pop_back();
 }
 
 // A register's dots are looked up only after its entry has been read.
-void CausalDelta::add_subkey(Work& work, const std::string& subkey) {
-  if (work.subkeys.insert(subkey).second && subkey != crdt::kRegisterSubkey)
-    work.untouched.push_back(subkey);
+void CausalDelta::add_subkey(PendingKey& pending, const std::string& subkey) {
+  if (pending.subkeys.insert(subkey).second && subkey != crdt::kRegisterSubkey)
+    pending.unsearched.push_back(subkey);
 }
 
 void CausalDelta::add_found(const Dot& dot) {
-  Work& work = works_[next_work_];
-  if (!bounds_.known.contains(dot) && work.found.insert(dot).second) work.unread.push_back(dot);
+  PendingKey& pending = pending_[next_pending_];
+  if (!bounds_.known.contains(dot) && pending.found.insert(dot).second)
+    pending.unread.push_back(dot);
 }
 
-absl::Status CausalDelta::take(const ReadResult& result, const Configuration& configuration) {
+absl::Status CausalDelta::consume(const ReadResult& result, const Configuration& configuration) {
   if (!result.status.ok()) return result.status;
-  switch (reading_) {
-    case Reading::kBase:
-      return take_base(result);
-    case Reading::kRequested:
-      return take_requested(result, configuration);
-    case Reading::kTouches:
-      take_touches(result);
+  switch (step_) {
+    case Step::kBase:
+      return consume_base(result);
+    case Step::kRequested:
+      return consume_requested(result, configuration);
+    case Step::kTouches:
+      consume_touches(result);
       break;
-    case Reading::kPurges:
-      works_[next_work_].purges_read = true;
+    case Step::kPurges:
+      pending_[next_pending_].purges_read = true;
       for (const Record& row : result.records) {
         if (const std::optional<Dot> dot = dot_of(row)) add_found(*dot);
       }
       break;
-    case Reading::kRecord:
+    case Step::kRecord:
       // A dot that was not requested may already be trimmed from the log, if every owner has it.
-      if (!result.records.empty()) return take_record(dot_, result.records[0], configuration);
+      if (!result.records.empty()) return consume_record(dot_, result.records[0], configuration);
       break;
-    case Reading::kEntry:
-      return take_entry(result);
+    case Step::kEntry:
+      return consume_entry(result);
   }
   return absl::OkStatus();
 }
 
-absl::Status CausalDelta::take_base(const ReadResult& result) {
+absl::Status CausalDelta::consume_base(const ReadResult& result) {
   StoredVnode stored;
   const absl::Status decoded = decode_stored(bounds_.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
-  if (!stored.any) return absl::NotFoundError("vnode has no state record yet");
+  if (!stored.exists) return absl::NotFoundError("vnode has no state record yet");
   clock_ = std::move(stored.clock);
   return absl::OkStatus();
 }
 
-absl::Status CausalDelta::take_requested(const ReadResult& result,
-                                         const Configuration& configuration) {
+absl::Status CausalDelta::consume_requested(const ReadResult& result,
+                                            const Configuration& configuration) {
   auto row = result.records.begin();
   for (; run_ > 0 && (row != result.records.end() || !result.more); --run_) {
-    const Dot dot = wanted_.back();
-    wanted_.pop_back();
+    const Dot dot = remaining_.back();
+    remaining_.pop_back();
     if (row == result.records.end() || dot_of(*row) != dot) {
       if (!unlogged_) unlogged_ = dot;
       continue;
     }
-    requested_.bytes += row->value.size();
-    ++requested_.dots;
-    if (absl::Status taken = take_record(dot, *row++, configuration); !taken.ok()) return taken;
+    requested_size_.bytes += row->value.size();
+    ++requested_size_.dots;
+    if (absl::Status status = consume_record(dot, *row++, configuration); !status.ok())
+      return status;
   }
-  if (requested_.dots >= bounds_.body.asked_max || requested_.bytes >= bounds_.body.bytes_max)
-    wanted_.clear();
+  if (requested_size_.dots >= bounds_.body.requested_max ||
+      requested_size_.bytes >= bounds_.body.bytes_max)
+    remaining_.clear();
   return absl::OkStatus();
 }
 
 // The disk only iterates forward, so the newest dot is found by probing from the end with a growing
 // stride, in a logarithmic number of reads.
-void CausalDelta::take_touches(const ReadResult& result) {
-  Work& work = works_[next_work_];
-  TouchSearch& search = work.searches.back();
+void CausalDelta::consume_touches(const ReadResult& result) {
+  PendingKey& pending = pending_[next_pending_];
+  TouchSearch& search = pending.searches.back();
   const bool first_page = search.newest == 0;
   for (const Record& row : result.records) {
     const std::optional<Dot> dot = dot_of(row);
@@ -227,10 +235,10 @@ void CausalDelta::take_touches(const ReadResult& result) {
     search.newest = dot->counter;
   }
   if (!result.more) search.last = result.records.empty() ? search.from - 1 : search.newest;
-  work.omits_dots |= result.more;
+  pending.omits_dots |= result.more;
   if (search.newest == 0 || search.newest == search.last) {
     if (search.newest != 0) add_found({search.replica, search.newest});
-    work.searches.pop_back();
+    pending.searches.pop_back();
     return;
   }
   const uint64_t half = (search.last - search.newest + 1) / 2;
@@ -238,51 +246,52 @@ void CausalDelta::take_touches(const ReadResult& result) {
   search.from = search.last + 1 - search.stride;
 }
 
-absl::Status CausalDelta::take_record(const Dot& dot, const Record& row,
-                                      const Configuration& configuration) {
+absl::Status CausalDelta::consume_record(const Dot& dot, const Record& row,
+                                         const Configuration& configuration) {
   pb::DotRecord record;
-  const absl::Status opened = open_record(row.key, row.value, &record);
+  const absl::Status opened = decode_record(row.key, row.value, &record);
   if (!opened.ok()) return opened;
   const Bucket* bucket = configuration.bucket(record.bucket_id());
   if (record.is_void() || !bucket) {
     // This also applies to unrequested dots, if the bucket was dropped during collection.
-    if (settled_.insert(dot).second) voids_.push_back(dot);
+    if (included_.insert(dot).second) voids_.push_back(dot);
     return absl::OkStatus();
   }
-  size_t index = next_work_;
-  if (reading_ == Reading::kRequested) {
-    index =
-        work_of_key_.try_emplace({record.bucket_id(), record.key()}, works_.size()).first->second;
-    if (index == works_.size()) works_.push_back({Key{record.bucket_id(), record.key(), {}, {}}});
+  size_t index = next_pending_;
+  if (step_ == Step::kRequested) {
+    index = index_of_key_.try_emplace({record.bucket_id(), record.key()}, pending_.size())
+                .first->second;
+    if (index == pending_.size())
+      pending_.push_back({Key{record.bucket_id(), record.key(), {}, {}}});
   }
-  Work& work = works_[index];
-  work.found.insert(dot);
-  work.bytes += kDotBytes + record.token().size();
-  work.key.dots.push_back(logged_dot(dot, record));
+  PendingKey& pending = pending_[index];
+  pending.found.insert(dot);
+  pending.bytes += kDotBytes + record.token().size();
+  pending.key.dots.push_back(logged_dot(dot, record));
   for (const std::string& subkey : record.subkeys()) {
-    work.bytes += subkey.size();
-    add_subkey(work, subkey);
+    pending.bytes += subkey.size();
+    add_subkey(pending, subkey);
   }
-  if (bucket->has_deadlines()) add_subkey(work, crdt::meta_subkey());
+  if (bucket->has_deadlines()) add_subkey(pending, crdt::meta_subkey());
   return absl::OkStatus();
 }
 
-absl::Status CausalDelta::take_entry(const ReadResult& result) {
-  Work& work = works_[next_work_];
+absl::Status CausalDelta::consume_entry(const ReadResult& result) {
+  PendingKey& pending = pending_[next_pending_];
   auto entry = std::make_shared<Entry>();  // if absent: no live dots as of the clock base
   if (!result.records.empty()) {
     const Record& record = result.records[0];
     const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
     if (!decoded.ok()) return decoded;
-    work.bytes += record.value.size();
+    pending.bytes += record.value.size();
   }
   if (subkey_ == crdt::kRegisterSubkey) {
     // A register's live dot supersedes all other dots that touched it, so only that dot is needed.
     // This avoids range reads of the index.
     for (const crdt::LiveDot& live : entry->live) add_found(live.dot);
-    if (entry->live.empty()) work.untouched.push_back(subkey_);
+    if (entry->live.empty()) pending.unsearched.push_back(subkey_);
   }
-  work.key.entries.push_back(KeyEntry{std::move(subkey_), std::move(entry)});
+  pending.key.entries.push_back(KeyEntry{std::move(subkey_), std::move(entry)});
   return absl::OkStatus();
 }
 

@@ -53,11 +53,11 @@ class CausalDelta {
   // The data source and the size limits.
   struct Bounds {
     PlacementId id;
-    SnapshotId view = 0;
+    SnapshotId disk_snapshot = 0;
     size_t key_bytes_max = 0;  // per key
     BodyLimits body;
     crdt::VnodeClock known = {};  // dots that all receivers already have
-    VORDB_FIELDS(Bounds, id, view, key_bytes_max, body, known)
+    VORDB_FIELDS(Bounds, id, disk_snapshot, key_bytes_max, body, known)
   };
 
   // Starts from `dots`, which must be ascending. Collection stops early once a message body is
@@ -66,14 +66,14 @@ class CausalDelta {
   static CausalDelta of_entries(const Bounds& bounds, BucketId bucket, std::string key,
                                 const std::vector<std::string>& subkeys);
 
-  SnapshotId view() const { return bounds_.view; }
+  SnapshotId disk_snapshot() const { return bounds_.disk_snapshot; }
 
   // Returns the next read, or nullopt if the causal delta is complete. `data` is the column family
   // of the vnode's entries.
   std::optional<ReadRequest> next_read(Family data);
   // Processes the result of that read. Returns NotFound if the vnode has no state record yet,
   // DataLoss on corruption, or the read's own error.
-  absl::Status take(const ReadResult& result, const Configuration& configuration);
+  absl::Status consume(const ReadResult& result, const Configuration& configuration);
 
   const std::vector<Key>& keys() const { return done_; }
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
@@ -81,8 +81,8 @@ class CausalDelta {
   // dot log (trimmed, or never logged here) or its causal delta exceeds one message.
   const std::optional<crdt::Dot>& unlogged() const { return unlogged_; }
   // The included dots: requested ones and their dependencies.
-  const absl::btree_set<crdt::Dot>& settled() const { return settled_; }
-  bool says_nothing() const { return done_.empty() && voids_.empty() && !unlogged_; }
+  const absl::btree_set<crdt::Dot>& included_dots() const { return included_; }
+  bool empty() const { return done_.empty() && voids_.empty() && !unlogged_; }
   // Fills in all fields except the HLC timestamp.
   void add_to(pb::Updates* updates) const;
 
@@ -99,54 +99,55 @@ class CausalDelta {
     VORDB_FIELDS(TouchSearch, subkey, replica, from, last, newest, stride)
   };
   // A key whose closure is being computed.
-  struct Work {
+  struct PendingKey {
     Key key;
     absl::btree_set<std::string> subkeys;  // the closure so far
     absl::btree_set<crdt::Dot> found;
-    std::vector<std::string> untouched;  // `subkeys` whose dots have not been looked up
+    std::vector<std::string> unsearched;  // `subkeys` whose dots have not been looked up
     std::vector<TouchSearch> searches;
     std::vector<crdt::Dot> unread;  // `found` dots whose log record has not been read
     size_t bytes = 0;               // approximate size in a message
     bool omits_dots = false;
     bool purges_read = false;
-    VORDB_FIELDS(Work, key, subkeys, found, untouched, searches, unread, bytes, omits_dots,
+    VORDB_FIELDS(PendingKey, key, subkeys, found, unsearched, searches, unread, bytes, omits_dots,
                  purges_read)
   };
-  enum class Reading : uint8_t { kBase, kRequested, kTouches, kPurges, kRecord, kEntry };
+  enum class Step : uint8_t { kBase, kRequested, kTouches, kPurges, kRecord, kEntry };
 
   explicit CausalDelta(const Bounds& bounds) : bounds_(bounds) {}
 
-  ReadRequest point(Family data, Table table, std::string_view name) const;
+  ReadRequest point_read(Family data, Table table, std::string_view name) const;
   ReadRequest read_requested(Family data);
-  std::optional<ReadRequest> read_of_work(Family data);
-  void plan_searches(Work& work) const;
-  static void add_subkey(Work& work, const std::string& subkey);
+  std::optional<ReadRequest> read_for_pending_key(Family data);
+  void plan_searches(PendingKey& pending) const;
+  static void add_subkey(PendingKey& pending, const std::string& subkey);
   void add_found(const crdt::Dot& dot);
-  absl::Status take_base(const ReadResult& result);
-  absl::Status take_requested(const ReadResult& result, const Configuration& configuration);
-  void take_touches(const ReadResult& result);
-  absl::Status take_record(const crdt::Dot& dot, const Record& row,
-                           const Configuration& configuration);
-  absl::Status take_entry(const ReadResult& result);
+  absl::Status consume_base(const ReadResult& result);
+  absl::Status consume_requested(const ReadResult& result, const Configuration& configuration);
+  void consume_touches(const ReadResult& result);
+  absl::Status consume_record(const crdt::Dot& dot, const Record& row,
+                              const Configuration& configuration);
+  absl::Status consume_entry(const ReadResult& result);
 
   Bounds bounds_;
-  Reading reading_ = Reading::kBase;
+  Step step_ = Step::kBase;
   std::optional<crdt::VnodeClock> clock_;
-  std::vector<crdt::Dot> wanted_;  // remaining requested dots, next one at the back
-  BodySize requested_;             // size of their log records read so far
-  size_t run_ = 0;                 // kRequested: number of dots being read
-  crdt::Dot dot_;                  // kRecord: the dot being read
-  std::string subkey_;             // kEntry: the subkey being read
-  std::vector<Work> works_;        // the keys of the requested dots
-  absl::btree_map<std::pair<BucketId, std::string>, size_t> work_of_key_;
-  size_t next_work_ = 0;
+  std::vector<crdt::Dot> remaining_;  // remaining requested dots, next one at the back
+  BodySize requested_size_;           // size of their log records read so far
+  size_t run_ = 0;                    // kRequested: number of dots being read
+  crdt::Dot dot_;                     // kRecord: the dot being read
+  std::string subkey_;                // kEntry: the subkey being read
+  std::vector<PendingKey> pending_;   // the keys of the requested dots
+  absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;
+  size_t next_pending_ = 0;
   std::vector<Key> done_;
-  BodySize size_;                       // size of `done_`
-  absl::btree_set<crdt::Dot> settled_;  // dots of `done_`, and `voids_`
+  BodySize size_;                        // size of `done_`
+  absl::btree_set<crdt::Dot> included_;  // dots of `done_`, and `voids_`
   std::vector<crdt::Dot> voids_;
   std::optional<crdt::Dot> unlogged_;
-  VORDB_FIELDS(CausalDelta, bounds_, reading_, clock_, wanted_, requested_, run_, dot_, subkey_,
-               works_, work_of_key_, next_work_, done_, size_, settled_, voids_, unlogged_)
+  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_, requested_size_, run_, dot_,
+               subkey_, pending_, index_of_key_, next_pending_, done_, size_, included_, voids_,
+               unlogged_)
 };
 
 }  // namespace vordb::vnode

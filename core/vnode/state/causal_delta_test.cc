@@ -46,11 +46,11 @@ namespace {
 constexpr PlacementId kId{3, 7};
 const CausalDelta::Bounds kBounds{kId, 1, 16'000, BodyLimits::of(VnodeKnobs{})};
 constexpr Family kData = 2;
-constexpr BucketId kForever = 20;  // a set bucket without a TTL
+constexpr BucketId kNoTtl = 20;  // a set bucket without a TTL
 constexpr BucketId kExpiring = 21;
-constexpr ReplicaId kUs{1, 16, 1};
+constexpr ReplicaId kSelf{1, 16, 1};
 
-Dot dot(uint64_t counter) { return {kUs, counter}; }
+Dot dot(uint64_t counter) { return {kSelf, counter}; }
 
 std::vector<std::string> elements(const std::vector<std::string>& names) {
   std::vector<std::string> subkeys;
@@ -59,19 +59,19 @@ std::vector<std::string> elements(const std::vector<std::string>& names) {
 }
 
 // An in-memory vnode store from which causal deltas are collected.
-struct Case : vordb::vnode::VnodeRecords {
-  Case() : VnodeRecords(kId, kData) {
-    vordb::Bucket forever;
-    forever.id = kForever;
-    forever.config.type = BucketType::kOrswot;
-    vordb::Bucket expiring = forever;
+struct Fixture : vordb::vnode::VnodeRecords {
+  Fixture() : VnodeRecords(kId, kData) {
+    vordb::Bucket no_ttl;
+    no_ttl.id = kNoTtl;
+    no_ttl.config.type = BucketType::kOrswot;
+    vordb::Bucket expiring = no_ttl;
     expiring.id = kExpiring;
     expiring.config.ttl_seconds = 60;
-    configuration.buckets = {{kForever, forever}, {kExpiring, expiring}};
+    configuration.buckets = {{kNoTtl, no_ttl}, {kExpiring, expiring}};
   }
 
   // Sets the clock to this vnode's dots up to `counter`. Missing entries then count as removed.
-  void see(uint64_t counter) {
+  void set_clock(uint64_t counter) {
     VnodeClock clock;
     for (uint64_t c = 1; c <= counter; ++c) clock.add(dot(c));
     put_clock(clock);
@@ -80,17 +80,17 @@ struct Case : vordb::vnode::VnodeRecords {
            std::vector<std::string> subkeys, bool purge = false) {
     put_dot(bucket, key, {dot(counter), std::move(subkeys), {}, purge});
   }
-  void hold(BucketId bucket, const std::string& key, const std::string& subkey, uint64_t counter) {
+  void store(BucketId bucket, const std::string& key, const std::string& subkey, uint64_t counter) {
     put_entry(entry_name(bucket, key, subkey), dot(counter));
   }
   absl::Status collect(CausalDelta& causal_delta) const {
     while (const std::optional<ReadRequest> request = causal_delta.next_read(kData)) {
-      const absl::Status taken = causal_delta.take(read(*request), configuration);
-      if (!taken.ok()) return taken;
+      const absl::Status status = causal_delta.consume(read(*request), configuration);
+      if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
-  CausalDelta of(std::vector<uint64_t> counters) const {
+  CausalDelta collect_dots(std::vector<uint64_t> counters) const {
     std::vector<Dot> wanted;
     for (const uint64_t counter : counters) wanted.push_back(dot(counter));
     CausalDelta causal_delta = CausalDelta::of_dots(kBounds, std::move(wanted));
@@ -117,14 +117,14 @@ std::vector<std::string> subkeys_of(const CausalDelta::Key& key) {
 }  // namespace
 
 TEST_CASE("causal delta: is the transitive closure of dots and the entries they touched (D3)") {
-  Case c;
-  c.see(4);
-  c.log(1, kForever, "k", elements({"a", "b"}));
-  c.log(2, kForever, "k", elements({"b", "c"}));
-  c.log(3, kForever, "k", elements({"d"}));
-  c.log(4, kForever, "other", elements({"a"}));
-  for (const char* name : {"a", "b", "c", "d"}) c.hold(kForever, "k", element_subkey(name), 1);
-  const CausalDelta causal_delta = c.of({1});
+  Fixture c;
+  c.set_clock(4);
+  c.log(1, kNoTtl, "k", elements({"a", "b"}));
+  c.log(2, kNoTtl, "k", elements({"b", "c"}));
+  c.log(3, kNoTtl, "k", elements({"d"}));
+  c.log(4, kNoTtl, "other", elements({"a"}));
+  for (const char* name : {"a", "b", "c", "d"}) c.store(kNoTtl, "k", element_subkey(name), 1);
+  const CausalDelta causal_delta = c.collect_dots({1});
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(counters_of(causal_delta.keys()[0]) == std::vector<uint64_t>{1, 2});
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b", "c"}));
@@ -132,27 +132,27 @@ TEST_CASE("causal delta: is the transitive closure of dots and the entries they 
 }
 
 TEST_CASE("causal delta: a removed entry is sent as an absent entry with the clock base") {
-  Case c;
-  c.see(2);
-  c.log(1, kForever, "k", elements({"a"}));
-  c.log(2, kForever, "k", elements({"a"}));  // the removal, which left no entry
-  const CausalDelta causal_delta = c.of({2});
+  Fixture c;
+  c.set_clock(2);
+  c.log(1, kNoTtl, "k", elements({"a"}));
+  c.log(2, kNoTtl, "k", elements({"a"}));  // the removal, which left no entry
+  const CausalDelta causal_delta = c.collect_dots({2});
   REQUIRE(causal_delta.keys().size() == 1);
   REQUIRE(causal_delta.keys()[0].entries.size() == 1);
   CHECK(causal_delta.keys()[0].entries[0].entry->vacant());
   pb::Updates updates;
   causal_delta.add_to(&updates);
-  CHECK(vordb::vector_from_pb(updates.base()).get(kUs) == 2);
+  CHECK(vordb::vector_from_pb(updates.base()).get(kSelf) == 2);
   CHECK(updates.keys(0).dots_size() == 2);
 }
 
 TEST_CASE("causal delta: an element is always sent with its key's deadline (D3)") {
-  Case c;
-  c.see(3);
+  Fixture c;
+  c.set_clock(3);
   c.log(1, kExpiring, "k", {meta_subkey(), element_subkey("a")});
   c.log(2, kExpiring, "k", elements({"b"}));
   c.log(3, kExpiring, "k", {meta_subkey()});
-  const CausalDelta causal_delta = c.of({2});
+  const CausalDelta causal_delta = c.collect_dots({2});
   REQUIRE(causal_delta.keys().size() == 1);
   // The deadline pulls in its dots, and those pull in the other entries that they touched.
   CHECK(counters_of(causal_delta.keys()[0]) == std::vector<uint64_t>{1, 2, 3});
@@ -160,11 +160,11 @@ TEST_CASE("causal delta: an element is always sent with its key's deadline (D3)"
 }
 
 TEST_CASE("causal delta: a logged purge is sent with a later write of its key (D12)") {
-  Case c;
-  c.see(2);
+  Fixture c;
+  c.set_clock(2);
   c.log(1, kExpiring, "k", {meta_subkey(), element_subkey("old")}, true);
   c.log(2, kExpiring, "k", {meta_subkey(), element_subkey("new")});
-  const CausalDelta causal_delta = c.of({2});
+  const CausalDelta causal_delta = c.collect_dots({2});
   REQUIRE(causal_delta.keys().size() == 1);
   const auto& logged = causal_delta.keys()[0].dots;
   REQUIRE(logged.size() == 2);
@@ -172,40 +172,40 @@ TEST_CASE("causal delta: a logged purge is sent with a later write of its key (D
 }
 
 TEST_CASE("causal delta: void dots and dots of dropped buckets are sent as void (D15)") {
-  Case c;
-  c.see(3);
+  Fixture c;
+  c.set_clock(3);
   CommitGroup group;
   c.dots.write_void(dot(1), kData, group);
   c.apply(group.batch);
-  c.log(2, kForever, "k", elements({"a"}));
-  c.configuration.buckets.erase(kForever);
-  const CausalDelta causal_delta = c.of({1, 2});
+  c.log(2, kNoTtl, "k", elements({"a"}));
+  c.configuration.buckets.erase(kNoTtl);
+  const CausalDelta causal_delta = c.collect_dots({1, 2});
   CHECK(causal_delta.keys().empty());
   CHECK_FALSE(causal_delta.unlogged());
-  CHECK_FALSE(causal_delta.settled().empty());
+  CHECK_FALSE(causal_delta.included_dots().empty());
   pb::Updates updates;
   causal_delta.add_to(&updates);
   CHECK(updates.voids_size() == 2);
 }
 
 TEST_CASE("causal delta: unlogged dots are reported and do not block later dots") {
-  Case c;
-  c.see(3);
-  c.log(3, kForever, "k", elements({"a"}));
-  const CausalDelta causal_delta = c.of({1, 2, 3});
+  Fixture c;
+  c.set_clock(3);
+  c.log(3, kNoTtl, "k", elements({"a"}));
+  const CausalDelta causal_delta = c.collect_dots({1, 2, 3});
   CHECK(causal_delta.unlogged());
   CHECK(causal_delta.keys().size() == 1);
-  const CausalDelta nothing = c.of({1, 2});
-  CHECK(nothing.settled().empty());
-  CHECK_FALSE(nothing.says_nothing());
+  const CausalDelta nothing = c.collect_dots({1, 2});
+  CHECK(nothing.included_dots().empty());
+  CHECK_FALSE(nothing.empty());
 }
 
 TEST_CASE("causal delta: can start from entries named by a coordinator") {
-  Case c;
-  c.see(2);
-  c.log(1, kForever, "k", elements({"a", "b"}));
-  c.hold(kForever, "k", element_subkey("a"), 1);
-  CausalDelta causal_delta = CausalDelta::of_entries(kBounds, kForever, "k", elements({"a"}));
+  Fixture c;
+  c.set_clock(2);
+  c.log(1, kNoTtl, "k", elements({"a", "b"}));
+  c.store(kNoTtl, "k", element_subkey("a"), 1);
+  CausalDelta causal_delta = CausalDelta::of_entries(kBounds, kNoTtl, "k", elements({"a"}));
   REQUIRE(c.collect(causal_delta).ok());
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b"}));
@@ -214,69 +214,68 @@ TEST_CASE("causal delta: can start from entries named by a coordinator") {
 TEST_CASE(
     "causal delta: a hot entry includes only its oldest dots, its newest and the purges (D3)") {
   for (const uint64_t newest : {17, 18, 500, 999, 1000}) {
-    Case c;
-    c.see(1000);
+    Fixture c;
+    c.set_clock(1000);
     std::vector<uint64_t> expected;
     for (uint64_t counter = 1; counter <= newest; ++counter) {
       const bool purge = counter == 300;
-      c.log(counter, kForever, "k", elements({"a"}), purge);
+      c.log(counter, kNoTtl, "k", elements({"a"}), purge);
       if (counter <= kBounds.body.entry_dots_max || counter == newest || purge)
         expected.push_back(counter);
     }
-    const CausalDelta causal_delta = c.of({1});
+    const CausalDelta causal_delta = c.collect_dots({1});
     REQUIRE(causal_delta.keys().size() == 1);
     CHECK(counters_of(causal_delta.keys()[0]) == expected);
   }
 }
 
 TEST_CASE("causal delta: omits dots that the receivers already have") {
-  Case c;
-  c.see(4);
-  for (uint64_t counter = 1; counter <= 4; ++counter)
-    c.log(counter, kForever, "k", elements({"a"}));
+  Fixture c;
+  c.set_clock(4);
+  for (uint64_t counter = 1; counter <= 4; ++counter) c.log(counter, kNoTtl, "k", elements({"a"}));
   CausalDelta::Bounds bounds = kBounds;
-  bounds.known.raise_base(kUs, 2);
+  bounds.known.raise_base(kSelf, 2);
   CausalDelta causal_delta = CausalDelta::of_dots(bounds, {dot(4)});
   REQUIRE(c.collect(causal_delta).ok());
   CHECK(counters_of(causal_delta.keys().at(0)) == std::vector<uint64_t>{3, 4});
 }
 
 TEST_CASE("causal delta: a body limits the requested dots and contains each key once") {
-  Case c;
-  c.see(600);
+  Fixture c;
+  c.set_clock(600);
   std::vector<uint64_t> all;
   for (uint64_t counter = 1; counter <= 600; ++counter) {
-    c.log(counter, kForever, counter % 2 ? "odd" : "even", elements({"a"}));
+    c.log(counter, kNoTtl, counter % 2 ? "odd" : "even", elements({"a"}));
     all.push_back(counter);
   }
-  const CausalDelta causal_delta = c.of(all);
+  const CausalDelta causal_delta = c.collect_dots(all);
   CHECK(causal_delta.keys().size() == 2);
-  CHECK(causal_delta.settled().size() == kBounds.body.asked_max + 2);
+  CHECK(causal_delta.included_dots().size() == kBounds.body.requested_max + 2);
 }
 
 TEST_CASE("causal delta: an oversized key is left to a snapshot and does not block other keys") {
-  Case c;
-  c.see(501);
+  Fixture c;
+  c.set_clock(501);
   for (uint64_t counter = 1; counter <= 500; ++counter) {
-    c.log(counter, kForever, "large",
+    c.log(counter, kNoTtl, "large",
           elements({std::to_string(counter), std::to_string(counter + 1)}));
   }
-  c.log(501, kForever, "small", elements({"a"}));
-  const CausalDelta causal_delta = c.of({1, 501});
+  c.log(501, kNoTtl, "small", elements({"a"}));
+  const CausalDelta causal_delta = c.collect_dots({1, 501});
   CHECK(causal_delta.unlogged());
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(causal_delta.keys()[0].key == "small");
-  CHECK(c.of({1}).settled().empty());
+  CHECK(c.collect_dots({1}).included_dots().empty());
 }
 
 TEST_CASE("causal delta: a missing state record is NotFound and a corrupt one is DataLoss") {
-  Case c;
+  Fixture c;
   CausalDelta none = CausalDelta::of_dots(kBounds, {dot(1)});
   CHECK(absl::IsNotFound(c.collect(none)));
-  c.see(1);
+  c.set_clock(1);
   c.records.begin()->second[0] ^= 1;
-  CausalDelta damaged = CausalDelta::of_dots(kBounds, {dot(1)});
-  CHECK(absl::IsDataLoss(c.collect(damaged)));
+  CausalDelta corrupt = CausalDelta::of_dots(kBounds, {dot(1)});
+  CHECK(absl::IsDataLoss(c.collect(corrupt)));
 }
 
 }  // namespace causal_delta_test

@@ -56,16 +56,16 @@ struct Delta {
   std::string key;
   LoggedDot logged;
   std::optional<Waiter> waiter;  // the coordinator that receivers acknowledge to
-  bool closed = false;           // must be sent as a causal delta, e.g. after a purge of the key
-  VORDB_FIELDS(Delta, bucket, key, logged, waiter, closed)
+  bool needs_closure = false;    // must be sent as a causal delta, e.g. after a purge of the key
+  VORDB_FIELDS(Delta, bucket, key, logged, waiter, needs_closure)
 };
 // Summary of a dot log record that the group writes for a key with a TTL.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
-  bool data = false;   // touches entries other than the deadline
-  bool purge = false;  // belongs to a purge
-  VORDB_FIELDS(LoggedKey, bucket, key, data, purge)
+  bool touches_data = false;  // touches entries other than the deadline
+  bool purge = false;         // belongs to a purge
+  VORDB_FIELDS(LoggedKey, bucket, key, touches_data, purge)
 };
 // A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
 // key could reappear after a restart (D14).
@@ -79,7 +79,7 @@ struct CommitGroup {
   OpId op = 0;
   // Set once a task has opened the group. The vnode is then listed in Turn::unflushed, and the
   // group is committed even if it has no writes.
-  bool wanted = false;
+  bool in_use = false;
   Batch batch;
   std::vector<crdt::Dot> dots;   // added to the clock by this batch
   size_t unlogged = 0;           // number of `dots` still without a log record in the batch
@@ -88,10 +88,10 @@ struct CommitGroup {
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
-  std::vector<HeldReply> held;
-  std::vector<KeyTask> resting;  // multi-step tasks that resume once this batch is durable
+  std::vector<HeldReply> held_replies;
+  std::vector<KeyTask> suspended;  // multi-step tasks that resume once this batch is durable
   std::vector<Delta> deltas;
-  std::vector<TokenAnswer> answers;
+  std::vector<KeyedResult> stored_results;
   std::vector<LoggedKey> logged;
   std::optional<ReplicaStatus> status;      // as of this batch; set if it changed
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest() as of this batch
@@ -101,9 +101,10 @@ struct CommitGroup {
   bool resumes_scans = false;               // garbage collection resumes once this is durable
   bool drops = false;                       // the batch erases the whole vnode
   bool record_changed = false;              // the batch must include the vnode's state record
-  VORDB_FIELDS(CommitGroup, op, wanted, batch, dots, unlogged, bases, joined, changes, waiters,
-               acks, held, resting, deltas, answers, logged, status, unstripped_contexts,
-               lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, drops, record_changed)
+  VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged, bases, joined, changes, waiters,
+               acks, held_replies, suspended, deltas, stored_results, logged, status,
+               unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, drops,
+               record_changed)
 };
 
 }  // namespace vordb::vnode

@@ -4,25 +4,25 @@
 
 namespace vordb::vnode {
 
-bool CoordinatorRequests::take(NodeNumber from, uint16_t shard, OpId op) {
+bool CoordinatorRequests::try_record(NodeNumber from, uint16_t shard, OpId op) {
   const Mutation mutation{from, shard, op};
-  if (!taken_.insert(mutation).second) return false;
-  taken_in_order_.push_back(mutation);
-  if (taken_in_order_.size() > kRemembered) {
-    taken_.erase(taken_in_order_.front());
-    taken_in_order_.pop_front();
+  if (!seen_.insert(mutation).second) return false;
+  seen_in_order_.push_back(mutation);
+  if (seen_in_order_.size() > kHistorySize) {
+    seen_.erase(seen_in_order_.front());
+    seen_in_order_.pop_front();
   }
   return true;
 }
 
-bool CoordinatorRequests::delay(const AckWaiter& waiter, size_t most) {
-  if (delayed_.size() >= most) return false;
+bool CoordinatorRequests::delay(const AckWaiter& waiter, size_t limit) {
+  if (delayed_.size() >= limit) return false;
   delayed_.push_back(waiter);
   return true;
 }
 
 void CoordinatorRequests::check() const {
-  VORDB_ASSERT(taken_.size() == taken_in_order_.size() && taken_.size() <= kRemembered,
+  VORDB_ASSERT(seen_.size() == seen_in_order_.size() && seen_.size() <= kHistorySize,
                "the mutation set and its FIFO must have the same, bounded size");
 }
 

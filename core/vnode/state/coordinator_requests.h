@@ -19,15 +19,15 @@ class CoordinatorRequests {
  public:
   // The number of mutation ids retained. It must exceed the number of mutations that can arrive
   // between a request and its duplicate.
-  static constexpr size_t kRemembered = 1024;
+  static constexpr size_t kHistorySize = 1024;
 
   // Records a mutation id, or returns false if it is a duplicate. A duplicate must not be executed
   // even if the original was rejected, because a rejection guarantees that nothing is applied.
-  bool take(NodeNumber from, uint16_t shard, OpId op);
+  bool try_record(NodeNumber from, uint16_t shard, OpId op);
 
   // Queues an acknowledgement for a later placement version until that configuration arrives (C12).
   // Returns false if `limit` are already queued.
-  bool delay(const AckWaiter& waiter, size_t most);
+  bool delay(const AckWaiter& waiter, size_t limit);
   // Removes and returns all queued acknowledgements. Call after a configuration change.
   std::vector<AckWaiter> take_delayed() { return std::exchange(delayed_, {}); }
 
@@ -36,10 +36,10 @@ class CoordinatorRequests {
  private:
   using Mutation = std::tuple<NodeNumber, uint16_t, OpId>;
 
-  absl::btree_set<Mutation> taken_;
-  std::deque<Mutation> taken_in_order_;
+  absl::btree_set<Mutation> seen_;
+  std::deque<Mutation> seen_in_order_;
   std::vector<AckWaiter> delayed_;
-  VORDB_FIELDS(CoordinatorRequests, taken_, taken_in_order_, delayed_)
+  VORDB_FIELDS(CoordinatorRequests, seen_, seen_in_order_, delayed_)
 };
 
 }  // namespace vordb::vnode

@@ -9,16 +9,16 @@ using vordb::vnode::CoordinatorRequests;
 
 TEST_CASE("coordinator requests: duplicates are detected, and the oldest ids are evicted first") {
   CoordinatorRequests requests;
-  CHECK(requests.take(2, 0, 1));
-  CHECK_FALSE(requests.take(2, 0, 1));
-  CHECK(requests.take(3, 0, 1));
-  CHECK(requests.take(2, 1, 1));
-  for (uint64_t op = 2; op <= CoordinatorRequests::kRemembered - 1; ++op) {
-    CHECK(requests.take(2, 0, op));
+  CHECK(requests.try_record(2, 0, 1));
+  CHECK_FALSE(requests.try_record(2, 0, 1));
+  CHECK(requests.try_record(3, 0, 1));
+  CHECK(requests.try_record(2, 1, 1));
+  for (uint64_t op = 2; op <= CoordinatorRequests::kHistorySize - 1; ++op) {
+    CHECK(requests.try_record(2, 0, op));
     requests.check();
   }
-  CHECK(requests.take(2, 0, 1));  // the first id was evicted
-  CHECK_FALSE(requests.take(2, 1, 1));
+  CHECK(requests.try_record(2, 0, 1));  // the first id was evicted
+  CHECK_FALSE(requests.try_record(2, 1, 1));
 }
 
 TEST_CASE("coordinator requests: the number of delayed acknowledgements is limited") {

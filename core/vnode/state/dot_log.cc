@@ -37,7 +37,7 @@ LoggedDot logged_dot(const crdt::Dot& dot, const pb::DotRecord& record) {
   logged.dot = dot;
   logged.subkeys.assign(record.subkeys().begin(), record.subkeys().end());
   logged.purge = record.purge();
-  if (!record.token().empty()) logged.answer = {record.token(), from_pb(record.answer())};
+  if (!record.token().empty()) logged.stored_result = {record.token(), from_pb(record.result())};
   return logged;
 }
 
@@ -48,13 +48,13 @@ void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logge
   record.set_bucket_id(bucket);
   record.set_key(std::string(key));
   for (const std::string& subkey : logged.subkeys) record.add_subkeys(subkey);
-  if (logged.answer) {
-    record.set_token(logged.answer->first);
-    to_pb(logged.answer->second, record.mutable_answer());
+  if (logged.stored_result) {
+    record.set_token(logged.stored_result->first);
+    to_pb(logged.stored_result->second, record.mutable_result());
   }
   record.set_purge(logged.purge);
-  const std::string at = row(id_, Table::kDots, dot_name(logged.dot));
-  group.batch.put(family, at, seal_record(at, record));
+  const std::string row_key = row(id_, Table::kDots, dot_name(logged.dot));
+  group.batch.put(family, row_key, encode_record(row_key, record));
   for (const std::string& subkey : logged.subkeys) {
     group.batch.put(family,
                     row(id_, Table::kTouched, touched_name(bucket, key, subkey, logged.dot)), {});
@@ -69,13 +69,12 @@ void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logge
 void DotLog::write_void(const crdt::Dot& dot, Family family, CommitGroup& group) {
   pb::DotRecord record;
   record.set_is_void(true);
-  const std::string at = row(id_, Table::kDots, dot_name(dot));
-  group.batch.put(family, at, seal_record(at, record));
+  const std::string row_key = row(id_, Table::kDots, dot_name(dot));
+  group.batch.put(family, row_key, encode_record(row_key, record));
   --group.unlogged;
 }
 
-void DotLog::forget(const crdt::Dot& dot, const pb::DotRecord& record, Family family,
-                    Batch& batch) {
+void DotLog::erase(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch) {
   batch.erase(family, row(id_, Table::kDots, dot_name(dot)));
   for (const std::string& subkey : record.subkeys()) {
     batch.erase(family, row(id_, Table::kTouched,
@@ -87,19 +86,19 @@ void DotLog::forget(const crdt::Dot& dot, const pb::DotRecord& record, Family fa
   --purges_;
 }
 
-KeyRange DotLog::purges(BucketId bucket, std::string_view key) const {
+KeyRange DotLog::purge_range(BucketId bucket, std::string_view key) const {
   return {row(id_, Table::kPurges, key_begin(bucket, key)),
           row(id_, Table::kPurges, key_end(bucket, key))};
 }
 
-std::vector<KeyRange> DotLog::data(BucketId bucket, std::string_view key) const {
+std::vector<KeyRange> DotLog::data_ranges(BucketId bucket, std::string_view key) const {
   const std::string deadline =
       row(id_, Table::kTouched, touched_prefix(bucket, key, crdt::meta_subkey()));
   return {{row(id_, Table::kTouched, key_begin(bucket, key)), deadline},
           {prefix_end(deadline), row(id_, Table::kTouched, key_end(bucket, key))}};
 }
 
-KeyRange DotLog::untrimmed(const crdt::Dot& last) const {
+KeyRange DotLog::untrimmed_range(const crdt::Dot& last) const {
   return {row(id_, Table::kDots, dot_name({last.replica, trimmed_.get(last.replica) + 1})),
           row(id_, Table::kDots, dot_name({last.replica, last.counter + 1}))};
 }

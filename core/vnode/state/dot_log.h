@@ -27,10 +27,10 @@ namespace vordb::vnode {
 
 struct LoggedDot {
   crdt::Dot dot;
-  std::vector<std::string> subkeys;   // entries that the mutation touched
-  std::optional<TokenAnswer> answer;  // set if the request had an idempotency key
-  bool purge = false;                 // removed expired data, or is a non-final step of a deletion
-  VORDB_FIELDS(LoggedDot, dot, subkeys, answer, purge)
+  std::vector<std::string> subkeys;          // entries that the mutation touched
+  std::optional<KeyedResult> stored_result;  // set if the request had an idempotency key
+  bool purge = false;  // removed expired data, or is a non-final step of a deletion
+  VORDB_FIELDS(LoggedDot, dot, subkeys, stored_result, purge)
 };
 
 // Decodes a record, which must not be void.
@@ -58,21 +58,21 @@ class DotLog {
   // Like write(), for a void dot: one without effect because its bucket was dropped.
   void write_void(const crdt::Dot& dot, Family family, CommitGroup& group);
   // Deletes a record and its index rows. Every owner must have the dot.
-  void forget(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch);
+  void erase(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch);
 
   // Whether the log contains any purge.
-  bool holds_purges() const { return purges_ > 0; }
+  bool has_purges() const { return purges_ > 0; }
   // Returns the range that has one row per logged purge of the key.
-  KeyRange purges(BucketId bucket, std::string_view key) const;
+  KeyRange purge_range(BucketId bucket, std::string_view key) const;
   // Returns the index ranges of the dots that touched entries of the key other than the deadline.
-  std::vector<KeyRange> data(BucketId bucket, std::string_view key) const;
+  std::vector<KeyRange> data_ranges(BucketId bucket, std::string_view key) const;
 
   // The records of all dots up to these counters have been deleted. Scans start above them, so that
   // they need not skip the storage engine's tombstones. Not persisted; empty after a restart.
   const crdt::VersionVector& trimmed() const { return trimmed_; }
   void set_trimmed(const crdt::Dot& dot) { trimmed_.raise(dot); }
   // Returns the range of the records of `last.replica` after the trimmed ones, through `last`.
-  KeyRange untrimmed(const crdt::Dot& last) const;
+  KeyRange untrimmed_range(const crdt::Dot& last) const;
 
   bool operator==(const DotLog&) const = default;
 

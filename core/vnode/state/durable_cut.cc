@@ -12,13 +12,13 @@ namespace vordb::vnode {
 
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const auto& [node, latest] : from.fence.rows()) to_pb(latest, to->add_fence());
-  for (const auto& [id, known] : from.seals.before()) to_pb(known, to->add_sealed());
-  for (const auto& [node, life] : from.seals.below()) to_pb(life, to->add_sealed_below());
+  for (const auto& [id, known] : from.seals.pre_seal_clocks()) to_pb(known, to->add_sealed());
+  for (const auto& [node, below] : from.seals.sealed_below()) to_pb(below, to->add_sealed_below());
   for (const BucketId bucket : from.buckets) to->add_bucket_ids(bucket);
   to->set_fenced(from.fenced);
   to->set_complete(from.complete);
   to->set_synced(from.synced);
-  to->set_answers_since(from.answers_since);
+  to->set_results_since(from.results_since);
 }
 
 ReplicaStatus decode_status(const pb::VnodeState& from) {
@@ -30,44 +30,44 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
     status.seals.add(known.empty() ? crdt::VnodeClock::Replica{from_pb(row.replica()), 0, {}}
                                    : known.replicas()[0]);
   }
-  for (const pb::ReplicaId& life : from.sealed_below()) {
-    status.seals.set_below(from_pb(life));
+  for (const pb::ReplicaId& below : from.sealed_below()) {
+    status.seals.set_sealed_below(from_pb(below));
   }
   status.buckets.assign(from.bucket_ids().begin(), from.bucket_ids().end());
   status.fenced = from.fenced();
   status.complete = from.complete();
   status.synced = from.synced();
-  status.answers_since = from.answers_since();
+  status.results_since = from.results_since();
   return status;
 }
 
 void DurableCut::advance(const CommitGroup& group) {
-  VORDB_ASSERT(any || group.status,
+  VORDB_ASSERT(has_batch || group.status,
                "the first batch of a generation must include the replica status");
-  any = true;
+  has_batch = true;
   for (const crdt::Dot& dot : group.dots) clock.add(dot);
   for (const crdt::Dot& raised : group.bases) clock.raise_base(raised.replica, raised.counter);
   clock.join(group.joined);
   if (group.status) status = *group.status;
   unstripped_contexts = group.unstripped_contexts;
   hlc = std::max(hlc, group.highest_hlc);
-  ++reading_.groups;
-  reading_.token.reset();
+  ++read_state_.groups;
+  read_state_.token.reset();
 }
 
 const std::shared_ptr<const ReadToken>& DurableCut::token(PlacementId placement) {
-  if (reading_.token) return reading_.token;
+  if (read_state_.token) return read_state_.token;
   ReadToken token{{placement, hlc, crdt::CausalPast(clock)}, {}};
-  for (const auto& [node, life] : status.seals.below()) token.seen.past.fill_below(life);
+  for (const auto& [node, below] : status.seals.sealed_below()) token.seen.past.fill_below(below);
   token.bytes = encode_token(token.seen);
-  reading_.token = std::make_shared<const ReadToken>(std::move(token));
-  return reading_.token;
+  read_state_.token = std::make_shared<const ReadToken>(std::move(token));
+  return read_state_.token;
 }
 
 crdt::VersionVector retired_contexts(const DurableCut& cut, const Configuration& configuration) {
   crdt::VersionVector contexts;
   for (const auto& c : cut.unstripped_contexts.components()) {
-    if (retired(c.replica, cut.status.fence, configuration)) {
+    if (is_retired(c.replica, cut.status.fence, configuration)) {
       contexts.raise(c.replica, c.counter);
     }
   }
@@ -76,7 +76,7 @@ crdt::VersionVector retired_contexts(const DurableCut& cut, const Configuration&
 
 crdt::VersionVector sealed_counters(const DurableCut& cut) {
   crdt::VersionVector sealed;
-  for (const auto& [id, known] : cut.status.seals.before()) {
+  for (const auto& [id, known] : cut.status.seals.pre_seal_clocks()) {
     sealed.raise(id, cut.clock.base_of(id));
   }
   return sealed;

@@ -37,15 +37,15 @@ struct ReplicaStatus {
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
   // The vnode has all results that other owners stored for idempotency keys before this epoch.
   // Compare Roles::idempotency_owner_since.
-  uint64_t answers_since = 0;
+  uint64_t results_since = 0;
   bool operator==(const ReplicaStatus&) const = default;
-  VORDB_FIELDS(ReplicaStatus, fence, seals, fenced, complete, synced, buckets, answers_since)
+  VORDB_FIELDS(ReplicaStatus, fence, seals, fenced, complete, synced, buckets, results_since)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
 
 struct DurableCut {
-  bool any = false;  // this generation has a durable batch; required for announcements
+  bool has_batch = false;  // this generation has a durable batch; required for announcements
   crdt::VnodeClock clock;
   ReplicaStatus status;
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest()
@@ -54,23 +54,23 @@ struct DurableCut {
   // Applies a commit group that became durable. Groups must be passed in commit order.
   void advance(const CommitGroup& group);
 
-  crdt::VnodeClock known() const { return status.seals.known(clock); }
+  crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
   // The number of groups applied so far.
-  uint64_t groups() const { return reading_.groups; }
+  uint64_t groups() const { return read_state_.groups; }
   // Returns the causal token for a read of the current durable state.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:
   // Used only by reads, and excluded from state fingerprints.
-  struct Reading {
+  struct ReadState {
     uint64_t groups = 0;
     std::shared_ptr<const ReadToken> token;  // built lazily
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(Reading, groups, token)
+    VORDB_FIELDS(ReadState, groups, token)
   };
-  Reading reading_;
-  VORDB_FIELDS(DurableCut, any, clock, status, unstripped_contexts, hlc, reading_)
+  ReadState read_state_;
+  VORDB_FIELDS(DurableCut, has_batch, clock, status, unstripped_contexts, hlc, read_state_)
 };
 
 // For each retired replica, the highest counter in the context of any unstripped entry. Owners

@@ -22,7 +22,7 @@ using vordb::vnode::sealed_counters;
 namespace {
 
 constexpr ReplicaId kSelf{1, 16, 1};
-constexpr ReplicaId kDead{2, 16, 1};
+constexpr ReplicaId kRetired{2, 16, 1};
 
 CommitGroup first_group() {
   CommitGroup group;
@@ -39,20 +39,20 @@ TEST_CASE("durable cut: reflects exactly the durable batches") {
   group.dots = {{kSelf, 1}, {kSelf, 2}};
   group.highest_hlc = Hlc{50};
   cut.advance(group);
-  CHECK(cut.any);
+  CHECK(cut.has_batch);
   CHECK(cut.clock.base_of(kSelf) == 2);
   CHECK(cut.hlc == Hlc{50});
   CHECK(!cut.status.fence.latest(2));
 
   CommitGroup next;
-  next.bases = {{kDead, 7}};
+  next.bases = {{kRetired, 7}};
   next.joined.add({{3, 16, 1}, 1});
-  next.unstripped_contexts.raise(kDead, 9);
+  next.unstripped_contexts.raise(kRetired, 9);
   next.highest_hlc = Hlc{40};
   cut.advance(next);
-  CHECK(cut.clock.base_of(kDead) == 7);
+  CHECK(cut.clock.base_of(kRetired) == 7);
   CHECK(cut.clock.base_of({3, 16, 1}) == 1);
-  CHECK(cut.unstripped_contexts.get(kDead) == 9);
+  CHECK(cut.unstripped_contexts.get(kRetired) == 9);
   CHECK(cut.hlc == Hlc{50});
   CHECK(cut.status.fence.latest(1));
 }
@@ -64,33 +64,33 @@ TEST_CASE("durable cut: reports the contexts of retired replicas and the sealed 
   configuration.members[1].node = 2;
   DurableCut cut;
   CommitGroup group = first_group();
-  group.unstripped_contexts.raise(kDead, 9);
+  group.unstripped_contexts.raise(kRetired, 9);
   cut.advance(group);
   CHECK(retired_contexts(cut, configuration).empty());
   CommitGroup fencing;
   fencing.status = cut.status;
   fencing.status->fence.raise({2, 17, 1});
-  fencing.unstripped_contexts.raise(kDead, 9);
+  fencing.unstripped_contexts.raise(kRetired, 9);
   cut.advance(fencing);
-  CHECK(retired_contexts(cut, configuration).get(kDead) == 9);
+  CHECK(retired_contexts(cut, configuration).get(kRetired) == 9);
   CHECK(sealed_counters(cut).empty());
   CommitGroup sealing;
   sealing.status = cut.status;
-  sealing.status->seals.add({kDead, 0, {}});
-  sealing.bases = {{kDead, 9}};
+  sealing.status->seals.add({kRetired, 0, {}});
+  sealing.bases = {{kRetired, 9}};
   cut.advance(sealing);
   CHECK(cut.unstripped_contexts.empty());
   CHECK(retired_contexts(cut, configuration).empty());
-  CHECK(sealed_counters(cut).get(kDead) == 9);
-  CHECK(cut.known().base_of(kDead) == 0);
+  CHECK(sealed_counters(cut).get(kRetired) == 9);
+  CHECK(cut.clock_without_voids().base_of(kRetired) == 0);
 }
 
 TEST_CASE("replica status: round-trips through the state record") {
   ReplicaStatus status;
   status.fence.raise(kSelf);
   status.fence.raise({2, 17, 3});
-  status.seals.add({kDead, 4, {{6, 6}, {9, 9}}});
-  status.seals.set_below({2, 17, 3});
+  status.seals.add({kRetired, 4, {{6, 6}, {9, 9}}});
+  status.seals.set_sealed_below({2, 17, 3});
   status.fenced = true;
   vordb::pb::VnodeState record;
   encode_status(status, &record);

@@ -23,14 +23,14 @@ class HlcUpperBound {
   explicit HlcUpperBound(Hlc start = {}) : start_(start), written_(start), durable_(start) {}
 
   // Records that an owner, local or remote, needs all owners to announce `time`.
-  void want(Hlc time) { wanted_ = std::max(wanted_, time); }
+  void request(Hlc time) { requested_ = std::max(requested_, time); }
   // Returns true if the calling vnode must commit a batch to raise the bound: an owner waits for a
   // later time, half of the lead is used up, and no other vnode is already renewing it.
-  bool begin_renewal(Hlc at, const Instant& now, const VnodeKnobs& knobs);
+  bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   // Returns the bound to write with a batch whose highest timestamp is `last`, or nullopt if the
   // current bound suffices. `clock_time` is the vnode's current HLC reading.
-  std::optional<Hlc> raise(Hlc last, Hlc at, const Instant& now, const VnodeKnobs& knobs);
-  void note_durable(Hlc hlc_upper_bound);
+  std::optional<Hlc> raise(Hlc last, Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
+  void mark_durable(Hlc hlc_upper_bound);
 
   Hlc start() const { return start_; }
   Hlc written() const { return written_; }
@@ -40,16 +40,16 @@ class HlcUpperBound {
   bool operator==(const HlcUpperBound&) const = default;
 
  private:
-  static Hlc target(Hlc at, const Instant& now, const VnodeKnobs& knobs, uint64_t part);
+  static Hlc target(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs, uint64_t divisor);
   // Whether less than half of the bound's lead remains.
-  bool sinks(Hlc at, const Instant& now, const VnodeKnobs& knobs) const;
+  bool is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const;
 
   Hlc start_;
   Hlc written_;
   Hlc durable_;
-  Hlc wanted_;
+  Hlc requested_;
   bool renewing_ = false;
-  VORDB_FIELDS(HlcUpperBound, start_, written_, durable_, wanted_, renewing_)
+  VORDB_FIELDS(HlcUpperBound, start_, written_, durable_, requested_, renewing_)
 };
 
 }  // namespace vordb::vnode

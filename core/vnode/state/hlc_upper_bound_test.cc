@@ -14,7 +14,7 @@ using vordb::vnode::HlcUpperBound;
 namespace {
 
 constexpr uint64_t kNow = 1'700'000'000'000;
-constexpr vordb::VnodeKnobs kKnobs = {.ceiling_lead_ms = 2000};
+constexpr vordb::VnodeKnobs kKnobs = {.hlc_bound_lead_ms = 2000};
 
 Instant at_ms(uint64_t ms) { return {ms, ms * 1000}; }
 Hlc ms(uint64_t at) { return Hlc::from_ms(at); }
@@ -28,7 +28,7 @@ TEST_CASE("upper bound: covers a batch's timestamps and leads the clock") {
   CHECK(*raised >= ms(kNow + 1000));
   CHECK(hlc_upper_bound.written() == *raised);
   CHECK(hlc_upper_bound.durable() == Hlc{});
-  hlc_upper_bound.note_durable(*raised);
+  hlc_upper_bound.mark_durable(*raised);
   CHECK(hlc_upper_bound.durable() == *raised);
 }
 
@@ -63,11 +63,11 @@ TEST_CASE("upper bound: is renewed only until the requested time is covered") {
     return renewals;
   };
   CHECK(renewals_until(kNow, kNow + 60'000) == 0);
-  hlc_upper_bound.want(ms(kNow + 30'000));
+  hlc_upper_bound.request(ms(kNow + 30'000));
   CHECK(renewals_until(kNow + 60'000, kNow + 120'000) == 1);
   CHECK(hlc_upper_bound.written() >= ms(kNow + 60'000));
   // If the requested time is in the future, the lead is maintained until then.
-  hlc_upper_bound.want(ms(kNow + 180'000));
+  hlc_upper_bound.request(ms(kNow + 180'000));
   const uint64_t kept = renewals_until(kNow + 120'000, kNow + 240'000);
   CHECK(kept >= 30);
   CHECK(kept <= 70);
@@ -75,7 +75,7 @@ TEST_CASE("upper bound: is renewed only until the requested time is covered") {
 
 TEST_CASE("upper bound: only one vnode per turn renews it") {
   HlcUpperBound hlc_upper_bound;
-  hlc_upper_bound.want(ms(kNow));
+  hlc_upper_bound.request(ms(kNow));
   CHECK(hlc_upper_bound.begin_renewal(ms(kNow), at_ms(kNow), kKnobs));
   CHECK_FALSE(hlc_upper_bound.begin_renewal(ms(kNow), at_ms(kNow), kKnobs));
   CHECK(hlc_upper_bound.raise(ms(kNow), ms(kNow), at_ms(kNow), kKnobs));
@@ -83,16 +83,16 @@ TEST_CASE("upper bound: only one vnode per turn renews it") {
 
 TEST_CASE("upper bound: the durable value never decreases") {
   HlcUpperBound hlc_upper_bound;
-  hlc_upper_bound.note_durable(ms(20));
-  hlc_upper_bound.note_durable(ms(10));
+  hlc_upper_bound.mark_durable(ms(20));
+  hlc_upper_bound.mark_durable(ms(10));
   CHECK(hlc_upper_bound.durable() == ms(20));
 }
 
 // Each run starts above the previous bound, writes immediately, and crashes.
 TEST_CASE("upper bound: stays close to the wall clock over 100 consecutive restarts") {
   Hlc row;
-  for (uint64_t life = 0; life < 100; ++life) {
-    const Instant now = at_ms(kNow + life * 10);
+  for (uint64_t restart = 0; restart < 100; ++restart) {
+    const Instant now = at_ms(kNow + restart * 10);
     HlcUpperBound hlc_upper_bound(row);
     HlcClock clock(hlc_upper_bound.start());
     const Hlc first = clock.tick(now);
@@ -107,7 +107,7 @@ TEST_CASE("upper bound: stays close to the wall clock over 100 consecutive resta
 TEST_CASE("upper bound: is not raised beyond the maximum timestamp") {
   const Hlc last{Hlc::kWordMax};
   HlcUpperBound hlc_upper_bound(last);
-  hlc_upper_bound.want(last);
+  hlc_upper_bound.request(last);
   CHECK_FALSE(hlc_upper_bound.begin_renewal(last, at_ms(Hlc::kMsMax), kKnobs));
   CHECK_FALSE(hlc_upper_bound.raise(last, last, at_ms(Hlc::kMsMax), kKnobs));
 }

@@ -25,39 +25,39 @@ bool can_pack(const crdt::Entry& entry) {
   if (entry.live.size() != 1 || !entry.context.empty() || entry.baseline != crdt::Baseline{})
     return false;
   const crdt::Payload& payload = entry.live[0].payload;
-  return payload.birth == 0 && payload.p == 0 && payload.n == 0;
+  return payload.counter_epoch == 0 && payload.p == 0 && payload.n == 0;
 }
 
-void pack(std::string_view key, const crdt::Entry& entry, std::string& text) {
+void pack(std::string_view key, const crdt::Entry& entry, std::string& buffer) {
   const crdt::Dot& dot = entry.live[0].dot;
   const crdt::Payload& payload = entry.live[0].payload;
-  const PackedDot packed = {dot.replica.incarnation, dot.replica.life,      dot.counter,
-                            payload.hlc.word,        payload.expires_at_ms, dot.replica.node,
+  const PackedDot packed = {dot.replica.incarnation, dot.replica.generation, dot.counter,
+                            payload.hlc.word,        payload.expires_at_ms,  dot.replica.node,
                             payload.tombstone};
   const size_t bytes = key.size() + sizeof packed + payload.value.size();
   // Reallocate exactly: a string may double its capacity when it grows, and never shrinks.
-  if (text.capacity() < bytes || text.capacity() > 2 * bytes) {
-    text = std::string();
-    text.reserve(bytes);
+  if (buffer.capacity() < bytes || buffer.capacity() > 2 * bytes) {
+    buffer = std::string();
+    buffer.reserve(bytes);
   }
-  text.assign(key);
-  text.append(reinterpret_cast<const char*>(&packed), sizeof packed);
-  text.append(payload.value);
+  buffer.assign(key);
+  buffer.append(reinterpret_cast<const char*>(&packed), sizeof packed);
+  buffer.append(payload.value);
 }
 
-void unpack(std::string_view text, crdt::LiveDot& live) {
+void unpack(std::string_view buffer, crdt::LiveDot& live) {
   PackedDot packed;
-  std::memcpy(&packed, text.data(), sizeof packed);
+  std::memcpy(&packed, buffer.data(), sizeof packed);
   live.dot = {{packed.node, packed.incarnation, packed.life}, packed.counter};
   live.payload.hlc.word = packed.hlc;
   live.payload.expires_at_ms = packed.expires_at_ms;
   live.payload.tombstone = packed.tombstone != 0;
-  live.payload.value.assign(text.substr(sizeof packed));
+  live.payload.value.assign(buffer.substr(sizeof packed));
 }
 
-std::shared_ptr<KeyState> unpack(std::string_view text) {
+std::shared_ptr<KeyState> unpack(std::string_view buffer) {
   auto entry = std::make_shared<crdt::Entry>();
-  unpack(text, entry->live.emplace_back());
+  unpack(buffer, entry->live.emplace_back());
   auto state = std::make_shared<KeyState>();
   state->entries.push_back({std::string(crdt::kRegisterSubkey), std::move(entry)});
   return state;
@@ -71,32 +71,32 @@ constexpr size_t kIndexBytes = 27;
 }  // namespace
 
 uint32_t KeyCache::locate(uint64_t hash, BucketId bucket, std::string_view key) const {
-  const auto at = index_->find(hash);
-  if (at == index_->end()) return kNoSlot;
-  const Slot& found = slot(at->second);
-  return found.bucket == bucket && found.key() == key ? at->second : kNoSlot;
+  const auto it = index_->find(hash);
+  if (it == index_->end()) return kNoSlot;
+  const Slot& found = slot(it->second);
+  return found.bucket == bucket && found.key() == key ? it->second : kNoSlot;
 }
 
-const KeyCache::Slot* KeyCache::hit(uint64_t hash, BucketId bucket, std::string_view key) {
-  const uint32_t at = locate(hash, bucket, key);
-  if (at == kNoSlot) {
+const KeyCache::Slot* KeyCache::lookup(uint64_t hash, BucketId bucket, std::string_view key) {
+  const uint32_t index = locate(hash, bucket, key);
+  if (index == kNoSlot) {
     ++misses_;
     return nullptr;
   }
   ++hits_;
-  if (!slot(at).referenced) edit(at).referenced = true;
-  return &slot(at);
+  if (!slot(index).referenced) edit(index).referenced = true;
+  return &slot(index);
 }
 
 std::shared_ptr<const KeyState> KeyCache::find(uint64_t hash, BucketId bucket,
                                                std::string_view key) {
-  const Slot* found = hit(hash, bucket, key);
+  const Slot* found = lookup(hash, bucket, key);
   if (!found) return nullptr;
   return found->state ? found->state : unpack(found->packed());
 }
 
-const KeyState* KeyCache::look(uint64_t hash, BucketId bucket, std::string_view key) {
-  const Slot* found = hit(hash, bucket, key);
+const KeyState* KeyCache::peek(uint64_t hash, BucketId bucket, std::string_view key) {
+  const Slot* found = lookup(hash, bucket, key);
   if (!found) return nullptr;
   if (found->state) return found->state.get();
   if (!unpacked_.entry) {
@@ -130,33 +130,33 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
   const size_t state_bytes =
       packed ? sizeof(PackedDot) + packed->live[0].payload.value.size() : state->bytes();
   const size_t bytes = sizeof(Slot) + kIndexBytes + kAllocationBytes + key.size() + state_bytes;
-  if (bytes > kLargestState || bytes > capacity_bytes_) {
-    forget(hash);
+  if (bytes > kMaxStateBytes || bytes > capacity_bytes_) {
+    erase(hash);
     return;
   }
-  uint32_t at = locate(hash, bucket, key);
-  if (at == kNoSlot) {
-    forget(hash);
+  uint32_t index = locate(hash, bucket, key);
+  if (index == kNoSlot) {
+    erase(hash);
     make_room(bytes);
     if (free_.empty()) {
-      at = uint32_t(slots_++);
-      if (at % kPageSlots == 0) pages_.emplace_back();
+      index = uint32_t(slots_++);
+      if (index % kPageSlots == 0) pages_.emplace_back();
     } else {
-      at = free_.back();
+      index = free_.back();
       free_.pop_back();
     }
-    index_.edit()[hash] = at;
+    index_.edit()[hash] = index;
   }
-  Slot& slot = edit(at);
+  Slot& slot = edit(index);
   bytes_ += bytes - slot.bytes;
   slot.hash = hash;
   slot.bucket = bucket;
   slot.bytes = uint32_t(bytes);
   slot.key_bytes = uint32_t(key.size());
   if (packed) {
-    pack(key, *packed, slot.text);
+    pack(key, *packed, slot.buffer);
   } else {
-    slot.text = std::string(key);
+    slot.buffer = std::string(key);
   }
   slot.state = std::move(state);
   if (bytes_ > capacity_bytes_) make_room(0);
@@ -164,15 +164,15 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
 
 bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
                       const SharedEntry& entry) {
-  const uint32_t at = locate(hash, bucket, key);
-  if (at == kNoSlot) return false;
+  const uint32_t index = locate(hash, bucket, key);
+  if (index == kNoSlot) return false;
   if (subkey == crdt::kRegisterSubkey) {
     put_register(hash, bucket, key, entry);
     return true;
   }
   // edit() unshares the page first. Otherwise copies of the cache would not show in use_count().
-  std::shared_ptr<KeyState> state = edit(at).state;
-  if (!state) state = unpack(slot(at).packed());
+  std::shared_ptr<KeyState> state = edit(index).state;
+  if (!state) state = unpack(slot(index).packed());
   // The slot and `state` hold two references. Any other belongs to a reader or to a copy of the
   // cache, which must not see the update.
   if (state.use_count() > 2) state = std::make_shared<KeyState>(*state);
@@ -183,13 +183,13 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
 
 void KeyCache::clear() {
   for (size_t index = 0; index < slots_; ++index) {
-    if (slot(index).bytes > 0) forget(slot(index).hash);
+    if (slot(index).bytes > 0) erase(slot(index).hash);
   }
 }
 
-void KeyCache::forget(uint64_t hash) {
-  const auto at = index_->find(hash);
-  if (at != index_->end()) release(at->second);
+void KeyCache::erase(uint64_t hash) {
+  const auto it = index_->find(hash);
+  if (it != index_->end()) release(it->second);
 }
 
 void KeyCache::release(uint32_t index) {

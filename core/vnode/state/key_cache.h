@@ -35,7 +35,7 @@ class KeyCache {
   std::shared_ptr<const KeyState> find(uint64_t hash, BucketId bucket, std::string_view key);
 
   // Like find(), but without shared ownership: the result is valid only until the next call.
-  const KeyState* look(uint64_t hash, BucketId bucket, std::string_view key);
+  const KeyState* peek(uint64_t hash, BucketId bucket, std::string_view key);
 
   // Prefetches the index memory that find() reads first.
   void prefetch(uint64_t hash) const { index_->prefetch(hash); }
@@ -50,7 +50,7 @@ class KeyCache {
   bool update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
               const SharedEntry& entry);
 
-  void forget(uint64_t hash);
+  void erase(uint64_t hash);
   void clear();
 
   uint64_t bytes() const { return bytes_; }
@@ -58,7 +58,7 @@ class KeyCache {
   uint64_t misses() const { return misses_; }
 
   // Larger keys are not cached.
-  static constexpr size_t kLargestState = 64 << 10;
+  static constexpr size_t kMaxStateBytes = 64 << 10;
 
  private:
   struct Slot {
@@ -67,12 +67,14 @@ class KeyCache {
     uint32_t bytes = 0;  // memory usage; 0: the slot is free
     uint32_t key_bytes = 0;
     bool referenced = false;
-    std::string text;                 // the key, followed by the packed state
+    std::string buffer;               // the key, followed by the packed state
     std::shared_ptr<KeyState> state;  // null if packed
 
-    std::string_view key() const { return {text.data(), key_bytes}; }
-    std::string_view packed() const { return {text.data() + key_bytes, text.size() - key_bytes}; }
-    VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, referenced, text, state)
+    std::string_view key() const { return {buffer.data(), key_bytes}; }
+    std::string_view packed() const {
+      return {buffer.data() + key_bytes, buffer.size() - key_bytes};
+    }
+    VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, referenced, buffer, state)
   };
   // Scratch space for peek(). Copies and fingerprints ignore it.
   struct Unpacked {
@@ -95,7 +97,7 @@ class KeyCache {
   const Slot& slot(size_t index) const { return (*pages_[index / kPageSlots])[index % kPageSlots]; }
   Slot& edit(size_t index) { return pages_[index / kPageSlots].edit()[index % kPageSlots]; }
   uint32_t locate(uint64_t hash, BucketId bucket, std::string_view key) const;
-  const Slot* hit(uint64_t hash, BucketId bucket, std::string_view key);
+  const Slot* lookup(uint64_t hash, BucketId bucket, std::string_view key);
   void put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
            std::shared_ptr<KeyState> state);
   void release(uint32_t index);

@@ -14,15 +14,15 @@ namespace {
 constexpr BucketId kBucket = 1;
 
 SharedEntry entry(std::string value) {
-  auto made = std::make_shared<crdt::Entry>();
-  made->live.push_back({{{1, 16, 1}, 1}, {.value = std::move(value)}});
-  return made;
+  auto result = std::make_shared<crdt::Entry>();
+  result->live.push_back({{{1, 16, 1}, 1}, {.value = std::move(value)}});
+  return result;
 }
 
 std::shared_ptr<KeyState> state(std::string value) {
-  auto made = std::make_shared<KeyState>();
-  made->set("", entry(std::move(value)));
-  return made;
+  auto result = std::make_shared<KeyState>();
+  result->set("", entry(std::move(value)));
+  return result;
 }
 
 std::string name(uint64_t n) { return "key" + std::to_string(n); }
@@ -31,17 +31,19 @@ void put(KeyCache& cache, uint64_t n, size_t bytes = 1000) {
   cache.put(n, kBucket, name(n), state(std::string(bytes, 'v')));
 }
 
-bool holds(KeyCache& cache, uint64_t n) { return cache.find(n, kBucket, name(n)) != nullptr; }
+bool is_cached(KeyCache& cache, uint64_t n) { return cache.find(n, kBucket, name(n)) != nullptr; }
 
-std::string value_of(const KeyState& of) { return of.find("")->live[0].payload.value; }
+std::string value_of(const KeyState& key_state) {
+  return key_state.find("")->live[0].payload.value;
+}
 
 }  // namespace
 
 TEST_CASE("key cache: returns cached states, including the empty state of an absent key") {
   KeyCache cache(1 << 20);
-  CHECK_FALSE(holds(cache, 1));
+  CHECK_FALSE(is_cached(cache, 1));
   put(cache, 1);
-  CHECK(holds(cache, 1));
+  CHECK(is_cached(cache, 1));
   cache.put(2, kBucket, name(2), std::make_shared<KeyState>());
   const auto absent = cache.find(2, kBucket, name(2));
   REQUIRE(absent);
@@ -71,12 +73,12 @@ TEST_CASE("key cache: never holds more than its capacity") {
   for (uint64_t n = 0; n < 500; ++n) {
     put(cache, n, 100 + n % 7 * 700);
     CHECK(cache.bytes() <= kCapacity);
-    CHECK(holds(cache, n));
+    CHECK(is_cached(cache, n));
   }
-  for (uint64_t n = 0; n < 500; ++n) held += holds(cache, n);
+  for (uint64_t n = 0; n < 500; ++n) held += is_cached(cache, n);
   CHECK(held >= 8);
   CHECK(held < 100);
-  for (uint64_t n = 0; n < 500; ++n) cache.forget(n);
+  for (uint64_t n = 0; n < 500; ++n) cache.erase(n);
   CHECK(cache.bytes() == 0);
 }
 
@@ -92,23 +94,23 @@ TEST_CASE("key cache: a growing state evicts keys to stay within capacity") {
 TEST_CASE("key cache: recently hit keys survive eviction") {
   KeyCache cache(20'000);
   for (uint64_t n = 0; n < 8; ++n) put(cache, n);
-  REQUIRE(holds(cache, 0));
+  REQUIRE(is_cached(cache, 0));
   for (uint64_t n = 100; n < 140; ++n) {
     put(cache, n);
-    CHECK(holds(cache, 0));  // hit in every round, so never evicted
+    CHECK(is_cached(cache, 0));  // hit in every round, so never evicted
   }
-  for (uint64_t n = 1; n < 8; ++n) CHECK_FALSE(holds(cache, n));
+  for (uint64_t n = 1; n < 8; ++n) CHECK_FALSE(is_cached(cache, n));
 }
 
 TEST_CASE("key cache: caches nothing at zero capacity and skips large states") {
   KeyCache none(0);
   put(none, 1);
-  CHECK_FALSE(holds(none, 1));
+  CHECK_FALSE(is_cached(none, 1));
   CHECK(none.bytes() == 0);
   KeyCache cache(1 << 20);
   put(cache, 1);
-  put(cache, 1, KeyCache::kLargestState);
-  CHECK_FALSE(holds(cache, 1));  // the previous state was removed too
+  put(cache, 1, KeyCache::kMaxStateBytes);
+  CHECK_FALSE(is_cached(cache, 1));  // the previous state was removed too
   CHECK(cache.bytes() == 0);
 }
 
@@ -119,7 +121,7 @@ TEST_CASE("key cache: a reader's state is unaffected by later updates") {
   cache.update(1, kBucket, "k", "", entry("new"));
   CHECK(value_of(*reader) == "old");
   CHECK(value_of(*cache.find(1, kBucket, "k")) == "new");
-  cache.forget(1);
+  cache.erase(1);
   CHECK(value_of(*reader) == "old");
 }
 
@@ -140,7 +142,7 @@ TEST_CASE("key cache: a copy is independent of the original") {
   KeyCache copy = cache;
   copy.update(1, kBucket, name(1), "", entry("of the copy"));
   cache.update(2, kBucket, name(2), "", entry("of the original"));
-  copy.forget(3);
+  copy.erase(3);
   put(cache, 1000);
   const auto value = [](KeyCache& of, uint64_t n) {
     return value_of(*of.find(n, kBucket, name(n)));
@@ -149,21 +151,21 @@ TEST_CASE("key cache: a copy is independent of the original") {
   CHECK(value(copy, 1) == "of the copy");
   CHECK(value(cache, 2) == "of the original");
   CHECK(value(copy, 2) == "vvvvvvvvvv");
-  CHECK(holds(cache, 3));
-  CHECK_FALSE(holds(copy, 3));
-  CHECK_FALSE(holds(copy, 1000));
+  CHECK(is_cached(cache, 3));
+  CHECK_FALSE(is_cached(copy, 3));
+  CHECK_FALSE(is_cached(copy, 1000));
   CHECK(value(copy, 599) == "vvvvvvvvvv");
 }
 
 TEST_CASE("key cache: a copy evicts the same keys as the original") {
   KeyCache cache(20'000);
   for (uint64_t n = 0; n < 30; ++n) put(cache, n);
-  for (uint64_t n = 20; n < 25; ++n) holds(cache, n);
+  for (uint64_t n = 20; n < 25; ++n) is_cached(cache, n);
   KeyCache copy = cache;
   for (uint64_t n = 100; n < 110; ++n) put(cache, n);
   for (uint64_t n = 100; n < 110; ++n) put(copy, n);
   CHECK(copy.bytes() == cache.bytes());
-  for (uint64_t n = 0; n < 110; ++n) CHECK(holds(copy, n) == holds(cache, n));
+  for (uint64_t n = 0; n < 110; ++n) CHECK(is_cached(copy, n) == is_cached(cache, n));
   CHECK(copy.hits() == cache.hits());
   CHECK(copy.misses() == cache.misses());
 }
@@ -186,9 +188,9 @@ TEST_CASE("key cache: packed and unpacked states round-trip") {
     put.set("", std::make_shared<crdt::Entry>(entry));
     cache.put(1, kBucket, key, std::make_shared<KeyState>(put));
     CHECK(same_fields(*cache.find(1, kBucket, key), put));
-    CHECK(same_fields(*cache.look(1, kBucket, key), put));
-    cache.forget(1);
-    CHECK(cache.look(1, kBucket, key) == nullptr);
+    CHECK(same_fields(*cache.peek(1, kBucket, key), put));
+    cache.erase(1);
+    CHECK(cache.peek(1, kBucket, key) == nullptr);
   }
 }
 

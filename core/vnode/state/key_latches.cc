@@ -7,7 +7,7 @@
 
 namespace vordb::vnode {
 
-bool KeyLatches::queue(KeyTask& task) {
+bool KeyLatches::queue_if_latched(KeyTask& task) {
   if (busy_.empty()) return false;
   const auto latch = busy_.find(key_begin(task.bucket, task.key));
   if (latch == busy_.end()) return false;
@@ -27,7 +27,7 @@ std::optional<KeyTask> KeyLatches::next(const std::string& key) {
   return task;
 }
 
-bool KeyLatches::hold_back(KeyTask& task) {
+bool KeyLatches::queue_if_held(KeyTask& task) {
   if (holding_) held_.push_back(std::move(task));
   return holding_;
 }

@@ -16,21 +16,21 @@ namespace vordb::vnode {
 class KeyLatches {
  public:
   // If the task's key is latched, moves the task into the key's queue and returns true.
-  bool queue(KeyTask& task);
+  bool queue_if_latched(KeyTask& task);
   // Latches a key, identified by its key_begin().
-  void occupy(const std::string& key) { busy_.try_emplace(key); }
+  void acquire(const std::string& key) { busy_.try_emplace(key); }
   // Call when a task on the key ends. Returns the next queued task, which inherits the latch, or
   // releases the latch and returns nullopt.
   std::optional<KeyTask> next(const std::string& key);
 
   void hold() { holding_ = true; }
   // Between hold() and release(), moves the task into the hold queue and returns true.
-  bool hold_back(KeyTask& task);
+  bool queue_if_held(KeyTask& task);
   // Ends the hold and returns the held tasks in order.
   std::deque<KeyTask> release();
 
   // Whether no key is latched.
-  bool free() const { return busy_.empty(); }
+  bool empty() const { return busy_.empty(); }
 
  private:
   absl::btree_map<std::string, std::deque<KeyTask>> busy_;

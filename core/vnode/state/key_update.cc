@@ -20,10 +20,10 @@ void add_dot(const LoggedDot& logged, pb::KeyUpdate* update) {
   to_pb(logged.dot, to->mutable_dot());
   for (const std::string& subkey : logged.subkeys) to->add_subkeys(subkey);
   to->set_purge(logged.purge);
-  if (logged.answer) to_pb(*logged.answer, update->add_answers());
+  if (logged.stored_result) to_pb(*logged.stored_result, update->add_results());
 }
 
-bool take_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
+bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
   for (const pb::LoggedDot& d : update.dots()) {
     if (d.dot().counter() == 0) return false;
     LoggedDot& logged = dots->emplace_back();
@@ -31,14 +31,14 @@ bool take_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
     logged.subkeys.assign(d.subkeys().begin(), d.subkeys().end());
     logged.purge = d.purge();
   }
-  std::map<crdt::Dot, TokenAnswer> answers;
-  for (const pb::TokenAnswer& a : update.answers()) {
-    const Answer answer = from_pb(a.answer());
-    answers[answer.dot] = {a.token(), answer};
+  std::map<crdt::Dot, KeyedResult> results;
+  for (const pb::KeyedResult& a : update.results()) {
+    const StoredResult result = from_pb(a.result());
+    results[result.dot] = {a.token(), result};
   }
   for (LoggedDot& logged : *dots) {
-    const auto answer = answers.find(logged.dot);
-    if (answer != answers.end()) logged.answer = std::move(answer->second);
+    const auto result = results.find(logged.dot);
+    if (result != results.end()) logged.stored_result = std::move(result->second);
   }
   return true;
 }

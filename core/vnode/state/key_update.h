@@ -18,7 +18,7 @@ void add_entry(std::string_view subkey, const crdt::Entry& entry, pb::KeyUpdate*
 // Also adds the stored result if the request had an idempotency key.
 void add_dot(const LoggedDot& logged, pb::KeyUpdate* update);
 // Decodes the dots and their stored results. Returns false if a dot is malformed.
-bool take_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
+bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
 // Adds a coordinator to which the receiver must acknowledge the update.
 void add_origin(const Origin& origin, pb::KeyUpdate* update);
 

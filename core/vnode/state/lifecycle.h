@@ -12,38 +12,38 @@ namespace vordb::vnode {
 class Lifecycle {
  public:
   // Records that the vnode has enough data for `move` to complete.
-  void count_for(uint64_t move) { counts_for_ = move; }
-  bool counts_for(uint64_t move) const { return move != 0 && counts_for_ == move; }
+  void mark_caught_up(uint64_t move) { caught_up_move_ = move; }
+  bool is_caught_up(uint64_t move) const { return move != 0 && caught_up_move_ == move; }
   // Clears the caught-up mark unless it is for `move`, the placement's current move (0: none).
-  void keep_move(uint64_t move) {
-    if (counts_for_ != move) counts_for_ = 0;
+  void set_current_move(uint64_t move) {
+    if (caught_up_move_ != move) caught_up_move_ = 0;
   }
 
   // A corrupt vnode permanently stops serving.
-  void damage() { corrupt_ = true; }
+  void mark_corrupt() { corrupt_ = true; }
   bool corrupt() const { return corrupt_; }
 
   // Call begin_drop() when adding the erasure to a batch, and end_drop() once that is durable.
   void begin_drop() {
-    VORDB_ASSERT(end_ == End::kNone, "a vnode must not be dropped twice");
-    end_ = End::kDropping;
+    VORDB_ASSERT(drop_state_ == DropState::kNone, "a vnode must not be dropped twice");
+    drop_state_ = DropState::kDropping;
   }
   void end_drop() {
-    VORDB_ASSERT(end_ == End::kDropping, "end_drop() must follow begin_drop()");
-    end_ = End::kDropped;
+    VORDB_ASSERT(drop_state_ == DropState::kDropping, "end_drop() must follow begin_drop()");
+    drop_state_ = DropState::kDropped;
   }
   // Restores the dropped flag from the vnode's state record.
-  void recover(bool dropped) { end_ = dropped ? End::kDropped : End::kNone; }
-  bool dropping() const { return end_ == End::kDropping; }
-  bool dropped() const { return end_ == End::kDropped; }
+  void recover(bool dropped) { drop_state_ = dropped ? DropState::kDropped : DropState::kNone; }
+  bool dropping() const { return drop_state_ == DropState::kDropping; }
+  bool dropped() const { return drop_state_ == DropState::kDropped; }
 
  private:
-  enum class End : uint8_t { kNone, kDropping, kDropped };
+  enum class DropState : uint8_t { kNone, kDropping, kDropped };
 
-  uint64_t counts_for_ = 0;
+  uint64_t caught_up_move_ = 0;
   bool corrupt_ = false;
-  End end_ = End::kNone;
-  VORDB_FIELDS(Lifecycle, counts_for_, corrupt_, end_)
+  DropState drop_state_ = DropState::kNone;
+  VORDB_FIELDS(Lifecycle, caught_up_move_, corrupt_, drop_state_)
 };
 
 }  // namespace vordb::vnode

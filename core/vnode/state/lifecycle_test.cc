@@ -8,19 +8,19 @@ using vordb::vnode::Lifecycle;
 
 TEST_CASE("lifecycle: the caught-up mark applies only to the current move") {
   Lifecycle vnode;
-  CHECK_FALSE(vnode.counts_for(0));
-  vnode.count_for(20);
-  CHECK(vnode.counts_for(20));
-  CHECK_FALSE(vnode.counts_for(30));
-  vnode.keep_move(20);
-  CHECK(vnode.counts_for(20));
-  vnode.keep_move(30);
-  CHECK_FALSE(vnode.counts_for(20));
+  CHECK_FALSE(vnode.is_caught_up(0));
+  vnode.mark_caught_up(20);
+  CHECK(vnode.is_caught_up(20));
+  CHECK_FALSE(vnode.is_caught_up(30));
+  vnode.set_current_move(20);
+  CHECK(vnode.is_caught_up(20));
+  vnode.set_current_move(30);
+  CHECK_FALSE(vnode.is_caught_up(20));
 }
 
 TEST_CASE("lifecycle: a corrupt vnode can be dropped and stays corrupt") {
   Lifecycle vnode;
-  vnode.damage();
+  vnode.mark_corrupt();
   vnode.begin_drop();
   CHECK(vnode.dropping());
   CHECK_FALSE(vnode.dropped());

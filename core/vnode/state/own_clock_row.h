@@ -17,11 +17,11 @@ class OwnClockRow {
   // Returns the counter to write with a batch whose highest own dot is `newest`, or nullopt if no
   // write is needed. The result is `lead` ahead of `newest`.
   std::optional<uint64_t> next(uint64_t newest, uint64_t lead) {
-    if (lead == 0 ? exact(newest) : newest <= written_) return std::nullopt;
+    if (lead == 0 ? is_exact(newest) : newest <= written_) return std::nullopt;
     written_ = newest + lead;
     return written_;
   }
-  bool exact(uint64_t newest) const { return written_ == newest; }
+  bool is_exact(uint64_t newest) const { return written_ == newest; }
 
  private:
   uint64_t written_ = 0;  // the counter last written

@@ -17,9 +17,9 @@ TEST_CASE("own clock row: runs ahead of the clock and never falls behind") {
 TEST_CASE("own clock row: is exact when the lead is 0") {
   OwnClockRow row;
   CHECK(row.next(1, 10) == 11);
-  CHECK_FALSE(row.exact(1));
+  CHECK_FALSE(row.is_exact(1));
   CHECK(row.next(1, 0) == 1);
-  CHECK(row.exact(1));
+  CHECK(row.is_exact(1));
   CHECK_FALSE(row.next(1, 0));
   CHECK(row.next(2, 0) == 2);
 }

@@ -31,39 +31,39 @@ std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry) {
 }
 
 void Scans::begin(Kind kind, Hlc until) {
-  const bool fresh = walks_.try_emplace(kind, Walk{{}, until}).second;
-  if (fresh && kind == Kind::kDue) due_.counted = 0;
+  const bool inserted = cursors_.try_emplace(kind, Cursor{{}, until}).second;
+  if (inserted && kind == Kind::kDue) due_.counted = 0;
 }
 
 bool Scans::ready(Kind kind) const {
-  const auto walk = walks_.find(kind);
-  return walk != walks_.end() && !walk->second.waiting;
+  const auto cursor = cursors_.find(kind);
+  return cursor != cursors_.end() && !cursor->second.waiting;
 }
 
 void Scans::set_behind(Kind kind) {
-  if (under_way(kind)) walks_.at(kind).behind = true;
+  if (in_progress(kind)) cursors_.at(kind).behind = true;
 }
 
 bool Scans::any_behind() const {
-  return std::any_of(walks_.begin(), walks_.end(),
-                     [](const auto& walk) { return walk.second.behind; });
+  return std::any_of(cursors_.begin(), cursors_.end(),
+                     [](const auto& cursor) { return cursor.second.behind; });
 }
 
-void Scans::take(Kind kind, const ReadResult& page) {
-  const auto walk = walks_.find(kind);
-  VORDB_ASSERT(walk != walks_.end(), "a page must belong to a scan in progress");
-  walk->second.waiting = walk->second.behind = false;
+void Scans::advance(Kind kind, const ReadResult& page) {
+  const auto cursor = cursors_.find(kind);
+  VORDB_ASSERT(cursor != cursors_.end(), "a page must belong to a scan in progress");
+  cursor->second.waiting = cursor->second.behind = false;
   if (kind == Kind::kDue && page.status.ok()) {
     due_.counted += page.records.size();
     if (!page.more) due_.entries = due_.counted;
   }
   if (!page.status.ok() || !page.more || page.records.empty()) {
-    walks_.erase(walk);
+    cursors_.erase(cursor);
     return;
   }
-  if (kind == Kind::kForget) return;  // its cursor is DotLog::trimmed()
-  VORDB_ASSERT(walk->second.seen < page.records.back().key, "a scan must move forward");
-  walk->second.seen = page.records.back().key;
+  if (kind == Kind::kDotLog) return;  // its cursor is DotLog::trimmed()
+  VORDB_ASSERT(cursor->second.last_key < page.records.back().key, "a scan must move forward");
+  cursor->second.last_key = page.records.back().key;
 }
 
 }  // namespace vordb::vnode

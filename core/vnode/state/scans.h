@@ -24,55 +24,55 @@ std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 class Scans {
  public:
   using Kind = ScanTask::Kind;
-  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kAnswers, Kind::kForget};
+  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog};
 
   // Begins a scan, unless one of this kind is in progress. A scan of due entries stops at the fixed
   // time `until`; with a moving end, it would never finish under constant load.
   void begin(Kind kind, Hlc until = {});
-  Hlc until(Kind kind) const { return walks_.at(kind).until; }
-  bool under_way(Kind kind) const { return walks_.contains(kind); }
+  Hlc until(Kind kind) const { return cursors_.at(kind).until; }
+  bool in_progress(Kind kind) const { return cursors_.contains(kind); }
   // Whether the scan is in progress and has no read outstanding.
   bool ready(Kind kind) const;
   // The key of the last record scanned; empty at the beginning of the table.
-  const std::string& seen(Kind kind) const { return walks_.at(kind).seen; }
+  const std::string& last_key(Kind kind) const { return cursors_.at(kind).last_key; }
   // Records that a page read is outstanding.
-  void wait(Kind kind) { walks_.at(kind).waiting = true; }
+  void mark_waiting(Kind kind) { cursors_.at(kind).waiting = true; }
   // Advances the cursor past `page`, or ends the scan if the page is the last or has an error.
-  void take(Kind kind, const ReadResult& page);
+  void advance(Kind kind, const ReadResult& page);
   // Records that the last page was full of garbage, so the next should be read without delay.
   void set_behind(Kind kind);
-  bool behind(Kind kind) const { return under_way(kind) && walks_.at(kind).behind; }
+  bool is_behind(Kind kind) const { return in_progress(kind) && cursors_.at(kind).behind; }
   bool any_behind() const;
   // The number of due entries in the last complete scan. Used only as a metric.
   uint64_t due_entries() const { return due_.entries; }
   // Returns true once per period, to limit how often stored results are scanned.
-  bool take_answers_turn(uint64_t period) {
-    return std::exchange(answers_period_, period) != period;
+  bool try_begin_results_scan(uint64_t period) {
+    return std::exchange(results_period_, period) != period;
   }
-  void end(Kind kind) { walks_.erase(kind); }
+  void end(Kind kind) { cursors_.erase(kind); }
 
   bool operator==(const Scans&) const = default;
 
  private:
-  struct Walk {
-    std::string seen;
+  struct Cursor {
+    std::string last_key;
     Hlc until;
     bool waiting = false;
     bool behind = false;
-    bool operator==(const Walk&) const = default;
-    VORDB_FIELDS(Walk, seen, until, waiting, behind)
+    bool operator==(const Cursor&) const = default;
+    VORDB_FIELDS(Cursor, last_key, until, waiting, behind)
   };
-  struct Due {
+  struct DueCount {
     uint64_t counted = 0;  // so far in the current scan
     uint64_t entries = 0;
-    bool operator==(const Due&) const = default;
+    bool operator==(const DueCount&) const = default;
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(Due, counted, entries)
+    VORDB_FIELDS(DueCount, counted, entries)
   };
-  std::map<Kind, Walk> walks_;
-  Due due_;
-  uint64_t answers_period_ = UINT64_MAX;
-  VORDB_FIELDS(Scans, walks_, due_, answers_period_)
+  std::map<Kind, Cursor> cursors_;
+  DueCount due_;
+  uint64_t results_period_ = UINT64_MAX;
+  VORDB_FIELDS(Scans, cursors_, due_, results_period_)
 };
 
 }  // namespace vordb::vnode

@@ -10,7 +10,7 @@ using vordb::vnode::Scans;
 
 namespace {
 
-constexpr Scans::Kind kKind = Scans::Kind::kAnswers;
+constexpr Scans::Kind kKind = Scans::Kind::kResults;
 
 ReadResult page(const std::string& last, bool more) {
   ReadResult result;
@@ -26,43 +26,43 @@ TEST_CASE("scans: a scan continues after the last page until the end of the tabl
   CHECK(!scans.ready(kKind));
   scans.begin(kKind);
   CHECK(scans.ready(kKind));
-  CHECK(scans.seen(kKind).empty());
-  scans.take(kKind, page("b", true));
+  CHECK(scans.last_key(kKind).empty());
+  scans.advance(kKind, page("b", true));
   CHECK(scans.ready(kKind));
-  CHECK(scans.seen(kKind) == "b");
-  scans.take(kKind, page("d", false));
-  CHECK(!scans.under_way(kKind));
+  CHECK(scans.last_key(kKind) == "b");
+  scans.advance(kKind, page("d", false));
+  CHECK(!scans.in_progress(kKind));
 }
 
 TEST_CASE("scans: beginning a scan that is in progress keeps its position") {
   Scans scans;
   scans.begin(kKind);
-  scans.take(kKind, page("b", true));
+  scans.advance(kKind, page("b", true));
   scans.begin(kKind);
-  CHECK(scans.seen(kKind) == "b");
-  CHECK(!scans.under_way(Scans::Kind::kDue));
+  CHECK(scans.last_key(kKind) == "b");
+  CHECK(!scans.in_progress(Scans::Kind::kDue));
 }
 
 TEST_CASE("scans: only one page read is outstanding at a time") {
   Scans scans;
   scans.begin(kKind);
-  scans.wait(kKind);
+  scans.mark_waiting(kKind);
   CHECK(!scans.ready(kKind));
-  CHECK(scans.under_way(kKind));
-  scans.take(kKind, page("b", true));
+  CHECK(scans.in_progress(kKind));
+  scans.advance(kKind, page("b", true));
   CHECK(scans.ready(kKind));
 }
 
 TEST_CASE("scans: a read error ends the scan, and the next one starts over") {
   Scans scans;
   scans.begin(kKind);
-  scans.take(kKind, page("b", true));
+  scans.advance(kKind, page("b", true));
   ReadResult failed;
   failed.status = absl::UnavailableError("the disk");
-  scans.take(kKind, failed);
-  CHECK(!scans.under_way(kKind));
+  scans.advance(kKind, failed);
+  CHECK(!scans.in_progress(kKind));
   scans.begin(kKind);
-  CHECK(scans.seen(kKind).empty());
+  CHECK(scans.last_key(kKind).empty());
 }
 
 }  // namespace scans_test

@@ -29,24 +29,24 @@ struct RangeDigest {
 
 // Hashes one range and the vnode clock, both read from the same disk snapshot.
 struct ScrubTask {
-  NodeNumber with = 0;
-  bool asked = false;  // the peer began the scrub and sent `peer_digest`
+  NodeNumber peer = 0;
+  bool is_responder = false;  // the peer began the scrub and sent `peer_digest`
   uint64_t session = 0;
   uint64_t epoch = 0;  // configuration epoch, which determines the buckets
-  SnapshotId view = 0;
+  SnapshotId disk_snapshot = 0;
   std::string from;
-  std::string to;  // empty: the end of the table
-  std::string at;  // start of the next read
+  std::string to;      // empty: the end of the table
+  std::string cursor;  // start of the next read
   bool done = false;
   Hlc hlc;  // entries that are collectable at this stable time are excluded
   bool clock_known = false;
   Digest128 clock{0, 0};
   crdt::VersionVector base;
   RangeDigest digest;
-  Digest128 their_clock{0, 0};
-  RangeDigest theirs;
-  VORDB_FIELDS(ScrubTask, with, asked, session, epoch, view, from, to, at, done, hlc, clock_known,
-               clock, base, digest, their_clock, theirs)
+  Digest128 peer_clock{0, 0};
+  RangeDigest peer_digest;
+  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, from, to, cursor, done,
+               hlc, clock_known, clock, base, digest, peer_clock, peer_digest)
 };
 
 }  // namespace vordb::vnode

@@ -8,7 +8,7 @@ namespace vordb::vnode {
 
 namespace {
 
-constexpr uint32_t kTriesMax = 20;
+constexpr uint32_t kScrubTriesMax = 20;
 
 }  // namespace
 
@@ -17,7 +17,7 @@ bool ScrubProgress::is_due(uint64_t now_us, uint64_t interval_us, uint64_t sprea
   return now_us >= due_us_;
 }
 
-void ScrubProgress::postpone(uint64_t due_us) {
+void ScrubProgress::reschedule(uint64_t due_us) {
   stop();
   due_us_ = due_us;
 }
@@ -25,70 +25,71 @@ void ScrubProgress::postpone(uint64_t due_us) {
 bool ScrubProgress::begin(const std::vector<NodeNumber>& owners, NodeNumber self, bool urgent) {
   urgent_ = urgent;
   for (const NodeNumber owner : owners) {
-    if (owner != self && (urgent || owner > self)) with_.push_back(owner);
+    if (owner != self && (urgent || owner > self)) peers_.push_back(owner);
   }
-  return under_way();
+  return in_progress();
 }
 
 void ScrubProgress::stop() {
-  with_.clear();
+  peers_.clear();
   range_ = Range();
 }
 
-bool ScrubProgress::is_tried_out() const { return range_.tries >= kTriesMax; }
+bool ScrubProgress::is_out_of_retries() const { return range_.tries >= kScrubTriesMax; }
 
-bool ScrubProgress::must_ask(uint64_t now_us, const VnodeKnobs& knobs) const {
-  const uint64_t patience_us = doubts() ? knobs.scrub_doubt_patience_us : knobs.scrub_patience_us;
-  return range_.session == 0 || range_.asked_us + patience_us < now_us;
+bool ScrubProgress::should_request(uint64_t now_us, const VnodeKnobs& knobs) const {
+  const uint64_t timeout_us =
+      has_suspicion() ? knobs.scrub_recheck_timeout_us : knobs.scrub_timeout_us;
+  return range_.session == 0 || range_.requested_us + timeout_us < now_us;
 }
 
-void ScrubProgress::ask(uint64_t session, uint64_t now_us) {
+void ScrubProgress::record_request(uint64_t session, uint64_t now_us) {
   ++range_.tries;
-  range_.doubt.reset();
+  range_.suspicion.reset();
   range_.session = session;
-  range_.asked_us = now_us;
+  range_.requested_us = now_us;
 }
 
-bool ScrubProgress::take(const ScrubTask& read) {
-  if (range_.session != read.session) return false;
-  range_.end = read.to;
-  range_.clock = read.clock;
+bool ScrubProgress::record_local_read(const ScrubTask& task) {
+  if (range_.session != task.session) return false;
+  range_.end = task.to;
+  range_.clock = task.clock;
   return true;
 }
 
 bool ScrubProgress::expects(NodeNumber from, uint64_t session) const {
-  return session != 0 && range_.session == session && with() == from;
+  return session != 0 && range_.session == session && peer() == from;
 }
 
-ScrubProgress::Finding ScrubProgress::judge(const std::vector<const PeerView*>& others,
-                                            const DurableCut& durable) const {
-  const crdt::VnodeClock known = durable.known();
+ScrubProgress::Finding ScrubProgress::evaluate_suspicion(const std::vector<const PeerView*>& others,
+                                                         const DurableCut& durable) const {
+  const crdt::VnodeClock known = durable.clock_without_voids();
   bool equal = digest_of_fields(durable.clock) == range_.clock;
   for (const PeerView* other : others) {
-    if (other->hlc < range_.doubt->at) return Finding::kNone;
+    if (other->hlc < range_.suspicion->hlc) return Finding::kUndecided;
     equal = equal && other->clock == known;
   }
-  return equal ? Finding::kDifference : Finding::kUnfounded;
+  return equal ? Finding::kMismatch : Finding::kInconclusive;
 }
 
 bool ScrubProgress::advance() {
-  if (range_.end.empty()) return skip_owner();
+  if (range_.end.empty()) return next_peer();
   Range next;
   next.begin = std::move(range_.end);
   range_ = std::move(next);
   return urgent_;
 }
 
-bool ScrubProgress::skip_owner() {
-  with_.pop_back();
+bool ScrubProgress::next_peer() {
+  peers_.pop_back();
   range_ = Range();
-  return urgent_ && under_way();
+  return urgent_ && in_progress();
 }
 
 void ScrubProgress::check() const {
-  VORDB_ASSERT(under_way() || range_.session == 0,
+  VORDB_ASSERT(in_progress() || range_.session == 0,
                "a scrub request must belong to a scrub in progress");
-  VORDB_ASSERT(range_.tries <= kTriesMax, "scrub attempts must not exceed the limit");
+  VORDB_ASSERT(range_.tries <= kScrubTriesMax, "scrub attempts must not exceed the limit");
 }
 
 }  // namespace vordb::vnode

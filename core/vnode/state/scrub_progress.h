@@ -28,67 +28,68 @@ class ScrubProgress {
   // after startup over the interval.
   bool is_due(uint64_t now_us, uint64_t interval_us, uint64_t spread);
   // Stops the current scrub and schedules the next one.
-  void postpone(uint64_t due_us);
+  void reschedule(uint64_t due_us);
   // Begins a scrub. An `urgent` (operator-requested) scrub covers all other owners without pausing
   // between ranges. A periodic one covers only owners with higher node numbers, so that each pair
   // is compared once. Returns false if there is no such owner.
   bool begin(const std::vector<NodeNumber>& owners, NodeNumber self, bool urgent);
   void stop();
-  bool under_way() const { return !with_.empty(); }
+  bool in_progress() const { return !peers_.empty(); }
 
   // The owner being compared with.
-  NodeNumber with() const { return with_.back(); }
+  NodeNumber peer() const { return peers_.back(); }
   const std::string& range_begin() const { return range_.begin; }
   // Whether the range has reached the limit of inconclusive attempts, so the peer should be
   // skipped.
-  bool is_tried_out() const;
+  bool is_out_of_retries() const;
   // Whether a request for the range is due: the first one, or a retry.
-  bool must_ask(uint64_t now_us, const VnodeKnobs& knobs) const;
-  void ask(uint64_t session, uint64_t now_us);
+  bool should_request(uint64_t now_us, const VnodeKnobs& knobs) const;
+  void record_request(uint64_t session, uint64_t now_us);
   // Stores the end and clock of a locally hashed range. Returns false if the task is outdated.
-  bool take(const ScrubTask& read);
+  bool record_local_read(const ScrubTask& task);
   // Whether a response from this node and session belongs to the current request.
   bool expects(NodeNumber from, uint64_t session) const;
   // Retries the range at the next tick, after an inconclusive response.
-  void ask_again() { range_.session = 0; }
+  void schedule_retry() { range_.session = 0; }
 
   // Records that the peer's hash differs. `hlc` is an upper bound on the timestamps compared.
-  void doubt(Hlc at, uint64_t entries) { range_.doubt = Doubt{at, entries}; }
-  bool doubts() const { return range_.doubt.has_value(); }
-  uint64_t doubted_entries() const { return range_.doubt->entries; }
-  enum class Finding : uint8_t { kNone, kUnfounded, kDifference };
+  void suspect_mismatch(Hlc hlc, uint64_t entries) { range_.suspicion = Suspicion{hlc, entries}; }
+  bool has_suspicion() const { return range_.suspicion.has_value(); }
+  uint64_t suspected_entries() const { return range_.suspicion->entries; }
+  enum class Finding : uint8_t { kUndecided, kInconclusive, kMismatch };
   // Checks the suspected mismatch against the announcements of all peers.
-  Finding judge(const std::vector<const PeerView*>& others, const DurableCut& durable) const;
+  Finding evaluate_suspicion(const std::vector<const PeerView*>& others,
+                             const DurableCut& durable) const;
 
   // advance() moves to the next range, or after the last range to the next peer. Both functions
   // return true if the scrub should continue immediately.
   bool advance();
-  bool skip_owner();
+  bool next_peer();
 
   void check() const;
 
  private:
-  struct Doubt {
-    Hlc at;
+  struct Suspicion {
+    Hlc hlc;
     uint64_t entries = 0;
-    VORDB_FIELDS(Doubt, at, entries)
+    VORDB_FIELDS(Suspicion, hlc, entries)
   };
   struct Range {
     std::string begin;      // an entry name
     std::string end;        // start of the next range; empty for the last range
     Digest128 clock{0, 0};  // hash of the vnode clock that was compared
     uint64_t session = 0;   // of the current request; 0: none
-    uint64_t asked_us = 0;
+    uint64_t requested_us = 0;
     uint32_t tries = 0;
-    std::optional<Doubt> doubt;
-    VORDB_FIELDS(Range, begin, end, clock, session, asked_us, tries, doubt)
+    std::optional<Suspicion> suspicion;
+    VORDB_FIELDS(Range, begin, end, clock, session, requested_us, tries, suspicion)
   };
 
   uint64_t due_us_ = 0;  // start time of the next scrub; 0: not scheduled yet
   bool urgent_ = false;
-  std::vector<NodeNumber> with_;  // remaining peers, current one last
+  std::vector<NodeNumber> peers_;  // remaining peers, current one last
   Range range_;
-  VORDB_FIELDS(ScrubProgress, due_us_, urgent_, with_, range_)
+  VORDB_FIELDS(ScrubProgress, due_us_, urgent_, peers_, range_)
 };
 
 }  // namespace vordb::vnode

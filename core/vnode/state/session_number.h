@@ -10,7 +10,7 @@ namespace vordb::vnode {
 
 // Returns a random nonzero id. Ids must be unique across restarts, because messages of an earlier
 // session may still be in flight (D16).
-inline uint64_t new_session(Random& random) {
+inline uint64_t new_session_id(Random& random) {
   return std::max<uint64_t>(random.next(), 1);  // 0 means no session
 }
 

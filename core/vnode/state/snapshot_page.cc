@@ -32,7 +32,7 @@ ReadRequest SnapshotPage::request(Family data, Table table, std::string begin,
                                   uint32_t limit) const {
   ReadRequest request;
   request.family = data;
-  request.snapshot = bounds_.view;
+  request.snapshot = bounds_.disk_snapshot;
   request.begin = record_key(bounds_.id, table, begin);
   request.end = table_end(bounds_.id, table);
   request.limit_records = limit;
@@ -44,29 +44,29 @@ ReadRequest SnapshotPage::request(Family data, Table table, std::string begin,
 std::optional<ReadRequest> SnapshotPage::next_read(Family data,
                                                    const Configuration& configuration) {
   if (!rows_read_) {
-    reading_ = Reading::kRows;
+    step_ = Step::kRows;
     ReadRequest rows = request(data, Table::kEntries, begin_, limits_.records);
     rows.limit_bytes = limits_.bytes;
     return rows;
   }
   for (;;) {
     if (causal_delta_) {
-      reading_ = Reading::kCausalDelta;
+      step_ = Step::kCausalDelta;
       if (std::optional<ReadRequest> next = causal_delta_->next_read(data)) return next;
       end_causal_delta();
     }
     if (next_ == rows_.size() || full()) return std::nullopt;
     const std::string key = key_of(rows_[next_].name);
     const bool dropped = !configuration.bucket(parsed(rows_[next_].name).bucket);
-    if (dropped || key == bare_) {
+    if (dropped || key == oversized_key_) {
       end_key();
     } else if (!none_touched_ && touched_ < key) {
-      reading_ = Reading::kNextTouch;
+      step_ = Step::kNextTouch;
       return request(data, Table::kTouched, key, 1);
     } else if (none_touched_ || !touched_.starts_with(key)) {
       end_key();
     } else {
-      reading_ = Reading::kTouches;
+      step_ = Step::kTouches;
       ReadRequest touches = request(data, Table::kTouched, key, limits_.records);
       touches.end = record_key(bounds_.id, Table::kTouched, prefix_end(key));
       return touches;
@@ -74,25 +74,25 @@ std::optional<ReadRequest> SnapshotPage::next_read(Family data,
   }
 }
 
-absl::Status SnapshotPage::take(const ReadResult& result, const Configuration& configuration) {
+absl::Status SnapshotPage::consume(const ReadResult& result, const Configuration& configuration) {
   if (!result.status.ok()) return result.status;
-  switch (reading_) {
-    case Reading::kRows:
-      return take_rows(result);
-    case Reading::kNextTouch:
+  switch (step_) {
+    case Step::kRows:
+      return consume_rows(result);
+    case Step::kNextTouch:
       none_touched_ = result.records.empty();
       if (!none_touched_) touched_ = result.records[0].key.substr(kTablePrefixBytes);
       return absl::OkStatus();
-    case Reading::kTouches:
+    case Step::kTouches:
       begin_causal_delta(result);
       return absl::OkStatus();
-    case Reading::kCausalDelta:
-      return causal_delta_->take(result, configuration);
+    case Step::kCausalDelta:
+      return causal_delta_->consume(result, configuration);
   }
   return absl::OkStatus();
 }
 
-absl::Status SnapshotPage::take_rows(const ReadResult& result) {
+absl::Status SnapshotPage::consume_rows(const ReadResult& result) {
   rows_read_ = true;
   more_ = result.more;
   for (const Record& record : result.records) {
@@ -118,14 +118,14 @@ void SnapshotPage::begin_causal_delta(const ReadResult& touches) {
   absl::btree_set<std::string_view> touched;
   for (const Record& record : touches.records) {
     const std::string_view row = std::string_view(record.key).substr(kTablePrefixBytes);
-    const size_t before = key.size() + sizeof(uint32_t);
-    if (row.size() < before + kDotNameBytes) continue;
-    touched.insert(row.substr(before, row.size() - before - kDotNameBytes));
+    const size_t prefix_bytes = key.size() + sizeof(uint32_t);
+    if (row.size() < prefix_bytes + kDotNameBytes) continue;
+    touched.insert(row.substr(prefix_bytes, row.size() - prefix_bytes - kDotNameBytes));
   }
   std::vector<std::string> subkeys;
-  for (size_t at = next_; at < rows_.size() && rows_[at].name.starts_with(key); ++at) {
-    const std::string_view subkey = std::string_view(rows_[at].name).substr(key.size());
-    if (sent_.contains(rows_[at].name)) continue;
+  for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
+    const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
+    if (sent_.contains(rows_[i].name)) continue;
     if (touches.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
   }
   if (subkeys.empty()) return end_key();
@@ -135,13 +135,13 @@ void SnapshotPage::begin_causal_delta(const ReadResult& touches) {
 void SnapshotPage::end_causal_delta() {
   const CausalDelta causal_delta = *std::exchange(causal_delta_, std::nullopt);
   const std::string key = key_of(rows_[next_].name);
-  if (causal_delta.keys().empty()) bare_ = key;
-  for (const CausalDelta::Key& closed : causal_delta.keys()) {
-    for (const KeyEntry& e : closed.entries) {
+  if (causal_delta.keys().empty()) oversized_key_ = key;
+  for (const CausalDelta::Key& included : causal_delta.keys()) {
+    for (const KeyEntry& e : included.entries) {
       if (!e.entry->vacant()) sent_.insert(key + e.subkey);
     }
-    records_ += closed.entries.size() + closed.dots.size();
-    keys_.push_back(closed);
+    records_ += included.entries.size() + included.dots.size();
+    keys_.push_back(included);
   }
   bytes_ += causal_delta.bytes();
   end_key();
@@ -167,16 +167,16 @@ void SnapshotPage::add_to(pb::Updates* updates) const {
   for (const CausalDelta::Key& key : keys_) key.add_to(updates);
 }
 
-SnapshotPlace SnapshotPage::end() const {
-  SnapshotPlace place;
+SnapshotPosition SnapshotPage::next_position() const {
+  SnapshotPosition position;
   if (next_ == rows_.size() && !more_) {
-    place.table = Table::kDots;
-    return place;
+    position.table = Table::kDots;
+    return position;
   }
-  place.name = rows_[next_ - 1].name + '\0';
-  place.bare = bare_;
-  place.sent.insert(sent_.lower_bound(place.name), sent_.end());
-  return place;
+  position.name = rows_[next_ - 1].name + '\0';
+  position.oversized_key = oversized_key_;
+  position.sent.insert(sent_.lower_bound(position.name), sent_.end());
+  return position;
 }
 
 }  // namespace vordb::vnode

@@ -36,35 +36,35 @@ struct PartLimits {
 // stored results of idempotent requests. If a key spans several parts, its causal delta is sent
 // with the first, and the entries in it are not sent again. `sent` is therefore bounded by the size
 // of one causal delta.
-struct SnapshotPlace {
+struct SnapshotPosition {
   Table table = Table::kEntries;
   std::string name;
   absl::btree_set<std::string> sent;  // entries after `name` that were already sent
-  std::string bare;                   // a key whose causal delta is too large, or empty
-  VORDB_FIELDS(SnapshotPlace, table, name, sent, bare)
+  std::string oversized_key;          // a key whose causal delta is too large, or empty
+  VORDB_FIELDS(SnapshotPosition, table, name, sent, oversized_key)
 };
 
 class SnapshotPage {
  public:
   SnapshotPage(const CausalDelta::Bounds& bounds, const PartLimits& limits,
-               const SnapshotPlace& begin)
+               const SnapshotPosition& begin)
       : bounds_(bounds),
         limits_(limits),
         begin_(begin.name),
         sent_(begin.sent),
-        bare_(begin.bare) {}
+        oversized_key_(begin.oversized_key) {}
 
   // Returns the next read, or nullopt if the part is complete. `data` is the column family of the
   // vnode's entries.
   std::optional<ReadRequest> next_read(Family data, const Configuration& configuration);
   // Processes the result of that read. Returns DataLoss on corruption, NotFound if the vnode has no
   // state record, or the read's own error.
-  absl::Status take(const ReadResult& result, const Configuration& configuration);
+  absl::Status consume(const ReadResult& result, const Configuration& configuration);
 
   // Fills in all fields except the clock base and the HLC timestamp.
   void add_to(pb::Updates* updates) const;
   // Returns the start position of the next part.
-  SnapshotPlace end() const;
+  SnapshotPosition next_position() const;
 
  private:
   struct Row {
@@ -73,7 +73,7 @@ class SnapshotPage {
     size_t bytes = 0;
     VORDB_FIELDS(Row, name, entry, bytes)
   };
-  enum class Reading : uint8_t { kRows, kNextTouch, kTouches, kCausalDelta };
+  enum class Step : uint8_t { kRows, kNextTouch, kTouches, kCausalDelta };
 
   ReadRequest request(Family data, Table table, std::string begin, uint32_t limit) const;
   bool full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
@@ -82,12 +82,12 @@ class SnapshotPage {
   void end_causal_delta();
   // Adds the key's remaining entries, without dots.
   void end_key();
-  absl::Status take_rows(const ReadResult& result);
+  absl::Status consume_rows(const ReadResult& result);
 
   CausalDelta::Bounds bounds_;
   PartLimits limits_;
   std::string begin_;
-  Reading reading_ = Reading::kRows;
+  Step step_ = Step::kRows;
   bool rows_read_ = false;
   std::vector<Row> rows_;
   bool more_ = false;
@@ -99,9 +99,10 @@ class SnapshotPage {
   size_t bytes_ = 0;  // approximate size of `keys_`
   size_t records_ = 0;
   absl::btree_set<std::string> sent_;  // entries already sent in a causal delta
-  std::string bare_;
-  VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, reading_, rows_read_, rows_, more_, next_,
-               touched_, none_touched_, causal_delta_, keys_, bytes_, records_, sent_, bare_)
+  std::string oversized_key_;
+  VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, step_, rows_read_, rows_, more_, next_,
+               touched_, none_touched_, causal_delta_, keys_, bytes_, records_, sent_,
+               oversized_key_)
 };
 
 }  // namespace vordb::vnode

@@ -37,7 +37,7 @@ using vordb::vnode::entry_name;
 using vordb::vnode::PartLimits;
 using vordb::vnode::record_key;
 using vordb::vnode::SnapshotPage;
-using vordb::vnode::SnapshotPlace;
+using vordb::vnode::SnapshotPosition;
 using vordb::vnode::Table;
 namespace pb = vordb::pb;
 
@@ -48,11 +48,11 @@ const CausalDelta::Bounds kBounds{kId, 1, 16'000, BodyLimits::of(VnodeKnobs{})};
 constexpr Family kData = 2;
 constexpr BucketId kSet = 20;
 constexpr BucketId kDropped = 30;
-constexpr ReplicaId kUs{1, 16, 1};
+constexpr ReplicaId kSelf{1, 16, 1};
 const PartLimits kLimits{uint32_t(VnodeKnobs{}.part_records), VnodeKnobs{}.part_bytes};
 const int kPart = int(kLimits.records);
 
-Dot dot(uint64_t counter) { return {kUs, counter}; }
+Dot dot(uint64_t counter) { return {kSelf, counter}; }
 
 std::string numbered(const std::string& prefix, int number) {
   const std::string digits = std::to_string(number);
@@ -60,8 +60,8 @@ std::string numbered(const std::string& prefix, int number) {
 }
 
 // An in-memory vnode store from which snapshot parts are built.
-struct Case : vordb::vnode::VnodeRecords {
-  Case() : VnodeRecords(kId, kData) {
+struct Fixture : vordb::vnode::VnodeRecords {
+  Fixture() : VnodeRecords(kId, kData) {
     vordb::Bucket set;
     set.id = kSet;
     set.config.type = BucketType::kOrswot;
@@ -71,7 +71,7 @@ struct Case : vordb::vnode::VnodeRecords {
     put_clock(clock);
   }
 
-  void hold(const std::string& key, const std::string& element, BucketId bucket = kSet) {
+  void store(const std::string& key, const std::string& element, BucketId bucket = kSet) {
     put_entry(entry_name(bucket, key, element_subkey(element)), dot(1));
   }
   void log(uint64_t counter, const std::string& key, const std::vector<std::string>& elements) {
@@ -83,19 +83,19 @@ struct Case : vordb::vnode::VnodeRecords {
   absl::Status collect(SnapshotPage& page) {
     while (const auto request = page.next_read(kData, configuration)) {
       ++reads;
-      const absl::Status taken = page.take(read(*request), configuration);
-      if (!taken.ok()) return taken;
+      const absl::Status status = page.consume(read(*request), configuration);
+      if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
   // All parts, in order.
   std::vector<pb::Updates> parts() {
     std::vector<pb::Updates> all;
-    for (SnapshotPlace place; place.table == Table::kEntries && all.size() < 20;) {
-      SnapshotPage page(kBounds, kLimits, place);
+    for (SnapshotPosition position; position.table == Table::kEntries && all.size() < 20;) {
+      SnapshotPage page(kBounds, kLimits, position);
       REQUIRE(collect(page).ok());
       page.add_to(&all.emplace_back());
-      place = page.end();
+      position = page.next_position();
     }
     return all;
   }
@@ -132,18 +132,18 @@ bool each_once(const std::vector<pb::Updates>& parts, size_t entries) {
 }  // namespace
 
 TEST_CASE("snapshot page: an empty vnode has one part of entries, followed by the dot log") {
-  Case c;
+  Fixture c;
   SnapshotPage page(kBounds, kLimits, {});
   REQUIRE(c.collect(page).ok());
   pb::Updates updates;
   page.add_to(&updates);
   CHECK(updates.keys().empty());
-  CHECK(page.end().table == Table::kDots);
+  CHECK(page.next_position().table == Table::kDots);
 }
 
 TEST_CASE("snapshot page: keys absent from the dot log cost one index read in total") {
-  Case c;
-  for (int i = 0; i < 50; ++i) c.hold(numbered("k", i), "e");
+  Fixture c;
+  for (int i = 0; i < 50; ++i) c.store(numbered("k", i), "e");
   const std::vector<pb::Updates> parts = c.parts();
   CHECK(parts.size() == 1);
   CHECK(each_once(parts, 50));
@@ -151,9 +151,9 @@ TEST_CASE("snapshot page: keys absent from the dot log cost one index read in to
 }
 
 TEST_CASE("snapshot page: an entry is sent with its logged dots and their other entries") {
-  Case c;
-  for (const char* element : {"a", "b", "c"}) c.hold("k", element);
-  c.hold("other", "a");
+  Fixture c;
+  for (const char* element : {"a", "b", "c"}) c.store("k", element);
+  c.store("other", "a");
   c.log(2, "k", {"a", "b"});
   const std::vector<pb::Updates> parts = c.parts();
   REQUIRE(parts.size() == 1);
@@ -167,8 +167,8 @@ TEST_CASE("snapshot page: an entry is sent with its logged dots and their other 
 }
 
 TEST_CASE("snapshot page: an entry sent early in a causal delta is not sent again") {
-  Case c;
-  for (int i = 0; i < kPart + 10; ++i) c.hold("k", numbered("e", i));
+  Fixture c;
+  for (int i = 0; i < kPart + 10; ++i) c.store("k", numbered("e", i));
   // One mutation touched an entry of the first part and one of the second.
   const std::string later = numbered("e", kPart + 5);
   c.log(2, "k", {numbered("e", 3), later});
@@ -181,18 +181,18 @@ TEST_CASE("snapshot page: an entry sent early in a causal delta is not sent agai
 }
 
 TEST_CASE("snapshot page: parts respect the size limit and leave no gaps") {
-  Case c;
+  Fixture c;
   const int many = kPart * 2 + 10;
-  for (int i = 0; i < many; ++i) c.hold(numbered("k", i), "e");
+  for (int i = 0; i < many; ++i) c.store(numbered("k", i), "e");
   const std::vector<pb::Updates> parts = c.parts();
   CHECK(parts.size() == 3);
   CHECK(each_once(parts, size_t(many)));
 }
 
 TEST_CASE("snapshot page: entries of a dropped bucket are still sent") {
-  Case c;
-  c.hold("k", "a", kDropped);
-  c.hold("k", "a");
+  Fixture c;
+  c.store("k", "a", kDropped);
+  c.store("k", "a");
   c.log(2, "k", {"a"});
   const std::vector<pb::Updates> parts = c.parts();
   REQUIRE(parts.size() == 1);
@@ -200,16 +200,16 @@ TEST_CASE("snapshot page: entries of a dropped bucket are still sent") {
 }
 
 TEST_CASE("snapshot page: a key with an oversized causal delta is sent in parts without dots") {
-  Case c;
+  Fixture c;
   std::vector<std::string> elements;
   for (int i = 0; i < 1500; ++i) {
     elements.push_back(numbered("element-", i));
-    c.hold("k", elements.back());
+    c.store("k", elements.back());
   }
   c.log(2, "k", elements);  // exceeds the per-key limit of kBounds
   SnapshotPage first(kBounds, kLimits, {});
   REQUIRE(c.collect(first).ok());
-  CHECK(first.end().bare == vordb::vnode::key_begin(kSet, "k"));  // not retried
+  CHECK(first.next_position().oversized_key == vordb::vnode::key_begin(kSet, "k"));  // not retried
   const std::vector<pb::Updates> parts = c.parts();
   CHECK(parts.size() == size_t((1500 + kPart - 1) / kPart));
   CHECK(each_once(parts, 1500));
@@ -217,17 +217,17 @@ TEST_CASE("snapshot page: a key with an oversized causal delta is sent in parts 
 }
 
 TEST_CASE("snapshot page: corruption and read errors are reported") {
-  Case c;
-  c.hold("k", "a");
-  for (auto& [at, value] : c.records) {
-    if (at.first == kData) value.back() ^= 1;
+  Fixture c;
+  c.store("k", "a");
+  for (auto& [key, value] : c.records) {
+    if (key.first == kData) value.back() ^= 1;
   }
-  SnapshotPage damaged(kBounds, kLimits, {});
-  CHECK(c.collect(damaged).code() == absl::StatusCode::kDataLoss);
+  SnapshotPage corrupt(kBounds, kLimits, {});
+  CHECK(c.collect(corrupt).code() == absl::StatusCode::kDataLoss);
   SnapshotPage failed(kBounds, kLimits, {});
   REQUIRE(failed.next_read(kData, c.configuration).has_value());
   const ReadResult error{absl::UnavailableError("stalled"), {}, false};
-  CHECK(failed.take(error, c.configuration).code() == absl::StatusCode::kUnavailable);
+  CHECK(failed.consume(error, c.configuration).code() == absl::StatusCode::kUnavailable);
 }
 
 }  // namespace snapshot_page_test

@@ -17,100 +17,101 @@ NameSet::Hash NameSet::hash_of(std::string_view name) {
   return {hash.high64, hash.low64};
 }
 
-void SnapshotReception::begin(NodeNumber from, uint64_t receiver_session) {
-  wanted_ = 0;
+void IncomingSnapshot::begin(NodeNumber from, uint64_t receiver_session) {
+  queued_source_ = 0;
   session_.emplace(from, receiver_session);
 }
 
-void SnapshotReception::ask(uint64_t now_us, pb::SnapshotPull* pull) {
+void IncomingSnapshot::build_request(uint64_t now_us, pb::SnapshotPull* pull) {
   pull->set_session(session_->session);
   pull->set_receiver_session(session_->receiver_session);
   pull->set_part(session_->part);
-  session_->asked_us = now_us;
-  ++session_->asked;
+  session_->requested_us = now_us;
+  ++session_->attempts;
 }
 
-bool SnapshotReception::must_ask(uint64_t now_us, const VnodeKnobs& knobs) const {
-  if (session_->asked == 0) return session_->due_us <= now_us;
-  return session_->asked_us + knobs.fetch_again_us < now_us;
+bool IncomingSnapshot::should_request(uint64_t now_us, const VnodeKnobs& knobs) const {
+  if (session_->attempts == 0) return session_->due_us <= now_us;
+  return session_->requested_us + knobs.fetch_retry_us < now_us;
 }
 
-bool SnapshotReception::is_unanswered(uint64_t now_us, const VnodeKnobs& knobs) const {
-  return session_->asked >= knobs.fetch_asked_max && must_ask(now_us, knobs);
+bool IncomingSnapshot::is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs) const {
+  return session_->attempts >= knobs.fetch_attempts_max && should_request(now_us, knobs);
 }
 
-bool SnapshotReception::expects(const pb::SnapshotPart& part, NodeNumber from) const {
+bool IncomingSnapshot::expects(const pb::SnapshotPart& part, NodeNumber from) const {
   return session_ && session_->phase == Phase::kParts && session_->from == from &&
          session_->receiver_session == part.receiver_session();
 }
 
-bool SnapshotReception::is_ended_by(const pb::SnapshotPart& part,
+bool IncomingSnapshot::should_abort(const pb::SnapshotPart& part,
                                     const crdt::ReplicaId& from) const {
-  const bool other =
+  const bool mismatch =
       session_->session != 0 && (session_->session != part.session() || session_->sender != from);
-  return part.session() == 0 || other || session_->lacking;
+  return part.session() == 0 || mismatch || session_->merge_failed;
 }
 
-bool SnapshotReception::begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from) {
+bool IncomingSnapshot::begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from) {
   if (part.part() != session_->part) return false;
   session_->session = part.session();
   session_->sender = from;
-  session_->rest.clock = clock_from_pb(part.clock());
-  session_->rest.base = vector_from_pb(part.updates().base());
+  session_->tail.clock = clock_from_pb(part.clock());
+  session_->tail.base = vector_from_pb(part.updates().base());
   return true;
 }
 
-bool SnapshotReception::take_log(const pb::SnapshotPart& part, uint64_t epoch,
-                                 const crdt::VnodeClock& settled) {
-  SnapshotRest& rest = session_->rest;
+bool IncomingSnapshot::buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
+                                  const crdt::VnodeClock& local_clock) {
+  SnapshotTail& tail = session_->tail;
   for (const pb::KeyUpdate& update : part.log()) {
     if (update.bucket_id() > epoch) return false;
     CausalDelta::Key key;
     key.bucket = update.bucket_id();
     key.key = update.key();
-    if (!take_dots(update, &key.dots)) return false;
+    if (!decode_dots(update, &key.dots)) return false;
     std::erase_if(key.dots, [&](const LoggedDot& logged) {
-      return settled.contains(logged.dot) || !rest.clock.contains(logged.dot);
+      return local_clock.contains(logged.dot) || !tail.clock.contains(logged.dot);
     });
-    if (!key.dots.empty()) rest.log.push_back(std::move(key));
+    if (!key.dots.empty()) tail.log.push_back(std::move(key));
   }
   for (const pb::Dot& dot : part.voids()) {
-    if (rest.clock.contains(from_pb(dot))) rest.voids.push_back(from_pb(dot));
+    if (tail.clock.contains(from_pb(dot))) tail.voids.push_back(from_pb(dot));
   }
   return true;
 }
 
-void SnapshotReception::end_part(bool last, uint64_t due_us) {
+void IncomingSnapshot::end_part(bool last, uint64_t due_us) {
   ++session_->part;
-  session_->asked = 0;
+  session_->attempts = 0;
   session_->due_us = due_us;
   if (last) session_->phase = Phase::kMerging;
 }
 
-SnapshotReception::Seen::Seen(const SnapshotReception& reception, const crdt::VersionVector& base)
-    : session_(reception.session_ ? &*reception.session_ : nullptr), base_(base) {
+IncomingSnapshot::ImplicitContext::ImplicitContext(const IncomingSnapshot& snapshot,
+                                                   const crdt::VersionVector& base)
+    : session_(snapshot.session_ ? &*snapshot.session_ : nullptr), base_(base) {
   if (!session_) return;
   with_snapshot_ = base;
-  with_snapshot_.join(session_->rest.base);
+  with_snapshot_.join(session_->tail.base);
 }
 
-const crdt::VersionVector& SnapshotReception::Seen::by(const KeyTask& key,
-                                                       std::string_view subkey) const {
+const crdt::VersionVector& IncomingSnapshot::ImplicitContext::for_entry(
+    const KeyTask& key, std::string_view subkey) const {
   const bool merged =
       session_ && session_->merged.contains(entry_name(key.bucket, key.key, subkey));
   return merged ? with_snapshot_ : base_;
 }
 
-void SnapshotReception::shorten(const MergeTask& merge, const crdt::VersionVector& before,
-                                crdt::VersionVector* after) const {
-  if (!brought(merge) || !merge.dots.empty()) return;
-  after->strip(session_->rest.base);
+void IncomingSnapshot::shorten_context(const MergeTask& merge, const crdt::VersionVector& before,
+                                       crdt::VersionVector* after) const {
+  if (!is_from_snapshot(merge) || !merge.dots.empty()) return;
+  after->strip(session_->tail.base);
   after->join(before);
 }
 
-void SnapshotReception::note_merged(const KeyTask& task) {
-  const MergeTask& merge = std::get<MergeTask>(task.what);
-  if (!brought(merge)) return;
+void IncomingSnapshot::record_merged(const KeyTask& task) {
+  const MergeTask& merge = std::get<MergeTask>(task.action);
+  if (!is_from_snapshot(merge)) return;
   for (const KeyEntry& entry : merge.entries) {
     const std::string name = entry_name(task.bucket, task.key, entry.subkey);
     session_->merged.insert(name);
@@ -118,33 +119,33 @@ void SnapshotReception::note_merged(const KeyTask& task) {
   }
 }
 
-bool SnapshotReception::can_settle(const KeyTask& key, const LoggedDot& logged) const {
-  return session_->rest.clock.contains(logged.dot) &&
+bool IncomingSnapshot::can_settle(const KeyTask& key, const LoggedDot& logged) const {
+  return session_->tail.clock.contains(logged.dot) &&
          std::all_of(logged.subkeys.begin(), logged.subkeys.end(), [&](const std::string& subkey) {
            return session_->with_context.contains(entry_name(key.bucket, key.key, subkey));
          });
 }
 
-void SnapshotReception::note_failed(const MergeTask& merge) {
-  if (brought(merge)) session_->lacking = true;
+void IncomingSnapshot::record_failed(const MergeTask& merge) {
+  if (is_from_snapshot(merge)) session_->merge_failed = true;
 }
 
-bool SnapshotReception::begin_comparison() {
+bool IncomingSnapshot::begin_comparison() {
   return std::exchange(session_->phase, Phase::kComparison) != Phase::kComparison;
 }
 
-void SnapshotReception::add_surplus(std::string_view name, SharedEntry entry) {
-  session_->rest.surplus.emplace_back(name, std::move(entry));
+void IncomingSnapshot::add_local_only(std::string_view name, SharedEntry entry) {
+  session_->tail.local_only.emplace_back(name, std::move(entry));
 }
 
-SnapshotRest SnapshotReception::end() { return std::exchange(session_, std::nullopt)->rest; }
+SnapshotTail IncomingSnapshot::end() { return std::exchange(session_, std::nullopt)->tail; }
 
-void SnapshotReception::check() const {
+void IncomingSnapshot::check() const {
   if (!session_) return;
-  VORDB_ASSERT(wanted_ == 0, "no snapshot may be queued while one is being received");
-  VORDB_ASSERT(session_->phase == Phase::kParts || session_->asked == 0,
+  VORDB_ASSERT(queued_source_ == 0, "no snapshot may be queued while one is being received");
+  VORDB_ASSERT(session_->phase == Phase::kParts || session_->attempts == 0,
                "no request may be outstanding after the last part");
-  VORDB_ASSERT(session_->phase == Phase::kComparison || session_->rest.surplus.empty(),
+  VORDB_ASSERT(session_->phase == Phase::kComparison || session_->tail.local_only.empty(),
                "local entries must not be compared before the last part");
 }
 

@@ -49,7 +49,7 @@ class NameSet {
 };
 
 // The data that is applied in the final batch of a snapshot transfer.
-struct SnapshotRest {
+struct SnapshotTail {
   crdt::VnodeClock clock;
   crdt::VersionVector base;
   // The snapshot's log records for dots that are not in the local clock yet. They are buffered
@@ -57,39 +57,40 @@ struct SnapshotRest {
   std::vector<CausalDelta::Key> log;
   std::vector<crdt::Dot> voids;
   // Local entries that are absent from the snapshot, by name.
-  std::vector<std::pair<std::string, SharedEntry>> surplus;
-  VORDB_FIELDS(SnapshotRest, clock, base, log, voids, surplus)
+  std::vector<std::pair<std::string, SharedEntry>> local_only;
+  VORDB_FIELDS(SnapshotTail, clock, base, log, voids, local_only)
 };
 
-class SnapshotReception {
+class IncomingSnapshot {
   struct Session;
 
  public:
-  bool under_way() const { return session_.has_value(); }
+  bool in_progress() const { return session_.has_value(); }
   // The owner from which to request a snapshot once the shard has a free slot; 0 if none.
-  NodeNumber wanted() const { return wanted_; }
-  void want(NodeNumber from) { wanted_ = from; }
+  NodeNumber queued_source() const { return queued_source_; }
+  void set_queued_source(NodeNumber from) { queued_source_ = from; }
   void begin(NodeNumber from, uint64_t receiver_session);
   // The sending node.
-  NodeNumber from() const { return session_->from; }
+  NodeNumber source() const { return session_->from; }
 
   // ---- requests
-  void ask(uint64_t now_us, pb::SnapshotPull* pull);
+  void build_request(uint64_t now_us, pb::SnapshotPull* pull);
   // Whether the next part is due or the last request has timed out.
-  bool must_ask(uint64_t now_us, const VnodeKnobs& knobs) const;
+  bool should_request(uint64_t now_us, const VnodeKnobs& knobs) const;
   // Whether the requests for one part have timed out too often, which aborts the session.
-  bool is_unanswered(uint64_t now_us, const VnodeKnobs& knobs) const;
+  bool is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs) const;
 
   // ---- parts
   bool expects(const pb::SnapshotPart& part, NodeNumber from) const;
   // Whether the session must be aborted: the sender has restarted, has a different session or has
   // none, or a local merge failed.
-  bool is_ended_by(const pb::SnapshotPart& part, const crdt::ReplicaId& from) const;
+  bool should_abort(const pb::SnapshotPart& part, const crdt::ReplicaId& from) const;
   // Returns false if `part` is not the next one.
   bool begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
   // Buffers the part's dot log records, except for dots in `local_clock`. Returns false if a record
   // is malformed or belongs to a bucket created after `epoch`.
-  bool take_log(const pb::SnapshotPart& part, uint64_t epoch, const crdt::VnodeClock& settled);
+  bool buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
+                  const crdt::VnodeClock& local_clock);
   // The next part is not requested before `due_us`.
   void end_part(bool last, uint64_t due_us);
 
@@ -98,10 +99,10 @@ class SnapshotReception {
   // Provides the dots that a local entry has implicitly seen in addition to its stored context:
   // `base`, plus the snapshot's base if the entry was merged from the snapshot. Both constructor
   // arguments must outlive the object.
-  class Seen {
+  class ImplicitContext {
    public:
-    Seen(const SnapshotReception& reception, const crdt::VersionVector& base);
-    const crdt::VersionVector& by(const KeyTask& key, std::string_view subkey) const;
+    ImplicitContext(const IncomingSnapshot& snapshot, const crdt::VersionVector& base);
+    const crdt::VersionVector& for_entry(const KeyTask& key, std::string_view subkey) const;
 
    private:
     const Session* session_;
@@ -109,14 +110,14 @@ class SnapshotReception {
     crdt::VersionVector with_snapshot_;
   };
   // Removes the dots implied by the snapshot's base from the merged context `after`, where allowed.
-  void shorten(const MergeTask& merge, const crdt::VersionVector& before,
-               crdt::VersionVector* after) const;
+  void shorten_context(const MergeTask& merge, const crdt::VersionVector& before,
+                       crdt::VersionVector* after) const;
   // Whether every entry that the dot touched was merged with its full context. Such a dot can be
   // added to the clock before the transfer ends (D5), which keeps a hot key's log out of memory.
   bool can_settle(const KeyTask& key, const LoggedDot& logged) const;
-  void note_merged(const KeyTask& task);
+  void record_merged(const KeyTask& task);
   // A failed merge of snapshot data invalidates the snapshot. Other data is resent by gossip.
-  void note_failed(const MergeTask& merge);
+  void record_failed(const MergeTask& merge);
 
   // ---- completion
   //
@@ -126,11 +127,11 @@ class SnapshotReception {
   // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
   bool has_merged(std::string_view name) const { return session_->merged.contains(name); }
-  void add_surplus(std::string_view name, SharedEntry entry);
+  void add_local_only(std::string_view name, SharedEntry entry);
   const crdt::ReplicaId& sender() const { return session_->sender; }
-  bool is_whole() const { return !session_->lacking; }
-  const SnapshotRest& rest() const { return session_->rest; }
-  SnapshotRest end();
+  bool is_intact() const { return !session_->merge_failed; }
+  const SnapshotTail& tail() const { return session_->tail; }
+  SnapshotTail end();
 
   void check() const;
 
@@ -139,7 +140,7 @@ class SnapshotReception {
 
   // A new session restarts the transfer from the beginning.
   struct Session {
-    Session(NodeNumber of, uint64_t number) : from(of), receiver_session(number) {}
+    Session(NodeNumber source, uint64_t id) : from(source), receiver_session(id) {}
 
     NodeNumber from = 0;
     uint64_t receiver_session = 0;
@@ -147,24 +148,24 @@ class SnapshotReception {
     crdt::ReplicaId sender;
     Phase phase = Phase::kParts;
     uint64_t part = 0;  // index of the next part
-    uint64_t asked_us = 0;
-    uint32_t asked = 0;    // requests sent for this part
-    uint64_t due_us = 0;   // earliest time to request the next part
-    NameSet merged;        // entries merged from the snapshot
-    NameSet with_context;  // the subset that arrived with dots
-    bool lacking = false;  // an entry was not merged because a local read failed
-    SnapshotRest rest;
-    VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, asked_us, asked,
-                 due_us, merged, with_context, lacking, rest)
+    uint64_t requested_us = 0;
+    uint32_t attempts = 0;      // requests sent for this part
+    uint64_t due_us = 0;        // earliest time to request the next part
+    NameSet merged;             // entries merged from the snapshot
+    NameSet with_context;       // the subset that arrived with dots
+    bool merge_failed = false;  // an entry was not merged because a local read failed
+    SnapshotTail tail;
+    VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, requested_us,
+                 attempts, due_us, merged, with_context, merge_failed, tail)
   };
 
-  bool brought(const MergeTask& merge) const {
-    return session_ && merge.fetch == session_->receiver_session;
+  bool is_from_snapshot(const MergeTask& merge) const {
+    return session_ && merge.fetch_session == session_->receiver_session;
   }
 
-  NodeNumber wanted_ = 0;
+  NodeNumber queued_source_ = 0;
   std::optional<Session> session_;
-  VORDB_FIELDS(SnapshotReception, wanted_, session_)
+  VORDB_FIELDS(IncomingSnapshot, queued_source_, session_)
 };
 
 }  // namespace vordb::vnode

@@ -37,25 +37,25 @@ pb::SnapshotPart part(uint64_t number) {
   return part;
 }
 
-SnapshotReception begun() {
-  SnapshotReception reception;
-  reception.want(kSender.node);
-  reception.begin(kSender.node, kReceiverSession);
-  reception.check();
-  return reception;
+IncomingSnapshot started() {
+  IncomingSnapshot snapshot;
+  snapshot.set_queued_source(kSender.node);
+  snapshot.begin(kSender.node, kReceiverSession);
+  snapshot.check();
+  return snapshot;
 }
 
-SnapshotReception with_first_part() {
-  SnapshotReception reception = begun();
-  REQUIRE(reception.begin_part(part(0), kSender));
-  reception.end_part(false, 0);
-  reception.check();
-  return reception;
+IncomingSnapshot with_first_part() {
+  IncomingSnapshot snapshot = started();
+  REQUIRE(snapshot.begin_part(part(0), kSender));
+  snapshot.end_part(false, 0);
+  snapshot.check();
+  return snapshot;
 }
 
-pb::SnapshotPull ask(SnapshotReception& reception, uint64_t now_us) {
+pb::SnapshotPull build_pull(IncomingSnapshot& snapshot, uint64_t now_us) {
   pb::SnapshotPull pull;
-  reception.ask(now_us, &pull);
+  snapshot.build_request(now_us, &pull);
   return pull;
 }
 
@@ -63,9 +63,9 @@ pb::SnapshotPull ask(SnapshotReception& reception, uint64_t now_us) {
 KeyTask merge_of(const std::string& key, uint64_t fetch) {
   KeyTask task = KeyTask::of(20, key);
   MergeTask merge;
-  merge.fetch = fetch;
+  merge.fetch_session = fetch;
   merge.entries.push_back({"e", nullptr});
-  task.what = std::move(merge);
+  task.action = std::move(merge);
   return task;
 }
 
@@ -77,113 +77,114 @@ void add_log(pb::SnapshotPart* part, BucketId bucket, uint64_t counter) {
 }
 
 TEST_CASE("incoming snapshot: a request is retried after a timeout, up to a limit") {
-  SnapshotReception reception = begun();
-  CHECK(reception.must_ask(0, kKnobs));
+  IncomingSnapshot snapshot = started();
+  CHECK(snapshot.should_request(0, kKnobs));
   uint64_t now_us = 1000;
-  for (uint64_t request = 1; request <= kKnobs.fetch_asked_max; ++request) {
-    CHECK(ask(reception, now_us).receiver_session() == kReceiverSession);
-    now_us += kKnobs.fetch_again_us;
-    CHECK_FALSE(reception.must_ask(now_us, kKnobs));
-    CHECK(reception.must_ask(++now_us, kKnobs));
-    CHECK(reception.is_unanswered(now_us, kKnobs) == (request == kKnobs.fetch_asked_max));
+  for (uint64_t request = 1; request <= kKnobs.fetch_attempts_max; ++request) {
+    CHECK(build_pull(snapshot, now_us).receiver_session() == kReceiverSession);
+    now_us += kKnobs.fetch_retry_us;
+    CHECK_FALSE(snapshot.should_request(now_us, kKnobs));
+    CHECK(snapshot.should_request(++now_us, kKnobs));
+    CHECK(snapshot.is_out_of_retries(now_us, kKnobs) == (request == kKnobs.fetch_attempts_max));
   }
 }
 
 TEST_CASE("incoming snapshot: the next part is requested when it is due") {
-  SnapshotReception reception = begun();
-  ask(reception, 1000);
-  REQUIRE(reception.begin_part(part(0), kSender));
-  reception.end_part(false, 5000);
-  CHECK_FALSE(reception.must_ask(4999, kKnobs));
-  CHECK(reception.must_ask(5000, kKnobs));
-  const pb::SnapshotPull pull = ask(reception, 5000);
+  IncomingSnapshot snapshot = started();
+  build_pull(snapshot, 1000);
+  REQUIRE(snapshot.begin_part(part(0), kSender));
+  snapshot.end_part(false, 5000);
+  CHECK_FALSE(snapshot.should_request(4999, kKnobs));
+  CHECK(snapshot.should_request(5000, kKnobs));
+  const pb::SnapshotPull pull = build_pull(snapshot, 5000);
   CHECK(pull.part() == 1);
   CHECK(pull.session() == kSession);
 }
 
 TEST_CASE("incoming snapshot: parts of another session are ignored or abort the transfer (D16)") {
-  SnapshotReception reception = with_first_part();
-  CHECK(reception.expects(part(1), kSender.node));
-  CHECK_FALSE(reception.expects(part(1), kSender.node + 1));
+  IncomingSnapshot snapshot = with_first_part();
+  CHECK(snapshot.expects(part(1), kSender.node));
+  CHECK_FALSE(snapshot.expects(part(1), kSender.node + 1));
   pb::SnapshotPart other = part(1);
   other.set_receiver_session(kReceiverSession + 1);
-  CHECK_FALSE(reception.expects(other, kSender.node));
+  CHECK_FALSE(snapshot.expects(other, kSender.node));
 
-  CHECK_FALSE(reception.is_ended_by(part(1), kSender));
-  CHECK_MESSAGE(reception.is_ended_by(part(1), {1, 1, 2}), "the sender has restarted");
+  CHECK_FALSE(snapshot.should_abort(part(1), kSender));
+  CHECK_MESSAGE(snapshot.should_abort(part(1), {1, 1, 2}), "the sender has restarted");
   for (const uint64_t session : {kSession + 1, uint64_t{0}}) {
     other = part(1);
     other.set_session(session);
-    CHECK(reception.is_ended_by(other, kSender));
+    CHECK(snapshot.should_abort(other, kSender));
   }
-  CHECK_MESSAGE(begun().is_ended_by(other, kSender), "the sender rejected the request");
-  CHECK_FALSE(reception.begin_part(part(0), kSender));
-  CHECK(reception.begin_part(part(1), kSender));
-  reception.end_part(true, 0);
-  CHECK(reception.is_ending());
-  CHECK_FALSE(reception.expects(part(1), kSender.node));
+  CHECK_MESSAGE(started().should_abort(other, kSender), "the sender rejected the request");
+  CHECK_FALSE(snapshot.begin_part(part(0), kSender));
+  CHECK(snapshot.begin_part(part(1), kSender));
+  snapshot.end_part(true, 0);
+  CHECK(snapshot.is_ending());
+  CHECK_FALSE(snapshot.expects(part(1), kSender.node));
 }
 
 TEST_CASE("incoming snapshot: a failed merge aborts it only if the data was from the snapshot") {
-  SnapshotReception reception = with_first_part();
-  reception.note_failed(std::get<MergeTask>(merge_of("k", 0).what));
-  CHECK(reception.is_whole());
-  reception.note_failed(std::get<MergeTask>(merge_of("k", kReceiverSession).what));
-  CHECK_FALSE(reception.is_whole());
-  CHECK(reception.is_ended_by(part(1), kSender));
+  IncomingSnapshot snapshot = with_first_part();
+  snapshot.record_failed(std::get<MergeTask>(merge_of("k", 0).action));
+  CHECK(snapshot.is_intact());
+  snapshot.record_failed(std::get<MergeTask>(merge_of("k", kReceiverSession).action));
+  CHECK_FALSE(snapshot.is_intact());
+  CHECK(snapshot.should_abort(part(1), kSender));
 }
 
 TEST_CASE("incoming snapshot: only merged entries have implicitly seen the snapshot's base") {
-  SnapshotReception reception = with_first_part();
+  IncomingSnapshot snapshot = with_first_part();
   const KeyTask task = merge_of("k", kReceiverSession);
-  reception.note_merged(task);
-  reception.note_merged(merge_of("gossip", 0));
+  snapshot.record_merged(task);
+  snapshot.record_merged(merge_of("gossip", 0));
   const crdt::VersionVector base = up_to(3);
-  const SnapshotReception::Seen seen(reception, base);
-  CHECK(seen.by(task, "e") == up_to(20));
-  CHECK(seen.by(task, "f") == up_to(3));
-  CHECK(seen.by(merge_of("gossip", 0), "e") == up_to(3));
-  CHECK(SnapshotReception::Seen(SnapshotReception(), base).by(task, "e") == up_to(3));
+  const IncomingSnapshot::ImplicitContext seen(snapshot, base);
+  CHECK(seen.for_entry(task, "e") == up_to(20));
+  CHECK(seen.for_entry(task, "f") == up_to(3));
+  CHECK(seen.for_entry(merge_of("gossip", 0), "e") == up_to(3));
+  CHECK(IncomingSnapshot::ImplicitContext(IncomingSnapshot(), base).for_entry(task, "e") ==
+        up_to(3));
 }
 
 TEST_CASE("incoming snapshot: contexts omit the snapshot's base but keep their earlier dots") {
-  const SnapshotReception reception = with_first_part();
-  MergeTask merge = std::get<MergeTask>(merge_of("k", kReceiverSession).what);
+  const IncomingSnapshot snapshot = with_first_part();
+  MergeTask merge = std::get<MergeTask>(merge_of("k", kReceiverSession).action);
   crdt::VersionVector context = up_to(20);
-  reception.shorten(merge, up_to(7), &context);
+  snapshot.shorten_context(merge, up_to(7), &context);
   CHECK(context == up_to(7));
   context = up_to(20);
   merge.dots.push_back({});
-  reception.shorten(merge, {}, &context);
+  snapshot.shorten_context(merge, {}, &context);
   CHECK_MESSAGE(context == up_to(20), "the entry arrived with a dot, which is never sent again");
   merge.dots.clear();
-  merge.fetch = 0;
-  reception.shorten(merge, {}, &context);
+  merge.fetch_session = 0;
+  snapshot.shorten_context(merge, {}, &context);
   CHECK(context == up_to(20));
 }
 
 TEST_CASE("incoming snapshot: the tail has the dots of its clock that are missing locally") {
-  SnapshotReception reception = begun();
+  IncomingSnapshot snapshot = started();
   pb::SnapshotPart last = part(0);
   for (const uint64_t counter : {3, 4, 21}) add_log(&last, 20, counter);
   for (const uint64_t counter : {5, 21}) to_pb(crdt::Dot{kWriter, counter}, last.add_voids());
-  REQUIRE(reception.begin_part(last, kSender));
-  crdt::VnodeClock settled;
-  settled.raise_base(kWriter, 3);
-  CHECK(reception.take_log(last, 20, settled));
-  CHECK_MESSAGE(!reception.take_log(last, 19, settled), "the bucket is from a later epoch");
-  reception.end_part(true, 0);
-  CHECK(reception.begin_comparison());
-  CHECK_FALSE(reception.begin_comparison());
-  reception.add_surplus("name", nullptr);
-  reception.check();
-  const SnapshotRest rest = reception.end();
-  CHECK_FALSE(reception.under_way());
-  REQUIRE(rest.log.size() == 1);
-  CHECK(rest.log[0].dots[0].dot.counter == 4);
-  REQUIRE(rest.voids.size() == 1);
-  CHECK(rest.voids[0].counter == 5);
-  CHECK(rest.surplus.size() == 1);
+  REQUIRE(snapshot.begin_part(last, kSender));
+  crdt::VnodeClock local_clock;
+  local_clock.raise_base(kWriter, 3);
+  CHECK(snapshot.buffer_log(last, 20, local_clock));
+  CHECK_MESSAGE(!snapshot.buffer_log(last, 19, local_clock), "the bucket is from a later epoch");
+  snapshot.end_part(true, 0);
+  CHECK(snapshot.begin_comparison());
+  CHECK_FALSE(snapshot.begin_comparison());
+  snapshot.add_local_only("name", nullptr);
+  snapshot.check();
+  const SnapshotTail tail = snapshot.end();
+  CHECK_FALSE(snapshot.in_progress());
+  REQUIRE(tail.log.size() == 1);
+  CHECK(tail.log[0].dots[0].dot.counter == 4);
+  REQUIRE(tail.voids.size() == 1);
+  CHECK(tail.voids[0].counter == 5);
+  CHECK(tail.local_only.size() == 1);
 }
 
 }  // namespace

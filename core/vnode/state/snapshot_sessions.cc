@@ -14,69 +14,71 @@ std::vector<NodeNumber> SnapshotSessions::receivers() const {
   return all;
 }
 
-bool SnapshotSessions::rests(NodeNumber receiver) const {
-  const auto at = sessions_.find(receiver);
-  return at != sessions_.end() && !at->second.sent.empty();
+bool SnapshotSessions::is_idle(NodeNumber receiver) const {
+  const auto it = sessions_.find(receiver);
+  return it != sessions_.end() && !it->second.sent.empty();
 }
 
 bool SnapshotSessions::is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const {
-  return rests(receiver) && sessions_.at(receiver).receiver_session != pull.receiver_session();
+  return is_idle(receiver) && sessions_.at(receiver).receiver_session != pull.receiver_session();
 }
 
-SnapshotSessions::Answer SnapshotSessions::take(NodeNumber receiver, const pb::SnapshotPull& pull,
-                                                uint64_t now_us) {
-  const auto at = sessions_.find(receiver);
-  if (at == sessions_.end()) return pull.part() == 0 ? Answer::kSession : Answer::kRefusal;
-  SnapshotSession& session = at->second;
+SnapshotSessions::Action SnapshotSessions::handle_request(NodeNumber receiver,
+                                                          const pb::SnapshotPull& pull,
+                                                          uint64_t now_us) {
+  const auto it = sessions_.find(receiver);
+  if (it == sessions_.end()) return pull.part() == 0 ? Action::kNewSession : Action::kReject;
+  SnapshotSession& session = it->second;
   // The receiver began a new session while a part was being read. It will retry.
-  if (session.receiver_session != pull.receiver_session()) return Answer::kNone;
-  if (pull.part() != 0 && pull.session() != session.id) return Answer::kRefusal;
-  session.asked_us = now_us;
-  if (session.sent.empty()) return Answer::kNone;
-  if (pull.part() == session.part) return Answer::kSamePart;
-  if (pull.part() != session.part + 1 || !session.next) return Answer::kNone;
+  if (session.receiver_session != pull.receiver_session()) return Action::kNone;
+  if (pull.part() != 0 && pull.session() != session.id) return Action::kReject;
+  session.requested_us = now_us;
+  if (session.sent.empty()) return Action::kNone;
+  if (pull.part() == session.part) return Action::kResend;
+  if (pull.part() != session.part + 1 || !session.next) return Action::kNone;
   session.part = pull.part();
   session.begin = *std::exchange(session.next, std::nullopt);
   session.sent.clear();
-  return Answer::kNextPart;
+  return Action::kNextPart;
 }
 
 void SnapshotSessions::begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id,
-                             SnapshotId view, uint64_t now_us) {
+                             SnapshotId disk_snapshot, uint64_t now_us) {
   SnapshotSession session;
   session.id = id;
   session.receiver_session = pull.receiver_session();
-  session.view = view;
-  session.asked_us = now_us;
+  session.disk_snapshot = disk_snapshot;
+  session.requested_us = now_us;
   sessions_.insert_or_assign(receiver, std::move(session));
 }
 
-void SnapshotSessions::take_clock(NodeNumber receiver, crdt::VnodeClock known,
-                                  crdt::VersionVector base) {
+void SnapshotSessions::set_clock(NodeNumber receiver, crdt::VnodeClock known,
+                                 crdt::VersionVector base) {
   SnapshotSession& session = sessions_.at(receiver);
   session.clock_known = true;
   session.clock = std::move(known);
   session.base = std::move(base);
 }
 
-void SnapshotSessions::keep(NodeNumber receiver, std::string part,
-                            std::optional<SnapshotPlace> next) {
+void SnapshotSessions::store_part(NodeNumber receiver, std::string part,
+                                  std::optional<SnapshotPosition> next) {
   SnapshotSession& session = sessions_.at(receiver);
   session.sent = std::move(part);
   session.next = std::move(next);
 }
 
-bool SnapshotSessions::is_quiet(NodeNumber receiver, uint64_t now_us, uint64_t patience_us) const {
-  return sessions_.at(receiver).asked_us + patience_us < now_us;
+bool SnapshotSessions::has_timed_out(NodeNumber receiver, uint64_t now_us,
+                                     uint64_t timeout_us) const {
+  return sessions_.at(receiver).requested_us + timeout_us < now_us;
 }
 
-bool SnapshotSessions::has_arrived(NodeNumber receiver, const PeerView& announced) const {
+bool SnapshotSessions::is_delivered(NodeNumber receiver, const PeerView& announced) const {
   const SnapshotSession& session = sessions_.at(receiver);
   return (!session.next || announced.complete) && announced.seen().covers(session.clock);
 }
 
 SnapshotId SnapshotSessions::end(NodeNumber receiver) {
-  return sessions_.extract(receiver).mapped().view;
+  return sessions_.extract(receiver).mapped().disk_snapshot;
 }
 
 void SnapshotSessions::check() const {
@@ -88,12 +90,12 @@ void SnapshotSessions::check() const {
   }
 }
 
-std::optional<SnapshotPlace> place_after(Table table, const ReadResult& rows) {
-  if (table == Table::kAnswers && !rows.more) return std::nullopt;
-  SnapshotPlace place;
-  place.table = rows.more ? table : Table::kAnswers;
-  if (rows.more) place.name = rows.records.back().key.substr(kTablePrefixBytes) + '\0';
-  return place;
+std::optional<SnapshotPosition> position_after(Table table, const ReadResult& rows) {
+  if (table == Table::kResults && !rows.more) return std::nullopt;
+  SnapshotPosition position;
+  position.table = rows.more ? table : Table::kResults;
+  if (rows.more) position.name = rows.records.back().key.substr(kTablePrefixBytes) + '\0';
+  return position;
 }
 
 }  // namespace vordb::vnode

@@ -26,56 +26,56 @@ namespace vordb::vnode {
 struct SnapshotSession {
   uint64_t id = 0;
   uint64_t receiver_session = 0;
-  SnapshotId view = 0;
+  SnapshotId disk_snapshot = 0;
   bool clock_known = false;
   crdt::VnodeClock clock;
   crdt::VersionVector base;
   uint64_t part = 0;
-  SnapshotPlace begin;  // start position of the current part
+  SnapshotPosition begin;  // start position of the current part
   // The serialized current part; empty while it is being read. A repeated request is served from
   // this copy, because a second read could end at a different position and leave a gap before the
   // next part.
   std::string sent;
-  std::optional<SnapshotPlace> next;  // start of the following part; nullopt after the last
-  uint64_t asked_us = 0;
-  VORDB_FIELDS(SnapshotSession, id, receiver_session, view, clock_known, clock, base, part, begin,
-               sent, next, asked_us)
+  std::optional<SnapshotPosition> next;  // start of the following part; nullopt after the last
+  uint64_t requested_us = 0;
+  VORDB_FIELDS(SnapshotSession, id, receiver_session, disk_snapshot, clock_known, clock, base, part,
+               begin, sent, next, requested_us)
 };
 
 class SnapshotSessions {
  public:
-  enum class Answer : uint8_t {
+  enum class Action : uint8_t {
     kNone,
-    kRefusal,   // unknown session; the receiver must abort
-    kSession,   // begin a session and read its first part
-    kSamePart,  // resend the current part
-    kNextPart,  // read the next part
+    kReject,      // unknown session; the receiver must abort
+    kNewSession,  // begin a session and read its first part
+    kResend,      // resend the current part
+    kNextPart,    // read the next part
   };
 
   bool empty() const { return sessions_.empty(); }
   std::vector<NodeNumber> receivers() const;
   // Whether the receiver has a session with no read in progress. Only such a session may be ended.
-  bool rests(NodeNumber receiver) const;
+  bool is_idle(NodeNumber receiver) const;
   // Whether the receiver's idle session is outdated, because the request belongs to another one.
   bool is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const;
 
   // Returns the action that the request requires. Advances the session if it is kNextPart.
-  Answer take(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t now_us);
-  void begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id, SnapshotId view,
-             uint64_t now_us);
-  const SnapshotSession& of(NodeNumber receiver) const { return sessions_.at(receiver); }
+  Action handle_request(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t now_us);
+  void begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id,
+             SnapshotId disk_snapshot, uint64_t now_us);
+  const SnapshotSession& get(NodeNumber receiver) const { return sessions_.at(receiver); }
 
   // Stores the clock of the disk snapshot. `known`, which the receiver joins into its clock,
   // excludes void dots. `base`, which is the implicit context of the entries, includes them.
-  void take_clock(NodeNumber receiver, crdt::VnodeClock known, crdt::VersionVector base);
+  void set_clock(NodeNumber receiver, crdt::VnodeClock known, crdt::VersionVector base);
   // Stores the part that is about to be sent, for retransmission.
-  void keep(NodeNumber receiver, std::string part, std::optional<SnapshotPlace> next);
+  void store_part(NodeNumber receiver, std::string part, std::optional<SnapshotPosition> next);
 
   // Whether the receiver has sent no request for `timeout_us`.
-  bool is_quiet(NodeNumber receiver, uint64_t now_us, uint64_t patience_us) const;
+  bool has_timed_out(NodeNumber receiver, uint64_t now_us, uint64_t timeout_us) const;
   // Whether the receiver's announcement shows that it has the snapshot's data. After a restart, it
   // may have received that data from another owner.
-  bool has_arrived(NodeNumber receiver, const PeerView& announced) const;
+  bool is_delivered(NodeNumber receiver, const PeerView& announced) const;
   // Ends the session and returns its disk snapshot, which the caller must close.
   SnapshotId end(NodeNumber receiver);
 
@@ -88,6 +88,6 @@ class SnapshotSessions {
 
 // Returns the position after `rows`, a page of the dot log or of the stored results, or nullopt at
 // the end of the snapshot.
-std::optional<SnapshotPlace> place_after(Table table, const ReadResult& rows);
+std::optional<SnapshotPosition> position_after(Table table, const ReadResult& rows);
 
 }  // namespace vordb::vnode

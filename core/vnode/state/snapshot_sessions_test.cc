@@ -12,7 +12,7 @@
 namespace vordb::vnode::snapshot_sessions_test {
 namespace {
 
-using Answer = SnapshotSessions::Answer;
+using Action = SnapshotSessions::Action;
 
 constexpr NodeNumber kReceiver = 3;
 constexpr uint64_t kId = 70;
@@ -28,10 +28,10 @@ pb::SnapshotPull pull(uint64_t part, uint64_t id = kId,
   return pull;
 }
 
-SnapshotPlace place(const std::string& name) {
-  SnapshotPlace place;
-  place.name = name;
-  return place;
+SnapshotPosition position(const std::string& name) {
+  SnapshotPosition position;
+  position.name = name;
+  return position;
 }
 
 crdt::VnodeClock clock(uint64_t base) {
@@ -41,95 +41,97 @@ crdt::VnodeClock clock(uint64_t base) {
 }
 
 // A session whose first part is being read.
-SnapshotSessions begun() {
+SnapshotSessions started() {
   SnapshotSessions sessions;
-  REQUIRE(sessions.take(kReceiver, pull(0), 1000) == Answer::kSession);
+  REQUIRE(sessions.handle_request(kReceiver, pull(0), 1000) == Action::kNewSession);
   sessions.begin(kReceiver, pull(0), kId, kView, 1000);
-  sessions.take_clock(kReceiver, clock(20), {});
+  sessions.set_clock(kReceiver, clock(20), {});
   sessions.check();
   return sessions;
 }
 
-SnapshotSessions with_part(std::optional<SnapshotPlace> next) {
-  SnapshotSessions sessions = begun();
-  sessions.keep(kReceiver, "the first", std::move(next));
+SnapshotSessions with_part(std::optional<SnapshotPosition> next) {
+  SnapshotSessions sessions = started();
+  sessions.store_part(kReceiver, "the first", std::move(next));
   sessions.check();
   return sessions;
 }
 
 TEST_CASE("snapshot sessions: each part is read once and resent unchanged") {
-  SnapshotSessions sessions = begun();
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1001) == Answer::kNone, "the part is being read");
-  sessions.keep(kReceiver, "the first", place("m"));
-  CHECK(sessions.take(kReceiver, pull(0), 1002) == Answer::kSamePart);
-  CHECK(sessions.of(kReceiver).sent == "the first");
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1003) == Answer::kNone,
+  SnapshotSessions sessions = started();
+  CHECK_MESSAGE(sessions.handle_request(kReceiver, pull(0), 1001) == Action::kNone,
+                "the part is being read");
+  sessions.store_part(kReceiver, "the first", position("m"));
+  CHECK(sessions.handle_request(kReceiver, pull(0), 1002) == Action::kResend);
+  CHECK(sessions.get(kReceiver).sent == "the first");
+  CHECK_MESSAGE(sessions.handle_request(kReceiver, pull(2), 1003) == Action::kNone,
                 "parts must be requested in order");
 
-  CHECK(sessions.take(kReceiver, pull(1), 1004) == Answer::kNextPart);
-  CHECK(sessions.of(kReceiver).part == 1);
-  CHECK(sessions.of(kReceiver).begin.name == "m");
-  CHECK(sessions.take(kReceiver, pull(1), 1005) == Answer::kNone);
-  sessions.keep(kReceiver, "the last", std::nullopt);
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(0), 1006) == Answer::kNone,
+  CHECK(sessions.handle_request(kReceiver, pull(1), 1004) == Action::kNextPart);
+  CHECK(sessions.get(kReceiver).part == 1);
+  CHECK(sessions.get(kReceiver).begin.name == "m");
+  CHECK(sessions.handle_request(kReceiver, pull(1), 1005) == Action::kNone);
+  sessions.store_part(kReceiver, "the last", std::nullopt);
+  CHECK_MESSAGE(sessions.handle_request(kReceiver, pull(0), 1006) == Action::kNone,
                 "the part was already received");
-  CHECK(sessions.take(kReceiver, pull(1), 1007) == Answer::kSamePart);
-  CHECK_MESSAGE(sessions.take(kReceiver, pull(2), 1008) == Answer::kNone, "there is no third part");
+  CHECK(sessions.handle_request(kReceiver, pull(1), 1007) == Action::kResend);
+  CHECK_MESSAGE(sessions.handle_request(kReceiver, pull(2), 1008) == Action::kNone,
+                "there is no third part");
 }
 
 TEST_CASE("snapshot sessions: a request for an unknown session is rejected") {
   SnapshotSessions sessions;
-  CHECK(sessions.take(kReceiver, pull(1), 1000) == Answer::kRefusal);
-  sessions = with_part(place("m"));
-  CHECK(sessions.take(kReceiver, pull(1, kId + 1), 1000) == Answer::kRefusal);
-  CHECK(sessions.of(kReceiver).part == 0);
-  CHECK(sessions.take(kReceiver + 1, pull(0), 1000) == Answer::kSession);
+  CHECK(sessions.handle_request(kReceiver, pull(1), 1000) == Action::kReject);
+  sessions = with_part(position("m"));
+  CHECK(sessions.handle_request(kReceiver, pull(1, kId + 1), 1000) == Action::kReject);
+  CHECK(sessions.get(kReceiver).part == 0);
+  CHECK(sessions.handle_request(kReceiver + 1, pull(0), 1000) == Action::kNewSession);
 }
 
 TEST_CASE("snapshot sessions: a restarted transfer gets a new session once the pending read ends") {
-  const pb::SnapshotPull anew = pull(0, kId, kReceiverSession + 1);
-  SnapshotSessions sessions = begun();
-  CHECK_FALSE(sessions.is_outdated(kReceiver, anew));
-  CHECK(sessions.take(kReceiver, anew, 1001) == Answer::kNone);
+  const pb::SnapshotPull restarted = pull(0, kId, kReceiverSession + 1);
+  SnapshotSessions sessions = started();
+  CHECK_FALSE(sessions.is_outdated(kReceiver, restarted));
+  CHECK(sessions.handle_request(kReceiver, restarted, 1001) == Action::kNone);
   const pb::SnapshotPull later = pull(1, kId + 1, kReceiverSession + 1);
-  CHECK(sessions.take(kReceiver, later, 1001) == Answer::kNone);
-  sessions.keep(kReceiver, "the first", place("m"));
-  CHECK(sessions.is_outdated(kReceiver, anew));
+  CHECK(sessions.handle_request(kReceiver, later, 1001) == Action::kNone);
+  sessions.store_part(kReceiver, "the first", position("m"));
+  CHECK(sessions.is_outdated(kReceiver, restarted));
   CHECK_FALSE(sessions.is_outdated(kReceiver, pull(0)));
   CHECK(sessions.end(kReceiver) == kView);
   CHECK(sessions.empty());
-  CHECK(sessions.take(kReceiver, anew, 1002) == Answer::kSession);
+  CHECK(sessions.handle_request(kReceiver, restarted, 1002) == Action::kNewSession);
 }
 
 TEST_CASE("snapshot sessions: the timeout counts from the receiver's last request") {
-  SnapshotSessions sessions = with_part(place("m"));
-  CHECK_FALSE(sessions.is_quiet(kReceiver, 1500, 500));
-  CHECK(sessions.is_quiet(kReceiver, 1501, 500));
-  sessions.take(kReceiver, pull(0), 1400);
-  CHECK_FALSE(sessions.is_quiet(kReceiver, 1900, 500));
+  SnapshotSessions sessions = with_part(position("m"));
+  CHECK_FALSE(sessions.has_timed_out(kReceiver, 1500, 500));
+  CHECK(sessions.has_timed_out(kReceiver, 1501, 500));
+  sessions.handle_request(kReceiver, pull(0), 1400);
+  CHECK_FALSE(sessions.has_timed_out(kReceiver, 1900, 500));
 }
 
 TEST_CASE("snapshot sessions: a snapshot is delivered once the receiver announces its clock") {
   PeerView announced;
   announced.clock = clock(20);
-  CHECK_MESSAGE(!with_part(place("m")).has_arrived(kReceiver, announced),
+  CHECK_MESSAGE(!with_part(position("m")).is_delivered(kReceiver, announced),
                 "parts remain to be sent");
-  CHECK(with_part(std::nullopt).has_arrived(kReceiver, announced));
+  CHECK(with_part(std::nullopt).is_delivered(kReceiver, announced));
   announced.complete = true;
-  CHECK_MESSAGE(with_part(place("m")).has_arrived(kReceiver, announced),
+  CHECK_MESSAGE(with_part(position("m")).is_delivered(kReceiver, announced),
                 "received from another owner");
   announced.clock = clock(19);
-  CHECK_FALSE(with_part(std::nullopt).has_arrived(kReceiver, announced));
+  CHECK_FALSE(with_part(std::nullopt).is_delivered(kReceiver, announced));
 }
 
 TEST_CASE("snapshot sessions: the entries are followed by the dot log and the stored results") {
   ReadResult rows;
-  CHECK(place_after(Table::kDots, rows)->table == Table::kAnswers);
-  CHECK(place_after(Table::kAnswers, rows) == std::nullopt);
+  CHECK(position_after(Table::kDots, rows)->table == Table::kResults);
+  CHECK(position_after(Table::kResults, rows) == std::nullopt);
   rows.more = true;
   rows.records.push_back({record_key({3, 0}, Table::kDots, "d"), ""});
-  for (const Table table : {Table::kDots, Table::kAnswers}) {
-    const std::optional<SnapshotPlace> next = place_after(table, rows);
+  for (const Table table : {Table::kDots, Table::kResults}) {
+    const std::optional<SnapshotPosition> next = position_after(table, rows);
     REQUIRE(next);
     CHECK(next->table == table);
     CHECK(next->name == std::string("d\0", 2));

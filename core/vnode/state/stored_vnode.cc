@@ -26,16 +26,16 @@ std::vector<crdt::ReplicaId> changed_replicas(const CommitGroup& group,
 
 }  // namespace
 
-absl::Status StoredVnode::take(PlacementId id, const Record& from) {
+absl::Status StoredVnode::add_record(PlacementId id, const Record& from) {
   if (from.key == vnode_state_key(id)) {
-    any = true;
-    return open_record(from.key, from.value, &record);
+    exists = true;
+    return decode_record(from.key, from.value, &record);
   }
   pb::ReplicaClock row;
-  const absl::Status opened = open_record(from.key, from.value, &row);
+  const absl::Status opened = decode_record(from.key, from.value, &row);
   if (!opened.ok()) return opened;
   const crdt::ReplicaId replica = from_pb(row.replica());
-  if (!any || from.key != clock_row_key(id, replica)) {
+  if (!exists || from.key != clock_row_key(id, replica)) {
     return absl::DataLossError("corrupt vnode clock record: invalid key");
   }
   join_from_pb(row, &clock);
@@ -54,8 +54,8 @@ ReadRequest read_stored(PlacementId id) {
 absl::Status decode_stored(PlacementId id, const std::vector<Record>& records,
                            StoredVnode* stored) {
   for (const Record& record : records) {
-    const absl::Status taken = stored->take(id, record);
-    if (!taken.ok()) return taken;
+    const absl::Status status = stored->add_record(id, record);
+    if (!status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -76,7 +76,7 @@ void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitG
 
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch) {
   const std::string key = vnode_state_key(id);
-  batch->put(kMetaFamily, key, seal_record(key, record));
+  batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
 void erase_stored(PlacementId id, Batch* batch) {

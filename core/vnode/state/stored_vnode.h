@@ -15,13 +15,13 @@
 namespace vordb::vnode {
 
 struct StoredVnode {
-  bool any = false;  // the state record was found
+  bool exists = false;  // the state record was found
   pb::VnodeState record;
   crdt::VnodeClock clock;
 
   // Decodes one of the vnode's records, which must be passed in key order. Returns DataLoss if the
   // record is corrupt or its key is invalid.
-  absl::Status take(PlacementId id, const Record& record);
+  absl::Status add_record(PlacementId id, const Record& record);
 };
 
 // Returns the request that reads the state record and all clock rows.

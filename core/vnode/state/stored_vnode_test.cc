@@ -19,7 +19,7 @@ using crdt::VnodeClock;
 namespace {
 
 constexpr PlacementId kId{3, 7};
-constexpr ReplicaId kUs{1, 16, 1};
+constexpr ReplicaId kSelf{1, 16, 1};
 constexpr ReplicaId kPeer{2, 16, 1};
 constexpr ReplicaId kOld{2, 16, 0};
 
@@ -37,17 +37,17 @@ std::vector<Record> records_of(const Batch& batch) {
 
 VnodeClock some_clock() {
   VnodeClock clock;
-  for (const uint64_t counter : {1, 2, 3, 7}) clock.add({kUs, counter});
+  for (const uint64_t counter : {1, 2, 3, 7}) clock.add({kSelf, counter});
   clock.raise_base(kPeer, 5);
   clock.raise_base(kOld, 9);
   return clock;
 }
 
-Batch whole(const VnodeClock& clock) {
+Batch full_batch(const VnodeClock& clock) {
   CommitGroup group;
   group.joined = clock;
   pb::VnodeState record;
-  to_pb(kUs, record.mutable_self());
+  to_pb(kSelf, record.mutable_self());
   record.set_synced(true);
   Batch batch;
   put_record(kId, record, &batch);
@@ -60,21 +60,21 @@ Batch whole(const VnodeClock& clock) {
 TEST_CASE("stored vnode: the state record and the clock round-trip") {
   const VnodeClock clock = some_clock();
   StoredVnode stored;
-  REQUIRE(decode_stored(kId, records_of(whole(clock)), &stored).ok());
-  CHECK(stored.any);
+  REQUIRE(decode_stored(kId, records_of(full_batch(clock)), &stored).ok());
+  CHECK(stored.exists);
   CHECK(stored.record.synced());
-  CHECK(from_pb(stored.record.self()) == kUs);
+  CHECK(from_pb(stored.record.self()) == kSelf);
   CHECK(stored.clock == clock);
   StoredVnode none;
   CHECK(decode_stored(kId, {}, &none).ok());
-  CHECK_FALSE(none.any);
+  CHECK_FALSE(none.exists);
 }
 
 TEST_CASE("stored vnode: a batch writes only the clock rows that it changed") {
   VnodeClock clock = some_clock();
   CommitGroup group;
-  clock.add({kUs, 4});
-  group.dots = {{kUs, 4}, {kPeer, 6}, {kUs, 5}};
+  clock.add({kSelf, 4});
+  group.dots = {{kSelf, 4}, {kPeer, 6}, {kSelf, 5}};
   Batch dots;
   put_clock_rows(kId, clock, group, {}, &dots);
   CHECK(dots.writes() == 2);
@@ -87,23 +87,23 @@ TEST_CASE("stored vnode: a batch writes only the clock rows that it changed") {
 }
 
 TEST_CASE("stored vnode: corrupt, orphaned and misplaced records are reported as DataLoss") {
-  const std::vector<Record> sound = records_of(whole(some_clock()));
-  REQUIRE(sound.size() == 4);
-  for (size_t i = 0; i < sound.size(); ++i) {
-    std::vector<Record> damaged = sound;
-    damaged[i].value[0] ^= 1;
+  const std::vector<Record> intact = records_of(full_batch(some_clock()));
+  REQUIRE(intact.size() == 4);
+  for (size_t i = 0; i < intact.size(); ++i) {
+    std::vector<Record> corrupt = intact;
+    corrupt[i].value[0] ^= 1;
     StoredVnode stored;
-    CHECK(absl::IsDataLoss(decode_stored(kId, damaged, &stored)));
+    CHECK(absl::IsDataLoss(decode_stored(kId, corrupt, &stored)));
   }
   // A clock row without a state record, and a row stored under another replica's key.
   StoredVnode orphan;
-  CHECK(absl::IsDataLoss(decode_stored(kId, {sound[1]}, &orphan)));
+  CHECK(absl::IsDataLoss(decode_stored(kId, {intact[1]}, &orphan)));
   pb::ReplicaClock row;
   to_pb(kPeer, row.mutable_replica());
-  const std::string elsewhere = clock_row_key(kId, kUs);
+  const std::string wrong_key = clock_row_key(kId, kSelf);
   StoredVnode mixed;
   CHECK(absl::IsDataLoss(
-      decode_stored(kId, {sound[0], {elsewhere, seal_record(elsewhere, row)}}, &mixed)));
+      decode_stored(kId, {intact[0], {wrong_key, encode_record(wrong_key, row)}}, &mixed)));
 }
 
 }  // namespace stored_vnode_test

@@ -9,32 +9,32 @@
 namespace vordb::vnode {
 
 void TaskTable::start(KeyTask&& task) {
-  if (!latches_.hold_back(task)) key_tasks_.push(std::move(task));
+  if (!latches_.queue_if_held(task)) key_tasks_.push(std::move(task));
 }
 
 Box<KeyTask> TaskTable::next_key_task() {
   Box<KeyTask> task = key_tasks_.pop();
-  while (task && latches_.queue(*task)) task = key_tasks_.pop();
+  while (task && latches_.queue_if_latched(*task)) task = key_tasks_.pop();
   return task;
 }
 
 void TaskTable::park(Task task) {
-  if (const KeyTask* of_key = std::get_if<KeyTask>(&task)) latch(*of_key);
+  if (const KeyTask* key_task = std::get_if<KeyTask>(&task)) latch(*key_task);
   parked_.emplace(next_op_ - 1, std::move(task));
 }
 
-Task TaskTable::take(OpId read) {
-  const auto at = parked_.find(read);
-  VORDB_ASSERT(at != parked_.end(), "a completed read must have a parked task");
-  Task task = std::move(at->second);
-  parked_.erase(at);
+Task TaskTable::unpark(OpId read) {
+  const auto it = parked_.find(read);
+  VORDB_ASSERT(it != parked_.end(), "a completed read must have a parked task");
+  Task task = std::move(it->second);
+  parked_.erase(it);
   return task;
 }
 
-void TaskTable::latch(const KeyTask& task) { latches_.occupy(key_begin(task.bucket, task.key)); }
+void TaskTable::latch(const KeyTask& task) { latches_.acquire(key_begin(task.bucket, task.key)); }
 
 std::optional<KeyTask> TaskTable::end(const KeyTask& task) {
-  if (latches_.free()) return std::nullopt;
+  if (latches_.empty()) return std::nullopt;
   return latches_.next(key_begin(task.bucket, task.key));
 }
 

@@ -38,7 +38,7 @@ class TaskTable {
   // Parks the task under the most recently allocated operation id. A key task latches its key.
   void park(Task task);
   // Removes and returns the task parked under `read`.
-  Task take(OpId read);
+  Task unpark(OpId read);
 
   // Keeps the key of a multi-step task latched beyond the current step.
   void latch(const KeyTask& task);
@@ -50,7 +50,7 @@ class TaskTable {
   void release();
 
   // Whether no key task is in progress or ready to run. Held tasks do not count.
-  bool keys_idle() const { return latches_.free() && key_tasks_.empty(); }
+  bool keys_idle() const { return latches_.empty() && key_tasks_.empty(); }
   bool idle() const { return keys_idle() && collections_.empty() && parked_.empty(); }
   size_t size() const { return parked_.size() + key_tasks_.size() + collections_.size(); }
 
@@ -66,17 +66,17 @@ class TaskTable {
   struct Queue {
     void push(Started&& task) { tasks.emplace_back(std::move(task)); }
     Box<Started> pop() {
-      if (taken < tasks.size()) return std::move(tasks[taken++]);
+      if (head < tasks.size()) return std::move(tasks[head++]);
       tasks.clear();
-      taken = 0;
+      head = 0;
       return {};
     }
-    bool empty() const { return taken == tasks.size(); }
-    size_t size() const { return tasks.size() - taken; }
+    bool empty() const { return head == tasks.size(); }
+    size_t size() const { return tasks.size() - head; }
 
     std::vector<Box<Started>> tasks;
-    size_t taken = 0;
-    VORDB_FIELDS(Queue, tasks, taken)
+    size_t head = 0;
+    VORDB_FIELDS(Queue, tasks, head)
   };
 
   OpId first_op_;

@@ -38,7 +38,7 @@ TEST_CASE("task table: a task on a latched key runs after the previous task ends
   CHECK(name_of(tasks.next_key_task()) == "3");
   CHECK(!tasks.end(named_task("b", "3")));
   CHECK(name_of(tasks.next_key_task()) == "none");
-  CHECK(name_of(std::get<KeyTask>(tasks.take(read))) == "1");
+  CHECK(name_of(std::get<KeyTask>(tasks.unpark(read))) == "1");
   CHECK(!tasks.keys_idle());
   const std::optional<KeyTask> second = tasks.end(first);
   REQUIRE(second);

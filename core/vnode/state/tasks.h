@@ -34,15 +34,15 @@ inline constexpr size_t kDotBytesMax = 4 << 20;
 // The reads that a key task needs before it can be applied, and their results. The results include
 // uncommitted writes.
 struct Load {
-  std::optional<std::string> token;  // idempotency key to look up first
-  bool whole_range = false;          // read all entries with a subkey after `range_after`
+  std::optional<std::string> request_token;  // idempotency key to look up first
+  bool whole_range = false;                  // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
   uint32_t limit = 0;               // maximum entries in the range; 0: unlimited
   std::vector<std::string> points;  // subkeys to read, last one first
   std::vector<KeyRange> probes;     // ranges to test for any record, last one first
 
   KeyState state;
-  std::optional<Answer> answer;
+  std::optional<StoredResult> stored_result;
   bool found = false;  // one of `probes` contains a record
   bool more = false;
   std::string last;  // last subkey read, if the range was truncated (`more`)
@@ -51,8 +51,8 @@ struct Load {
   absl::Status status;
   bool complete = false;       // `state` is the whole key
   bool purges_probed = false;  // `found` indicates whether the dot log has a purge of the key
-  VORDB_FIELDS(Load, token, whole_range, range_after, limit, points, probes, state, answer, found,
-               more, last, uncommitted, status, complete, purges_probed)
+  VORDB_FIELDS(Load, request_token, whole_range, range_after, limit, points, probes, state,
+               stored_result, found, more, last, uncommitted, status, complete, purges_probed)
 };
 
 // A client's mutation.
@@ -84,18 +84,18 @@ struct MergeTask {
   std::vector<LoggedDot> dots;
   std::vector<Origin> origins;  // coordinators to acknowledge to once this is durable
   uint64_t pv = 0;              // placement version at the sender
-  uint64_t fetch = 0;           // receiver_session if part of a snapshot, otherwise 0
+  uint64_t fetch_session = 0;   // receiver_session if part of a snapshot, otherwise 0
   bool background = false;      // gossip or snapshot data, for which no client waits
-  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch, background)
+  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch_session, background)
 };
 
 // Deletes an entry that is due for garbage collection, or purges its expired key, unless the entry
 // has changed since it was indexed.
 struct SweepTask {
   std::string subkey;
-  Hlc when;
+  Hlc due;
   std::optional<std::string> purge_after;
-  VORDB_FIELDS(SweepTask, subkey, when, purge_after)
+  VORDB_FIELDS(SweepTask, subkey, due, purge_after)
 };
 
 // Removes the dots that the clock base now covers from an entry's causal context.
@@ -112,21 +112,21 @@ struct KeyTask {
   BucketId bucket = 0;
   uint64_t hash = 0;
   std::string key;
-  std::variant<MutateTask, MergeTask, SweepTask, StripTask> what;
+  std::variant<MutateTask, MergeTask, SweepTask, StripTask> action;
   Load load;
-  VORDB_FIELDS(KeyTask, bucket, hash, key, what, load)
+  VORDB_FIELDS(KeyTask, bucket, hash, key, action, load)
 };
 
 // A client's read, which sees only durable data.
 struct ReadTask {
   KeyRead read;
   std::shared_ptr<const ReadToken> token;  // taken before the first disk read
-  uint64_t begun_at = 0;  // DurableCut::groups() at the start; later groups may be missed
+  uint64_t groups_at_start = 0;  // DurableCut::groups() at the start; later groups may be missed
   crdt::VersionVector base;
   bool reading_meta = false;
   size_t next_subkey = 0;
   KeyState found;
-  VORDB_FIELDS(ReadTask, read, token, begun_at, base, reading_meta, next_subkey, found)
+  VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, reading_meta, next_subkey, found)
 };
 
 // A client's request to list keys.
@@ -134,13 +134,13 @@ struct ListTask {
   KeyList list;
   std::string from;  // entry name at which to continue
   std::vector<std::string> keys;
-  bool shows_expiry = false;  // omitted a key whose expiry is after the durable HLC upper bound
-  VORDB_FIELDS(ListTask, list, from, keys, shows_expiry)
+  bool exposes_expiry = false;  // omitted a key whose expiry is after the durable HLC upper bound
+  VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry)
 };
 
 // One page of a garbage collection scan of the due entries, the stored results or the dot log.
 struct ScanTask {
-  enum class Kind : uint8_t { kDue, kAnswers, kForget } kind = Kind::kDue;
+  enum class Kind : uint8_t { kDue, kResults, kDotLog } kind = Kind::kDue;
   crdt::Dot last = {};  // kDotLog: the end of the range being trimmed
   VORDB_FIELDS(ScanTask, kind, last)
 };
@@ -148,10 +148,10 @@ struct ScanTask {
 // A round of gossip to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool to_new = false;            // one unlogged dot makes such a peer fetch a snapshot
+  bool peer_incomplete = false;   // one unlogged dot makes such a peer fetch a snapshot
   std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
   bool requested = false;         // by a peer that is catching up
-  VORDB_FIELDS(GossipRound, to, to_new, last, requested)
+  VORDB_FIELDS(GossipRound, to, peer_incomplete, last, requested)
 };
 
 // A delta that must be sent with its causal closure, for example after a purge of the key.
@@ -163,36 +163,36 @@ struct ClosedDelta {
 
 // Collects a causal delta for gossip, for a closed delta, or for a coordinator's push request.
 struct CollectTask {
-  std::variant<GossipRound, ClosedDelta, KeyPush> why;
+  std::variant<GossipRound, ClosedDelta, KeyPush> purpose;
   CausalDelta causal_delta;
-  VORDB_FIELDS(CollectTask, why, causal_delta)
+  VORDB_FIELDS(CollectTask, purpose, causal_delta)
 };
 
 // Reads the next part of an outgoing snapshot.
-struct ServeTask {
+struct SnapshotSendTask {
   NodeNumber to = 0;
   std::optional<SnapshotPage> page;  // set if the part consists of entries
-  VORDB_FIELDS(ServeTask, to, page)
+  VORDB_FIELDS(SnapshotSendTask, to, page)
 };
 
 // Scans the local entries at the end of an incoming snapshot, to find those that the snapshot
 // lacks.
-struct FetchScanTask {
+struct SnapshotScanTask {
   std::string from;
-  VORDB_FIELDS(FetchScanTask, from)
+  VORDB_FIELDS(SnapshotScanTask, from)
 };
 
-using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, ServeTask,
-                          FetchScanTask, ScrubTask>;
+using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, SnapshotSendTask,
+                          SnapshotScanTask, ScrubTask>;
 
 // Whether the task's reads may be scheduled behind client reads (ReadRequest::background).
 template <typename AnyTask>
 bool is_background(const AnyTask& task) {
   if constexpr (std::is_same_v<AnyTask, KeyTask>) {
-    const auto* merge = std::get_if<MergeTask>(&task.what);
-    return merge ? merge->background : !std::holds_alternative<MutateTask>(task.what);
+    const auto* merge = std::get_if<MergeTask>(&task.action);
+    return merge ? merge->background : !std::holds_alternative<MutateTask>(task.action);
   } else if constexpr (std::is_same_v<AnyTask, CollectTask>) {
-    return std::holds_alternative<GossipRound>(task.why);
+    return std::holds_alternative<GossipRound>(task.purpose);
   } else {
     return !std::is_same_v<AnyTask, ReadTask> && !std::is_same_v<AnyTask, ListTask>;
   }

@@ -27,7 +27,7 @@ class UncommittedWrites {
   CommitGroup& open() { return *open_; }
   const CommitGroup& open() const { return *open_; }
   // The number of groups that are not durable yet, including the open one if it is in use.
-  size_t groups() const { return flights_.size() + (open_->wanted ? 1 : 0); }
+  size_t groups() const { return in_flight_.size() + (open_->in_use ? 1 : 0); }
   bool empty() const { return groups() == 0; }
   // Reflects all closed groups.
   OwnClockRow& own_clock_row() { return own_clock_row_; }
@@ -44,8 +44,8 @@ class UncommittedWrites {
   // Removes the entries with names in [begin, end).
   void erase(const std::string& begin, const std::string& end);
 
-  void remember(const TokenAnswer& answer);
-  const Answer* answer(const std::string& token) const;
+  void add_result(const KeyedResult& result);
+  const StoredResult* find_result(const std::string& token) const;
 
   // Closes the open group, which the caller commits as `op`, and opens a new one.
   CommitGroup& close(OpId op);
@@ -53,18 +53,18 @@ class UncommittedWrites {
   Box<CommitGroup> take_durable(OpId op);
 
   template <typename Predicate>
-  bool any(Predicate&& holds) const {
-    if (holds(*open_)) return true;
-    for (const Box<CommitGroup>& flight : flights_) {
-      if (holds(*flight)) return true;
+  bool any(Predicate&& predicate) const {
+    if (predicate(*open_)) return true;
+    for (const Box<CommitGroup>& committing : in_flight_) {
+      if (predicate(*committing)) return true;
     }
     return false;
   }
   // Visits every change that is being committed.
   template <typename Visit>
   void for_each_change(Visit&& visit) const {
-    for (const Box<CommitGroup>& flight : flights_) {
-      for (const Change& change : flight->changes) visit(change);
+    for (const Box<CommitGroup>& committing : in_flight_) {
+      for (const Change& change : committing->changes) visit(change);
     }
   }
   // The lowest timestamp of any mutation that is not durable yet; all ones if there is none.
@@ -83,11 +83,11 @@ class UncommittedWrites {
 
   uint64_t opened_ = 1;  // number of the open commit group
   Box<CommitGroup> open_ = Box<CommitGroup>::make();
-  std::deque<Box<CommitGroup>> flights_;  // oldest first; numbered up to `opened_` - 1
+  std::deque<Box<CommitGroup>> in_flight_;  // oldest first; numbered up to `opened_` - 1
   absl::btree_map<std::string, Entry> entries_;
-  std::map<std::string, Answer> answers_;  // by idempotency key
+  std::map<std::string, StoredResult> results_;  // by idempotency key
   OwnClockRow own_clock_row_;
-  VORDB_FIELDS(UncommittedWrites, opened_, open_, flights_, entries_, answers_, own_clock_row_)
+  VORDB_FIELDS(UncommittedWrites, opened_, open_, in_flight_, entries_, results_, own_clock_row_)
 };
 
 }  // namespace vordb::vnode

@@ -6,10 +6,10 @@
 
 namespace uncommitted_writes_test {
 
-using vordb::Answer;
 using vordb::BucketId;
 using vordb::Hlc;
 using vordb::SharedEntry;
+using vordb::StoredResult;
 using vordb::crdt::Dot;
 using vordb::crdt::Entry;
 using vordb::vnode::Change;
@@ -21,14 +21,14 @@ namespace {
 constexpr BucketId kBucket = 20;
 
 SharedEntry entry(uint64_t counter) {
-  Entry made;
-  made.context.raise({1, 16, 1}, counter);
-  return std::make_shared<const Entry>(made);
+  Entry result;
+  result.context.raise({1, 16, 1}, counter);
+  return std::make_shared<const Entry>(result);
 }
 
 void change(UncommittedWrites& uncommitted, const std::string& key, const std::string& subkey,
             SharedEntry to) {
-  uncommitted.open().wanted = true;
+  uncommitted.open().in_use = true;
   uncommitted.open().changes.push_back(Change{kBucket, 0, key, subkey, to});
   uncommitted.write(entry_name(kBucket, key, subkey), to);
 }
@@ -72,31 +72,31 @@ TEST_CASE("uncommitted writes: of_key() returns only that key's entries, includi
 
 TEST_CASE("uncommitted writes: a stored result is visible until it is durable") {
   UncommittedWrites uncommitted;
-  const Answer first{Dot{{1, 16, 1}, 1}, Hlc{5}, "f"};
-  uncommitted.open().wanted = true;
-  uncommitted.remember({"token", first});
-  CHECK(*uncommitted.answer("token") == first);
+  const StoredResult first{Dot{{1, 16, 1}, 1}, Hlc{5}, "f"};
+  uncommitted.open().in_use = true;
+  uncommitted.add_result({"token", first});
+  CHECK(*uncommitted.find_result("token") == first);
   uncommitted.close(1);
-  const Answer second{Dot{{1, 16, 1}, 2}, Hlc{6}, "f"};
-  uncommitted.open().wanted = true;
-  uncommitted.remember({"token", second});
+  const StoredResult second{Dot{{1, 16, 1}, 2}, Hlc{6}, "f"};
+  uncommitted.open().in_use = true;
+  uncommitted.add_result({"token", second});
   uncommitted.close(2);
   uncommitted.take_durable(1);
-  CHECK(*uncommitted.answer("token") == second);
+  CHECK(*uncommitted.find_result("token") == second);
   uncommitted.take_durable(2);
-  CHECK(uncommitted.answer("token") == nullptr);
+  CHECK(uncommitted.find_result("token") == nullptr);
 }
 
 TEST_CASE("uncommitted writes: tracks the newest pending group and the lowest pending timestamp") {
   UncommittedWrites uncommitted;
   CHECK(uncommitted.newest() == nullptr);
   CHECK(uncommitted.lowest_hlc() == Hlc{UINT64_MAX});
-  uncommitted.open().wanted = true;
+  uncommitted.open().in_use = true;
   uncommitted.open().lowest_hlc = Hlc{7};
   CHECK(uncommitted.newest() == &uncommitted.open());
   uncommitted.close(1);
   CHECK(uncommitted.newest()->op == 1);
-  uncommitted.open().wanted = true;
+  uncommitted.open().in_use = true;
   uncommitted.open().lowest_hlc = Hlc{9};
   CHECK(uncommitted.lowest_hlc() == Hlc{7});
   CHECK(uncommitted.any([](const auto& group) { return group.lowest_hlc == Hlc{9}; }));

@@ -10,15 +10,15 @@ using crdt::Dot;
 using crdt::VersionVector;
 
 void UnstrippedEntries::update(const std::string& name, const VersionVector& context) {
-  const auto at = contexts_.find(name);
-  if (at != contexts_.end()) {
-    if (at->second == context) return;
-    forget_dots(name, at->second);
+  const auto it = contexts_.find(name);
+  if (it != contexts_.end()) {
+    if (it->second == context) return;
+    unindex_dots(name, it->second);
     if (context.empty()) {
-      contexts_.erase(at);
+      contexts_.erase(it);
       return;
     }
-    at->second = context;
+    it->second = context;
   } else {
     if (context.empty()) return;
     contexts_.emplace(name, context);
@@ -26,14 +26,14 @@ void UnstrippedEntries::update(const std::string& name, const VersionVector& con
   for (const auto& c : context.components()) by_dot_.insert({Dot{c.replica, c.counter}, name});
 }
 
-void UnstrippedEntries::forget_dots(const std::string& name, const VersionVector& context) {
+void UnstrippedEntries::unindex_dots(const std::string& name, const VersionVector& context) {
   for (const auto& c : context.components()) by_dot_.erase({Dot{c.replica, c.counter}, name});
 }
 
 void UnstrippedEntries::erase(const std::string& begin, const std::string& end) {
   const auto first = contexts_.lower_bound(begin);
   const auto last = contexts_.lower_bound(end);
-  for (auto at = first; at != last; ++at) forget_dots(at->first, at->second);
+  for (auto it = first; it != last; ++it) unindex_dots(it->first, it->second);
   contexts_.erase(first, last);
 }
 
@@ -45,14 +45,14 @@ void UnstrippedEntries::clear() {
 std::vector<std::string> UnstrippedEntries::covered(const VersionVector& base, size_t limit) const {
   // An entry may be indexed under several dots, but is returned once.
   absl::btree_set<std::string_view> names;
-  for (auto at = by_dot_.begin(); at != by_dot_.end() && names.size() < limit;) {
-    const Dot& dot = at->first;
+  for (auto it = by_dot_.begin(); it != by_dot_.end() && names.size() < limit;) {
+    const Dot& dot = it->first;
     if (base.covers(dot)) {
-      names.insert(at->second);
-      ++at;
+      names.insert(it->second);
+      ++it;
     } else {
       // Dots are sorted, so skip to the next replica.
-      at = by_dot_.lower_bound({Dot{dot.replica, UINT64_MAX}, std::string()});
+      it = by_dot_.lower_bound({Dot{dot.replica, UINT64_MAX}, std::string()});
     }
   }
   return {names.begin(), names.end()};
@@ -60,10 +60,10 @@ std::vector<std::string> UnstrippedEntries::covered(const VersionVector& base, s
 
 VersionVector UnstrippedEntries::highest() const {
   VersionVector highest;
-  for (auto at = by_dot_.begin(); at != by_dot_.end();) {
-    const crdt::ReplicaId replica = at->first.replica;
-    at = by_dot_.lower_bound({Dot{replica, UINT64_MAX}, std::string()});
-    highest.raise(std::prev(at)->first);
+  for (auto it = by_dot_.begin(); it != by_dot_.end();) {
+    const crdt::ReplicaId replica = it->first.replica;
+    it = by_dot_.lower_bound({Dot{replica, UINT64_MAX}, std::string()});
+    highest.raise(std::prev(it)->first);
   }
   return highest;
 }

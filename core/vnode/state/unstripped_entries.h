@@ -46,7 +46,7 @@ class UnstrippedEntries {
   bool operator==(const UnstrippedEntries&) const = default;
 
  private:
-  void forget_dots(const std::string& name, const crdt::VersionVector& context);
+  void unindex_dots(const std::string& name, const crdt::VersionVector& context);
 
   absl::btree_map<std::string, crdt::VersionVector> contexts_;
   absl::btree_set<std::pair<crdt::Dot, std::string>> by_dot_;

@@ -11,7 +11,7 @@
 namespace vordb::sim {
 
 // Changes the first register with value `from` to `to`, keeping its dot.
-inline void falsify(MemoryDisk& disk, const std::string& from, const std::string& to) {
+inline void corrupt_register(MemoryDisk& disk, const std::string& from, const std::string& to) {
   for (auto& [key, value] : disk.records()) {
     crdt::Entry entry;
     if (!decode_entry(key.second, value, &entry).ok() || entry.live.empty()) continue;

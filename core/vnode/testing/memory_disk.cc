@@ -7,8 +7,8 @@ namespace vordb::sim {
 
 std::optional<ReadResult> MemoryDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
   ++(request.is_point() ? point_reads : range_reads);
-  if (!reads_wait) return read_or_fail(request);
-  waiting_.push_back({actor, op, request});
+  if (!async_reads) return read_or_fail(request);
+  pending_reads_.push_back({actor, op, request});
   return std::nullopt;
 }
 
@@ -24,20 +24,20 @@ ReadResult MemoryDisk::read_records(const ReadRequest& request) const {
   const Records& from = request.snapshot == 0 ? *records_ : *snapshots_.at(request.snapshot);
   ReadResult result;
   if (request.is_point()) {
-    const auto at = from.find({request.family, request.begin});
-    if (at != from.end()) result.records.push_back(vordb::Record{at->first.second, at->second});
+    const auto it = from.find({request.family, request.begin});
+    if (it != from.end()) result.records.push_back(vordb::Record{it->first.second, it->second});
     return result;
   }
   uint64_t bytes = 0;
-  for (auto at = from.lower_bound({request.family, request.begin});
-       at != from.end() && at->first.first == request.family && at->first.second < request.end;
-       ++at) {
+  for (auto it = from.lower_bound({request.family, request.begin});
+       it != from.end() && it->first.first == request.family && it->first.second < request.end;
+       ++it) {
     if (result.records.size() >= request.limit_records || bytes >= request.limit_bytes) {
       result.more = true;
       break;
     }
-    bytes += at->first.second.size() + at->second.size();
-    result.records.push_back(vordb::Record{at->first.second, at->second});
+    bytes += it->first.second.size() + it->second.size();
+    result.records.push_back(vordb::Record{it->first.second, it->second});
   }
   return result;
 }
@@ -86,7 +86,7 @@ DiskEvent MemoryDisk::make_durable() {
 
 std::vector<DiskEvent> MemoryDisk::take_reads() {
   std::vector<DiskEvent> events;
-  for (const Waiting& waiting : std::exchange(waiting_, {})) {
+  for (const PendingRead& waiting : std::exchange(pending_reads_, {})) {
     events.push_back(
         {DiskEvent::Kind::kRead, waiting.actor, waiting.op, read_or_fail(waiting.request)});
   }
@@ -104,7 +104,7 @@ void MemoryDisk::add_to(Fingerprint& fingerprint) const {
 
 void MemoryDisk::crash() {
   pending_.clear();
-  waiting_.clear();
+  pending_reads_.clear();
   snapshots_.clear();
 }
 

@@ -22,7 +22,7 @@ class MemoryDisk : public Disk {
   using Records = std::map<std::pair<Family, std::string>, std::string>;
 
   // If true, reads complete in take_reads() instead of immediately.
-  bool reads_wait = false;
+  bool async_reads = false;
   // The number of upcoming reads that fail with an I/O error. Does not affect read_at_start().
   uint32_t fail_reads = 0;
   FreeSpace space = FreeSpace::kEnough;
@@ -39,7 +39,7 @@ class MemoryDisk : public Disk {
   SnapshotId open_snapshot() override;
   void close_snapshot(SnapshotId snapshot) override { snapshots_.erase(snapshot); }
   FreeSpace free_space() override { return space; }
-  bool damaged() override { return false; }
+  bool has_corruption() override { return false; }
   uint64_t position() override { return position_; }
 
   size_t pending() const { return pending_.size(); }
@@ -66,7 +66,7 @@ class MemoryDisk : public Disk {
     OpId op;
     Batch batch;
   };
-  struct Waiting {
+  struct PendingRead {
     ActorId actor;
     OpId op;
     ReadRequest request;
@@ -78,7 +78,7 @@ class MemoryDisk : public Disk {
 
   Cow<Records> records_;
   std::deque<Pending> pending_;
-  std::vector<Waiting> waiting_;
+  std::vector<PendingRead> pending_reads_;
   std::map<SnapshotId, Cow<Records>> snapshots_;
   SnapshotId next_snapshot_ = 1;
   uint64_t position_ = 0;

@@ -11,11 +11,11 @@ inline KeyTask named_task(const std::string& key, const std::string& name) {
   KeyTask task;
   task.bucket = 20;
   task.key = key;
-  task.what = StripTask{name};
+  task.action = StripTask{name};
   return task;
 }
 
-inline std::string name_of(const KeyTask& task) { return std::get<StripTask>(task.what).subkey; }
+inline std::string name_of(const KeyTask& task) { return std::get<StripTask>(task.action).subkey; }
 
 // Returns "none" if there is no task.
 template <typename Optional>

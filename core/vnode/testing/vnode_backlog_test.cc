@@ -20,9 +20,9 @@ struct GossipCount {
 };
 
 // Runs one round of announcements and counts the gossip that it causes.
-GossipCount run_round(VnodeLab& lab, NodeNumber down = 0) {
+GossipCount run_round(VnodeHarness& harness, NodeNumber down = 0) {
   GossipCount count;
-  lab.rounds(1, [&](const VnodeLab::Packet& packet, const pb::PeerMessage& message) {
+  harness.run_rounds(1, [&](const VnodeHarness::Packet& packet, const pb::PeerMessage& message) {
     if (packet.from == down || packet.to == down) return false;
     size_t dots = 0;
     for (const pb::KeyUpdate& key : message.gossip().keys()) dots += size_t(key.dots_size());
@@ -37,162 +37,165 @@ GossipCount run_round(VnodeLab& lab, NodeNumber down = 0) {
 }  // namespace
 
 TEST_CASE("D18: a backlog is sent once, in bounded batches, even for one hot key") {
-  VnodeLab lab(3);
-  lab.quiesce();
+  VnodeHarness harness(3);
+  harness.quiesce();
   const auto write_all = [&](const auto& write) {
     for (int i = 0; i < kWrites; ++i) write(NodeNumber(1 + i % 2), std::to_string(i));
   };
   SUBCASE("many registers") {
-    write_all([&](NodeNumber node, const std::string& name) { lab.put(node, name, "v"); });
+    write_all([&](NodeNumber node, const std::string& name) { harness.put(node, name, "v"); });
   }
   SUBCASE("one register") {
-    write_all([&](NodeNumber node, const std::string& name) { lab.put(node, "k", name); });
+    write_all([&](NodeNumber node, const std::string& name) { harness.put(node, "k", name); });
   }
   SUBCASE("one counter") {
-    write_all([&](NodeNumber node, const std::string&) { lab.count(node, "k", 1); });
+    write_all([&](NodeNumber node, const std::string&) { harness.increment(node, "k", 1); });
   }
   SUBCASE("one set with a TTL") {
     write_all([&](NodeNumber node, const std::string& name) {
-      lab.add(node, "k", {name}, VnodeLab::kTtlSet);
+      harness.add(node, "k", {name}, VnodeHarness::kTtlSet);
     });
   }
-  lab.settle(1);
-  lab.settle(2);
-  lab.deliver_all_but_to(3);
-  const GossipCount count = run_round(lab);
-  CHECK(lab.vnode(3).durable_clock() == lab.vnode(1).durable_clock());
-  lab.quiesce(12);  // strips the contexts
-  CHECK(lab.difference() == "");
+  harness.settle(1);
+  harness.settle(2);
+  harness.deliver_all_except_to(3);
+  const GossipCount count = run_round(harness);
+  CHECK(harness.vnode(3).durable_clock() == harness.vnode(1).durable_clock());
+  harness.quiesce(12);  // strips the contexts
+  CHECK(harness.divergence() == "");
   CHECK(count.largest < 200);
   CHECK(count.dots < kWrites * 3 / 2);
   CHECK(count.snapshot_pulls == 0);
-  CHECK_FALSE(lab.vnode(3).catching_up());
+  CHECK_FALSE(harness.vnode(3).catching_up());
 }
 
 TEST_CASE("D6: a register that arrives after a gap needs no context and still wins") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  lab.lose_all();
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.drop_packets();
   for (const char* value : {"old", "new"}) {
-    lab.put(1, "k", value);
-    lab.settle(1);
+    harness.put(1, "k", value);
+    harness.settle(1);
   }
-  lab.deliver(lab.packets.size() - 1);
-  lab.settle(2);
-  CHECK(lab.vnode(2).unstripped_entries() == 0);
-  lab.deliver_all();
-  CHECK(lab.value(2, "k") == "new");
-  CHECK(lab.difference() == "");
+  harness.deliver(harness.packets.size() - 1);
+  harness.settle(2);
+  CHECK(harness.vnode(2).unstripped_entries() == 0);
+  harness.deliver_all();
+  CHECK(harness.value(2, "k") == "new");
+  CHECK(harness.divergence() == "");
 }
 
 TEST_CASE("D18: the writes of a node that is down are fetched from another while writes continue") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  for (int i = 0; i < 100; ++i) lab.count(1, "missed", 1);
-  lab.settle(1);
-  lab.deliver_all_but_to(3);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  for (int i = 0; i < 100; ++i) harness.increment(1, "missed", 1);
+  harness.settle(1);
+  harness.deliver_all_except_to(3);
   for (int round = 0; round < 3; ++round) {
-    lab.count(3, "other", 1);
-    lab.settle(3);
-    run_round(lab, 1);
+    harness.increment(3, "other", 1);
+    harness.settle(3);
+    run_round(harness, 1);
   }
-  CHECK(lab.total(3, "missed") == 100);
+  CHECK(harness.counter_value(3, "missed") == 100);
 }
 
 TEST_CASE("D15: the last owner to receive a dot writes no log record") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  for (int i = 0; i < 100; ++i) lab.count(1, "k", 1);
-  lab.settle(1);
-  lab.lose_all();
-  run_round(lab);
-  CHECK(lab.total(2, "k") == 100);
-  CHECK(lab.logged_dots(2) == 0);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  for (int i = 0; i < 100; ++i) harness.increment(1, "k", 1);
+  harness.settle(1);
+  harness.drop_packets();
+  run_round(harness);
+  CHECK(harness.counter_value(2, "k") == 100);
+  CHECK(harness.logged_dots(2) == 0);
 }
 
 TEST_CASE("D18: catch-up respects handoff_bytes_per_s") {
-  VnodeLab lab(2);
-  lab.options().handoff_bytes_per_s = 1'000'000;
-  lab.quiesce();
-  for (int i = 0; i < 100; ++i) lab.put(1, std::to_string(i), std::string(100'000, 'v'));
-  lab.settle(1);
-  lab.lose_all();
-  lab.quiesce(4);
-  CHECK(lab.entries(2) < 60);
-  lab.quiesce(16);
-  CHECK(lab.entries(2) == 100);
+  VnodeHarness harness(2);
+  harness.options().handoff_bytes_per_s = 1'000'000;
+  harness.quiesce();
+  for (int i = 0; i < 100; ++i) harness.put(1, std::to_string(i), std::string(100'000, 'v'));
+  harness.settle(1);
+  harness.drop_packets();
+  harness.quiesce(4);
+  CHECK(harness.entries(2) < 60);
+  harness.quiesce(16);
+  CHECK(harness.entries(2) == 100);
 }
 
 TEST_CASE("D18: a catch-up ends when its source stops responding") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  for (int i = 0; i < 100; ++i) lab.count(1, "k", 1);
-  lab.settle(1);
-  lab.lose_all();
-  lab.rounds(1, [](const VnodeLab::Packet& packet, const auto&) { return packet.from == 1; });
-  CHECK(lab.vnode(2).catching_up());
-  lab.advance(4000);
-  lab.pulse(2);
-  CHECK_FALSE(lab.vnode(2).catching_up());
-  lab.quiesce(1);
-  CHECK(lab.total(2, "k") == 100);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  for (int i = 0; i < 100; ++i) harness.increment(1, "k", 1);
+  harness.settle(1);
+  harness.drop_packets();
+  harness.run_rounds(
+      1, [](const VnodeHarness::Packet& packet, const auto&) { return packet.from == 1; });
+  CHECK(harness.vnode(2).catching_up());
+  harness.advance(4000);
+  harness.pulse(2);
+  CHECK_FALSE(harness.vnode(2).catching_up());
+  harness.quiesce(1);
+  CHECK(harness.counter_value(2, "k") == 100);
 }
 
 TEST_CASE("I8: one tick trims the dot log, and one sweep deletes all expired keys") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  for (int i = 0; i < kWrites; ++i) lab.put(1, std::to_string(i), "v", VnodeLab::kTtlRegister);
-  lab.settle(1);
-  lab.deliver_all();
-  run_round(lab);
-  CHECK(lab.vnode(1).dot_log_records() == lab.logged_dots(1));
-  lab.tick(1);
-  lab.settle(1);
-  CHECK(lab.logged_dots(1) == 0);
-  CHECK(lab.vnode(1).dot_log_records() == 0);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  for (int i = 0; i < kWrites; ++i)
+    harness.put(1, std::to_string(i), "v", VnodeHarness::kTtlRegister);
+  harness.settle(1);
+  harness.deliver_all();
+  run_round(harness);
+  CHECK(harness.vnode(1).dot_log_records() == harness.logged_dots(1));
+  harness.tick(1);
+  harness.settle(1);
+  CHECK(harness.logged_dots(1) == 0);
+  CHECK(harness.vnode(1).dot_log_records() == 0);
 
-  lab.advance(VnodeLab::kTtlMs);
-  lab.sweep_all();  // requests the stable time
-  lab.quiesce(3);
-  lab.sweep_all();
-  CHECK(lab.entries(1) == 0);
+  harness.advance(VnodeHarness::kTtlMs);
+  harness.sweep_all();  // requests the stable time
+  harness.quiesce(3);
+  harness.sweep_all();
+  CHECK(harness.entries(1) == 0);
 }
 
 TEST_CASE("I8: writes that queue behind the read of a hot key share that read") {
-  VnodeLab lab(1, 0);
-  lab.disk(1).reads_wait = true;
+  VnodeHarness harness(1, 0);
+  harness.disk(1).async_reads = true;
   OpId last = 0;
-  for (int i = 0; i < 100; ++i) last = lab.count(1, "k", 1);
-  for (DiskEvent& event : lab.disk(1).take_reads()) lab.take(1, std::move(event));
-  CHECK(lab.disk(1).take_reads().empty());
-  lab.disk(1).reads_wait = false;
-  lab.settle(1);
-  CHECK(lab.acknowledged(last) != 0);
-  CHECK(lab.total(1, "k") == 100);
+  for (int i = 0; i < 100; ++i) last = harness.increment(1, "k", 1);
+  for (DiskEvent& event : harness.disk(1).take_reads())
+    harness.deliver_disk_event(1, std::move(event));
+  CHECK(harness.disk(1).take_reads().empty());
+  harness.disk(1).async_reads = false;
+  harness.settle(1);
+  CHECK(harness.acknowledged(last) != 0);
+  CHECK(harness.counter_value(1, "k") == 100);
 }
 
 TEST_CASE("I8: frequent sweeps do not rescan the idempotency keys") {
-  VnodeLab lab(1);
-  for (int i = 0; i < 1000; ++i) lab.count_once(1, "k", std::to_string(i));
-  lab.settle(1);
-  lab.sweep_all();
-  lab.disk(1).reads_wait = true;
-  lab.sweep(1);
-  CHECK_FALSE(lab.vnode(1).state().scans.under_way(vnode::ScanTask::Kind::kAnswers));
+  VnodeHarness harness(1);
+  for (int i = 0; i < 1000; ++i) harness.increment_idempotent(1, "k", std::to_string(i));
+  harness.settle(1);
+  harness.sweep_all();
+  harness.disk(1).async_reads = true;
+  harness.sweep(1);
+  CHECK_FALSE(harness.vnode(1).state().scans.in_progress(vnode::ScanTask::Kind::kResults));
 }
 
 TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is not applied") {
-  VnodeLab lab(1, 0);
-  lab.disk(1).reads_wait = true;
-  const OpId late = lab.count_within(1, "k", 100);
-  const OpId timely = lab.count_within(1, "k", 300);
-  lab.advance(200);
-  lab.disk(1).reads_wait = false;
-  lab.answer_reads(1);
-  lab.settle(1);
-  CHECK(lab.acknowledged(late) == 0);
-  CHECK(lab.acknowledged(timely) != 0);
-  CHECK(lab.total(1, "k") == 1);
+  VnodeHarness harness(1, 0);
+  harness.disk(1).async_reads = true;
+  const OpId late = harness.increment_with_timeout(1, "k", 100);
+  const OpId timely = harness.increment_with_timeout(1, "k", 300);
+  harness.advance(200);
+  harness.disk(1).async_reads = false;
+  harness.complete_reads(1);
+  harness.settle(1);
+  CHECK(harness.acknowledged(late) == 0);
+  CHECK(harness.acknowledged(timely) != 0);
+  CHECK(harness.counter_value(1, "k") == 1);
 }
 
 }  // namespace vordb::sim::vnode_backlog_test

@@ -12,15 +12,15 @@ namespace vnode_bounds_test {
 
 using vordb::kDefaultCounter;
 using vordb::OpId;
-using vordb::sim::VnodeLab;
+using vordb::sim::VnodeHarness;
 
 namespace {
 
-std::vector<vordb::pb::PeerMessage> messages_to(const VnodeLab& lab, uint32_t node) {
+std::vector<vordb::pb::PeerMessage> messages_to(const VnodeHarness& harness, uint32_t node) {
   std::vector<vordb::pb::PeerMessage> messages;
-  for (const VnodeLab::Packet& packet : lab.packets) {
+  for (const VnodeHarness::Packet& packet : harness.packets) {
     if (packet.to != node) continue;
-    messages.push_back(parsed(packet));
+    messages.push_back(parse_packet(packet));
   }
   return messages;
 }
@@ -28,58 +28,58 @@ std::vector<vordb::pb::PeerMessage> messages_to(const VnodeLab& lab, uint32_t no
 }  // namespace
 
 TEST_CASE("mutations of one key in one batch are sent as one update with one entry") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  for (int i = 0; i < 100; ++i) lab.count(1, "c", 1);
-  lab.settle(1);
-  const auto messages = messages_to(lab, 2);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  for (int i = 0; i < 100; ++i) harness.increment(1, "c", 1);
+  harness.settle(1);
+  const auto messages = messages_to(harness, 2);
   REQUIRE(messages.size() == 1);
   REQUIRE(messages[0].delta().keys_size() == 1);
   CHECK(messages[0].delta().keys(0).dots_size() == 100);
   CHECK(messages[0].delta().keys(0).entries_size() == 1);
-  lab.deliver_all();
-  CHECK(lab.total(2, "c") == 100);
-  CHECK(lab.difference() == "");
+  harness.deliver_all();
+  CHECK(harness.counter_value(2, "c") == 100);
+  CHECK(harness.divergence() == "");
 }
 
 TEST_CASE("a batch of more than a megabyte is sent as several deltas") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  for (int i = 0; i < 40; ++i) lab.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
-  lab.settle(1);
-  const auto messages = messages_to(lab, 2);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  for (int i = 0; i < 40; ++i) harness.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
+  harness.settle(1);
+  const auto messages = messages_to(harness, 2);
   CHECK(messages.size() >= 3);
   for (const auto& message : messages) CHECK(message.ByteSizeLong() < 1'300'000);
-  lab.deliver_all();
-  CHECK(lab.value(2, "k39") == std::string(100'000, 'v'));
-  CHECK(lab.difference() == "");
+  harness.deliver_all();
+  CHECK(harness.value(2, "k39") == std::string(100'000, 'v'));
+  CHECK(harness.divergence() == "");
 }
 
 TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") {
-  VnodeLab lab(3);
-  lab.options().handoff_bytes_per_s = 0;
-  lab.quiesce();
-  for (int i = 0; i < 40; ++i) lab.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
-  lab.settle(1);
-  lab.lose_all();
-  lab.tick(1);
-  lab.tick(2);
+  VnodeHarness harness(3);
+  harness.options().handoff_bytes_per_s = 0;
+  harness.quiesce();
+  for (int i = 0; i < 40; ++i) harness.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
+  harness.settle(1);
+  harness.drop_packets();
+  harness.tick(1);
+  harness.tick(2);
   size_t largest = 0;
   int bodies = 0;
-  for (int step = 0; step < 10'000 && !lab.packets.empty(); ++step) {
-    vordb::pb::PeerMessage message = parsed(lab.packets.front());
-    if (message.has_gossip() && lab.packets.front().to == 2) {
-      largest = std::max(largest, lab.packets.front().bytes.size());
+  for (int step = 0; step < 10'000 && !harness.packets.empty(); ++step) {
+    vordb::pb::PeerMessage message = parse_packet(harness.packets.front());
+    if (message.has_gossip() && harness.packets.front().to == 2) {
+      largest = std::max(largest, harness.packets.front().bytes.size());
       ++bodies;
     }
-    lab.deliver(0);
-    for (const uint32_t node : {1, 2, 3}) lab.settle(node);
+    harness.deliver(0);
+    for (const uint32_t node : {1, 2, 3}) harness.settle(node);
   }
   CHECK(bodies >= 4);
   CHECK(largest < 1'300'000);
-  CHECK(lab.value(2, "k39") == std::string(100'000, 'v'));
-  lab.quiesce();
-  CHECK(lab.difference() == "");
+  CHECK(harness.value(2, "k39") == std::string(100'000, 'v'));
+  harness.quiesce();
+  CHECK(harness.divergence() == "");
 }
 
 }  // namespace vnode_bounds_test

@@ -11,36 +11,36 @@ using namespace vordb;
 using namespace vordb::sim;
 
 TEST_CASE("a vnode rejects writes once a later generation of its node is known") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.put(3, "k", "before");
-  lab.settle(3);
-  lab.deliver_all();
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.put(3, "k", "before");
+  harness.settle(3);
+  harness.deliver_all();
   // Simulate that node 1 has seen a clone that was started after node 3.
-  lab.tick(1);
-  lab.settle(1);
-  lab.packets = take(lab, [](const auto& packet, const pb::PeerMessage& message) {
+  harness.tick(1);
+  harness.settle(1);
+  harness.packets = take_matching(harness, [](const auto& packet, const pb::PeerMessage& message) {
     return packet.to == 3 && message.has_announcement();
   });
-  REQUIRE(!lab.packets.empty());
-  lab.packets.resize(1);
-  pb::PeerMessage message = parsed(lab.packets[0]);
+  REQUIRE(!harness.packets.empty());
+  harness.packets.resize(1);
+  pb::PeerMessage message = parse_packet(harness.packets[0]);
   int changed = 0;
-  for (pb::ReplicaId& life : *message.mutable_announcement()->mutable_fence()) {
-    if (life.node() != 3) continue;
-    life.set_life(life.life() + 1);
+  for (pb::ReplicaId& replica : *message.mutable_announcement()->mutable_fence()) {
+    if (replica.node() != 3) continue;
+    replica.set_generation(replica.generation() + 1);
     ++changed;
   }
   REQUIRE(changed == 1);
-  lab.packets[0].bytes = message.SerializeAsString();
-  lab.deliver_all();
+  harness.packets[0].bytes = message.SerializeAsString();
+  harness.deliver_all();
 
-  CHECK_FALSE(lab.vnode(3).fenced());
-  const OpId put = lab.put(3, "k", "after");
-  lab.settle(3);
-  CHECK_FALSE(lab.acknowledged(put));
-  lab.deliver_all();
-  CHECK(lab.value(1, "k") == "before");
+  CHECK_FALSE(harness.vnode(3).fenced());
+  const OpId put = harness.put(3, "k", "after");
+  harness.settle(3);
+  CHECK_FALSE(harness.acknowledged(put));
+  harness.deliver_all();
+  CHECK(harness.value(1, "k") == "before");
 }
 
 }  // namespace vnode_clone_test

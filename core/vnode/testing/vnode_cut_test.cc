@@ -12,90 +12,90 @@ using namespace vordb::sim;
 namespace {
 
 // Runs rounds of announcements during which the disk of node 1 makes nothing durable.
-void rounds_without_disk_of_1(VnodeLab& lab, int rounds) {
+void run_with_stalled_disk(VnodeHarness& harness, int rounds) {
   for (int round = 0; round < rounds; ++round) {
-    lab.advance(1000);
+    harness.advance(1000);
     for (const uint32_t node : kNodes) {
-      lab.pulse(node);
-      lab.tick(node);
-      if (node == 1) lab.flush(1);
-      if (node != 1) lab.settle(node);
+      harness.pulse(node);
+      harness.tick(node);
+      if (node == 1) harness.flush(1);
+      if (node != 1) harness.settle(node);
     }
-    while (!lab.packets.empty()) {
-      const uint32_t to = lab.packets[0].to;
-      lab.deliver(0);
-      if (to == 1) lab.flush(1);
-      if (to != 1) lab.settle(to);
+    while (!harness.packets.empty()) {
+      const uint32_t to = harness.packets[0].to;
+      harness.deliver(0);
+      if (to == 1) harness.flush(1);
+      if (to != 1) harness.settle(to);
     }
   }
 }
 
 // Node 3 adds two elements, of which node 2 receives only the second, and then loses its disk.
 // Returns the undelivered packets that carry the first element to node 1.
-std::vector<VnodeLab::Packet> lose_node_3(VnodeLab& lab) {
-  lab.quiesce();
-  lab.add(3, "s", {"first"});
-  lab.settle(3);
-  std::vector<VnodeLab::Packet> first = take_packets(lab, 1);
-  lab.add(3, "s", {"second"});
-  lab.settle(3);
-  lab.packets = take_packets(lab, 2);
-  lab.deliver_all();
-  lab.lose_all();
-  lab.wipe(3);
-  lab.settle(3);
+std::vector<VnodeHarness::Packet> lose_node_3(VnodeHarness& harness) {
+  harness.quiesce();
+  harness.add(3, "s", {"first"});
+  harness.settle(3);
+  std::vector<VnodeHarness::Packet> first = take_packets(harness, 1);
+  harness.add(3, "s", {"second"});
+  harness.settle(3);
+  harness.packets = take_packets(harness, 2);
+  harness.deliver_all();
+  harness.drop_packets();
+  harness.wipe(3);
+  harness.settle(3);
   return first;
 }
 
-void converged(VnodeLab& lab, const Members& members) {
-  lab.quiesce(10);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == members);
+void check_converges(VnodeHarness& harness, const Members& members) {
+  harness.quiesce(10);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == members);
 }
 
 }  // namespace
 
 TEST_CASE("D2: a fence is announced only with the clock of its own batch") {
-  VnodeLab lab(3);
+  VnodeHarness harness(3);
   // Node 1 has merged the first element, but it is not durable yet.
-  for (const VnodeLab::Packet& packet : lose_node_3(lab)) lab.packets.push_back(packet);
-  lab.deliver(0);
-  lab.flush(1);
-  rounds_without_disk_of_1(lab, 4);
-  lab.settle(1);
-  converged(lab, {"first", "second"});
+  for (const VnodeHarness::Packet& packet : lose_node_3(harness)) harness.packets.push_back(packet);
+  harness.deliver(0);
+  harness.flush(1);
+  run_with_stalled_disk(harness, 4);
+  harness.settle(1);
+  check_converges(harness, {"first", "second"});
 }
 
 TEST_CASE("D2: no owner relies on a fence that is lost in a crash") {
-  VnodeLab lab(3);
-  const std::vector<VnodeLab::Packet> late = lose_node_3(lab);
-  rounds_without_disk_of_1(lab, 4);
-  lab.restart(1);
-  lab.lose_all();
-  for (const VnodeLab::Packet& packet : late) lab.packets.push_back(packet);
-  lab.deliver_all();
-  lab.quiesce(10);
-  CHECK(lab.difference() == "");
+  VnodeHarness harness(3);
+  const std::vector<VnodeHarness::Packet> late = lose_node_3(harness);
+  run_with_stalled_disk(harness, 4);
+  harness.restart(1);
+  harness.drop_packets();
+  for (const VnodeHarness::Packet& packet : late) harness.packets.push_back(packet);
+  harness.deliver_all();
+  harness.quiesce(10);
+  CHECK(harness.divergence() == "");
 }
 
 TEST_CASE("D6: a strip that is lost in a crash is redone") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  const std::vector<VnodeLab::Packet> first = leave_context(lab);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  const std::vector<VnodeHarness::Packet> first = make_unstripped_entry(harness);
   // Merging the first dot fills the gap. The strip of the other key then waits for the disk.
-  lab.disk(2).reads_wait = true;
-  lab.packets = first;
-  lab.deliver(0);
-  lab.answer_reads(2);
-  lab.flush(2);
-  REQUIRE(lab.disk(2).pending() == 1);
-  lab.make_one_durable(2);
-  CHECK(lab.vnode(2).unstripped_entries() == 1);
-  lab.restart(2);
-  lab.disk(2).reads_wait = false;
-  lab.quiesce(4);
-  CHECK(lab.vnode(2).unstripped_entries() == 0);
-  CHECK(lab.difference() == "");
+  harness.disk(2).async_reads = true;
+  harness.packets = first;
+  harness.deliver(0);
+  harness.complete_reads(2);
+  harness.flush(2);
+  REQUIRE(harness.disk(2).pending() == 1);
+  harness.make_one_durable(2);
+  CHECK(harness.vnode(2).unstripped_entries() == 1);
+  harness.restart(2);
+  harness.disk(2).async_reads = false;
+  harness.quiesce(4);
+  CHECK(harness.vnode(2).unstripped_entries() == 0);
+  CHECK(harness.divergence() == "");
 }
 
 }  // namespace vnode_cut_test

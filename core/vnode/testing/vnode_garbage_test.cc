@@ -16,26 +16,26 @@ using namespace vordb::sim;
 
 namespace {
 
-constexpr BucketId kSet = VnodeLab::kTtlSet;
-constexpr uint64_t kPastMs = VnodeLab::kTtlMs + 1000;
-constexpr uint64_t kEveryTurnMs = 200'000;  // long enough for any owner to purge
+constexpr BucketId kSet = VnodeHarness::kTtlSet;
+constexpr uint64_t kPastTtlMs = VnodeHarness::kTtlMs + 1000;
+constexpr uint64_t kPurgeStaggerMs = 200'000;  // long enough for any owner to purge
 
-void sweep(VnodeLab& lab, uint32_t node) {
-  lab.sweep(node);
-  lab.settle(node);
+void sweep(VnodeHarness& harness, uint32_t node) {
+  harness.sweep(node);
+  harness.settle(node);
 }
 
-void ends_empty(VnodeLab& lab) {
-  lab.advance(VnodeLab::kTtlMs + kEveryTurnMs);
+void check_ends_empty(VnodeHarness& harness) {
+  harness.advance(VnodeHarness::kTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 4; ++i) {
-    lab.quiesce(4);
-    lab.sweep_all();
+    harness.quiesce(4);
+    harness.sweep_all();
   }
-  lab.quiesce(4);
-  CHECK(lab.difference() == "");
+  harness.quiesce(4);
+  CHECK(harness.divergence() == "");
   for (const uint32_t node : kNodes) {
-    CHECK(lab.members(node, "s", kSet).empty());
-    CHECK(lab.entries(node) == 0);
+    CHECK(harness.members(node, "s", kSet).empty());
+    CHECK(harness.entries(node) == 0);
   }
 }
 
@@ -44,51 +44,51 @@ void ends_empty(VnodeLab& lab) {
 // An owner that lacks one element has purged the others. Every owner has that purge, so only the
 // missing element's dot holds back the stable time.
 TEST_CASE("D12: a deadline is kept for an older element even if every owner has every removal") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.add(2, "s", {"unseen"}, kSet);
-  lab.settle(2);
-  lab.deliver_wanted([](const auto& p, const auto&) { return p.to == 1; });
-  lab.add(1, "s", {"seen"}, kSet);
-  lab.settle(1);
-  const Wanted told = [](const VnodeLab::Packet& p, const pb::PeerMessage& m) {
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.add(2, "s", {"unseen"}, kSet);
+  harness.settle(2);
+  harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 1; });
+  harness.add(1, "s", {"seen"}, kSet);
+  harness.settle(1);
+  const PacketFilter announcements = [](const VnodeHarness::Packet& p, const pb::PeerMessage& m) {
     return p.to != 3 || m.has_announcement() || m.has_delta();
   };
-  lab.deliver_wanted(told);
-  REQUIRE(lab.live_elements(3, "s", kSet) == Members{"seen"});
-  lab.advance(kPastMs + kEveryTurnMs);
+  harness.deliver_filtered(announcements);
+  REQUIRE(harness.live_elements(3, "s", kSet) == Members{"seen"});
+  harness.advance(kPastTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 3; ++i) {
-    sweep(lab, 3);
-    lab.deliver_wanted(told);
-    lab.rounds(3, told);
+    sweep(harness, 3);
+    harness.deliver_filtered(announcements);
+    harness.run_rounds(3, announcements);
   }
-  CHECK(lab.live_elements(1, "s", kSet) == Members{"unseen"});
-  CHECK(lab.members(1, "s", kSet).empty());
-  ends_empty(lab);
+  CHECK(harness.live_elements(1, "s", kSet) == Members{"unseen"});
+  CHECK(harness.members(1, "s", kSet).empty());
+  check_ends_empty(harness);
 }
 
 // The purge of the expired data reaches no other owner, and later all owners announce a timestamp
 // after the deadline. Then the purging owner loses its disk.
 TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.add(1, "s", {"x"}, kSet);
-  lab.settle(1);
-  lab.deliver_all();
-  lab.quiesce(8);
-  REQUIRE(lab.logged_dots(1) == 0);
-  lab.advance(kPastMs);
-  sweep(lab, 1);
-  lab.lose_all();
-  REQUIRE(lab.live_elements(1, "s", kSet).empty());
-  lab.rounds(4, [](const auto&, const auto& m) { return m.has_announcement(); });
-  sweep(lab, 1);
-  lab.deliver_wanted([](const auto&, const auto& m) { return m.has_delta(); });
-  lab.wipe(1);
-  lab.settle(1);
-  lab.quiesce(8);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s", kSet).empty());
-  ends_empty(lab);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.add(1, "s", {"x"}, kSet);
+  harness.settle(1);
+  harness.deliver_all();
+  harness.quiesce(8);
+  REQUIRE(harness.logged_dots(1) == 0);
+  harness.advance(kPastTtlMs);
+  sweep(harness, 1);
+  harness.drop_packets();
+  REQUIRE(harness.live_elements(1, "s", kSet).empty());
+  harness.run_rounds(4, [](const auto&, const auto& m) { return m.has_announcement(); });
+  sweep(harness, 1);
+  harness.deliver_filtered([](const auto&, const auto& m) { return m.has_delta(); });
+  harness.wipe(1);
+  harness.settle(1);
+  harness.quiesce(8);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", kSet).empty());
+  check_ends_empty(harness);
 }
 
 // Node 1 is isolated while node 2 renews the deadline and node 3 receives the renewal. If W+R <= N,
@@ -96,76 +96,78 @@ TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
 TEST_CASE("D12: if W+R > N, a purge waits for the owners that may have a renewal") {
   for (const uint8_t quorum : {1, 2}) {
     CAPTURE(int(quorum));
-    VnodeLab lab(3);
+    VnodeHarness harness(3);
     const vordb::BucketId set =
-        lab.create_bucket(vordb::BucketType::kOrswot, VnodeLab::kTtlMs / 1000, quorum);
-    for (const uint32_t node : kNodes) lab.learn_configuration(node);
-    lab.quiesce();
-    lab.add(1, "s", {"x"}, set);
-    lab.settle(1);
-    lab.quiesce(8);
-    lab.advance(VnodeLab::kTtlMs / 2);
-    lab.add(2, "s", {"y"}, set);
-    lab.settle(2);
-    lab.deliver_wanted([](const auto& p, const auto&) { return p.to == 3; });
-    lab.advance(VnodeLab::kTtlMs / 2 + 1000);
-    sweep(lab, 1);
-    lab.lose_all();
-    CHECK(lab.live_elements(1, "s", set) == (quorum == 1 ? Members{} : Members{"x"}));
-    lab.quiesce(8);
-    sweep(lab, 1);
-    lab.quiesce(8);
+        harness.create_bucket(vordb::BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, quorum);
+    for (const uint32_t node : kNodes) harness.apply_configuration(node);
+    harness.quiesce();
+    harness.add(1, "s", {"x"}, set);
+    harness.settle(1);
+    harness.quiesce(8);
+    harness.advance(VnodeHarness::kTtlMs / 2);
+    harness.add(2, "s", {"y"}, set);
+    harness.settle(2);
+    harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 3; });
+    harness.advance(VnodeHarness::kTtlMs / 2 + 1000);
+    sweep(harness, 1);
+    harness.drop_packets();
+    CHECK(harness.live_elements(1, "s", set) == (quorum == 1 ? Members{} : Members{"x"}));
+    harness.quiesce(8);
+    sweep(harness, 1);
+    harness.quiesce(8);
     for (const uint32_t node : kNodes)
-      CHECK(lab.members(node, "s", set) == (quorum == 1 ? Members{"y"} : Members{"x", "y"}));
+      CHECK(harness.members(node, "s", set) == (quorum == 1 ? Members{"y"} : Members{"x", "y"}));
 
-    lab.advance(VnodeLab::kTtlMs + kEveryTurnMs);
+    harness.advance(VnodeHarness::kTtlMs + kPurgeStaggerMs);
     for (int i = 0; i < 4; ++i) {
-      lab.quiesce(4);
-      lab.sweep_all();
+      harness.quiesce(4);
+      harness.sweep_all();
     }
-    CHECK(lab.difference() == "");
-    for (const uint32_t node : kNodes) CHECK(lab.entries(node) == 0);
+    CHECK(harness.divergence() == "");
+    for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
   }
 }
 
 TEST_CASE("D12: a removal from an expired set is preserved if a renewal was in flight") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  lab.add(1, "s", {"removed", "kept"}, VnodeLab::kTtlSet);
-  lab.settle(1);
-  lab.deliver_all();
-  lab.advance(VnodeLab::kTtlMs - 1000);
-  lab.add(1, "s", {"renewal"}, VnodeLab::kTtlSet);
-  lab.advance(2000);
-  lab.remove(2, "s", {"removed"}, VnodeLab::kTtlSet);
-  lab.settle(2);
-  CHECK(lab.expired(2, "s", VnodeLab::kTtlSet));
-  lab.settle(1);
-  lab.quiesce();
-  CHECK(lab.members(2, "s", VnodeLab::kTtlSet) == std::vector<std::string>{"kept", "renewal"});
-  CHECK(lab.difference() == "");
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.add(1, "s", {"removed", "kept"}, VnodeHarness::kTtlSet);
+  harness.settle(1);
+  harness.deliver_all();
+  harness.advance(VnodeHarness::kTtlMs - 1000);
+  harness.add(1, "s", {"renewal"}, VnodeHarness::kTtlSet);
+  harness.advance(2000);
+  harness.remove(2, "s", {"removed"}, VnodeHarness::kTtlSet);
+  harness.settle(2);
+  CHECK(harness.is_expired(2, "s", VnodeHarness::kTtlSet));
+  harness.settle(1);
+  harness.quiesce();
+  CHECK(harness.members(2, "s", VnodeHarness::kTtlSet) ==
+        std::vector<std::string>{"kept", "renewal"});
+  CHECK(harness.divergence() == "");
 }
 
 // Node 2 has purged the set without the other owners' knowledge. Then node 2, or node 3 after
 // receiving the purge, renews the deadline, and only the renewal reaches node 1.
 TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
-  for (const uint32_t renews : {2, 3}) {
-    CAPTURE(renews);
-    VnodeLab lab(3);
-    lab.quiesce();
-    lab.add(1, "s", {"x"}, kSet);
-    lab.settle(1);
-    lab.quiesce(8);
-    REQUIRE(lab.logged_dots(3) == 0);
-    lab.advance(VnodeLab::kTtlMs + kEveryTurnMs);
-    sweep(lab, 2);
-    lab.deliver_wanted([&](const auto& p, const auto&) { return p.to == 3 && renews == 3; });
-    lab.add(renews, "s", {"y"}, kSet);
-    lab.settle(renews);
-    lab.deliver_wanted([](const auto& p, const auto& m) { return p.to == 1 && m.has_delta(); });
-    CHECK(lab.members(1, "s", kSet) == Members{"y"});
-    CHECK(lab.live_elements(1, "s", kSet) == Members{"y"});
-    ends_empty(lab);
+  for (const uint32_t renewer : {2, 3}) {
+    CAPTURE(renewer);
+    VnodeHarness harness(3);
+    harness.quiesce();
+    harness.add(1, "s", {"x"}, kSet);
+    harness.settle(1);
+    harness.quiesce(8);
+    REQUIRE(harness.logged_dots(3) == 0);
+    harness.advance(VnodeHarness::kTtlMs + kPurgeStaggerMs);
+    sweep(harness, 2);
+    harness.deliver_filtered([&](const auto& p, const auto&) { return p.to == 3 && renewer == 3; });
+    harness.add(renewer, "s", {"y"}, kSet);
+    harness.settle(renewer);
+    harness.deliver_filtered(
+        [](const auto& p, const auto& m) { return p.to == 1 && m.has_delta(); });
+    CHECK(harness.members(1, "s", kSet) == Members{"y"});
+    CHECK(harness.live_elements(1, "s", kSet) == Members{"y"});
+    check_ends_empty(harness);
   }
 }
 
@@ -173,30 +175,34 @@ namespace {
 
 // Sets up owners that hold `old` with its dot trimmed from all logs. Then wipes the nodes in
 // `wiped` and lets them receive the fence, but no data.
-void forget_and_wipe(VnodeLab& lab, std::vector<uint32_t> wiped) {
-  lab.quiesce();
-  lab.add(1, "s", {"old"});
-  lab.settle(1);
-  lab.quiesce(8);
-  REQUIRE(lab.logged_dots(1) == 0);
+void trim_logs_and_wipe(VnodeHarness& harness, std::vector<uint32_t> wiped) {
+  harness.quiesce();
+  harness.add(1, "s", {"old"});
+  harness.settle(1);
+  harness.quiesce(8);
+  REQUIRE(harness.logged_dots(1) == 0);
   for (const uint32_t node : wiped) {
-    lab.wipe(node);
-    lab.settle(node);
+    harness.wipe(node);
+    harness.settle(node);
   }
-  const Wanted fences = [&](const VnodeLab::Packet&, const pb::PeerMessage& m) {
+  const PacketFilter fences = [&](const VnodeHarness::Packet&, const pb::PeerMessage& m) {
     return m.has_announcement();
   };
-  lab.rounds(3, fences);
-  for (const uint32_t node : wiped) REQUIRE(lab.vnode(node).fenced());
+  harness.run_rounds(3, fences);
+  for (const uint32_t node : wiped) REQUIRE(harness.vnode(node).fenced());
 }
 
-bool pulls(const VnodeLab::Packet&, const pb::PeerMessage& m) { return m.has_snapshot_pull(); }
-bool parts(const VnodeLab::Packet&, const pb::PeerMessage& m) { return m.has_snapshot_part(); }
+bool is_pull(const VnodeHarness::Packet&, const pb::PeerMessage& m) {
+  return m.has_snapshot_pull();
+}
+bool is_part(const VnodeHarness::Packet&, const pb::PeerMessage& m) {
+  return m.has_snapshot_part();
+}
 
-void deliver(VnodeLab& lab, const VnodeLab::Packet& packet) {
-  lab.packets.insert(lab.packets.begin(), packet);
-  lab.deliver(0);
-  lab.settle(packet.to);
+void deliver(VnodeHarness& harness, const VnodeHarness::Packet& packet) {
+  harness.packets.insert(harness.packets.begin(), packet);
+  harness.deliver(0);
+  harness.settle(packet.to);
 }
 
 }  // namespace
@@ -204,222 +210,224 @@ void deliver(VnodeLab& lab, const VnodeLab::Packet& packet) {
 // An entry arrives as a delta after the snapshot was requested, and the only trace of its removal
 // is in the snapshot's clock.
 TEST_CASE("D16: a local entry that the snapshot covers but lacks is removed") {
-  VnodeLab lab(3);
-  forget_and_wipe(lab, {3});
-  const VnodeLab::Packet pull = first_pull(lab, 3, 1);
-  lab.add(1, "s", {"removed"});
-  lab.settle(1);
-  lab.deliver_wanted([](const auto&, const auto& m) { return m.has_delta(); });
-  REQUIRE(lab.members(3, "s") == Members{"removed"});
-  lab.remove(1, "s", {"removed"});
-  lab.settle(1);
-  lab.lose_all();
-  lab.packets = {pull};
-  lab.deliver_wanted([](const auto& p, const auto& m) { return parts(p, m) || pulls(p, m); });
-  CHECK(lab.snapshots_received(3) == 1);
-  CHECK(lab.members(3, "s") == Members{"old"});
-  lab.quiesce(10);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"old"});
+  VnodeHarness harness(3);
+  trim_logs_and_wipe(harness, {3});
+  const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
+  harness.add(1, "s", {"removed"});
+  harness.settle(1);
+  harness.deliver_filtered([](const auto&, const auto& m) { return m.has_delta(); });
+  REQUIRE(harness.members(3, "s") == Members{"removed"});
+  harness.remove(1, "s", {"removed"});
+  harness.settle(1);
+  harness.drop_packets();
+  harness.packets = {pull};
+  harness.deliver_filtered(
+      [](const auto& p, const auto& m) { return is_part(p, m) || is_pull(p, m); });
+  CHECK(harness.snapshots_received(3) == 1);
+  CHECK(harness.members(3, "s") == Members{"old"});
+  harness.quiesce(10);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"old"});
 }
 
 TEST_CASE("D16: parts sent to an earlier incarnation do not complete a snapshot") {
-  VnodeLab lab(3);
-  forget_and_wipe(lab, {3});
-  std::vector<VnodeLab::Packet> late;
-  for (lab.packets = {first_pull(lab, 3, 1)}; !lab.packets.empty();) {
-    const VnodeLab::Packet packet = lab.packets[0];
-    if (parts(packet, parsed(packet))) late.push_back(packet);
-    lab.deliver(0);
-    lab.settle(packet.to);
+  VnodeHarness harness(3);
+  trim_logs_and_wipe(harness, {3});
+  std::vector<VnodeHarness::Packet> late;
+  for (harness.packets = {first_pull(harness, 3, 1)}; !harness.packets.empty();) {
+    const VnodeHarness::Packet packet = harness.packets[0];
+    if (is_part(packet, parse_packet(packet))) late.push_back(packet);
+    harness.deliver(0);
+    harness.settle(packet.to);
   }
   REQUIRE(late.size() >= 2);
-  lab.quiesce();
-  lab.add(2, "s", {"since"});
-  lab.settle(2);
-  lab.quiesce(8);
-  lab.wipe(3);
-  lab.settle(3);
-  lab.rounds(3, [](const auto&, const auto& m) { return m.has_announcement(); });
-  first_pull(lab, 3, 1);
-  for (const VnodeLab::Packet& part : late) deliver(lab, part);
-  CHECK(lab.snapshots_received(3) == 0);
-  lab.quiesce(12);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"old", "since"});
+  harness.quiesce();
+  harness.add(2, "s", {"since"});
+  harness.settle(2);
+  harness.quiesce(8);
+  harness.wipe(3);
+  harness.settle(3);
+  harness.run_rounds(3, [](const auto&, const auto& m) { return m.has_announcement(); });
+  first_pull(harness, 3, 1);
+  for (const VnodeHarness::Packet& part : late) deliver(harness, part);
+  CHECK(harness.snapshots_received(3) == 0);
+  harness.quiesce(12);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"old", "since"});
 }
 
 TEST_CASE("D16: a snapshot is abandoned if it contains a bucket unknown to the receiver") {
-  VnodeLab lab(3);
-  forget_and_wipe(lab, {3});
-  const VnodeLab::Packet pull = first_pull(lab, 3, 1);
-  const BucketId bucket = lab.create_bucket(BucketType::kOrswot, 0);
-  lab.learn_configuration(1);
-  lab.add(1, "b", {"e"}, bucket);
-  lab.settle(1);
-  lab.lose_all();
-  lab.packets = {pull};
-  lab.deliver_wanted([](const auto& p, const auto& m) { return parts(p, m) || pulls(p, m); });
-  CHECK(lab.snapshots_received(3) == 0);
-  for (const uint32_t node : kNodes) lab.learn_configuration(node);
-  lab.quiesce(12);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "b", bucket) == Members{"e"});
+  VnodeHarness harness(3);
+  trim_logs_and_wipe(harness, {3});
+  const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
+  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
+  harness.apply_configuration(1);
+  harness.add(1, "b", {"e"}, bucket);
+  harness.settle(1);
+  harness.drop_packets();
+  harness.packets = {pull};
+  harness.deliver_filtered(
+      [](const auto& p, const auto& m) { return is_part(p, m) || is_pull(p, m); });
+  CHECK(harness.snapshots_received(3) == 0);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  harness.quiesce(12);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "b", bucket) == Members{"e"});
 }
 
 TEST_CASE("D16: the dots in a part are settled even if the sender then loses its disk") {
-  VnodeLab lab(3);
-  forget_and_wipe(lab, {3});
-  const VnodeLab::Packet pull = first_pull(lab, 3, 1);
-  lab.add(1, "s", {"new", "removed"});
-  lab.remove(1, "s", {"removed"});
-  lab.settle(1);
-  lab.packets = {pull};
-  lab.deliver(0);
-  lab.settle(1);
-  const std::vector<VnodeLab::Packet> first_part = take(lab, parts);
+  VnodeHarness harness(3);
+  trim_logs_and_wipe(harness, {3});
+  const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
+  harness.add(1, "s", {"new", "removed"});
+  harness.remove(1, "s", {"removed"});
+  harness.settle(1);
+  harness.packets = {pull};
+  harness.deliver(0);
+  harness.settle(1);
+  const std::vector<VnodeHarness::Packet> first_part = take_matching(harness, is_part);
   REQUIRE(first_part.size() == 1);
-  deliver(lab, first_part[0]);
-  REQUIRE(lab.snapshots_received(3) == 0);
-  REQUIRE(lab.members(3, "s") == Members{"new", "old"});
-  CHECK(lab.logged_dots(3) == 2);
-  lab.lose_all();
-  lab.wipe(1);
-  lab.settle(1);
-  lab.quiesce(12);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"new", "old"});
+  deliver(harness, first_part[0]);
+  REQUIRE(harness.snapshots_received(3) == 0);
+  REQUIRE(harness.members(3, "s") == Members{"new", "old"});
+  CHECK(harness.logged_dots(3) == 2);
+  harness.drop_packets();
+  harness.wipe(1);
+  harness.settle(1);
+  harness.quiesce(12);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"new", "old"});
 }
 
 // The log contains a removal that left no entry, and a dot of a dropped bucket.
 TEST_CASE(
     "D16: dots that only a snapshot's clock adds are logged, but not before the snapshot ends") {
-  VnodeLab lab(3);
-  const BucketId dropped = lab.create_bucket(BucketType::kOrswot, 0);
-  for (const uint32_t node : kNodes) lab.learn_configuration(node);
-  forget_and_wipe(lab, {3});
-  const VnodeLab::Packet pull = first_pull(lab, 3, 1);
-  lab.add(1, "s", {"removed"});
-  lab.remove(1, "s", {"removed"});
-  lab.add(1, "d", {"e"}, dropped);
-  lab.settle(1);
-  lab.drop_bucket(dropped);
-  for (const uint32_t node : kNodes) lab.learn_configuration(node);
-  lab.settle(1);
-  REQUIRE(lab.logged_dots(1) == 3);
-  lab.packets = {pull};
+  VnodeHarness harness(3);
+  const BucketId dropped = harness.create_bucket(BucketType::kOrswot, 0);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  trim_logs_and_wipe(harness, {3});
+  const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
+  harness.add(1, "s", {"removed"});
+  harness.remove(1, "s", {"removed"});
+  harness.add(1, "d", {"e"}, dropped);
+  harness.settle(1);
+  harness.drop_bucket(dropped);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  harness.settle(1);
+  REQUIRE(harness.logged_dots(1) == 3);
+  harness.packets = {pull};
   size_t logged = 0;
-  while (!lab.packets.empty()) {
-    const VnodeLab::Packet packet = lab.packets[0];
-    const pb::SnapshotPart part = parsed(packet).snapshot_part();
+  while (!harness.packets.empty()) {
+    const VnodeHarness::Packet packet = harness.packets[0];
+    const pb::SnapshotPart part = parse_packet(packet).snapshot_part();
     logged += size_t(part.log_size()) + size_t(part.voids_size());
-    lab.packets.erase(lab.packets.begin());
-    if (!pulls(packet, parsed(packet)) && !parts(packet, parsed(packet))) continue;
-    deliver(lab, packet);
-    if (lab.snapshots_received(3) == 0) CHECK(lab.logged_dots(3) == 0);
+    harness.packets.erase(harness.packets.begin());
+    if (!is_pull(packet, parse_packet(packet)) && !is_part(packet, parse_packet(packet))) continue;
+    deliver(harness, packet);
+    if (harness.snapshots_received(3) == 0) CHECK(harness.logged_dots(3) == 0);
   }
-  REQUIRE(lab.snapshots_received(3) == 1);
+  REQUIRE(harness.snapshots_received(3) == 1);
   CHECK(logged == 3);
-  CHECK(lab.logged_dots(3) == 3);
-  lab.wipe(1);
-  lab.settle(1);
-  lab.quiesce(12);
-  CHECK(lab.difference() == "");
-  CHECK(lab.snapshots_received(2) == 0);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"old"});
+  CHECK(harness.logged_dots(3) == 3);
+  harness.wipe(1);
+  harness.settle(1);
+  harness.quiesce(12);
+  CHECK(harness.divergence() == "");
+  CHECK(harness.snapshots_received(2) == 0);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"old"});
 }
 
 // Each dot touched entries in every part. All of these entries are sent with the first part.
 TEST_CASE("D16: a key that spans several parts is sent once, with all its logged dots") {
   for (const BucketId bucket : {kDefaultSet, kSet}) {
     CAPTURE(bucket);
-    VnodeLab lab(3);
-    forget_and_wipe(lab, {3});
-    const VnodeLab::Packet pull = first_pull(lab, 3, 1);
+    VnodeHarness harness(3);
+    trim_logs_and_wipe(harness, {3});
+    const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
     constexpr int kElements = 2500;
     constexpr int kDots = 5;
     for (int first = 0; first < kDots; ++first) {
       std::vector<std::string> elements;
       for (int i = first; i < kElements; i += kDots) elements.push_back("e" + std::to_string(i));
-      lab.add(1, "large", elements, bucket);
-      lab.settle(1);
+      harness.add(1, "large", elements, bucket);
+      harness.settle(1);
     }
-    lab.packets = {pull};
+    harness.packets = {pull};
     int sent = 0;
-    lab.deliver_wanted([&](const auto& p, const auto& m) {
-      const bool part = parts(p, m);
+    harness.deliver_filtered([&](const auto& p, const auto& m) {
+      const bool part = is_part(p, m);
       for (const pb::KeyUpdate& key : m.snapshot_part().updates().keys()) {
         if (part && key.key() == "large") sent += key.entries_size();
       }
-      if (part && m.snapshot_part().log_size() > 0) CHECK(lab.logged_dots(3) == kDots);
-      return part || pulls(p, m);
+      if (part && m.snapshot_part().log_size() > 0) CHECK(harness.logged_dots(3) == kDots);
+      return part || is_pull(p, m);
     });
-    CHECK(lab.snapshots_received(3) == 1);
-    CHECK(lab.logged_dots(3) == kDots);
+    CHECK(harness.snapshots_received(3) == 1);
+    CHECK(harness.logged_dots(3) == kDots);
     CHECK(sent == kElements + (bucket == kSet ? 1 : 0));
-    lab.wipe(1);
-    lab.settle(1);
-    lab.quiesce(12);
-    CHECK(lab.difference() == "");
+    harness.wipe(1);
+    harness.settle(1);
+    harness.quiesce(12);
+    CHECK(harness.divergence() == "");
     for (const uint32_t node : kNodes) {
-      CHECK(lab.live_elements(node, "large", bucket).size() == kElements);
+      CHECK(harness.live_elements(node, "large", bucket).size() == kElements);
     }
   }
 }
 
 TEST_CASE("D16: an incomplete owner sends neither snapshots nor gossip") {
-  VnodeLab lab(3);
-  forget_and_wipe(lab, {2, 3});
-  VnodeLab::Packet pull = first_pull(lab, 3, 1);
-  lab.lose_all();
-  lab.add(1, "s", {"new"});
-  lab.settle(1);
-  lab.deliver_wanted([](const auto& p, const auto&) { return p.to == 2; });
-  REQUIRE(lab.members(2, "s") == Members{"new"});
-  lab.tick(3);
-  lab.settle(3);
+  VnodeHarness harness(3);
+  trim_logs_and_wipe(harness, {2, 3});
+  VnodeHarness::Packet pull = first_pull(harness, 3, 1);
+  harness.drop_packets();
+  harness.add(1, "s", {"new"});
+  harness.settle(1);
+  harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 2; });
+  REQUIRE(harness.members(2, "s") == Members{"new"});
+  harness.tick(3);
+  harness.settle(3);
   pull.to = 2;
-  lab.packets.push_back(pull);
-  lab.deliver_wanted([](const auto& p, const auto& m) {
+  harness.packets.push_back(pull);
+  harness.deliver_filtered([](const auto& p, const auto& m) {
     CHECK(!(p.from == 2 && (m.has_snapshot_part() || m.has_gossip())));
     return p.to == 2;
   });
-  lab.quiesce(12);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"new", "old"});
+  harness.quiesce(12);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"new", "old"});
 }
 
 // The empty clock of the wiped node 3 covers the old announcement of node 1.
 TEST_CASE(
     "D16: an announcement from before an owner's current generation does not make it complete") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.tick(1);
-  const auto early = take(lab, [](const auto& p, const auto&) { return p.to == 3; });
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.tick(1);
+  const auto early = take_matching(harness, [](const auto& p, const auto&) { return p.to == 3; });
   REQUIRE(early.size() == 1);
-  lab.add(1, "s", {"old"});
-  lab.settle(1);
-  lab.quiesce(8);
-  lab.wipe(3);
-  lab.settle(3);
-  lab.rounds(3, [](const auto& p, const auto& m) {
+  harness.add(1, "s", {"old"});
+  harness.settle(1);
+  harness.quiesce(8);
+  harness.wipe(3);
+  harness.settle(3);
+  harness.run_rounds(3, [](const auto& p, const auto& m) {
     return m.has_announcement() && (p.from != 1 || p.to != 3);
   });
-  REQUIRE(lab.vnode(3).fenced());
-  deliver(lab, early[0]);
-  lab.lose_all();
-  lab.tick(3);
-  lab.settle(3);
-  size_t told = 0;
-  for (const VnodeLab::Packet& packet : lab.packets) {
-    const pb::PeerMessage message = parsed(packet);
+  REQUIRE(harness.vnode(3).fenced());
+  deliver(harness, early[0]);
+  harness.drop_packets();
+  harness.tick(3);
+  harness.settle(3);
+  size_t announcements = 0;
+  for (const VnodeHarness::Packet& packet : harness.packets) {
+    const pb::PeerMessage message = parse_packet(packet);
     if (!message.has_announcement()) continue;
-    ++told;
+    ++announcements;
     CHECK(!message.announcement().complete());
   }
-  CHECK(told > 0);
-  lab.quiesce(10);
-  CHECK(lab.difference() == "");
+  CHECK(announcements > 0);
+  harness.quiesce(10);
+  CHECK(harness.divergence() == "");
 }
 
 }  // namespace vnode_garbage_test

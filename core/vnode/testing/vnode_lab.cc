@@ -18,7 +18,7 @@ std::string to_text(const crdt::VnodeClock& clock) {
   std::string text = "{";
   for (const auto& r : clock.replicas()) {
     text += " n" + std::to_string(r.id.node) + "." + std::to_string(r.id.incarnation) + "." +
-            std::to_string(r.id.life >> 16) + ":" + std::to_string(r.base);
+            std::to_string(r.id.generation >> 16) + ":" + std::to_string(r.base);
     for (const auto& [first, last] : r.above) {
       for (uint64_t counter = first; counter <= last; ++counter)
         text += "+" + std::to_string(counter);
@@ -47,14 +47,14 @@ vnode::StoredVnode stored(MemoryDisk& disk) {
 
 }  // namespace
 
-VnodeLab::VnodeLab(NodeNumber nodes, size_t cache_bytes, const Knobs& knobs)
+VnodeHarness::VnodeHarness(NodeNumber nodes, size_t cache_bytes, const Knobs& knobs)
     : knobs_(knobs), cache_bytes_(cache_bytes) {
   options_.ring_size = 1;
   options_.column_families = 1;
   Member first;
   first.node = 1;
   first.node_id = "n1";
-  configuration_ = found_cluster(std::string(16, 'c'), 1, {first}, BucketConfig{});
+  configuration_ = initial_configuration(std::string(16, 'c'), 1, {first}, BucketConfig{});
   configuration_.epoch = kTtlCounter;
   const BucketType types[] = {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter};
   for (int i = 0; i < 3; ++i) {
@@ -79,46 +79,46 @@ VnodeLab::VnodeLab(NodeNumber nodes, size_t cache_bytes, const Knobs& knobs)
   }
 }
 
-VnodeLab::~VnodeLab() = default;
+VnodeHarness::~VnodeHarness() = default;
 
-VnodeLab::Node& VnodeLab::at(NodeNumber node) { return *nodes_.at(node - 1); }
-vnode::Vnode& VnodeLab::vnode(NodeNumber node) { return *at(node).vnode; }
-MemoryDisk& VnodeLab::disk(NodeNumber node) { return at(node).disk; }
+VnodeHarness::Node& VnodeHarness::at(NodeNumber node) { return *nodes_.at(node - 1); }
+vnode::Vnode& VnodeHarness::vnode(NodeNumber node) { return *at(node).vnode; }
+MemoryDisk& VnodeHarness::disk(NodeNumber node) { return at(node).disk; }
 
-void VnodeLab::start(Node& node) {
+void VnodeHarness::start(Node& node) {
   ++node.boot;
   node.cache = KeyCache(cache_bytes_);
   node.outbox.clear();
   node.unflushed.clear();
-  vnode::Birth birth;
-  birth.node = node.number;
-  birth.incarnation = node.incarnation;
-  birth.life = crdt::make_life(node.boot, 0, node.random.next());
-  Hlc highest;
+  vnode::VnodeInit init;
+  init.node = node.number;
+  init.incarnation = node.incarnation;
+  init.generation = crdt::make_generation(node.boot, 0, node.random.next());
+  Hlc hlc_bound;
   const ReadResult rows = node.disk.read_at_start(vnode::read_hlc_upper_bounds());
-  VORDB_ASSERT(vnode::decode_hlc_upper_bounds(rows.records, &highest).ok(),
+  VORDB_ASSERT(vnode::decode_hlc_upper_bounds(rows.records, &hlc_bound).ok(),
                "corrupt HLC upper bound record");
-  node.hlc_upper_bound = vnode::HlcUpperBound(highest);
-  birth.above = highest;
-  node.vnode.emplace(kPlacement, birth, node.configuration);
+  node.hlc_upper_bound = vnode::HlcUpperBound(hlc_bound);
+  init.hlc_floor = hlc_bound;
+  node.vnode.emplace(kPlacement, init, node.configuration);
   node.fetches = 0;
   node.metrics = {};
   vnode::Turn turn = node.turn(options_);
-  if (const vnode::StoredVnode found = stored(node.disk); found.any) {
+  if (const vnode::StoredVnode found = stored(node.disk); found.exists) {
     VORDB_ASSERT(node.vnode->recover(found, turn).ok(), "vnode recovery failed");
   }
   // Erases the data of dropped buckets if a crash interrupted that.
   node.vnode->configuration_changed(turn);
 }
 
-void VnodeLab::take_answers(Node& node) {
+void VnodeHarness::collect_replies(Node& node) {
   for (Envelope& envelope : node.outbox) {
     if (auto* reply = std::get_if<KeyMutationReply>(&envelope.message)) {
       if (!reply->error) acknowledged_[reply->op] = reply->timestamp_ms;
     } else if (auto* ack = std::get_if<KeyAck>(&envelope.message)) {
-      if (!ack->refused) confirmed_.insert({ack->op, node.number});
+      if (!ack->rejected) replica_acks_.insert({ack->op, node.number});
     } else if (auto* read = std::get_if<KeyReadReply>(&envelope.message)) {
-      answers_[read->op] = {read->error ? nullptr : read->state, read->context};
+      responses_[read->op] = {read->error ? nullptr : read->state, read->context};
     } else if (auto* list = std::get_if<KeyListReply>(&envelope.message)) {
       listings_[list->op] = list->error ? std::nullopt : std::optional(std::move(list->keys));
     }
@@ -126,58 +126,59 @@ void VnodeLab::take_answers(Node& node) {
   node.outbox.clear();
 }
 
-void VnodeLab::flush(NodeNumber node) {
+void VnodeHarness::flush(NodeNumber node) {
   at(node).unflushed.clear();
-  step(node, [](vnode::Vnode& v, vnode::Turn& c) { v.flush(c); });
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.flush(turn); });
 }
 
-void VnodeLab::make_one_durable(NodeNumber node) {
+void VnodeHarness::make_one_durable(NodeNumber node) {
   if (at(node).disk.pending() == 0) return;
-  step(node, [&](vnode::Vnode& v, vnode::Turn& c) { v.step(at(node).disk.make_durable(), c); });
+  step(node,
+       [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(at(node).disk.make_durable(), turn); });
 }
 
-void VnodeLab::answer_reads(NodeNumber node) {
-  for (DiskEvent& event : at(node).disk.take_reads()) take(node, std::move(event));
+void VnodeHarness::complete_reads(NodeNumber node) {
+  for (DiskEvent& event : at(node).disk.take_reads()) deliver_disk_event(node, std::move(event));
 }
 
-void VnodeLab::take(NodeNumber node, DiskEvent event) {
-  step(node, [&](vnode::Vnode& v, vnode::Turn& c) { v.step(std::move(event), c); });
+void VnodeHarness::deliver_disk_event(NodeNumber node, DiskEvent event) {
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(event), turn); });
 }
 
-void VnodeLab::settle(NodeNumber node) {
+void VnodeHarness::settle(NodeNumber node) {
   Node& n = at(node);
   for (;;) {
     flush(node);
-    answer_reads(node);
+    complete_reads(node);
     if (n.disk.pending() == 0 && n.vnode->idle()) return;
     while (n.disk.pending() > 0) make_one_durable(node);
   }
 }
 
-void VnodeLab::restart(NodeNumber node) {
+void VnodeHarness::restart(NodeNumber node) {
   at(node).disk.crash();
   start(at(node));
 }
 
-void VnodeLab::wipe(NodeNumber node, bool told) {
+void VnodeHarness::wipe(NodeNumber node, bool notify_others) {
   at(node).disk.wipe();
   // Model a new member replacing the lost one: the placement version changes, which invalidates
   // earlier announcements.
   Partition& partition = configuration_.partitions[0];
   partition.pv = at(node).incarnation = ++configuration_.epoch;
-  if (partition.owners.front() == node) partition.answering_since = partition.pv;
+  if (partition.owners.front() == node) partition.idempotency_owner_since = partition.pv;
   at(node).configuration = configuration_;
   start(at(node));
-  if (!told) return;
+  if (!notify_others) return;
   for (const auto& other : nodes_) {
-    if (other->number != node) learn_configuration(other->number);
+    if (other->number != node) apply_configuration(other->number);
   }
 }
 
-void VnodeLab::restore(NodeNumber node, const MemoryDisk::Records& copy) {
+void VnodeHarness::restore(NodeNumber node, const MemoryDisk::Records& backup) {
   at(node).disk.wipe();
-  at(node).disk.records() = copy;
-  if (const vnode::StoredVnode found = stored(at(node).disk); found.any) {
+  at(node).disk.records() = backup;
+  if (const vnode::StoredVnode found = stored(at(node).disk); found.exists) {
     at(node).incarnation = found.record.self().incarnation();
   }
   start(at(node));
@@ -186,7 +187,7 @@ void VnodeLab::restore(NodeNumber node, const MemoryDisk::Records& copy) {
   wipe(node);
 }
 
-BucketId VnodeLab::create_bucket(BucketType type, uint64_t ttl_seconds, uint8_t quorum) {
+BucketId VnodeHarness::create_bucket(BucketType type, uint64_t ttl_seconds, uint8_t quorum) {
   const BucketId id = ++configuration_.epoch;
   BucketConfig config;
   config.name = "bucket" + std::to_string(id);
@@ -197,64 +198,64 @@ BucketId VnodeLab::create_bucket(BucketType type, uint64_t ttl_seconds, uint8_t 
   return id;
 }
 
-void VnodeLab::drop_bucket(BucketId bucket) {
+void VnodeHarness::drop_bucket(BucketId bucket) {
   ++configuration_.epoch;
   configuration_.bucket_names.erase(configuration_.buckets.at(bucket).config.name);
   configuration_.buckets.erase(bucket);
 }
 
-void VnodeLab::answer_tokens_at(NodeNumber node) {
+void VnodeHarness::set_idempotency_owner(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
   std::erase(partition.owners, node);
   partition.owners.insert(partition.owners.begin(), node);
-  partition.pv = partition.answering_since = ++configuration_.epoch;
+  partition.pv = partition.idempotency_owner_since = ++configuration_.epoch;
 }
 
-void VnodeLab::take_from_owners(NodeNumber node) {
+void VnodeHarness::start_draining(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
   std::erase(partition.owners, node);
   partition.draining.push_back(node);
   partition.pv = ++configuration_.epoch;
 }
 
-bool VnodeLab::knows_bucket(NodeNumber node, BucketId bucket) {
+bool VnodeHarness::has_bucket(NodeNumber node, BucketId bucket) {
   return at(node).configuration.bucket(bucket) != nullptr;
 }
 
-void VnodeLab::learn_configuration(NodeNumber node) {
+void VnodeHarness::apply_configuration(NodeNumber node) {
   at(node).configuration = configuration_;
-  step(node, [](vnode::Vnode& v, vnode::Turn& c) { v.configuration_changed(c); });
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.configuration_changed(turn); });
 }
 
-pb::PeerMessage parsed(const VnodeLab::Packet& packet) {
+pb::PeerMessage parse_packet(const VnodeHarness::Packet& packet) {
   pb::PeerMessage message;
   VORDB_ASSERT(message.ParseFromString(packet.bytes), "packet does not parse");
   return message;
 }
 
-void VnodeLab::deliver(size_t index) {
+void VnodeHarness::deliver(size_t index) {
   const Packet packet = packets.at(index);
   packets.erase(packets.begin() + std::ptrdiff_t(index));
-  const pb::PeerMessage message = parsed(packet);
-  step(packet.to, [&](vnode::Vnode& v, vnode::Turn& c) { v.step(message, c); });
+  const pb::PeerMessage message = parse_packet(packet);
+  step(packet.to, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(message, turn); });
 }
 
-void VnodeLab::deliver_copy(size_t index) {
+void VnodeHarness::deliver_copy(size_t index) {
   packets.push_back(packets.at(index));
   deliver(index);
 }
 
-void VnodeLab::lose_to(NodeNumber node) {
+void VnodeHarness::drop_packets_to(NodeNumber node) {
   std::erase_if(packets, [node](const Packet& packet) { return packet.to == node; });
 }
 
-void VnodeLab::lose_data_to(NodeNumber node) {
+void VnodeHarness::drop_data_to(NodeNumber node) {
   std::erase_if(packets, [node](const Packet& packet) {
-    return packet.to == node && !parsed(packet).has_announcement();
+    return packet.to == node && !parse_packet(packet).has_announcement();
   });
 }
 
-void VnodeLab::lose_from(NodeNumber node, size_t kept) {
+void VnodeHarness::drop_packets_from(NodeNumber node, size_t kept) {
   for (size_t i = packets.size(); i-- > 0;) {
     if (packets[i].from != node) continue;
     if (kept > 0) {
@@ -265,18 +266,18 @@ void VnodeLab::lose_from(NodeNumber node, size_t kept) {
   }
 }
 
-void VnodeLab::deliver_all_but_to(NodeNumber deaf) {
-  for (lose_to(deaf); !packets.empty(); lose_to(deaf)) {
+void VnodeHarness::deliver_all_except_to(NodeNumber isolated) {
+  for (drop_packets_to(isolated); !packets.empty(); drop_packets_to(isolated)) {
     const NodeNumber to = packets[0].to;
     deliver(0);
     settle(to);
   }
 }
 
-void VnodeLab::deliver_wanted(const Wanted& wanted) {
+void VnodeHarness::deliver_filtered(const PacketFilter& filter) {
   while (!packets.empty()) {
     const NodeNumber to = packets[0].to;
-    if (!wanted(packets[0], parsed(packets[0]))) {
+    if (!filter(packets[0], parse_packet(packets[0]))) {
       packets.erase(packets.begin());
       continue;
     }
@@ -285,7 +286,7 @@ void VnodeLab::deliver_wanted(const Wanted& wanted) {
   }
 }
 
-void VnodeLab::rounds(int rounds, const Wanted& wanted) {
+void VnodeHarness::run_rounds(int rounds, const PacketFilter& filter) {
   for (int round = 0; round < rounds; ++round) {
     advance(1000);
     for (const auto& node : nodes_) {
@@ -293,11 +294,11 @@ void VnodeLab::rounds(int rounds, const Wanted& wanted) {
       tick(node->number);
       settle(node->number);
     }
-    deliver_wanted(wanted);
+    deliver_filtered(filter);
   }
 }
 
-void VnodeLab::advance(uint64_t ms) {
+void VnodeHarness::advance(uint64_t ms) {
   for (auto& node : nodes_) {
     node->clock.now_ms += ms;
     node->clock.steady_ms += ms;
@@ -305,46 +306,46 @@ void VnodeLab::advance(uint64_t ms) {
   }
 }
 
-void VnodeLab::skew(NodeNumber node, int64_t ms) {
+void VnodeHarness::skew(NodeNumber node, int64_t ms) {
   at(node).clock.now_ms = uint64_t(int64_t(at(node).clock.now_ms) + ms);
   latest_ms_ = std::max(latest_ms_, at(node).clock.now_ms);
 }
 
-void VnodeLab::align_clocks() {
+void VnodeHarness::align_clocks() {
   for (const auto& node : nodes_) {
     latest_ms_ = std::max({latest_ms_, node->clock.now_ms, node->vnode->highest_hlc().ms() + 1});
   }
   for (const auto& node : nodes_) node->clock.now_ms = latest_ms_;
 }
 
-void VnodeLab::tick(NodeNumber node) {
+void VnodeHarness::tick(NodeNumber node) {
   // There is no shard to send digests, so always send a full announcement.
-  step(node, [](vnode::Vnode& v, vnode::Turn& c) {
-    v.tick(c);
-    v.announce_to_all(c);
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) {
+    v.tick(turn);
+    v.announce_to_all(turn);
   });
 }
 
-void VnodeLab::sweep(NodeNumber node) {
-  step(node, [](vnode::Vnode& v, vnode::Turn& c) { v.sweep(c); });
+void VnodeHarness::sweep(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.sweep(turn); });
 }
 
-void VnodeLab::pulse(NodeNumber node) {
-  step(node, [](vnode::Vnode& v, vnode::Turn& c) { v.pulse(c); });
+void VnodeHarness::pulse(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.pulse(turn); });
 }
 
-void VnodeLab::scrub(NodeNumber node) {
-  step(node, [](vnode::Vnode& v, vnode::Turn& c) { v.scrub(c); });
+void VnodeHarness::scrub(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.scrub(turn); });
 }
 
-void VnodeLab::sweep_all() {
+void VnodeHarness::sweep_all() {
   for (const auto& node : nodes_) {
     sweep(node->number);
     settle(node->number);
   }
 }
 
-void VnodeLab::quiesce(int rounds) {
+void VnodeHarness::quiesce(int rounds) {
   for (int round = 0; round < rounds; ++round) {
     advance(1000);
     for (const auto& node : nodes_) {
@@ -358,56 +359,58 @@ void VnodeLab::quiesce(int rounds) {
   }
 }
 
-size_t VnodeLab::records(NodeNumber node, vnode::Table table) {
+size_t VnodeHarness::records(NodeNumber node, vnode::Table table) {
   const std::string begin = vnode::table_begin(kPlacement, table);
   const std::string end = vnode::table_end(kPlacement, table);
   const auto& records = at(node).disk.records();
   return size_t(std::distance(records.lower_bound({1, begin}), records.lower_bound({1, end})));
 }
 
-size_t VnodeLab::entries(NodeNumber node) { return records(node, vnode::Table::kEntries); }
-size_t VnodeLab::logged_dots(NodeNumber node) { return records(node, vnode::Table::kDots); }
+size_t VnodeHarness::entries(NodeNumber node) { return records(node, vnode::Table::kEntries); }
+size_t VnodeHarness::logged_dots(NodeNumber node) { return records(node, vnode::Table::kDots); }
 
-size_t VnodeLab::entries_of(NodeNumber node, BucketId bucket) {
+size_t VnodeHarness::entries_of(NodeNumber node, BucketId bucket) {
   const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
   const auto& records = at(node).disk.records();
   return size_t(std::distance(records.lower_bound({1, begin + vnode::bucket_begin(bucket)}),
                               records.lower_bound({1, begin + vnode::bucket_end(bucket)})));
 }
 
-bool VnodeLab::knows_retired(NodeNumber node, const crdt::ReplicaId& replica) {
-  return vnode::decode_status(stored(at(node).disk).record).fence.retired(replica);
+bool VnodeHarness::is_retired_at(NodeNumber node, const crdt::ReplicaId& replica) {
+  return vnode::decode_status(stored(at(node).disk).record).fence.is_retired(replica);
 }
 
-const vnode::ScrubFigures& VnodeLab::scrubbed(NodeNumber node) { return at(node).metrics.scrubbed; }
-
-uint64_t VnodeLab::snapshots_received(NodeNumber node) {
-  return at(node).metrics.exchanged.received_snapshots;
+const vnode::ScrubStats& VnodeHarness::scrub_stats(NodeNumber node) {
+  return at(node).metrics.scrub;
 }
 
-uint64_t VnodeLab::violations(NodeNumber node) { return at(node).telemetry.violations; }
+uint64_t VnodeHarness::snapshots_received(NodeNumber node) {
+  return at(node).metrics.replication.received_snapshots;
+}
 
-std::string VnodeLab::difference() {
+uint64_t VnodeHarness::violations(NodeNumber node) { return at(node).telemetry.violations; }
+
+std::string VnodeHarness::divergence() {
   const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
   const std::string end = vnode::table_end(kPlacement, vnode::Table::kEntries);
   const MemoryDisk::Records& first = at(1).disk.records();
   for (const auto& node : nodes_) {
-    const std::string who = "node " + std::to_string(node->number);
+    const std::string label = "node " + std::to_string(node->number);
     const crdt::VnodeClock& clock = node->vnode->durable_clock();
     const crdt::VnodeClock& first_clock = nodes_[0]->vnode->durable_clock();
     if (!(clock == first_clock)) {
-      return who + " has clock " + to_text(clock) + ", node 1 has " + to_text(first_clock);
+      return label + " has clock " + to_text(clock) + ", node 1 has " + to_text(first_clock);
     }
     const MemoryDisk::Records& other = node->disk.records();
     const auto first_end = first.lower_bound({1, end});
     const auto other_end = other.lower_bound({1, end});
-    const auto [mine, theirs] = std::mismatch(first.lower_bound({1, begin}), first_end,
-                                              other.lower_bound({1, begin}), other_end);
-    if (mine == first_end && theirs == other_end) continue;
-    const bool theirs_first =
-        mine == first_end || (theirs != other_end && theirs->first < mine->first);
-    return who + ": entries differ from node 1, first at " +
-           to_text(theirs_first ? theirs->first.second : mine->first.second);
+    const auto [expected, actual] = std::mismatch(first.lower_bound({1, begin}), first_end,
+                                                  other.lower_bound({1, begin}), other_end);
+    if (expected == first_end && actual == other_end) continue;
+    const bool actual_first =
+        expected == first_end || (actual != other_end && actual->first < expected->first);
+    return label + ": entries differ from node 1, first at " +
+           to_text(actual_first ? actual->first.second : expected->first.second);
   }
   return {};
 }

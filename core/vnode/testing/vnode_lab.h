@@ -21,7 +21,7 @@
 
 namespace vordb::sim {
 
-class VnodeLab {
+class VnodeHarness {
  public:
   // Predefined buckets with a TTL of kTtlMs.
   static constexpr BucketId kTtlRegister = 20;
@@ -36,48 +36,49 @@ class VnodeLab {
   };
 
   // A causal token from an earlier read; null if the client sends none.
-  using Seen = std::shared_ptr<const CausalToken>;
+  using TokenPtr = std::shared_ptr<const CausalToken>;
 
   static constexpr size_t kCacheBytes = 1 << 20;
 
   // Nodes are numbered from 1 to `nodes`. `knobs` must outlive the harness.
-  explicit VnodeLab(NodeNumber nodes, size_t cache_bytes = kCacheBytes,
-                    const Knobs& knobs = kDefaultKnobs);
-  ~VnodeLab();
-  VnodeLab(const VnodeLab&) = delete;
-  VnodeLab& operator=(const VnodeLab&) = delete;
+  explicit VnodeHarness(NodeNumber nodes, size_t cache_bytes = kCacheBytes,
+                        const Knobs& knobs = kDefaultKnobs);
+  ~VnodeHarness();
+  VnodeHarness(const VnodeHarness&) = delete;
+  VnodeHarness& operator=(const VnodeHarness&) = delete;
 
   // ---- clients. A mutation returns its operation ID and is acknowledged once it is durable.
   OpId put(NodeNumber node, const std::string& key, const std::string& value,
            BucketId bucket = kDefaultLww);
-  OpId erase(NodeNumber node, const std::string& key, BucketId bucket, Seen seen = nullptr);
+  OpId erase(NodeNumber node, const std::string& key, BucketId bucket,
+             TokenPtr causal_token = nullptr);
   OpId add(NodeNumber node, const std::string& key, std::vector<std::string> elements,
            BucketId bucket = kDefaultSet);
   OpId remove(NodeNumber node, const std::string& key, std::vector<std::string> elements,
-              BucketId bucket = kDefaultSet, Seen seen = nullptr);
-  OpId count(NodeNumber node, const std::string& key, int64_t by,
-             BucketId bucket = kDefaultCounter);
+              BucketId bucket = kDefaultSet, TokenPtr causal_token = nullptr);
+  OpId increment(NodeNumber node, const std::string& key, int64_t by,
+                 BucketId bucket = kDefaultCounter);
   // Adds 1, unless the mutation waits longer than `timeout_ms`.
-  OpId count_within(NodeNumber node, const std::string& key, uint32_t timeout_ms);
+  OpId increment_with_timeout(NodeNumber node, const std::string& key, uint32_t timeout_ms);
   // Adds 1 with the idempotency key `token`.
-  OpId count_once(NodeNumber node, const std::string& key, const std::string& token);
+  OpId increment_idempotent(NodeNumber node, const std::string& key, const std::string& token);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t acknowledged(OpId op) const;
   // Whether the replica on node `by` has acknowledged the mutation to the coordinator.
-  bool confirmed(OpId op, NodeNumber by) const { return confirmed_.contains({op, by}); }
+  bool is_acked_by(OpId op, NodeNumber by) const { return replica_acks_.contains({op, by}); }
 
   std::optional<std::string> value(NodeNumber node, const std::string& key,
                                    BucketId bucket = kDefaultLww);
   std::vector<std::string> members(NodeNumber node, const std::string& key,
                                    BucketId bucket = kDefaultSet);
-  int64_t total(NodeNumber node, const std::string& key, BucketId bucket = kDefaultCounter);
+  int64_t counter_value(NodeNumber node, const std::string& key, BucketId bucket = kDefaultCounter);
   // The keys of a bucket; nullopt if the listing was rejected.
   std::optional<std::vector<std::string>> keys(NodeNumber node, BucketId bucket = kDefaultLww);
   // The causal token that a read of the key returns; null if the read was rejected.
-  Seen seen(NodeNumber node, const std::string& key, BucketId bucket);
+  TokenPtr causal_token(NodeNumber node, const std::string& key, BucketId bucket);
   // The live elements on this node, regardless of whether the key has expired.
   std::vector<std::string> live_elements(NodeNumber node, const std::string& key, BucketId bucket);
-  bool expired(NodeNumber node, const std::string& key, BucketId bucket);
+  bool is_expired(NodeNumber node, const std::string& key, BucketId bucket);
   // Starts a read that may have to wait for the disk. Its result is ignored.
   OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
 
@@ -89,46 +90,46 @@ class VnodeLab {
   // Makes the oldest pending batch durable, if there is one.
   void make_one_durable(NodeNumber node);
   // Completes the pending reads. Follow-up reads may be left pending.
-  void answer_reads(NodeNumber node);
+  void complete_reads(NodeNumber node);
   // Passes one disk event to the node's vnode.
-  void take(NodeNumber node, DiskEvent event);
+  void deliver_disk_event(NodeNumber node, DiskEvent event);
   MemoryDisk& disk(NodeNumber node);
   // Crashes the process and restarts it from the durable state.
   void restart(NodeNumber node);
   // Restarts the node on an empty disk as a new incarnation. The node applies the configuration
   // that admits it, and so do all others if `notify_others` is set.
-  void wipe(NodeNumber node, bool told = true);
+  void wipe(NodeNumber node, bool notify_others = true);
   // Restores the disk from a backup. The node announces the stale state without receiving anything,
   // and is then wiped, as if clone detection had found the stale disk (C23, C24).
-  void restore(NodeNumber node, const MemoryDisk::Records& copy);
+  void restore(NodeNumber node, const MemoryDisk::Records& backup);
 
   // ---- configuration. A change takes effect on a node only after apply_configuration().
   BucketId create_bucket(BucketType type, uint64_t ttl_seconds = 0, uint8_t quorum = 1);
   void drop_bucket(BucketId bucket);
-  void answer_tokens_at(NodeNumber node);  // see D17
+  void set_idempotency_owner(NodeNumber node);  // see D17
   // Removes the node from the owners, so that it only hands off its data.
-  void take_from_owners(NodeNumber node);
-  void learn_configuration(NodeNumber node);
-  bool knows_bucket(NodeNumber node, BucketId bucket);
+  void start_draining(NodeNumber node);
+  void apply_configuration(NodeNumber node);
+  bool has_bucket(NodeNumber node, BucketId bucket);
 
   // ---- network
   std::vector<Packet> packets;
   void deliver(size_t index);       // delivers and removes the packet
   void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
   // Delivers until no packet is left, settling the receiver after each one.
-  void deliver_all() { deliver_all_but_to(0); }
-  void deliver_all_but_to(NodeNumber deaf);  // drops packets to that node
-  void lose_all() { packets.clear(); }
-  void lose_to(NodeNumber node);
-  void lose_data_to(NodeNumber node);  // keeps announcements
+  void deliver_all() { deliver_all_except_to(0); }
+  void deliver_all_except_to(NodeNumber isolated);  // drops packets to that node
+  void drop_packets() { packets.clear(); }
+  void drop_packets_to(NodeNumber node);
+  void drop_data_to(NodeNumber node);  // keeps announcements
   // Returns true for the packets to deliver.
-  using Wanted = std::function<bool(const Packet&, const pb::PeerMessage&)>;
+  using PacketFilter = std::function<bool(const Packet&, const pb::PeerMessage&)>;
   // Like deliver_all(), but drops the packets that `filter` rejects.
-  void deliver_wanted(const Wanted& wanted);
+  void deliver_filtered(const PacketFilter& filter);
   // In each round, advances time by 1 s, makes all nodes announce, and calls deliver_filtered().
-  void rounds(int rounds, const Wanted& wanted);
+  void run_rounds(int rounds, const PacketFilter& filter);
   // Drops all packets from the node except the newest `kept`.
-  void lose_from(NodeNumber node, size_t kept);
+  void drop_packets_from(NodeNumber node, size_t kept);
   // Queues a read repair of a key from `from` to `to`, with the sender's base and the causal delta
   // (D3).
   void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
@@ -147,17 +148,17 @@ class VnodeLab {
   // Runs `rounds` rounds of announcements, one second apart, and delivers and commits everything.
   void quiesce(int rounds = 6);
   // Describes the first difference between two owners' clocks or entries; empty if there is none.
-  std::string difference();
+  std::string divergence();
 
   vnode::Vnode& vnode(NodeNumber node);
   size_t entries(NodeNumber node);
   size_t logged_dots(NodeNumber node);
   size_t entries_of(NodeNumber node, BucketId bucket);
   // Whether the node's durable fence has retired this replica.
-  bool knows_retired(NodeNumber node, const crdt::ReplicaId& replica);
+  bool is_retired_at(NodeNumber node, const crdt::ReplicaId& replica);
   // The number of snapshots that the vnode has received since its last start.
   uint64_t snapshots_received(NodeNumber node);
-  const vnode::ScrubFigures& scrubbed(NodeNumber node);
+  const vnode::ScrubStats& scrub_stats(NodeNumber node);
   // The number of peer messages that the node has rejected as invalid.
   uint64_t violations(NodeNumber node);
   NodeOptions& options() { return options_; }  // shared by all nodes
@@ -168,12 +169,12 @@ class VnodeLab {
   template <typename Step>
   void step(NodeNumber node, Step&& body);
   OpId mutate(NodeNumber node, KeyMutation mutation);
-  struct Answer {
+  struct ReadResponse {
     std::shared_ptr<const KeyState> state;  // null if the read was rejected
     std::string context;
   };
-  Answer read(NodeNumber node, const std::string& key, BucketId bucket);
-  void take_answers(Node& node);
+  ReadResponse read(NodeNumber node, const std::string& key, BucketId bucket);
+  void collect_replies(Node& node);
   void start(Node& node);
   size_t records(NodeNumber node, vnode::Table table);
 
@@ -183,13 +184,13 @@ class VnodeLab {
   size_t cache_bytes_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::map<OpId, uint64_t> acknowledged_;
-  std::set<std::pair<OpId, NodeNumber>> confirmed_;
-  std::map<OpId, Answer> answers_;
+  std::set<std::pair<OpId, NodeNumber>> replica_acks_;
+  std::map<OpId, ReadResponse> responses_;
   std::map<OpId, std::optional<std::vector<std::string>>> listings_;
   OpId next_op_ = 1;
   uint64_t latest_ms_ = 0;  // the highest wall time of any node
 };
 
-pb::PeerMessage parsed(const VnodeLab::Packet& packet);
+pb::PeerMessage parse_packet(const VnodeHarness::Packet& packet);
 
 }  // namespace vordb::sim

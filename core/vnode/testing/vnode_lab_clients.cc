@@ -11,19 +11,19 @@
 
 namespace vordb::sim {
 
-OpId VnodeLab::mutate(NodeNumber node, KeyMutation mutation) {
+OpId VnodeHarness::mutate(NodeNumber node, KeyMutation mutation) {
   mutation.op = next_op_++;
   mutation.pv = configuration_.partitions[0].pv;
   mutation.wants_acks = true;
   mutation.placement = kPlacement;
   mutation.key_hash = cluster::ring_hash(mutation.bucket, mutation.key);
   const OpId op = mutation.op;
-  step(node, [&](vnode::Vnode& v, vnode::Turn& c) { v.step(std::move(mutation), c); });
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(mutation), turn); });
   return op;
 }
 
-OpId VnodeLab::put(NodeNumber node, const std::string& key, const std::string& value,
-                   BucketId bucket) {
+OpId VnodeHarness::put(NodeNumber node, const std::string& key, const std::string& value,
+                       BucketId bucket) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kPut;
@@ -32,17 +32,18 @@ OpId VnodeLab::put(NodeNumber node, const std::string& key, const std::string& v
   return mutate(node, std::move(m));
 }
 
-OpId VnodeLab::erase(NodeNumber node, const std::string& key, BucketId bucket, Seen seen) {
+OpId VnodeHarness::erase(NodeNumber node, const std::string& key, BucketId bucket,
+                         TokenPtr causal_token) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kDelete;
-  m.seen = std::move(seen);
+  m.seen = std::move(causal_token);
   m.key = key;
   return mutate(node, std::move(m));
 }
 
-OpId VnodeLab::add(NodeNumber node, const std::string& key, std::vector<std::string> elements,
-                   BucketId bucket) {
+OpId VnodeHarness::add(NodeNumber node, const std::string& key, std::vector<std::string> elements,
+                       BucketId bucket) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kSetAdd;
@@ -51,18 +52,19 @@ OpId VnodeLab::add(NodeNumber node, const std::string& key, std::vector<std::str
   return mutate(node, std::move(m));
 }
 
-OpId VnodeLab::remove(NodeNumber node, const std::string& key, std::vector<std::string> elements,
-                      BucketId bucket, Seen seen) {
+OpId VnodeHarness::remove(NodeNumber node, const std::string& key,
+                          std::vector<std::string> elements, BucketId bucket,
+                          TokenPtr causal_token) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kSetRemove;
-  m.seen = std::move(seen);
+  m.seen = std::move(causal_token);
   m.key = key;
   m.elements = std::move(elements);
   return mutate(node, std::move(m));
 }
 
-OpId VnodeLab::count(NodeNumber node, const std::string& key, int64_t by, BucketId bucket) {
+OpId VnodeHarness::increment(NodeNumber node, const std::string& key, int64_t by, BucketId bucket) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = by < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
@@ -71,7 +73,8 @@ OpId VnodeLab::count(NodeNumber node, const std::string& key, int64_t by, Bucket
   return mutate(node, std::move(m));
 }
 
-OpId VnodeLab::count_within(NodeNumber node, const std::string& key, uint32_t timeout_ms) {
+OpId VnodeHarness::increment_with_timeout(NodeNumber node, const std::string& key,
+                                          uint32_t timeout_ms) {
   KeyMutation m;
   m.bucket = kDefaultCounter;
   m.operation = Operation::kCounterIncrement;
@@ -81,7 +84,8 @@ OpId VnodeLab::count_within(NodeNumber node, const std::string& key, uint32_t ti
   return mutate(node, std::move(m));
 }
 
-OpId VnodeLab::count_once(NodeNumber node, const std::string& key, const std::string& token) {
+OpId VnodeHarness::increment_idempotent(NodeNumber node, const std::string& key,
+                                        const std::string& token) {
   KeyMutation m;
   m.bucket = kDefaultCounter;
   m.operation = Operation::kCounterIncrement;
@@ -91,12 +95,12 @@ OpId VnodeLab::count_once(NodeNumber node, const std::string& key, const std::st
   return mutate(node, std::move(m));
 }
 
-uint64_t VnodeLab::acknowledged(OpId op) const {
-  const auto at = acknowledged_.find(op);
-  return at == acknowledged_.end() ? 0 : at->second;
+uint64_t VnodeHarness::acknowledged(OpId op) const {
+  const auto it = acknowledged_.find(op);
+  return it == acknowledged_.end() ? 0 : it->second;
 }
 
-OpId VnodeLab::begin_read(NodeNumber node, const std::string& key, BucketId bucket) {
+OpId VnodeHarness::begin_read(NodeNumber node, const std::string& key, BucketId bucket) {
   KeyRead read;
   read.op = next_op_++;
   read.pv = configuration_.partitions[0].pv;
@@ -105,25 +109,26 @@ OpId VnodeLab::begin_read(NodeNumber node, const std::string& key, BucketId buck
   read.key = key;
   read.key_hash = cluster::ring_hash(bucket, key);
   const OpId op = read.op;
-  step(node, [&](vnode::Vnode& v, vnode::Turn& c) { v.step(std::move(read), c); });
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(read), turn); });
   return op;
 }
 
 // Reads the durable state synchronously, even if the disk is set to delay or fail reads.
-VnodeLab::Answer VnodeLab::read(NodeNumber node, const std::string& key, BucketId bucket) {
+VnodeHarness::ReadResponse VnodeHarness::read(NodeNumber node, const std::string& key,
+                                              BucketId bucket) {
   MemoryDisk& disk = at(node).disk;
-  const bool waits = std::exchange(disk.reads_wait, false);
+  const bool was_async = std::exchange(disk.async_reads, false);
   const uint32_t fail = std::exchange(disk.fail_reads, 0);
   const OpId op = begin_read(node, key, bucket);
-  disk.reads_wait = waits;
+  disk.async_reads = was_async;
   disk.fail_reads = fail;
-  Answer answer = std::move(answers_[op]);
-  answers_.erase(op);
-  return answer;
+  ReadResponse response = std::move(responses_[op]);
+  responses_.erase(op);
+  return response;
 }
 
-std::optional<std::string> VnodeLab::value(NodeNumber node, const std::string& key,
-                                           BucketId bucket) {
+std::optional<std::string> VnodeHarness::value(NodeNumber node, const std::string& key,
+                                               BucketId bucket) {
   const auto state = read(node, key, bucket).state;
   const crdt::Entry* entry = state ? state->find(crdt::kRegisterSubkey) : nullptr;
   const crdt::Payload* payload =
@@ -131,14 +136,14 @@ std::optional<std::string> VnodeLab::value(NodeNumber node, const std::string& k
   return payload ? std::optional(payload->value) : std::nullopt;
 }
 
-bool VnodeLab::expired(NodeNumber node, const std::string& key, BucketId bucket) {
+bool VnodeHarness::is_expired(NodeNumber node, const std::string& key, BucketId bucket) {
   const auto state = read(node, key, bucket).state;
   const crdt::Entry* meta = state ? state->find(crdt::meta_subkey()) : nullptr;
   return meta && crdt::meta_expired(*meta, at(node).clock.now_ms);
 }
 
-std::vector<std::string> VnodeLab::live_elements(NodeNumber node, const std::string& key,
-                                                 BucketId bucket) {
+std::vector<std::string> VnodeHarness::live_elements(NodeNumber node, const std::string& key,
+                                                     BucketId bucket) {
   const auto state = read(node, key, bucket).state;
   std::vector<std::string> found;
   if (!state) return found;
@@ -152,13 +157,13 @@ std::vector<std::string> VnodeLab::live_elements(NodeNumber node, const std::str
   return found;
 }
 
-std::vector<std::string> VnodeLab::members(NodeNumber node, const std::string& key,
-                                           BucketId bucket) {
-  if (expired(node, key, bucket)) return {};
+std::vector<std::string> VnodeHarness::members(NodeNumber node, const std::string& key,
+                                               BucketId bucket) {
+  if (is_expired(node, key, bucket)) return {};
   return live_elements(node, key, bucket);
 }
 
-int64_t VnodeLab::total(NodeNumber node, const std::string& key, BucketId bucket) {
+int64_t VnodeHarness::counter_value(NodeNumber node, const std::string& key, BucketId bucket) {
   const auto state = read(node, key, bucket).state;
   crdt::CounterSum sum;
   if (!state) return 0;
@@ -170,7 +175,7 @@ int64_t VnodeLab::total(NodeNumber node, const std::string& key, BucketId bucket
   return sum.saturated();
 }
 
-std::optional<std::vector<std::string>> VnodeLab::keys(NodeNumber node, BucketId bucket) {
+std::optional<std::vector<std::string>> VnodeHarness::keys(NodeNumber node, BucketId bucket) {
   KeyList list;
   list.op = next_op_++;
   list.placement = kPlacement;
@@ -178,14 +183,15 @@ std::optional<std::vector<std::string>> VnodeLab::keys(NodeNumber node, BucketId
   list.limit = UINT32_MAX;
   list.now_ms = at(node).clock.now_ms;
   const OpId op = list.op;
-  step(node, [&](vnode::Vnode& v, vnode::Turn& c) { v.step(std::move(list), c); });
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(list), turn); });
   return listings_.extract(op).mapped();
 }
 
-VnodeLab::Seen VnodeLab::seen(NodeNumber node, const std::string& key, BucketId bucket) {
-  const Answer answer = read(node, key, bucket);
-  if (!answer.state || answer.context.empty()) return nullptr;
-  const auto decoded = decode_token(answer.context);
+VnodeHarness::TokenPtr VnodeHarness::causal_token(NodeNumber node, const std::string& key,
+                                                  BucketId bucket) {
+  const ReadResponse response = read(node, key, bucket);
+  if (!response.state || response.context.empty()) return nullptr;
+  const auto decoded = decode_token(response.context);
   VORDB_ASSERT(decoded.ok(), "read returned an invalid causal token");
   return std::make_shared<const CausalToken>(*decoded);
 }

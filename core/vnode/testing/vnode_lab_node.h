@@ -16,7 +16,7 @@ namespace vordb::sim {
 // The placement of every vnode in the harness.
 inline constexpr PlacementId kPlacement{3, 0};
 
-class LabClock : public Clock {
+class ManualClock : public Clock {
  public:
   uint64_t now_ms = 1'700'000'000'000;
   uint64_t steady_ms = now_ms;  // unaffected by wall clock steps
@@ -24,7 +24,7 @@ class LabClock : public Clock {
   uint64_t monotonic_us() override { return steady_ms * 1000; }
 };
 
-class LabRandom : public Random {
+class SequentialRandom : public Random {
  public:
   uint64_t next() override { return ++last_; }
 
@@ -42,9 +42,9 @@ class CountingTelemetry : public Telemetry {
   void log(LogLevel, std::string_view) override {}
 };
 
-class LabNetwork : public Network {
+class PacketNetwork : public Network {
  public:
-  LabNetwork(NodeNumber from, std::vector<VnodeLab::Packet>& packets)
+  PacketNetwork(NodeNumber from, std::vector<VnodeHarness::Packet>& packets)
       : from_(from), packets_(packets) {}
   void send(NodeNumber to, const pb::PeerMessage& message) override {
     packets_.push_back({from_, to, in_full_form(message).SerializeAsString()});
@@ -61,18 +61,18 @@ class LabNetwork : public Network {
 
  private:
   NodeNumber from_;
-  std::vector<VnodeLab::Packet>& packets_;
+  std::vector<VnodeHarness::Packet>& packets_;
 };
 
-struct VnodeLab::Node {
-  Node(NodeNumber node_number, std::vector<Packet>& packets, const Knobs& lab_knobs)
-      : number(node_number), network(node_number, packets), knobs(lab_knobs) {}
+struct VnodeHarness::Node {
+  Node(NodeNumber node_number, std::vector<Packet>& packets, const Knobs& node_knobs)
+      : number(node_number), network(node_number, packets), knobs(node_knobs) {}
 
   NodeNumber number;
-  LabClock clock;
-  LabNetwork network;
+  ManualClock clock;
+  PacketNetwork network;
   MemoryDisk disk;
-  LabRandom random;
+  SequentialRandom random;
   CountingTelemetry telemetry;
   const Knobs& knobs;
   Env env{clock, network, disk, random, telemetry, knobs};
@@ -95,11 +95,11 @@ struct VnodeLab::Node {
 };
 
 template <typename Step>
-void VnodeLab::step(NodeNumber number, Step&& body) {
+void VnodeHarness::step(NodeNumber number, Step&& body) {
   Node& node = at(number);
   vnode::Turn turn = node.turn(options_);
   body(*node.vnode, turn);
-  take_answers(node);
+  collect_replies(node);
 }
 
 }  // namespace vordb::sim

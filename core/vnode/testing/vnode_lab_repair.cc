@@ -10,7 +10,7 @@
 
 namespace vordb::sim {
 
-void VnodeLab::repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket) {
+void VnodeHarness::repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket) {
   pb::PeerMessage message;
   const PlacementId placement = vnode(from).id();
   message.set_partition(placement.partition);
@@ -29,7 +29,7 @@ void VnodeLab::repair(NodeNumber from, NodeNumber to, const std::string& key, Bu
     pb::DotRecord record;
     crdt::Dot dot;
     if (name.second.substr(0, dots.size()) != dots) continue;
-    VORDB_ASSERT(open_record(name.second, value, &record).ok(), "corrupt dot log record");
+    VORDB_ASSERT(decode_record(name.second, value, &record).ok(), "corrupt dot log record");
     VORDB_ASSERT(vnode::parse_dot_name(name.second.substr(dots.size()), &dot),
                  "invalid dot log key");
     if (record.bucket_id() != bucket || record.key() != key) continue;

@@ -7,7 +7,7 @@
 namespace vnode_late_reset_test {
 
 using vordb::kDefaultCounter;
-using vordb::sim::VnodeLab;
+using vordb::sim::VnodeHarness;
 
 namespace {
 
@@ -16,48 +16,48 @@ constexpr uint32_t kNodes[] = {1, 2, 3};
 }  // namespace
 
 TEST_CASE("a late duplicate of a reset leaves no entry for a dropped counter") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.count(2, "c", 2);
-  lab.settle(2);
-  lab.deliver_all();
-  lab.erase(1, "c", kDefaultCounter);
-  lab.settle(1);
-  const std::vector<VnodeLab::Packet> late = lab.packets;
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.increment(2, "c", 2);
+  harness.settle(2);
+  harness.deliver_all();
+  harness.erase(1, "c", kDefaultCounter);
+  harness.settle(1);
+  const std::vector<VnodeHarness::Packet> late = harness.packets;
   REQUIRE(late.size() == 2);
-  lab.deliver_all();
-  lab.quiesce(10);
-  lab.sweep_all();
-  for (const uint32_t node : kNodes) REQUIRE(lab.entries(node) == 0);
+  harness.deliver_all();
+  harness.quiesce(10);
+  harness.sweep_all();
+  for (const uint32_t node : kNodes) REQUIRE(harness.entries(node) == 0);
 
-  lab.packets.push_back(late.back());
-  lab.deliver_all();
-  lab.quiesce(10);
-  lab.sweep_all();
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.entries(node) == 0);
+  harness.packets.push_back(late.back());
+  harness.deliver_all();
+  harness.quiesce(10);
+  harness.sweep_all();
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
 }
 
 TEST_CASE("a counter keeps counting after a late duplicate of its reset") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.count(2, "c", 2);
-  lab.settle(2);
-  lab.deliver_all();
-  lab.erase(1, "c", kDefaultCounter);
-  lab.settle(1);
-  const std::vector<VnodeLab::Packet> late = lab.packets;
-  lab.deliver_all();
-  lab.quiesce(10);
-  lab.sweep_all();
-  for (const VnodeLab::Packet& packet : late) lab.packets.push_back(packet);
-  lab.deliver_all();
-  lab.count(2, "c", 5);
-  lab.settle(2);
-  lab.deliver_all();
-  lab.quiesce(6);
-  for (const uint32_t node : kNodes) CHECK(lab.total(node, "c") == 5);
-  CHECK(lab.difference() == "");
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.increment(2, "c", 2);
+  harness.settle(2);
+  harness.deliver_all();
+  harness.erase(1, "c", kDefaultCounter);
+  harness.settle(1);
+  const std::vector<VnodeHarness::Packet> late = harness.packets;
+  harness.deliver_all();
+  harness.quiesce(10);
+  harness.sweep_all();
+  for (const VnodeHarness::Packet& packet : late) harness.packets.push_back(packet);
+  harness.deliver_all();
+  harness.increment(2, "c", 5);
+  harness.settle(2);
+  harness.deliver_all();
+  harness.quiesce(6);
+  for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == 5);
+  CHECK(harness.divergence() == "");
 }
 
 }  // namespace vnode_late_reset_test

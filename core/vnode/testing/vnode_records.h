@@ -39,8 +39,8 @@ struct VnodeRecords {
   void put_entry(const std::string& name, const crdt::Dot& dot) {
     crdt::Entry entry;
     entry.live.push_back({dot, {}});
-    const std::string at = record_key(id, Table::kEntries, name);
-    records[{data, at}] = encode_entry(at, entry);
+    const std::string key = record_key(id, Table::kEntries, name);
+    records[{data, key}] = encode_entry(key, entry);
   }
   void apply(const Batch& batch) {
     batch.for_each([&](const Batch::Write& write) {
@@ -50,14 +50,14 @@ struct VnodeRecords {
 
   ReadResult read(const ReadRequest& request) const {
     ReadResult result;
-    auto at = records.lower_bound({request.family, request.begin});
-    for (; at != records.end() && at->first.first == request.family; ++at) {
+    auto it = records.lower_bound({request.family, request.begin});
+    for (; it != records.end() && it->first.first == request.family; ++it) {
       const bool inside =
-          request.is_point() ? at->first.second == request.begin : at->first.second < request.end;
+          request.is_point() ? it->first.second == request.begin : it->first.second < request.end;
       if (!inside) break;
       result.more = !request.is_point() && result.records.size() == request.limit_records;
       if (result.more) break;
-      result.records.push_back({at->first.second, at->second});
+      result.records.push_back({it->first.second, it->second});
     }
     return result;
   }

@@ -19,14 +19,14 @@ namespace {
 
 constexpr int64_t kHourMs = 3'600'000;
 
-bool announces(const VnodeLab::Packet&, const pb::PeerMessage& message) {
+bool is_announcement(const VnodeHarness::Packet&, const pb::PeerMessage& message) {
   return message.has_announcement();
 }
 
-void converged(VnodeLab& lab) {
-  lab.quiesce(10);
-  CHECK(lab.difference() == "");
-  for (const uint32_t node : kNodes) CHECK(lab.vnode(node).unstripped_entries() == 0);
+void check_converges(VnodeHarness& harness) {
+  harness.quiesce(10);
+  CHECK(harness.divergence() == "");
+  for (const uint32_t node : kNodes) CHECK(harness.vnode(node).unstripped_entries() == 0);
 }
 
 }  // namespace
@@ -34,329 +34,330 @@ void converged(VnodeLab& lab) {
 // Node 1's clock is an hour ahead and node 3's an hour behind. The timestamp of the first write
 // reaches node 2 only through another key, and node 3 only through node 2.
 TEST_CASE("D4: a write after a merge is ordered after all earlier writes of the sender") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.skew(1, kHourMs);
-  lab.skew(3, -kHourMs);
-  lab.put(1, "k", "first");
-  lab.settle(1);
-  lab.lose_all();
-  lab.add(1, "s", {"e"});
-  lab.settle(1);
-  lab.packets = take_packets(lab, 2);
-  lab.deliver_all();
-  lab.put(2, "k", "second");
-  lab.settle(2);
-  lab.lose_all();
-  lab.add(2, "s", {"f"});
-  lab.settle(2);
-  lab.packets = take_packets(lab, 3);
-  lab.deliver_all();
-  lab.put(3, "k", "third");
-  lab.settle(3);
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == "third");
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.skew(1, kHourMs);
+  harness.skew(3, -kHourMs);
+  harness.put(1, "k", "first");
+  harness.settle(1);
+  harness.drop_packets();
+  harness.add(1, "s", {"e"});
+  harness.settle(1);
+  harness.packets = take_packets(harness, 2);
+  harness.deliver_all();
+  harness.put(2, "k", "second");
+  harness.settle(2);
+  harness.drop_packets();
+  harness.add(2, "s", {"f"});
+  harness.settle(2);
+  harness.packets = take_packets(harness, 3);
+  harness.deliver_all();
+  harness.put(3, "k", "third");
+  harness.settle(3);
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == "third");
 }
 
 TEST_CASE("D5: a dot that arrives without one of its entries is requested again") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.add(1, "s", {"a", "b"});
-  lab.settle(1);
-  lab.packets = take_packets(lab, 2);
-  REQUIRE(lab.packets.size() == 1);
-  pb::PeerMessage message = parsed(lab.packets[0]);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.add(1, "s", {"a", "b"});
+  harness.settle(1);
+  harness.packets = take_packets(harness, 2);
+  REQUIRE(harness.packets.size() == 1);
+  pb::PeerMessage message = parse_packet(harness.packets[0]);
   REQUIRE(message.delta().keys(0).entries_size() == 2);
   message.mutable_delta()->mutable_keys(0)->mutable_entries()->RemoveLast();
-  lab.packets[0].bytes = message.SerializeAsString();
-  lab.deliver_all();
-  CHECK(lab.vnode(2).durable_clock().empty());
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"a", "b"});
+  harness.packets[0].bytes = message.SerializeAsString();
+  harness.deliver_all();
+  CHECK(harness.vnode(2).durable_clock().empty());
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"a", "b"});
 }
 
 // Node 1 announces that the sender's generation is retired while the merge of the late addition
 // still waits for a read.
 TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is retired meanwhile") {
-  VnodeLab lab(3, 0);
-  lab.quiesce();
-  lab.add(3, "s", {"first"});
-  lab.settle(3);
-  const std::vector<VnodeLab::Packet> late = take_packets(lab, 1);
-  lab.add(3, "s", {"second"});
-  lab.settle(3);
-  lab.packets = take_packets(lab, 2);
-  lab.deliver_all();
-  lab.lose_all();
-  lab.disk(1).reads_wait = true;
-  lab.packets = late;
-  lab.deliver(0);
-  lab.wipe(3);
-  lab.settle(3);
+  VnodeHarness harness(3, 0);
+  harness.quiesce();
+  harness.add(3, "s", {"first"});
+  harness.settle(3);
+  const std::vector<VnodeHarness::Packet> late = take_packets(harness, 1);
+  harness.add(3, "s", {"second"});
+  harness.settle(3);
+  harness.packets = take_packets(harness, 2);
+  harness.deliver_all();
+  harness.drop_packets();
+  harness.disk(1).async_reads = true;
+  harness.packets = late;
+  harness.deliver(0);
+  harness.wipe(3);
+  harness.settle(3);
   const auto commit = [&](uint32_t node) {
-    if (node != 1) return lab.settle(node);
-    lab.flush(1);
-    while (lab.disk(1).pending() > 0) lab.make_one_durable(1);
+    if (node != 1) return harness.settle(node);
+    harness.flush(1);
+    while (harness.disk(1).pending() > 0) harness.make_one_durable(1);
   };
   for (int round = 0; round < 4; ++round) {
-    lab.advance(1000);
+    harness.advance(1000);
     for (const uint32_t node : kNodes) {
-      lab.tick(node);
+      harness.tick(node);
       commit(node);
     }
-    while (!lab.packets.empty()) {
-      const VnodeLab::Packet packet = lab.packets[0];
-      if (packet.to == 1 && !parsed(packet).has_announcement()) {
-        lab.packets.erase(lab.packets.begin());
+    while (!harness.packets.empty()) {
+      const VnodeHarness::Packet packet = harness.packets[0];
+      if (packet.to == 1 && !parse_packet(packet).has_announcement()) {
+        harness.packets.erase(harness.packets.begin());
         continue;
       }
-      lab.deliver(0);
+      harness.deliver(0);
       commit(packet.to);
     }
   }
-  lab.disk(1).reads_wait = false;
-  lab.answer_reads(1);
-  lab.settle(1);
-  CHECK(lab.members(1, "s").empty());
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"second"});
+  harness.disk(1).async_reads = false;
+  harness.complete_reads(1);
+  harness.settle(1);
+  CHECK(harness.members(1, "s").empty());
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"second"});
 }
 
 TEST_CASE("D8: messages from a retired generation get no response") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.tick(3);
-  const std::vector<VnodeLab::Packet> late = take_packets(lab, 1);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.tick(3);
+  const std::vector<VnodeHarness::Packet> late = take_packets(harness, 1);
   REQUIRE(!late.empty());
-  lab.wipe(3);
-  lab.settle(3);
-  lab.quiesce();
-  lab.packets = late;
-  for (size_t i = 0; i < late.size(); ++i) lab.deliver(0);
-  CHECK(lab.packets.empty());
+  harness.wipe(3);
+  harness.settle(3);
+  harness.quiesce();
+  harness.packets = late;
+  for (size_t i = 0; i < late.size(); ++i) harness.deliver(0);
+  CHECK(harness.packets.empty());
 }
 
 TEST_CASE("D8: writes on a new disk are ordered after every timestamp that the others announced") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.skew(3, -kHourMs);
-  lab.wipe(3);
-  lab.settle(3);
-  lab.put(1, "k", "old");
-  lab.erase(1, "k", kDefaultLww);
-  lab.settle(1);
-  lab.packets = take_packets(lab, 2);
-  lab.deliver_all();
-  lab.rounds(3, announces);
-  REQUIRE(lab.vnode(3).fenced());
-  lab.put(3, "k", "new");
-  lab.settle(3);
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == "new");
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.skew(3, -kHourMs);
+  harness.wipe(3);
+  harness.settle(3);
+  harness.put(1, "k", "old");
+  harness.erase(1, "k", kDefaultLww);
+  harness.settle(1);
+  harness.packets = take_packets(harness, 2);
+  harness.deliver_all();
+  harness.run_rounds(3, is_announcement);
+  REQUIRE(harness.vnode(3).fenced());
+  harness.put(3, "k", "new");
+  harness.settle(3);
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == "new");
 }
 
 // The wiped node 2 receives node 3's new generation only from node 1.
 TEST_CASE("D8: an owner retires a generation based on another owner's fence") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.add(3, "s", {"ghost"});
-  lab.settle(3);
-  const std::vector<VnodeLab::Packet> ghost = take_packets(lab, 2);
-  lab.wipe(3);
-  lab.settle(3);
-  lab.quiesce(4);
-  lab.wipe(2);
-  lab.settle(2);
-  lab.lose_all();
-  lab.rounds(3, [](const auto& p, const auto& m) {
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.add(3, "s", {"ghost"});
+  harness.settle(3);
+  const std::vector<VnodeHarness::Packet> ghost = take_packets(harness, 2);
+  harness.wipe(3);
+  harness.settle(3);
+  harness.quiesce(4);
+  harness.wipe(2);
+  harness.settle(2);
+  harness.drop_packets();
+  harness.run_rounds(3, [](const auto& p, const auto& m) {
     return m.has_announcement() && (p.to != 2 || p.from == 1);
   });
-  REQUIRE(lab.vnode(2).fenced());
-  lab.packets = ghost;
-  lab.deliver_all();
-  CHECK(lab.members(2, "s").empty());
-  converged(lab);
+  REQUIRE(harness.vnode(2).fenced());
+  harness.packets = ghost;
+  harness.deliver_all();
+  CHECK(harness.members(2, "s").empty());
+  check_converges(harness);
 }
 
 namespace {
 
 // Node 1 receives only one of two keys from a batch of node 3, with a base that covers both. Then
 // node 3 loses its disk, so the other key's dot is in no clock and no log.
-void leave_context_of_nothing(VnodeLab& lab, BucketId bucket) {
-  lab.quiesce();
-  lab.add(3, "s", {"kept"}, bucket);
-  lab.add(3, "t", {"gone"}, bucket);
-  lab.settle(3);
-  lab.packets = take_packets(lab, 1);
-  REQUIRE(lab.packets.size() == 1);
-  pb::PeerMessage message = parsed(lab.packets[0]);
+void make_context_with_lost_dot(VnodeHarness& harness, BucketId bucket) {
+  harness.quiesce();
+  harness.add(3, "s", {"kept"}, bucket);
+  harness.add(3, "t", {"gone"}, bucket);
+  harness.settle(3);
+  harness.packets = take_packets(harness, 1);
+  REQUIRE(harness.packets.size() == 1);
+  pb::PeerMessage message = parse_packet(harness.packets[0]);
   REQUIRE(message.delta().keys(1).key() == "t");
   message.mutable_delta()->mutable_keys()->RemoveLast();
-  lab.packets[0].bytes = message.SerializeAsString();
-  lab.deliver_all();
-  lab.lose_all();
-  REQUIRE(lab.vnode(1).unstripped_entries() == 1);
-  lab.wipe(3);
-  lab.settle(3);
+  harness.packets[0].bytes = message.SerializeAsString();
+  harness.deliver_all();
+  harness.drop_packets();
+  REQUIRE(harness.vnode(1).unstripped_entries() == 1);
+  harness.wipe(3);
+  harness.settle(3);
 }
 
 }  // namespace
 
 TEST_CASE("D9: a seal covers dots that only unstripped contexts reference") {
-  VnodeLab lab(3);
-  leave_context_of_nothing(lab, kDefaultSet);
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"kept"});
+  VnodeHarness harness(3);
+  make_context_with_lost_dot(harness, kDefaultSet);
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"kept"});
 }
 
 // The bucket of the unstripped entry is dropped, so the seals are the only trace of the lost dot.
 TEST_CASE("D9: a lagging owner seals up to the same counter as the owners that have stripped") {
-  VnodeLab lab(3);
-  const BucketId bucket = lab.create_bucket(BucketType::kOrswot, 0);
-  for (const uint32_t node : kNodes) lab.learn_configuration(node);
-  leave_context_of_nothing(lab, bucket);
-  lab.rounds(8, [](const auto& p, const auto& m) {
+  VnodeHarness harness(3);
+  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  make_context_with_lost_dot(harness, bucket);
+  harness.run_rounds(8, [](const auto& p, const auto& m) {
     return p.to != 2 || (p.from == 3 && m.has_announcement());
   });
-  REQUIRE(lab.vnode(1).unstripped_entries() == 0);
-  lab.drop_bucket(bucket);
+  REQUIRE(harness.vnode(1).unstripped_entries() == 0);
+  harness.drop_bucket(bucket);
   for (const uint32_t node : kNodes) {
-    lab.learn_configuration(node);
-    lab.settle(node);
+    harness.apply_configuration(node);
+    harness.settle(node);
   }
-  lab.lose_all();
-  converged(lab);
+  harness.drop_packets();
+  check_converges(harness);
 }
 
 // Node 3 has announced a write but not sent its data, so neither a seal nor a merge can trigger the
 // retry.
 TEST_CASE("D6: a strip whose read failed is retried without further writes") {
-  VnodeLab lab(3, 0);
-  lab.quiesce();
-  lab.put(3, "k", "v");
-  lab.settle(3);
-  lab.lose_all();
-  lab.tick(3);
-  lab.settle(3);
-  lab.deliver_wanted(
+  VnodeHarness harness(3, 0);
+  harness.quiesce();
+  harness.put(3, "k", "v");
+  harness.settle(3);
+  harness.drop_packets();
+  harness.tick(3);
+  harness.settle(3);
+  harness.deliver_filtered(
       [](const auto& p, const auto& m) { return m.has_announcement() && p.from == 3; });
-  const std::vector<VnodeLab::Packet> first = leave_context(lab);
-  lab.lose_all();
+  const std::vector<VnodeHarness::Packet> first = make_unstripped_entry(harness);
+  harness.drop_packets();
   // The read of the merge succeeds, and the read of the strip fails.
-  lab.disk(2).reads_wait = true;
-  lab.packets = first;
-  lab.deliver(0);
-  lab.disk(2).reads_wait = false;
-  lab.disk(2).fail_reads = 0;
-  for (DiskEvent& event : lab.disk(2).take_reads()) {
-    lab.disk(2).fail_reads = 1;
-    lab.take(2, std::move(event));
+  harness.disk(2).async_reads = true;
+  harness.packets = first;
+  harness.deliver(0);
+  harness.disk(2).async_reads = false;
+  harness.disk(2).fail_reads = 0;
+  for (DiskEvent& event : harness.disk(2).take_reads()) {
+    harness.disk(2).fail_reads = 1;
+    harness.deliver_disk_event(2, std::move(event));
   }
-  lab.settle(2);
-  REQUIRE(lab.vnode(2).unstripped_entries() == 1);
-  lab.lose_all();
-  lab.pulse(2);
-  lab.settle(2);
-  CHECK(lab.vnode(2).unstripped_entries() == 0);
+  harness.settle(2);
+  REQUIRE(harness.vnode(2).unstripped_entries() == 1);
+  harness.drop_packets();
+  harness.pulse(2);
+  harness.settle(2);
+  CHECK(harness.vnode(2).unstripped_entries() == 0);
 }
 
 // Node 1 has announced a timestamp later than a tombstone that it has not seen. Its next write must
 // win over that tombstone on any owner that still has it.
 TEST_CASE(
     "D2: the HLC restarts above every announced timestamp even if the wall clock steps back") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.erase(2, "k", kDefaultLww);
-  lab.settle(2);
-  lab.rounds(3, [](const auto& p, const auto& m) { return p.to != 1 || m.has_announcement(); });
-  lab.sweep(2);
-  lab.settle(2);
-  REQUIRE(lab.entries(1) == 0);
-  REQUIRE(lab.entries(2) == 0);
-  REQUIRE(lab.entries(3) == 1);
-  lab.skew(1, -kHourMs);
-  lab.restart(1);
-  lab.settle(1);
-  lab.put(1, "k", "after");
-  lab.settle(1);
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.value(node, "k") == "after");
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.erase(2, "k", kDefaultLww);
+  harness.settle(2);
+  harness.run_rounds(
+      3, [](const auto& p, const auto& m) { return p.to != 1 || m.has_announcement(); });
+  harness.sweep(2);
+  harness.settle(2);
+  REQUIRE(harness.entries(1) == 0);
+  REQUIRE(harness.entries(2) == 0);
+  REQUIRE(harness.entries(3) == 1);
+  harness.skew(1, -kHourMs);
+  harness.restart(1);
+  harness.settle(1);
+  harness.put(1, "k", "after");
+  harness.settle(1);
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == "after");
 }
 
 TEST_CASE("D2: a log record is not trimmed before its dot is durable on the other owner") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  lab.add(1, "s", {"e"});
-  lab.settle(1);
-  lab.deliver(0);
-  lab.tick(2);
-  lab.flush(2);
-  REQUIRE(lab.disk(2).pending() == 1);
-  while (!lab.packets.empty() && lab.packets[0].to == 1) lab.deliver(0);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.add(1, "s", {"e"});
+  harness.settle(1);
+  harness.deliver(0);
+  harness.tick(2);
+  harness.flush(2);
+  REQUIRE(harness.disk(2).pending() == 1);
+  while (!harness.packets.empty() && harness.packets[0].to == 1) harness.deliver(0);
   for (int i = 0; i < 3; ++i) {
-    lab.tick(1);
-    lab.settle(1);
+    harness.tick(1);
+    harness.settle(1);
   }
-  CHECK(lab.logged_dots(1) == 1);
+  CHECK(harness.logged_dots(1) == 1);
 }
 
 TEST_CASE("D2: an idle owner writes nothing, except once when a peer waits for its timestamp") {
-  VnodeLab lab(3);
-  lab.quiesce(8);
+  VnodeHarness harness(3);
+  harness.quiesce(8);
   const auto writes = [&] {
     int writes = 0;
     for (int i = 0; i < 50; ++i) {
-      lab.advance(100);
-      lab.tick(1);
-      lab.flush(1);
-      writes += lab.disk(1).pending() > 0;
-      lab.settle(1);
+      harness.advance(100);
+      harness.tick(1);
+      harness.flush(1);
+      writes += harness.disk(1).pending() > 0;
+      harness.settle(1);
     }
     return writes;
   };
   CHECK(writes() == 0);
-  lab.erase(2, "k", kDefaultLww);
-  lab.settle(2);
-  lab.lose_all();
-  lab.tick(2);
-  lab.deliver_wanted(
+  harness.erase(2, "k", kDefaultLww);
+  harness.settle(2);
+  harness.drop_packets();
+  harness.tick(2);
+  harness.deliver_filtered(
       [](const auto& p, const auto& m) { return p.to == 1 && m.has_announcement(); });
   CHECK(writes() == 1);
   CHECK(writes() == 0);
 }
 
 TEST_CASE("D1: readers and coordinators see a write only once it is durable") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.put(1, "k", "one");
-  lab.settle(1);
-  lab.deliver_all();
-  const OpId two = lab.put(1, "k", "two");
-  lab.flush(1);
-  CHECK(lab.value(1, "k") == "one");
-  lab.settle(1);
-  CHECK(lab.value(1, "k") == "two");
-  lab.packets = take_packets(lab, 2);
-  lab.deliver(0);
-  CHECK(!lab.confirmed(two, 2));
-  lab.flush(2);
-  CHECK(!lab.confirmed(two, 2));
-  lab.make_one_durable(2);
-  CHECK(lab.confirmed(two, 2));
-  CHECK(!lab.confirmed(two, 3));
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.put(1, "k", "one");
+  harness.settle(1);
+  harness.deliver_all();
+  const OpId two = harness.put(1, "k", "two");
+  harness.flush(1);
+  CHECK(harness.value(1, "k") == "one");
+  harness.settle(1);
+  CHECK(harness.value(1, "k") == "two");
+  harness.packets = take_packets(harness, 2);
+  harness.deliver(0);
+  CHECK(!harness.is_acked_by(two, 2));
+  harness.flush(2);
+  CHECK(!harness.is_acked_by(two, 2));
+  harness.make_one_durable(2);
+  CHECK(harness.is_acked_by(two, 2));
+  CHECK(!harness.is_acked_by(two, 3));
 }
 
 TEST_CASE("D15: entries of a bucket that the receiver does not have yet are sent again") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  const BucketId bucket = lab.create_bucket(BucketType::kOrswot, 0);
-  for (const uint32_t node : {1, 3}) lab.learn_configuration(node);
-  lab.add(1, "s", {"e"}, bucket);
-  lab.settle(1);
-  lab.deliver_all();
-  lab.learn_configuration(2);
-  converged(lab);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s", bucket) == Members{"e"});
+  VnodeHarness harness(3);
+  harness.quiesce();
+  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
+  for (const uint32_t node : {1, 3}) harness.apply_configuration(node);
+  harness.add(1, "s", {"e"}, bucket);
+  harness.settle(1);
+  harness.deliver_all();
+  harness.apply_configuration(2);
+  check_converges(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", bucket) == Members{"e"});
 }
 
 }  // namespace vnode_rules_test

@@ -15,110 +15,114 @@ using vordb::kDefaultCounter;
 using vordb::kDefaultLww;
 using vordb::kDefaultSet;
 using vordb::crdt::Entry;
-using vordb::sim::falsify;
-using vordb::sim::VnodeLab;
+using vordb::sim::corrupt_register;
+using vordb::sim::VnodeHarness;
 
 namespace {
 
-const vordb::vnode::ScrubFigures& found(VnodeLab& lab, uint32_t node) { return lab.scrubbed(node); }
-
-void fill(VnodeLab& lab) {
-  lab.quiesce();
-  for (int i = 0; i < 50; ++i) lab.put(1, "k" + std::to_string(i), "v");
-  lab.add(2, "s", {"a", "b", "c"});
-  lab.remove(2, "s", {"b"});
-  lab.count(3, "c", 7);
-  for (uint32_t node = 1; node <= 3; ++node) lab.settle(node);
-  lab.quiesce(8);
-  REQUIRE(lab.difference() == "");
+const vordb::vnode::ScrubStats& stats_of(VnodeHarness& harness, uint32_t node) {
+  return harness.scrub_stats(node);
 }
 
-bool asks(const VnodeLab::Packet& packet) { return parsed(packet).has_scrub_ask(); }
+void fill(VnodeHarness& harness) {
+  harness.quiesce();
+  for (int i = 0; i < 50; ++i) harness.put(1, "k" + std::to_string(i), "v");
+  harness.add(2, "s", {"a", "b", "c"});
+  harness.remove(2, "s", {"b"});
+  harness.increment(3, "c", 7);
+  for (uint32_t node = 1; node <= 3; ++node) harness.settle(node);
+  harness.quiesce(8);
+  REQUIRE(harness.divergence() == "");
+}
+
+bool is_scrub_request(const VnodeHarness::Packet& packet) {
+  return parse_packet(packet).has_scrub_request();
+}
 
 }  // namespace
 
 TEST_CASE("scrub: owners with equal data compare every entry and find no mismatch") {
-  VnodeLab lab(3);
-  fill(lab);
-  lab.scrub(1);
-  lab.deliver_all();
-  CHECK(found(lab, 1).ranges == 2);
-  CHECK(found(lab, 1).entries == 2 * 53);
-  CHECK(found(lab, 1).differences == 0);
-  CHECK(found(lab, 1).given_up == 0);
-  CHECK_FALSE(lab.vnode(1).scrubbing());
+  VnodeHarness harness(3);
+  fill(harness);
+  harness.scrub(1);
+  harness.deliver_all();
+  CHECK(stats_of(harness, 1).ranges == 2);
+  CHECK(stats_of(harness, 1).entries == 2 * 53);
+  CHECK(stats_of(harness, 1).differences == 0);
+  CHECK(stats_of(harness, 1).abandoned == 0);
+  CHECK_FALSE(harness.vnode(1).scrubbing());
 }
 
 TEST_CASE("scrub: an entry that differs under equal clocks is detected") {
-  VnodeLab lab(3);
-  fill(lab);
-  falsify(lab.disk(2), "v", "w");
-  lab.scrub(1);
-  lab.quiesce(2);
-  CHECK(found(lab, 1).differences == 1);
-  CHECK(found(lab, 1).ranges == 1);
+  VnodeHarness harness(3);
+  fill(harness);
+  corrupt_register(harness.disk(2), "v", "w");
+  harness.scrub(1);
+  harness.quiesce(2);
+  CHECK(stats_of(harness, 1).differences == 1);
+  CHECK(stats_of(harness, 1).ranges == 1);
   // A scrub does not modify the responding owner.
-  CHECK(lab.entries(2) == lab.entries(1));
-  lab.scrub(3);
-  lab.quiesce(2);
-  CHECK(found(lab, 3).differences == 1);
+  CHECK(harness.entries(2) == harness.entries(1));
+  harness.scrub(3);
+  harness.quiesce(2);
+  CHECK(stats_of(harness, 3).differences == 1);
 }
 
 TEST_CASE("scrub: an entry that one owner lacks is detected, even at the end of the table") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  lab.put(1, "k", "v");
-  lab.settle(1);
-  lab.quiesce(8);
-  auto& records = lab.disk(1).records();
-  for (auto at = records.begin(); at != records.end(); ++at) {
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.put(1, "k", "v");
+  harness.settle(1);
+  harness.quiesce(8);
+  auto& records = harness.disk(1).records();
+  for (auto it = records.begin(); it != records.end(); ++it) {
     Entry entry;
-    if (!vordb::decode_entry(at->first.second, at->second, &entry).ok() || entry.live.empty())
+    if (!vordb::decode_entry(it->first.second, it->second, &entry).ok() || entry.live.empty())
       continue;
-    records.erase(at);
+    records.erase(it);
     break;
   }
-  lab.scrub(1);
-  lab.quiesce(5);
-  CHECK(found(lab, 1).differences == 1);
+  harness.scrub(1);
+  harness.quiesce(5);
+  CHECK(stats_of(harness, 1).differences == 1);
 }
 
 TEST_CASE("scrub: many ranges are compared in sequence") {
-  VnodeLab lab(2);
-  lab.quiesce();
+  VnodeHarness harness(2);
+  harness.quiesce();
   for (int i = 0; i < 3500; ++i) {
-    lab.put(1, "k" + std::to_string(i), "v");
-    if (i % 500 == 0) lab.settle(1);
+    harness.put(1, "k" + std::to_string(i), "v");
+    if (i % 500 == 0) harness.settle(1);
   }
-  lab.settle(1);
-  lab.quiesce(8);
-  lab.scrub(2);
-  lab.deliver_all();
-  CHECK(found(lab, 2).ranges == 4);
-  CHECK(found(lab, 2).entries == 3500);
+  harness.settle(1);
+  harness.quiesce(8);
+  harness.scrub(2);
+  harness.deliver_all();
+  CHECK(stats_of(harness, 2).ranges == 4);
+  CHECK(stats_of(harness, 2).entries == 3500);
 }
 
 TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
   vordb::Knobs knobs;
-  VnodeLab lab(2, VnodeLab::kCacheBytes, knobs);
-  lab.quiesce();
-  for (int i = 0; i < 100; ++i) lab.put(1, "k" + std::to_string(i), "v");
-  lab.settle(1);
-  lab.quiesce(8);
+  VnodeHarness harness(2, VnodeHarness::kCacheBytes, knobs);
+  harness.quiesce();
+  for (int i = 0; i < 100; ++i) harness.put(1, "k" + std::to_string(i), "v");
+  harness.settle(1);
+  harness.quiesce(8);
   const auto entries_compared = [&] {
     knobs.scrub_records = 1000;
-    lab.scrub(1);
-    REQUIRE(lab.packets.size() == 1);
+    harness.scrub(1);
+    REQUIRE(harness.packets.size() == 1);
     knobs.scrub_records = 10;  // applies to the responder
-    lab.deliver(0);
-    REQUIRE(lab.packets.size() == 1);
-    const uint64_t entries = parsed(lab.packets[0]).scrub_answer().entries();
-    lab.deliver_all();
+    harness.deliver(0);
+    REQUIRE(harness.packets.size() == 1);
+    const uint64_t entries = parse_packet(harness.packets[0]).scrub_response().entries();
+    harness.deliver_all();
     return entries;
   };
   CHECK(entries_compared() == 100);
-  CHECK(found(lab, 1).ranges == 1);
-  std::erase_if(lab.disk(1).records(), [](const auto& record) {
+  CHECK(stats_of(harness, 1).ranges == 1);
+  std::erase_if(harness.disk(1).records(), [](const auto& record) {
     Entry entry;
     return vordb::decode_entry(record.first.second, record.second, &entry).ok() &&
            !entry.live.empty();
@@ -127,106 +131,106 @@ TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
 }
 
 TEST_CASE("scrub: there is no verdict while the clocks differ") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  lab.put(1, "k", "v");
-  lab.settle(1);
-  lab.lose_all();
-  lab.scrub(1);
-  lab.deliver_all();
-  CHECK(found(lab, 1).ranges == 0);
-  CHECK(found(lab, 1).differences == 0);
-  CHECK(lab.vnode(1).scrubbing());
-  lab.quiesce(8);
-  CHECK(found(lab, 1).ranges == 1);
-  CHECK(found(lab, 1).differences == 0);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.put(1, "k", "v");
+  harness.settle(1);
+  harness.drop_packets();
+  harness.scrub(1);
+  harness.deliver_all();
+  CHECK(stats_of(harness, 1).ranges == 0);
+  CHECK(stats_of(harness, 1).differences == 0);
+  CHECK(harness.vnode(1).scrubbing());
+  harness.quiesce(8);
+  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).differences == 0);
 }
 
 // Each owner deletes expired data on its own schedule.
 TEST_CASE("scrub: garbage that only one owner has collected is not a mismatch") {
-  VnodeLab lab(2);
-  lab.quiesce();
-  lab.put(1, "k", "v", VnodeLab::kTtlRegister);
-  lab.put(1, "gone", "v");
-  lab.settle(1);
-  lab.erase(1, "gone", kDefaultLww);
-  lab.settle(1);
-  lab.quiesce(8);
-  lab.advance(2 * VnodeLab::kTtlMs);
-  lab.quiesce(8);
-  const size_t before = lab.entries(1);
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.put(1, "k", "v", VnodeHarness::kTtlRegister);
+  harness.put(1, "gone", "v");
+  harness.settle(1);
+  harness.erase(1, "gone", kDefaultLww);
+  harness.settle(1);
+  harness.quiesce(8);
+  harness.advance(2 * VnodeHarness::kTtlMs);
+  harness.quiesce(8);
+  const size_t before = harness.entries(1);
   for (int i = 0; i < 4; ++i) {
-    lab.sweep(1);
-    lab.settle(1);
+    harness.sweep(1);
+    harness.settle(1);
   }
-  REQUIRE(lab.entries(1) < before);
-  REQUIRE(lab.entries(2) == before);
-  lab.scrub(1);
-  lab.scrub(2);
-  lab.deliver_all();
+  REQUIRE(harness.entries(1) < before);
+  REQUIRE(harness.entries(2) == before);
+  harness.scrub(1);
+  harness.scrub(2);
+  harness.deliver_all();
   for (const uint32_t node : {1u, 2u}) {
-    CHECK(found(lab, node).ranges == 1);
-    CHECK(found(lab, node).differences == 0);
+    CHECK(stats_of(harness, node).ranges == 1);
+    CHECK(stats_of(harness, node).differences == 0);
   }
 }
 
 TEST_CASE("scrub: a range that was read while a bucket was dropped is not evaluated") {
-  VnodeLab lab(2);
-  const vordb::BucketId bucket = lab.create_bucket(vordb::BucketType::kLww, 0);
-  for (const uint32_t node : {1u, 2u}) lab.learn_configuration(node);
-  lab.quiesce();
-  lab.put(1, "k", "v", bucket);
-  lab.settle(1);
-  lab.quiesce(8);
-  lab.scrub(1);
-  REQUIRE(lab.packets.size() == 1);
-  lab.disk(2).reads_wait = true;
-  lab.deliver(0);
-  lab.drop_bucket(bucket);
-  lab.learn_configuration(2);
-  lab.disk(2).reads_wait = false;
-  lab.answer_reads(2);
-  lab.deliver_all();
-  CHECK(found(lab, 1).differences == 0);
-  CHECK(lab.vnode(1).scrubbing());
-  lab.learn_configuration(1);
-  lab.quiesce(8);
-  CHECK(found(lab, 1).ranges == 1);
+  VnodeHarness harness(2);
+  const vordb::BucketId bucket = harness.create_bucket(vordb::BucketType::kLww, 0);
+  for (const uint32_t node : {1u, 2u}) harness.apply_configuration(node);
+  harness.quiesce();
+  harness.put(1, "k", "v", bucket);
+  harness.settle(1);
+  harness.quiesce(8);
+  harness.scrub(1);
+  REQUIRE(harness.packets.size() == 1);
+  harness.disk(2).async_reads = true;
+  harness.deliver(0);
+  harness.drop_bucket(bucket);
+  harness.apply_configuration(2);
+  harness.disk(2).async_reads = false;
+  harness.complete_reads(2);
+  harness.deliver_all();
+  CHECK(stats_of(harness, 1).differences == 0);
+  CHECK(harness.vnode(1).scrubbing());
+  harness.apply_configuration(1);
+  harness.quiesce(8);
+  CHECK(stats_of(harness, 1).ranges == 1);
 }
 
 // A read repair gives node 2 a removal that is in neither node's clock yet.
 TEST_CASE("scrub: a change that one owner received early is not a mismatch") {
-  VnodeLab lab(3);
-  fill(lab);
-  lab.remove(3, "s", {"a"});
-  lab.settle(3);
-  lab.lose_all();
-  lab.repair(3, 2, "s", kDefaultSet);
-  lab.settle(2);
-  lab.lose_all();
-  REQUIRE(lab.difference() != "");
-  lab.scrub(1);
-  std::erase_if(lab.packets, [](const auto& p) { return p.to == 3; });
-  lab.deliver_all();
-  CHECK(lab.vnode(1).scrubbing());
-  lab.quiesce(8);
-  CHECK(found(lab, 1).differences == 0);
-  CHECK(found(lab, 1).ranges == 2);
+  VnodeHarness harness(3);
+  fill(harness);
+  harness.remove(3, "s", {"a"});
+  harness.settle(3);
+  harness.drop_packets();
+  harness.repair(3, 2, "s", kDefaultSet);
+  harness.settle(2);
+  harness.drop_packets();
+  REQUIRE(harness.divergence() != "");
+  harness.scrub(1);
+  std::erase_if(harness.packets, [](const auto& p) { return p.to == 3; });
+  harness.deliver_all();
+  CHECK(harness.vnode(1).scrubbing());
+  harness.quiesce(8);
+  CHECK(stats_of(harness, 1).differences == 0);
+  CHECK(stats_of(harness, 1).ranges == 2);
 }
 
 TEST_CASE("scrub: an unresponsive owner is abandoned and the next one is tried") {
-  VnodeLab lab(3);
-  fill(lab);
-  lab.scrub(1);
-  for (int i = 0; i < 100 && lab.vnode(1).scrubbing(); ++i) {
-    std::erase_if(lab.packets, [](const auto& p) { return asks(p) && p.to == 3; });
-    lab.deliver_all();
-    lab.advance(4000);
-    lab.tick(1);
+  VnodeHarness harness(3);
+  fill(harness);
+  harness.scrub(1);
+  for (int i = 0; i < 100 && harness.vnode(1).scrubbing(); ++i) {
+    std::erase_if(harness.packets, [](const auto& p) { return is_scrub_request(p) && p.to == 3; });
+    harness.deliver_all();
+    harness.advance(4000);
+    harness.tick(1);
   }
-  CHECK(found(lab, 1).given_up == 1);
-  CHECK(found(lab, 1).ranges == 1);
-  CHECK(found(lab, 1).differences == 0);
+  CHECK(stats_of(harness, 1).abandoned == 1);
+  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).differences == 0);
 }
 
 }  // namespace vnode_scrub_test

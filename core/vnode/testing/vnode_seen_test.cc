@@ -10,54 +10,54 @@ using namespace vordb;
 using namespace vordb::sim;
 
 TEST_CASE("a removal with a causal token needs the covered writes and spares later ones") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  lab.add(1, "s", {"a", "b"});
-  lab.settle(1);
-  const VnodeLab::Seen seen = lab.seen(1, "s", kDefaultSet);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  harness.add(1, "s", {"a", "b"});
+  harness.settle(1);
+  const VnodeHarness::TokenPtr seen = harness.causal_token(1, "s", kDefaultSet);
   REQUIRE(seen);
-  const std::vector<VnodeLab::Packet> additions = take_packets(lab, 2);
+  const std::vector<VnodeHarness::Packet> additions = take_packets(harness, 2);
 
-  const OpId early = lab.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
-  lab.settle(2);
-  CHECK_FALSE(lab.acknowledged(early));
+  const OpId early = harness.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
+  harness.settle(2);
+  CHECK_FALSE(harness.acknowledged(early));
 
-  lab.add(3, "s", {"a"});
-  lab.settle(3);
-  lab.packets = take_packets(lab, 2);
-  for (const VnodeLab::Packet& packet : additions) lab.packets.push_back(packet);
-  lab.deliver_all();
-  CHECK(lab.members(2, "s") == Members{"a", "b"});
-  const OpId late = lab.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
-  lab.settle(2);
-  CHECK(lab.acknowledged(late));
-  lab.quiesce(10);
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s") == Members{"a"});
-  CHECK(lab.difference() == "");
+  harness.add(3, "s", {"a"});
+  harness.settle(3);
+  harness.packets = take_packets(harness, 2);
+  for (const VnodeHarness::Packet& packet : additions) harness.packets.push_back(packet);
+  harness.deliver_all();
+  CHECK(harness.members(2, "s") == Members{"a", "b"});
+  const OpId late = harness.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
+  harness.settle(2);
+  CHECK(harness.acknowledged(late));
+  harness.quiesce(10);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"a"});
+  CHECK(harness.divergence() == "");
 }
 
 // The addition to node 1 is lost. The element arrives with a removal that did not cover it.
 TEST_CASE("a client can delete an element that it read before the addition's own delta arrived") {
-  VnodeLab lab(3);
-  lab.quiesce();
-  const VnodeLab::Seen before = lab.seen(2, "s", kDefaultSet);
+  VnodeHarness harness(3);
+  harness.quiesce();
+  const VnodeHarness::TokenPtr before = harness.causal_token(2, "s", kDefaultSet);
   REQUIRE(before);
-  lab.add(2, "s", {"a"});
-  lab.settle(2);
-  lab.lose_all();
-  lab.remove(2, "s", {"a"}, kDefaultSet, before);
-  lab.settle(2);
-  lab.deliver_all();
-  REQUIRE(lab.members(1, "s") == Members{"a"});
-  const VnodeLab::Seen seen = lab.seen(1, "s", kDefaultSet);
+  harness.add(2, "s", {"a"});
+  harness.settle(2);
+  harness.drop_packets();
+  harness.remove(2, "s", {"a"}, kDefaultSet, before);
+  harness.settle(2);
+  harness.deliver_all();
+  REQUIRE(harness.members(1, "s") == Members{"a"});
+  const VnodeHarness::TokenPtr seen = harness.causal_token(1, "s", kDefaultSet);
 
-  lab.quiesce();
-  const OpId erased = lab.erase(1, "s", kDefaultSet, seen);
-  lab.settle(1);
-  CHECK(lab.acknowledged(erased));
-  CHECK(lab.members(1, "s").empty());
-  lab.quiesce();
-  for (const uint32_t node : kNodes) CHECK(lab.members(node, "s").empty());
+  harness.quiesce();
+  const OpId erased = harness.erase(1, "s", kDefaultSet, seen);
+  harness.settle(1);
+  CHECK(harness.acknowledged(erased));
+  CHECK(harness.members(1, "s").empty());
+  harness.quiesce();
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s").empty());
 }
 
 }  // namespace vnode_seen_test

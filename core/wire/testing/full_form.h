@@ -7,7 +7,7 @@
 namespace vordb {
 
 inline pb::PeerMessage in_full_form(pb::PeerMessage message) {
-  put_in_form(WireForm::kFull, &message);
+  convert_to_form(WireForm::kFull, &message);
   return message;
 }
 

@@ -31,10 +31,10 @@ namespace {
 using nlohmann::json;
 
 constexpr uint64_t kForksMax = 10'000;
-constexpr uint32_t kBar = 40;  // characters of the bar if all forks fail
+constexpr uint32_t kBarWidth = 40;  // characters of the bar if all forks fail
 
 struct BlameArguments {
-  std::string record;
+  std::string recording;
   std::string out;  // path of the HTML report; empty: none
   std::string forks = "40";
   std::string seconds = "60";
@@ -44,14 +44,14 @@ struct BlameArguments {
 
 struct BlameJob {
   const BlameArguments& arguments;
-  const RecordFile& file;
+  const RecordingFile& file;
   uint64_t forks = 0;
   uint64_t seconds = 0;
   uint64_t jobs = 0;
 };
 
 // Formats the curve as a bar chart with one row per sample point. "<" marks the end of a jump.
-std::string curve_of(const sim::Blame& blame) {
+std::string format_curve(const sim::Blame& blame) {
   std::string text =
       absl::StrFormat("%10s %9s %12s  %s\n", "decision", "event", "time us", "failed forks");
   for (const sim::BlamePoint& point : blame.curve) {
@@ -60,16 +60,17 @@ std::string curve_of(const sim::Blame& blame) {
                     [&](const sim::BlameJump& jump) { return jump.after == point; });
     absl::StrAppendFormat(&text, "%10u %9u %12u  %3u%% |%s%s\n", point.kept, point.event,
                           point.time_us, 100 * point.failed / blame.forks,
-                          std::string(kBar * point.failed / blame.forks, '#'), is_jump ? " <" : "");
+                          std::string(kBarWidth * point.failed / blame.forks, '#'),
+                          is_jump ? " <" : "");
   }
   return text;
 }
 
-std::string lines_of(const sim::Blame& blame, const sim::BlameJump& jump,
-                     const sim::Debugger& debugger) {
+std::string format_jump(const sim::Blame& blame, const sim::BlameJump& jump,
+                        const sim::Debugger& debugger) {
   const std::string text = absl::StrCat("\n", text_of(blame, jump), "\n");
-  if (!jump.exact()) return text + "increase --seconds to narrow this range to one decision\n";
-  const auto event = debugger.tell(jump.last.event);
+  if (!jump.is_exact()) return text + "increase --seconds to narrow this range to one decision\n";
+  const auto event = debugger.event_details(jump.last.event);
   return event ? text + text_of(*event) : text;
 }
 
@@ -82,7 +83,7 @@ json point_json(const sim::BlamePoint& point) {
 
 std::string blame_json(const BlameJob& job, const sim::Blame& blame) {
   json out = {{"scenario", job.file.scenario.name},
-              {"seed", job.file.record.run.seed},
+              {"seed", job.file.recording.run.seed},
               {"property", to_string(blame.property)},
               {"forks", blame.forks},
               {"decisions", blame.decisions},
@@ -93,7 +94,7 @@ std::string blame_json(const BlameJob& job, const sim::Blame& blame) {
   for (const sim::BlameJump& jump : blame.jumps)
     out["jumps"].push_back({{"before", point_json(jump.before)},
                             {"after", point_json(jump.after)},
-                            {"exact", jump.exact()},
+                            {"exact", jump.is_exact()},
                             {"decision", jump.last.number},
                             {"event", jump.last.event},
                             {"stream", text_of(jump.last.stream)},
@@ -104,14 +105,14 @@ std::string blame_json(const BlameJob& job, const sim::Blame& blame) {
 }
 
 std::string report_of(const BlameJob& job, const sim::Blame& blame, double seconds) {
-  std::string text =
-      absl::StrCat(job.file.scenario.name, " seed ", job.file.record.run.seed, ": ",
-                   to_string(blame.property), ": ", blame.forks, " forks at each of ",
-                   blame.curve.size(), " sample points, ", int(seconds), " s\n\n", curve_of(blame));
-  sim::Debugger debugger(job.file.record, job.file.scenario);
+  std::string text = absl::StrCat(job.file.scenario.name, " seed ", job.file.recording.run.seed,
+                                  ": ", to_string(blame.property), ": ", blame.forks,
+                                  " forks at each of ", blame.curve.size(), " sample points, ",
+                                  int(seconds), " s\n\n", format_curve(blame));
+  sim::Debugger debugger(job.file.recording, job.file.scenario);
   if (!blame.jumps.empty()) debugger.go_to_end();
   for (const sim::BlameJump& jump : blame.jumps)
-    absl::StrAppend(&text, lines_of(blame, jump, debugger));
+    absl::StrAppend(&text, format_jump(blame, jump, debugger));
   if (blame.jumps.empty())
     absl::StrAppend(
         &text,
@@ -122,39 +123,42 @@ std::string report_of(const BlameJob& job, const sim::Blame& blame, double secon
 int write_page(const BlameJob& job, const sim::Blame& blame) {
   const std::string& out = job.arguments.out;
   if (out.empty()) return kExitPass;
-  const sim::Story story = tell_story(job.file.record, job.file.scenario, sim::page_bounds({}));
-  const auto data = sim::page_data({{story, job.arguments.record, &blame}});
-  if (!data.ok()) return usage(std::string(data.status().message()));
-  const std::string why = write_whole(out, sim::page_of(*data));
-  return why.empty() ? kExitPass : not_run(why);
+  const sim::Timeline timeline =
+      build_timeline(job.file.recording, job.file.scenario, sim::page_bounds({}));
+  const auto data = sim::page_data({{timeline, job.arguments.recording, &blame}});
+  if (!data.ok()) return usage_error(std::string(data.status().message()));
+  const std::string error = write_file_atomically(out, sim::render_page(*data));
+  return error.empty() ? kExitPass : not_run_error(error);
 }
 
 int run_job(const BlameJob& job) {
-  const Stopwatch since;
+  const Stopwatch stopwatch;
   Progress progress(true);
   sim::BlameOptions options;
   options.forks = uint32_t(job.forks);
-  options.go_on = [&] { return since.seconds() < double(job.seconds); };
-  options.apart = [&](uint32_t count, const std::function<bool(uint32_t)>& body) {
+  options.has_time = [&] { return stopwatch.seconds() < double(job.seconds); };
+  options.run_isolated = [&](uint32_t count, const std::function<bool(uint32_t)>& body) {
     return count_in_subprocess(count, uint32_t(job.jobs), body);
   };
-  options.progress = [&](uint64_t places) {
-    progress.tell(absl::StrCat(places, " sample points, ", int(since.seconds()), " s"));
+  options.progress = [&](uint64_t points) {
+    progress.show(absl::StrCat(points, " sample points, ", int(stopwatch.seconds()), " s"));
   };
-  const absl::StatusOr<sim::Blame> blame = sim::blame(job.file.record, job.file.scenario, options);
+  const absl::StatusOr<sim::Blame> blame =
+      sim::blame(job.file.recording, job.file.scenario, options);
   progress.clear();
-  if (!blame.ok()) return usage(absl::StrCat(job.arguments.record, ": ", blame.status().message()));
+  if (!blame.ok())
+    return usage_error(absl::StrCat(job.arguments.recording, ": ", blame.status().message()));
   if (const int code = write_page(job, *blame); code != kExitPass) return code;
   return print(
-      job.arguments.json ? blame_json(job, *blame) : report_of(job, *blame, since.seconds()),
+      job.arguments.json ? blame_json(job, *blame) : report_of(job, *blame, stopwatch.seconds()),
       kExitPass);
 }
 
 int blame(const BlameArguments& arguments) {
-  const std::string objection = objection_to_outputs({arguments.record}, {arguments.out});
-  if (!objection.empty()) return usage(objection);
-  const absl::StatusOr<RecordFile> file = load_run(arguments.record, "blame");
-  if (!file.ok()) return usage(std::string(file.status().message()));
+  const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
+  if (!path_error.empty()) return usage_error(path_error);
+  const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "blame");
+  if (!file.ok()) return usage_error(std::string(file.status().message()));
   BlameJob job{arguments, *file};
   if (!parse_option("--forks", arguments.forks, 1, kForksMax, job.forks) ||
       !parse_option("--seconds", arguments.seconds, 1, kSecondsMax, job.seconds) ||
@@ -169,9 +173,9 @@ void add_blame(CommandLine& line) {
   const auto arguments = std::make_shared<BlameArguments>();
   Subcommand command =
       line.add("blame", "Find the random decisions that caused a recorded failure", [arguments] {
-        return run_in_subprocess(arguments->record, [&] { return blame(*arguments); });
+        return run_in_subprocess(arguments->recording, [&] { return blame(*arguments); });
       });
-  command.required("recording", arguments->record, "Recording from `run --record` or `shrink`");
+  command.required("recording", arguments->recording, "Recording from `run --record` or `shrink`");
   command.option("-o,--out", arguments->out,
                  "Also write an HTML report with the result to this file");
   command.option("--forks", arguments->forks,

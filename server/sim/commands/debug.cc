@@ -23,54 +23,54 @@ namespace {
 
 // The completion callback. editline calls it until it returns null, with `state` 0 on the first
 // call, and frees the returned strings.
-char* complete(const char* begun, int again) {
-  static size_t at = 0;
-  if (again == 0) at = 0;
-  const std::string_view wanted = begun;
-  for (const char* word; (word = DebugSession::words()[at]) != nullptr;) {
-    ++at;
-    if (std::string_view(word).substr(0, wanted.size()) == wanted) return strdup(word);
+char* complete_command(const char* text, int state) {
+  static size_t index = 0;
+  if (state == 0) index = 0;
+  const std::string_view prefix = text;
+  for (const char* word; (word = DebugSession::command_names()[index]) != nullptr;) {
+    ++index;
+    if (std::string_view(word).substr(0, prefix.size()) == prefix) return strdup(word);
   }
   return nullptr;
 }
 
-void talk(DebugSession& session) {
-  rl_completion_entry_function = complete;
+void run_interactive(DebugSession& session) {
+  rl_completion_entry_function = complete_command;
   while (char* line = readline("(debug) ")) {
     const std::string text = line;
     if (!text.empty()) add_history(line);
     std::free(line);
-    if (!session.take(text)) return;
+    if (!session.execute(text)) return;
   }
 }
 
 struct DebugArguments {
-  std::string record;  // file path
+  std::string recording;  // file path
   bool json = false;
 };
 
 struct DebugJob {
   const DebugArguments& arguments;
-  const RecordFile& file;
+  const RecordingFile& file;
 };
 
 int run_job(const DebugJob& job) {
-  DebugSession session(job.arguments.record, job.file.record, job.file.scenario, job.arguments.json,
-                       std::cout);
-  session.greet();
+  DebugSession session(job.arguments.recording, job.file.recording, job.file.scenario,
+                       job.arguments.json, std::cout);
+  session.print_banner();
   if (isatty(STDIN_FILENO) == 1 && !job.arguments.json) {
-    talk(session);
+    run_interactive(session);
   } else {
     for (std::string line; std::getline(std::cin, line);) {
-      if (!session.take(line)) break;
+      if (!session.execute(line)) break;
     }
   }
   return print("", kExitPass);
 }
 
 int debug(const DebugArguments& arguments) {
-  const absl::StatusOr<RecordFile> file = load_run(arguments.record, "debug");
-  if (!file.ok()) return usage(std::string(file.status().message()));
+  const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "debug");
+  if (!file.ok()) return usage_error(std::string(file.status().message()));
   DebugJob job{arguments, *file};
   return run_job(job);
 }
@@ -81,9 +81,9 @@ void add_debug(CommandLine& line) {
   const auto arguments = std::make_shared<DebugArguments>();
   Subcommand command =
       line.add("debug", "Step forward and backward through a recorded run", [arguments] {
-        return run_in_subprocess(arguments->record, [&] { return debug(*arguments); });
+        return run_in_subprocess(arguments->recording, [&] { return debug(*arguments); });
       });
-  command.required("recording", arguments->record, "Recording from `run --record` or `shrink`");
+  command.required("recording", arguments->recording, "Recording from `run --record` or `shrink`");
   command.flag("--json", arguments->json, "Print one line of JSON for each debugger command");
 }
 

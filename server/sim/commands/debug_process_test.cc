@@ -14,9 +14,9 @@ namespace {
 
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim";
 
-class Recorded {
+class RecordedRun {
  public:
-  Recorded() {
+  RecordedRun() {
     const ProgramResult run = run_command(
         kSim + " run " + VORDB_SOURCE_DIR +
         "/scenarios/three-node-crashes.json --seed 3 --set duration_ms=500 --set settle_ms=100 "
@@ -36,15 +36,16 @@ class Recorded {
   TempDir dir_;
 };
 
-std::vector<nlohmann::json> answers_of(const ProgramResult& result) {
-  std::vector<nlohmann::json> answers;
+std::vector<nlohmann::json> responses_of(const ProgramResult& result) {
+  std::vector<nlohmann::json> responses;
   std::istringstream lines(result.out);
-  for (std::string line; std::getline(lines, line);) answers.push_back(nlohmann::json::parse(line));
-  return answers;
+  for (std::string line; std::getline(lines, line);)
+    responses.push_back(nlohmann::json::parse(line));
+  return responses;
 }
 
 TEST_CASE("debug: steps forward and backward and shows events and state") {
-  const Recorded run;
+  const RecordedRun run;
   const ProgramResult result = run(
       "goto 2000\nback 10\nnext 10\nshow\nwhy\ndiff\nstate 0 membership\npending 3\nrun\nquit\n");
   CHECK(result.exit_status == 0);
@@ -55,45 +56,45 @@ TEST_CASE("debug: steps forward and backward and shows events and state") {
 }
 
 TEST_CASE("debug: --json prints one document per command, including errors") {
-  const Recorded run;
-  const auto answers = answers_of(
+  const RecordedRun run;
+  const auto responses = responses_of(
       run("goto 2000\n\nback\nnext\nnext x\ngoto\nfoo\nstate 7\nhelp\npending 5\nwhy\nquit\nnext\n",
           "--json"));
-  REQUIRE(answers.size() == 10);
-  CHECK(answers[0]["event"] == 2000);
-  CHECK(answers[1]["event"] == 1999);
-  CHECK(answers[2] == answers[0]);
-  for (size_t wrong = 3; wrong < 7; ++wrong) CHECK(answers[wrong]["ok"] == false);
-  CHECK(answers[6]["error"] == "state expects a node from 0 to 2, not 7");
-  CHECK(answers[7]["commands"].size() == 16);
-  CHECK(answers[8]["planned"].size() == 5);
-  CHECK(answers[9]["events"][0]["event"] == 2000);
+  REQUIRE(responses.size() == 10);
+  CHECK(responses[0]["event"] == 2000);
+  CHECK(responses[1]["event"] == 1999);
+  CHECK(responses[2] == responses[0]);
+  for (size_t index = 3; index < 7; ++index) CHECK(responses[index]["ok"] == false);
+  CHECK(responses[6]["error"] == "state expects a node from 0 to 2, not 7");
+  CHECK(responses[7]["commands"].size() == 16);
+  CHECK(responses[8]["planned"].size() == 5);
+  CHECK(responses[9]["events"][0]["event"] == 2000);
 }
 
 TEST_CASE("debug: a branch with a dropped message can be saved and replayed") {
-  const Recorded run;
-  const auto planned = answers_of(run("find peer_message\nback\npending 100\n", "--json"));
+  const RecordedRun run;
+  const auto pending = responses_of(run("find peer_message\nback\npending 100\n", "--json"));
   uint64_t id = 0;
-  for (const nlohmann::json& one : planned[2]["planned"]) {
-    if (one["kind"] == "peer_message" && id == 0) id = one["number"];
+  for (const nlohmann::json& event : pending[2]["planned"]) {
+    if (event["kind"] == "peer_message" && id == 0) id = event["number"];
   }
   REQUIRE(id > 0);
   const std::string number = std::to_string(id);
-  const auto answers = answers_of(run("find peer_message\nback\noutcome\ndrop " + number +
-                                          "\nsave " + run.file("branch.rec") + "\nundrop " +
-                                          number + "\ndrop 1\nsave /nowhere/x\n",
-                                      "--json"));
-  REQUIRE(answers.size() == 8);
-  CHECK(answers[2]["hash"] != answers[3]["hash"]);
-  CHECK(answers[3]["branched"] == true);
-  CHECK(answers[4]["hash"] == answers[3]["hash"]);
-  CHECK(answers[5]["hash"] == answers[2]["hash"]);
-  CHECK(answers[6]["ok"] == false);
-  CHECK(answers[7]["ok"] == false);
-  const auto again = nlohmann::json::parse(
+  const auto responses = responses_of(run("find peer_message\nback\noutcome\ndrop " + number +
+                                              "\nsave " + run.file("branch.rec") + "\nundrop " +
+                                              number + "\ndrop 1\nsave /nowhere/x\n",
+                                          "--json"));
+  REQUIRE(responses.size() == 8);
+  CHECK(responses[2]["hash"] != responses[3]["hash"]);
+  CHECK(responses[3]["branched"] == true);
+  CHECK(responses[4]["hash"] == responses[3]["hash"]);
+  CHECK(responses[5]["hash"] == responses[2]["hash"]);
+  CHECK(responses[6]["ok"] == false);
+  CHECK(responses[7]["ok"] == false);
+  const auto replayed = nlohmann::json::parse(
       run_command(kSim + " replay " + run.file("branch.rec") + " --json").out);
-  CHECK(again["hash"] == answers[4]["hash"]);
-  CHECK(again["replay_is_same"] == true);
+  CHECK(replayed["hash"] == responses[4]["hash"]);
+  CHECK(replayed["replay_is_same"] == true);
 }
 
 TEST_CASE("debug: rejects a file that is not a recording") {

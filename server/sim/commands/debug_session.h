@@ -14,16 +14,16 @@ class DebugSession {
  public:
   // `file` is the path of the recording, which `save` never overwrites. `recording`, `scenario` and
   // `out` must outlive the session.
-  DebugSession(const std::string& file, const sim::Record& record, const sim::Scenario& scenario,
-               bool json, std::ostream& out);
+  DebugSession(const std::string& file, const sim::Recording& recording,
+               const sim::Scenario& scenario, bool json, std::ostream& out);
 
   // Executes one command line. Returns false for `quit`.
-  bool take(const std::string& line);
+  bool execute(const std::string& line);
   // Prints the initial position of the run. Prints nothing in JSON mode.
-  void greet();
+  void print_banner();
 
   // Returns a null-terminated array of all command names, for tab completion.
-  static const char* const* words();
+  static const char* const* command_names();
 
  private:
   struct Command;
@@ -40,15 +40,15 @@ class DebugSession {
   void state(Words words);
   void changes(Words words);
   void why(Words words);
-  void planned(Words words);
-  void lose(Words words);
-  void keep(Words words);
+  void pending(Words words);
+  void drop(Words words);
+  void undrop(Words words);
   void outcome(Words words);
   void save(Words words);
 
-  void refuse(const std::string& why);
-  void tell_last();
-  void fields(const std::vector<sim::Debugger::Field>& fields);
+  void print_error(const std::string& message);
+  void print_position();
+  void print_fields(const std::vector<sim::Debugger::Field>& fields);
 
   std::string file_;
   sim::Debugger debugger_;

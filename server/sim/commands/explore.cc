@@ -21,8 +21,8 @@ namespace vordb::server {
 
 namespace {
 
+using sim::explore::CheckedProperty;
 using sim::explore::Exploration;
-using sim::explore::Promise;
 using sim::explore::Step;
 
 constexpr uint64_t kMemoryMaxMb = 1'000'000;
@@ -34,17 +34,17 @@ struct ExploreArguments {
   std::string states = "10000000";
   std::string memory = "4096";
   std::string jobs = "2";
-  std::string record;  // output path for the counterexample; empty: none
+  std::string recording;  // output path for the counterexample; empty: none
   bool list = false;
-  bool no_ends = false;
+  bool no_termination_check = false;
   bool allow_partial = false;
 };
 
 std::string list() {
   std::string text;
   for (const Exploration& each : sim::explore::explorations())
-    absl::StrAppendFormat(&text, "%-20s %s (%s)\n", each.name, each.text,
-                          sim::explore::kind_of(each));
+    absl::StrAppendFormat(&text, "%-20s %s (%s)\n", each.name, each.description,
+                          sim::explore::describe_search(each));
   return text;
 }
 
@@ -52,17 +52,17 @@ std::string list() {
 bool set_bound(const std::string& text, Exploration& exploration) {
   struct Bound {
     const char* name;
-    size_t* to;
+    size_t* target;
     bool applies;
   };
-  const bool all_orders = exploration.all_orders;
+  const bool exhaustive = exploration.exhaustive;
   const Bound bounds[] = {
-      {"writes", &exploration.setup.writes, !exploration.writers.empty()},
-      {"reads", &exploration.setup.reads, !exploration.readers.empty()},
-      {"crashes", &exploration.setup.restarts, all_orders},
-      {"losses", &exploration.losses, all_orders},
-      {"ticks", &exploration.ticks, all_orders},
-      {"deviations", &exploration.departures, !all_orders},
+      {"writes", &exploration.model.writes, !exploration.writers.empty()},
+      {"reads", &exploration.model.reads, !exploration.readers.empty()},
+      {"crashes", &exploration.model.restarts, exhaustive},
+      {"losses", &exploration.losses, exhaustive},
+      {"ticks", &exploration.ticks, exhaustive},
+      {"deviations", &exploration.deviations, !exhaustive},
   };
   const size_t equals = text.find('=');
   std::string names;
@@ -71,61 +71,65 @@ bool set_bound(const std::string& text, Exploration& exploration) {
     uint64_t number = 0;
     if (equals != std::string::npos && text.substr(0, equals) == bound.name) {
       if (!parse_option(bound.name, text.substr(equals + 1), 0, kBoundMax, number)) return false;
-      *bound.to = number;
+      *bound.target = number;
       return true;
     }
     absl::StrAppend(&names, names.empty() ? "" : ", ", bound.name);
   }
-  usage(absl::StrCat("--set expects a bound of model ", std::string(exploration.name), " (", names,
-                     ") and a number, such as ", names.substr(0, names.find(',')), "=2, not ",
-                     text));
+  usage_error(absl::StrCat("--set expects a bound of model ", std::string(exploration.name), " (",
+                           names, ") and a number, such as ", names.substr(0, names.find(',')),
+                           "=2, not ", text));
   return false;
 }
 
-int tell(const Exploration& exploration, const ExploreLimits& limits, const Explored& explored,
-         double seconds, const ExploreArguments& arguments) {
-  const std::string& record = arguments.record;
-  const sim::explore::SearchFigures& figures = explored.figures;
+int print_search_result(const Exploration& exploration, const ExploreLimits& limits,
+                        const ExploreResult& result, double seconds,
+                        const ExploreArguments& arguments) {
+  const std::string& recording = arguments.recording;
+  const sim::explore::SearchStats& stats = result.stats;
   std::string text = absl::StrFormat(
       "%s: %s\n%s\n%d states, %d steps, depth %d, %.1f s, %.0f states/s\n", exploration.name,
-      exploration.text, sim::explore::kind_of(exploration), figures.states, figures.steps,
-      explored.depth, seconds, double(figures.states) / std::max(seconds, 0.001));
+      exploration.description, sim::explore::describe_search(exploration), stats.states,
+      stats.steps, result.depth, seconds, double(stats.states) / std::max(seconds, 0.001));
   text += "steps:";
-  for (size_t kind = 0; kind < figures.taken.size(); ++kind) {
-    if (figures.taken[kind] > 0)
-      absl::StrAppend(&text, " ", name_of(Step::Kind(kind)), " ", figures.taken[kind]);
+  for (size_t kind = 0; kind < stats.taken.size(); ++kind) {
+    if (stats.taken[kind] > 0)
+      absl::StrAppend(&text, " ", name_of(Step::Kind(kind)), " ", stats.taken[kind]);
   }
   text += "\n";
-  for (const Promise promise : sim::explore::promises_of(exploration, limits.check_ends))
-    absl::StrAppend(&text, "property: ", text_of(promise), " (checked ",
-                    figures.relevant[size_t(promise)], " times)\n");
-  if (!explored.violation.what.empty()) {
-    const sim::explore::RecordedWay way = record_of(exploration, explored.violation);
-    absl::StrAppend(&text, "VIOLATION ", explored.violation.what, "\n", way.story);
-    if (!record.empty()) {
-      const std::string why = write_whole(record, way.bytes);
-      absl::StrAppend(
-          &text,
-          why.empty() ? "counterexample: vordb-sim report " + shell_word(record) + " -o page.html"
-                      : "cannot save the counterexample: " + why,
-          "\n");
+  for (const CheckedProperty property :
+       sim::explore::checked_properties(exploration, limits.check_termination))
+    absl::StrAppend(&text, "property: ", text_of(property), " (checked ",
+                    stats.relevant[size_t(property)], " times)\n");
+  if (!result.counterexample.violation.empty()) {
+    const sim::explore::RecordedCounterexample counterexample =
+        record_counterexample(exploration, result.counterexample);
+    absl::StrAppend(&text, "VIOLATION ", result.counterexample.violation, "\n",
+                    counterexample.timeline);
+    if (!recording.empty()) {
+      const std::string error = write_file_atomically(recording, counterexample.bytes);
+      absl::StrAppend(&text,
+                      error.empty() ? "counterexample: vordb-sim report " + shell_quote(recording) +
+                                          " -o page.html"
+                                    : "cannot save the counterexample: " + error,
+                      "\n");
     }
     text += "STOPPED at the first violation; the counterexample is as short as possible\n";
     return print(text, kExitViolation);
   }
-  std::vector<std::string> missing =
-      sim::explore::never_seen(exploration, figures, limits.check_ends);
-  if (!explored.complete && !arguments.allow_partial)
-    missing.emplace_back(
+  std::vector<std::string> gaps =
+      sim::explore::coverage_gaps(exploration, stats, limits.check_termination);
+  if (!result.complete && !arguments.allow_partial)
+    gaps.emplace_back(
         "the search is incomplete: raise --states or --memory, or pass --allow-partial");
-  for (const std::string& what : missing) absl::StrAppend(&text, "UNDER-TESTED ", what, "\n");
-  if (explored.complete) {
+  for (const std::string& gap : gaps) absl::StrAppend(&text, "UNDER-TESTED ", gap, "\n");
+  if (result.complete) {
     text += "COMPLETE: no property is violated within these bounds\n";
   } else {
     absl::StrAppend(&text, "INCOMPLETE: reached the --states or --memory limit at depth ",
-                    explored.depth, "; no property is violated up to this depth\n");
+                    result.depth, "; no property is violated up to this depth\n");
   }
-  return print(text, missing.empty() ? kExitPass : kExitUnderTested);
+  return print(text, gaps.empty() ? kExitPass : kExitUnderTested);
 }
 
 int run(const ExploreArguments& arguments) {
@@ -134,7 +138,7 @@ int run(const ExploreArguments& arguments) {
   const auto found = std::find_if(
       all.begin(), all.end(), [&](const Exploration& each) { return each.name == arguments.name; });
   if (found == all.end())
-    return usage(absl::StrCat(
+    return usage_error(absl::StrCat(
         arguments.name.empty() ? "explore expects a model name" : "unknown model " + arguments.name,
         "; use --list to see the available models"));
   Exploration exploration = *found;
@@ -143,23 +147,23 @@ int run(const ExploreArguments& arguments) {
   }
   ExploreLimits limits;
   // A deviation-bounded search already follows the default schedule to its end from every state.
-  limits.check_ends = !arguments.no_ends && exploration.all_orders;
+  limits.check_termination = !arguments.no_termination_check && exploration.exhaustive;
   if (!parse_option("--states", arguments.states, 1, kStatesMax, limits.states) ||
       !parse_option("--memory", arguments.memory, 100, kMemoryMaxMb, limits.memory_mb) ||
       !parse_option("--jobs", arguments.jobs, 1, kJobsMax, limits.jobs))
     return kExitUsage;
-  const std::string objection = objection_to_outputs({}, {arguments.record});
-  if (!objection.empty()) return usage(objection);
-  const Stopwatch since;
-  const Explored explored = explore(exploration, limits);
-  if (!explored.not_run.empty()) return not_run(explored.not_run);
-  if (!explored.cannot_begin.empty())
+  const std::string path_error = check_output_paths({}, {arguments.recording});
+  if (!path_error.empty()) return usage_error(path_error);
+  const Stopwatch stopwatch;
+  const ExploreResult result = explore(exploration, limits);
+  if (!result.error.empty()) return not_run_error(result.error);
+  if (!result.init_failure.empty())
     return print(
-        absl::StrCat(std::string(exploration.name), ": ", std::string(exploration.text),
-                     "\nVIOLATION ", explored.cannot_begin,
+        absl::StrCat(std::string(exploration.name), ": ", std::string(exploration.description),
+                     "\nVIOLATION ", result.init_failure,
                      "\nSTOPPED: the violation occurred while building the initial state\n"),
         kExitViolation);
-  return tell(exploration, limits, explored, since.seconds(), arguments);
+  return print_search_result(exploration, limits, result, stopwatch.seconds(), arguments);
 }
 
 }  // namespace
@@ -174,10 +178,10 @@ void add_explore(CommandLine& line) {
   command.repeated("--set", arguments->sets,
                    "Override a bound (writes, reads, crashes, losses, ticks or deviations), for "
                    "example reads=2");
-  command.flag("--no-termination-check", arguments->no_ends,
+  command.flag("--no-termination-check", arguments->no_termination_check,
                "Skip the check that each state converges without further faults; saves about a "
                "third of the time");
-  command.option("--record", arguments->record,
+  command.option("--record", arguments->recording,
                  "Save a counterexample to this file, for `replay`, `report` and `export`");
   command.option("--states", arguments->states, "Stop after this many states (default: 10000000)");
   command.option("--memory", arguments->memory, "Stop at this memory usage, in MB (default: 4096)");

@@ -15,14 +15,14 @@ ProgramResult run_sim(const std::string& arguments) {
 
 ProgramResult explore(const std::string& arguments) { return run_sim("explore " + arguments); }
 
-bool says(const ProgramResult& result, const std::string& text) {
+bool printed(const ProgramResult& result, const std::string& text) {
   return result.out.find(text) != std::string::npos || result.err.find(text) != std::string::npos;
 }
 
 void check_complete(const std::string& name) {
   const ProgramResult result = explore(name);
   CHECK_MESSAGE(result.exit_status == 0, result.out, result.err);
-  CHECK_MESSAGE(says(result, "\nCOMPLETE"), result.out, result.err);
+  CHECK_MESSAGE(printed(result, "\nCOMPLETE"), result.out, result.err);
 }
 
 }  // namespace
@@ -44,49 +44,50 @@ TEST_CASE("explore: admin commands at any point tolerate one deviation") {
 }
 
 TEST_CASE("explore: the counterexample is printed step by step and does not depend on --jobs") {
-  const ProgramResult alone = explore("canary --jobs 1");
-  CHECK(alone.exit_status == 1);
-  CHECK_MESSAGE(says(alone,
-                     "VIOLATION read is missing previously acknowledged or observed element 'b'\n"
-                     "   1  client adds 'b' via n0\n"
-                     "   2  a batch of n0 becomes durable\n"
-                     "   2  'b': acknowledged\n"
-                     "   3  client reads the set via n2\n"
-                     "   3  read via n2 returns 'a'\n"
-                     "STOPPED at the first violation"),
-                alone.out);
-  const std::string story = alone.out.substr(alone.out.find("VIOLATION"));
-  CHECK(says(explore("canary --jobs 3 --set crashes=1 --set losses=1"), story));
+  const ProgramResult single = explore("canary --jobs 1");
+  CHECK(single.exit_status == 1);
+  CHECK_MESSAGE(
+      printed(single,
+              "VIOLATION read is missing previously acknowledged or observed element 'b'\n"
+              "   1  client adds 'b' via n0\n"
+              "   2  a batch of n0 becomes durable\n"
+              "   2  'b': acknowledged\n"
+              "   3  client reads the set via n2\n"
+              "   3  read via n2 returns 'a'\n"
+              "STOPPED at the first violation"),
+      single.out);
+  const std::string counterexample = single.out.substr(single.out.find("VIOLATION"));
+  CHECK(printed(explore("canary --jobs 3 --set crashes=1 --set losses=1"), counterexample));
 }
 
 TEST_CASE("explore: a saved counterexample can be replayed, reported and exported") {
-  TempDir folder;
-  const std::string record = "'" + folder.path() + "/counterexample.rec'";
-  const std::string page = folder.path() + "/page.html";
-  CHECK(says(explore("canary --record " + record), "\ncounterexample: vordb-sim report "));
-  const ProgramResult replayed = run_sim("replay " + record);
+  TempDir dir;
+  const std::string recording = "'" + dir.path() + "/counterexample.rec'";
+  const std::string page = dir.path() + "/page.html";
+  CHECK(printed(explore("canary --record " + recording), "\ncounterexample: vordb-sim report "));
+  const ProgramResult replayed = run_sim("replay " + recording);
   CHECK(replayed.exit_status == 1);
-  CHECK(says(replayed, "canary: at event 3\nVIOLATION read is missing"));
-  CHECK_MESSAGE(says(replayed, "\nreplay: identical to the recording\n"), replayed.out);
-  CHECK(says(run_sim("replay --until 2 " + record), "replay: matches the recording so far"));
-  CHECK(says(run_sim("report --text " + record), "violated quorum_read_sees_ack at event 3"));
-  CHECK(run_sim("report " + record + " -o '" + page + "'").exit_status == 0);
+  CHECK(printed(replayed, "canary: at event 3\nVIOLATION read is missing"));
+  CHECK_MESSAGE(printed(replayed, "\nreplay: identical to the recording\n"), replayed.out);
+  CHECK(printed(run_sim("replay --until 2 " + recording), "replay: matches the recording so far"));
+  CHECK(printed(run_sim("report --text " + recording), "violated quorum_read_sees_ack at event 3"));
+  CHECK(run_sim("report " + recording + " -o '" + page + "'").exit_status == 0);
   CHECK(read_file(page).find("read via n2 returns 'a'") != std::string::npos);
-  CHECK(run_sim("export --as shiviz -o '" + page + "' " + record).exit_status == 0);
-  const ProgramResult blamed = run_sim("blame " + record);
+  CHECK(run_sim("export --as shiviz -o '" + page + "' " + recording).exit_status == 0);
+  const ProgramResult blamed = run_sim("blame " + recording);
   CHECK(blamed.exit_status == 2);
-  CHECK(says(blamed, "support counterexamples, but blame does not"));
+  CHECK(printed(blamed, "support counterexamples, but blame does not"));
 }
 
 TEST_CASE("explore: an incomplete or vacuous search is reported as under-tested") {
-  const ProgramResult cut = explore("write-crash --states 500");
-  CHECK(cut.exit_status == 3);
+  const ProgramResult partial = explore("write-crash --states 500");
+  CHECK(partial.exit_status == 3);
   CHECK(explore("write-crash --states 500 --allow-partial").exit_status == 0);
-  CHECK_MESSAGE(says(cut, "\nINCOMPLETE: reached the --states or --memory limit at depth "),
-                cut.out);
-  const ProgramResult little = explore("write-read --states 3 --allow-partial");
-  CHECK(little.exit_status == 3);
-  CHECK_MESSAGE(says(little, "UNDER-TESTED step kind deliver was never taken\n"), little.out);
+  CHECK_MESSAGE(printed(partial, "\nINCOMPLETE: reached the --states or --memory limit at depth "),
+                partial.out);
+  const ProgramResult vacuous = explore("write-read --states 3 --allow-partial");
+  CHECK(vacuous.exit_status == 3);
+  CHECK_MESSAGE(printed(vacuous, "UNDER-TESTED step kind deliver was never taken\n"), vacuous.out);
 }
 
 TEST_CASE("explore: the number of states does not depend on --jobs") {
@@ -101,17 +102,17 @@ TEST_CASE("explore: the number of states does not depend on --jobs") {
 }
 
 TEST_CASE("explore: usage errors list the valid arguments") {
-  CHECK(says(explore("--list"), "write-read-crash "));
+  CHECK(printed(explore("--list"), "write-read-crash "));
   const ProgramResult unknown = explore("wriet");
   CHECK(unknown.exit_status == 2);
-  CHECK(says(unknown, "unknown model wriet; use --list to see the available models"));
+  CHECK(printed(unknown, "unknown model wriet; use --list to see the available models"));
   CHECK(explore("").exit_status == 2);
-  CHECK(
-      says(explore("write --set reads"), "--set expects a bound of model write (writes, crashes"));
-  CHECK(says(explore("move --set crashes=1"), "bound of model move (deviations)"));
-  CHECK(
-      says(explore("write-read --set reads=999"), "reads expects a number from 0 to 20, not 999"));
-  CHECK(says(explore("write --memory 1"), "--memory expects a number from 100"));
+  CHECK(printed(explore("write --set reads"),
+                "--set expects a bound of model write (writes, crashes"));
+  CHECK(printed(explore("move --set crashes=1"), "bound of model move (deviations)"));
+  CHECK(printed(explore("write-read --set reads=999"),
+                "reads expects a number from 0 to 20, not 999"));
+  CHECK(printed(explore("write --memory 1"), "--memory expects a number from 100"));
 }
 
 }  // namespace vordb::server::explore_process_test

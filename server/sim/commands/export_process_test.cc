@@ -24,8 +24,8 @@ const std::string kShort =
 constexpr int kUsage = 2;
 
 struct RecordedRun {
-  TempDir folder;
-  std::string file = folder.path() + "/run.rec";
+  TempDir dir;
+  std::string file = dir.path() + "/run.rec";
   Json run;
 
   RecordedRun() {
@@ -35,7 +35,7 @@ struct RecordedRun {
     REQUIRE_MESSAGE(!run.is_discarded(), result.err);
   }
 
-  std::string path(const std::string& name) const { return folder.path() + "/" + name; }
+  std::string path(const std::string& name) const { return dir.path() + "/" + name; }
 
   // Exports the run and returns the content of the output file.
   std::string exported(const std::string& format, const std::string& bounds = "") const {
@@ -50,16 +50,16 @@ struct RecordedRun {
 };
 
 // Runs `sql` and returns the first column of each row.
-std::vector<std::string> ask(const std::string& file, const std::string& sql) {
+std::vector<std::string> query_rows(const std::string& file, const std::string& sql) {
   sqlite3* database = nullptr;
   REQUIRE(sqlite3_open_v2(file.c_str(), &database, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK);
   std::vector<std::string> rows;
-  const auto take = [](void* rows, int, char** values, char**) {
+  const auto add_row = [](void* rows, int, char** values, char**) {
     static_cast<std::vector<std::string>*>(rows)->push_back(values[0] ? values[0] : "NULL");
     return 0;
   };
   char* error = nullptr;
-  const int code = sqlite3_exec(database, sql.c_str(), take, &rows, &error);
+  const int code = sqlite3_exec(database, sql.c_str(), add_row, &rows, &error);
   CHECK_MESSAGE(code == SQLITE_OK, (error ? error : ""));
   sqlite3_free(error);
   sqlite3_close(database);
@@ -84,33 +84,33 @@ TEST_CASE("export: perfetto has one slice per event and matching flow begins and
   REQUIRE_FALSE(json.is_discarded());
   uint64_t slices = 0;
   std::map<uint64_t, double> begins, ends;
-  std::map<uint64_t, double> free_from;  // end of the last slice, by thread
+  std::map<uint64_t, double> slice_end;  // end of the last slice, by thread
   std::map<std::string, int> open_faults;
   std::map<uint64_t, std::pair<double, double>> last;  // last slice, by thread
   uint64_t lost = 0;
   for (const Json& event : json["traceEvents"]) {
-    const std::string what = event["ph"];
-    if (what == "X" && event["cat"] != "phase") {
+    const std::string type = event["ph"];
+    if (type == "X" && event["cat"] != "phase") {
       CHECK(event["args"]["number"] == ++slices);
       const double begin = event["ts"], length = event["dur"];
       CHECK(length > 0);
-      double& free = free_from[event["tid"].get<uint64_t>()];
+      double& free = slice_end[event["tid"].get<uint64_t>()];
       // Allow for floating-point rounding.
       CHECK(begin >= free - 0.0005);
       free = begin + length;
       last[event["tid"].get<uint64_t>()] = {begin, free};
     }
-    if (what == "i" && event["cat"] == "lost") {
+    if (type == "i" && event["cat"] == "lost") {
       // The viewer does not draw an instant event at the exact start of a slice.
       const auto [begin, end] = last[event["tid"].get<uint64_t>()];
       CHECK(event["ts"] > begin);
       CHECK(event["ts"] < end);
       ++lost;
     }
-    if (what == "s") CHECK(begins.emplace(event["id"], event["ts"]).second);
-    if (what == "f") CHECK(ends.emplace(event["id"], event["ts"]).second);
-    if (what == "b") ++open_faults[event["id"]];
-    if (what == "e") --open_faults[event["id"]];
+    if (type == "s") CHECK(begins.emplace(event["id"], event["ts"]).second);
+    if (type == "f") CHECK(ends.emplace(event["id"], event["ts"]).second);
+    if (type == "b") ++open_faults[event["id"]];
+    if (type == "e") --open_faults[event["id"]];
   }
   CHECK(slices == recorded.run["events"]);
   CHECK(lost > 0);
@@ -132,19 +132,19 @@ TEST_CASE("export: a ShiViz log matches its own regex, and each host's clock adv
   // The same expression for std::regex, which has no named groups and needs braces escaped.
   const std::regex expression(R"((\S*) (\{.*\})\n(.*))");
   const std::string entries = log.substr(line + 2);
-  std::map<std::string, uint64_t> own;
-  uint64_t count = 0, at = 0;
+  std::map<std::string, uint64_t> host_clocks;
+  uint64_t count = 0, offset = 0;
   for (std::sregex_iterator match(entries.begin(), entries.end(), expression), end; match != end;
        ++match, ++count) {
-    REQUIRE(uint64_t(match->position()) == at);
-    at += uint64_t(match->length()) + 1;
+    REQUIRE(uint64_t(match->position()) == offset);
+    offset += uint64_t(match->length()) + 1;
     const std::string host = (*match)[1];
     const Json clock = Json::parse((*match)[2].str(), nullptr, false);
     REQUIRE_FALSE(clock.is_discarded());
-    CHECK(clock[host] == ++own[host]);
+    CHECK(clock[host] == ++host_clocks[host]);
     CHECK((*match)[3].str().find("#" + std::to_string(count + 1) + " ") != std::string::npos);
   }
-  CHECK(at == entries.size());
+  CHECK(offset == entries.size());
   CHECK(count == recorded.run["events"]);
 }
 
@@ -168,18 +168,21 @@ TEST_CASE("export: sqlite contains all events and messages and supports the docu
   const RecordedRun recorded;
   recorded.exported("sqlite");
   const std::string file = recorded.path("sqlite.out");
-  const auto number = [&](const std::string& sql) { return std::stoull(ask(file, sql).at(0)); };
+  const auto number = [&](const std::string& sql) {
+    return std::stoull(query_rows(file, sql).at(0));
+  };
   CHECK(number("SELECT count(*) FROM events") == recorded.run["events"].get<uint64_t>());
   CHECK(number("SELECT count(*) FROM messages WHERE kind = 'message' AND fate = 'arrived'") ==
         recorded.run["network"]["arrived"].get<uint64_t>());
-  CHECK(ask(file, "PRAGMA foreign_key_check").empty());
-  CHECK(ask(file, "PRAGMA integrity_check").at(0) == "ok");
-  CHECK(ask(file, "SELECT 1 FROM messages WHERE (arrived_event IS NULL) = (lost_event IS NULL)")
+  CHECK(query_rows(file, "PRAGMA foreign_key_check").empty());
+  CHECK(query_rows(file, "PRAGMA integrity_check").at(0) == "ok");
+  CHECK(query_rows(file,
+                   "SELECT 1 FROM messages WHERE (arrived_event IS NULL) = (lost_event IS NULL)")
             .empty());
-  CHECK(ask(file, "SELECT outcome FROM run").at(0) == recorded.run["outcome"]);
+  CHECK(query_rows(file, "SELECT outcome FROM run").at(0) == recorded.run["outcome"]);
   const std::string query = documented_query();
   REQUIRE_FALSE(query.empty());
-  ask(file, query);
+  query_rows(file, query);
   // A second export replaces the whole file.
   recorded.exported("sqlite", "--from-event 100 --until 110");
   CHECK(number("SELECT count(*) FROM events") == 11);
@@ -188,10 +191,10 @@ TEST_CASE("export: sqlite contains all events and messages and supports the docu
 
 TEST_CASE("export: a run that diverges from its recording is exported with a warning") {
   const RecordedRun recorded;
-  absl::StatusOr<sim::Record> record = sim::read_record(read_file(recorded.file));
-  REQUIRE(record.ok());
-  ++record->end->events;
-  std::ofstream(recorded.file, std::ios::binary) << write_record(*record);
+  absl::StatusOr<sim::Recording> recording = sim::read_recording(read_file(recorded.file));
+  REQUIRE(recording.ok());
+  ++recording->end->events;
+  std::ofstream(recorded.file, std::ios::binary) << write_recording(*recording);
   const std::string command =
       kSim + "export " + recorded.file + " --as shiviz -o " + recorded.path("run.log");
   const ProgramResult whole = run_command(command);
@@ -208,25 +211,26 @@ TEST_CASE("export: a run that diverges from its recording is exported with a war
 TEST_CASE("export: invalid arguments and files are usage errors") {
   const RecordedRun recorded;
   const std::string out = recorded.path("out");
-  const auto refused = [&](const std::string& arguments, const std::string& why) {
+  const auto check_rejected = [&](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "export " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
   };
   const std::string good = recorded.file + " --as perfetto -o " + out;
-  refused(recorded.file + " --as svg -o " + out,
-          "--as must be perfetto, shiviz, mermaid or sqlite, not svg");
-  refused(recorded.file + " -o " + out, "--as is required");
-  refused(recorded.file + " --as perfetto", "--out is required");
-  refused(good + " --from-event 0", "--from-event expects an event number");
-  refused(good + " --until soon", "--until expects an event number");
-  refused(good + " --from-event 9 --until 8",
-          "--until expects an event number of at least 9, not 8");
-  refused(good + " --from-event 99999999", "the run ends before event 99999999");
-  refused("/nowhere/run.rec --as perfetto -o " + out, "/nowhere/run.rec: cannot be read");
-  refused(kScenario + " --as perfetto -o " + out, "not a recording");
-  refused(recorded.file + " --as perfetto -o /nowhere/out", "/nowhere/out: cannot be written");
-  refused(recorded.file + " --as shiviz -o /dev/full", "could not be written completely");
+  check_rejected(recorded.file + " --as svg -o " + out,
+                 "--as must be perfetto, shiviz, mermaid or sqlite, not svg");
+  check_rejected(recorded.file + " -o " + out, "--as is required");
+  check_rejected(recorded.file + " --as perfetto", "--out is required");
+  check_rejected(good + " --from-event 0", "--from-event expects an event number");
+  check_rejected(good + " --until soon", "--until expects an event number");
+  check_rejected(good + " --from-event 9 --until 8",
+                 "--until expects an event number of at least 9, not 8");
+  check_rejected(good + " --from-event 99999999", "the run ends before event 99999999");
+  check_rejected("/nowhere/run.rec --as perfetto -o " + out, "/nowhere/run.rec: cannot be read");
+  check_rejected(kScenario + " --as perfetto -o " + out, "not a recording");
+  check_rejected(recorded.file + " --as perfetto -o /nowhere/out",
+                 "/nowhere/out: cannot be written");
+  check_rejected(recorded.file + " --as shiviz -o /dev/full", "could not be written completely");
   CHECK(read_file(out).empty());
 }
 

@@ -80,14 +80,14 @@ class MutantRunner {
     const Stopwatch stopwatch;
     absl::Status status = load_results(commit);
     if (status.ok()) status = save_results();
-    if (!status.ok()) return not_run(std::string(status.message()));
+    if (!status.ok()) return not_run_error(std::string(status.message()));
     const std::vector<size_t> queue = schedule();
     for (size_t i = 0; i < queue.size(); ++i) {
       if (i > 0 && stopwatch.seconds() / 60 >= double(minutes)) break;
       MutantResult& result = report_.mutants[queue[i]];
       status = run_mutant(mutants_[queue[i]], result);
       if (status.ok()) status = save_results();
-      if (!status.ok()) return not_run(std::string(status.message()));
+      if (!status.ok()) return not_run_error(std::string(status.message()));
       log(absl::StrFormat("%u/%u %s: %s (%.1f s)", i + 1, queue.size(), result.name,
                           to_string(result.verdict()), result.seconds));
     }
@@ -124,7 +124,7 @@ class MutantRunner {
   absl::Status save_results() const {
     const std::string json =
         json_of(report_).dump(1, ' ', false, nlohmann::json::error_handler_t::replace);
-    const std::string error = write_whole(results_path_, json + "\n");
+    const std::string error = write_file_atomically(results_path_, json + "\n");
     return error.empty() ? absl::OkStatus() : absl::InternalError(error);
   }
 
@@ -258,13 +258,13 @@ int run_mutants(const MutantsArguments& arguments) {
   const std::string source =
       std::filesystem::weakly_canonical(std::filesystem::absolute(arguments.source, error), error);
   absl::StatusOr<std::vector<Mutant>> mutants = load_mutants(source);
-  if (!mutants.ok()) return usage(std::string(mutants.status().message()));
+  if (!mutants.ok()) return usage_error(std::string(mutants.status().message()));
   const std::vector<std::string>& names = arguments.names;
   for (const std::string& name : names) {
     if (std::none_of(mutants->begin(), mutants->end(),
                      [&](const Mutant& mutant) { return mutant.name == name; }))
-      return usage(absl::StrCat("unknown mutant \"", name, "\"; use a file name from ",
-                                kMutantsDirectory, " without \".patch\""));
+      return usage_error(absl::StrCat("unknown mutant \"", name, "\"; use a file name from ",
+                                      kMutantsDirectory, " without \".patch\""));
   }
   std::vector<size_t> selected;
   for (size_t i = 0; i < mutants->size(); ++i) {
@@ -272,11 +272,11 @@ int run_mutants(const MutantsArguments& arguments) {
       selected.push_back(i);
   }
   if (!arguments.keep.empty()) std::filesystem::create_directories(arguments.keep, error);
-  if (error) return usage(absl::StrCat("--keep ", arguments.keep, ": ", error.message()));
+  if (error) return usage_error(absl::StrCat("--keep ", arguments.keep, ": ", error.message()));
 
   MutantBuild build(source, uint32_t(search.jobs));
   if (const absl::Status status = build.open(); !status.ok())
-    return not_run(std::string(status.message()));
+    return not_run_error(std::string(status.message()));
   const std::string commit = commit_of(source, build.work_directory());
   if (arguments.first_seed.empty()) search.first_seed = seed_of_commit(commit);
   MutantRunner runner(arguments, search, build, *std::move(mutants), std::move(selected));

@@ -16,10 +16,10 @@ const std::string kShort = " --set duration_ms=20 --set settle_ms=0 --set client
 constexpr int kUsage = 2;
 
 // A working directory with a scenario, s.json, and a recording of it, r.rec.
-struct Folder {
+struct WorkDir {
   TempDir dir;
 
-  Folder() {
+  WorkDir() {
     std::filesystem::copy_file(std::string(VORDB_SOURCE_DIR) + "/scenarios/one-node-crashes.json",
                                path("s.json"));
     const ProgramResult recorded = run("run s.json" + kShort + "--record r.rec");
@@ -34,26 +34,26 @@ struct Folder {
 };
 
 TEST_CASE("output files: a missing directory is rejected before any work starts") {
-  const Folder folder;
+  const WorkDir work;
   for (const std::string arguments :
        {"explore canary --record none/x", "run s.json --record none/x", "shrink r.rec -o none/x",
         "swarm s.json --seeds 1..1 --markdown none/x", "verify -o none/x.md"}) {
     CAPTURE(arguments);
-    const ProgramResult result = folder.run(arguments);
+    const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
     CHECK_MESSAGE(result.err.find("no such directory: none") != std::string::npos, result.err);
   }
-  const ProgramResult elsewhere = folder.run("verify --source none");
-  CHECK(elsewhere.exit_status == kUsage);
-  CHECK(!std::filesystem::exists(folder.path("none")));
+  const ProgramResult missing_source = work.run("verify --source none");
+  CHECK(missing_source.exit_status == kUsage);
+  CHECK(!std::filesystem::exists(work.path("none")));
 }
 
 TEST_CASE("output files: an output that is also an input is rejected, and the input is unchanged") {
-  const Folder folder;
-  const std::string record = read_file(folder.path("r.rec"));
-  const std::string scenario = read_file(folder.path("s.json"));
-  std::filesystem::create_symlink("r.rec", folder.path("link"));
-  std::filesystem::create_hard_link(folder.path("r.rec"), folder.path("hard"));
+  const WorkDir work;
+  const std::string recording = read_file(work.path("r.rec"));
+  const std::string scenario = read_file(work.path("s.json"));
+  std::filesystem::create_symlink("r.rec", work.path("link"));
+  std::filesystem::create_hard_link(work.path("r.rec"), work.path("hard"));
   for (const std::string arguments :
        {"report r.rec -o r.rec", "report r.rec -o ./r.rec", "report ./r.rec -o link",
         "report link -o r.rec", "report r.rec -o hard", "report hard --with r.rec -o link",
@@ -63,38 +63,38 @@ TEST_CASE("output files: an output that is also an input is rejected, and the in
         "swarm s.json --seeds 1..1 --markdown s.json",
         "swarm s.json --seeds 1..1 --state s.json"}) {
     CAPTURE(arguments);
-    const ProgramResult result = folder.run(arguments);
+    const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
     CHECK_MESSAGE(result.err.find("would overwrite an input") != std::string::npos, result.err);
-    CHECK((read_file(folder.path("r.rec")) == record));
-    CHECK((read_file(folder.path("s.json")) == scenario));
+    CHECK((read_file(work.path("r.rec")) == recording));
+    CHECK((read_file(work.path("s.json")) == scenario));
   }
   const ProgramResult saved =
-      run_command("cd " + folder.dir.path() + " && echo 'save link' | " + kSim + "debug r.rec");
+      run_command("cd " + work.dir.path() + " && echo 'save link' | " + kSim + "debug r.rec");
   CHECK(saved.out.find("would overwrite an input") != std::string::npos);
-  CHECK((read_file(folder.path("r.rec")) == record));
+  CHECK((read_file(work.path("r.rec")) == recording));
 }
 
 TEST_CASE("output files: two outputs with the same path are rejected before either is created") {
-  const Folder folder;
-  std::filesystem::create_directory(folder.path("sub"));
+  const WorkDir work;
+  std::filesystem::create_directory(work.path("sub"));
   for (const std::string arguments :
        {"run s.json --record x --trace x", "run s.json --record x --trace sub/../x",
         "swarm s.json --seeds 1..1 --state x --markdown ./x"}) {
     CAPTURE(arguments);
-    const ProgramResult result = folder.run(arguments);
+    const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
     CHECK_MESSAGE(result.err.find("are the same file") != std::string::npos, result.err);
-    CHECK_FALSE(std::filesystem::exists(folder.path("x")));
+    CHECK_FALSE(std::filesystem::exists(work.path("x")));
   }
   // Several outputs may use /dev/null.
-  const ProgramResult none =
-      folder.run("run s.json" + kShort + "--record /dev/null --trace /dev/null");
-  CHECK(none.exit_status != kUsage);
+  const ProgramResult discarded =
+      work.run("run s.json" + kShort + "--record /dev/null --trace /dev/null");
+  CHECK(discarded.exit_status != kUsage);
 }
 
 TEST_CASE("output files: a closed pipe ends a command with SIGPIPE and no error message") {
-  const Folder folder;
+  const WorkDir work;
   // Few seeds, because a long swarm would print its progress to standard error.
   const std::string swarm = "swarm s.json" + kShort + "--seeds 1..2";
   for (const std::string& arguments :
@@ -103,7 +103,7 @@ TEST_CASE("output files: a closed pipe ends a command with SIGPIPE and no error 
     CAPTURE(arguments);
     // The reader exits before the first line is written.
     const ProgramResult result = run_command(
-        "cd " + folder.dir.path() + " && env --default-signal=PIPE bash -c '{ sleep 0.2; " + kSim +
+        "cd " + work.dir.path() + " && env --default-signal=PIPE bash -c '{ sleep 0.2; " + kSim +
         arguments + "; } | true; exit ${PIPESTATUS[0]}'");
     CHECK(result.exit_status == 128 + SIGPIPE);
     CHECK(result.err.empty());
@@ -111,21 +111,21 @@ TEST_CASE("output files: a closed pipe ends a command with SIGPIPE and no error 
 }
 
 TEST_CASE("output files: failures are saved to distinct files for any scenario name") {
-  const Folder folder;
+  const WorkDir work;
   const std::string failing = kShort + "--set canary=true --seeds 1..300 --shrink-seconds 0 --json";
-  const std::string same(250, 'a');
-  size_t kept = 0;
-  for (const std::string& name :
-       {same + "b", same + "c", std::string("a b"), std::string("a-b"), std::string("a/b")}) {
+  const std::string long_prefix(250, 'a');
+  size_t saved = 0;
+  for (const std::string& name : {long_prefix + "b", long_prefix + "c", std::string("a b"),
+                                  std::string("a-b"), std::string("a/b")}) {
     CAPTURE(name);
-    const ProgramResult result = folder.run("swarm s.json --set 'name=\"" + name + "\"'" + failing);
+    const ProgramResult result = work.run("swarm s.json --set 'name=\"" + name + "\"'" + failing);
     CHECK(result.exit_status == 1);
     CHECK_MESSAGE(result.err.find("cannot save the failure") == std::string::npos, result.err);
-    size_t records = 0;
-    for (const auto& file : std::filesystem::directory_iterator(folder.path("vordb-sim-failures")))
-      records += file.path().extension() == ".rec";
-    CHECK(records > kept);
-    kept = records;
+    size_t recordings = 0;
+    for (const auto& file : std::filesystem::directory_iterator(work.path("vordb-sim-failures")))
+      recordings += file.path().extension() == ".rec";
+    CHECK(recordings > saved);
+    saved = recordings;
   }
 }
 

@@ -26,7 +26,7 @@ constexpr uint64_t kSeedsMax = 1'000'000;
 constexpr size_t kLawsBytesMax = 1 << 20;
 constexpr uint64_t kExploreMemoryMb = 4096;
 
-struct PostureArguments {
+struct VerifyArguments {
   std::string out = "docs/evidence.md";
   std::string source = ".";
   std::string seeds = "20";
@@ -38,14 +38,14 @@ struct PostureArguments {
 
 // Runs vordb-proofs from the directory of this binary and returns its JSON output, or null if it is
 // missing or fails without a verdict. Its output files are written to `dir`.
-nlohmann::json prove_laws(const std::string& folder) {
+nlohmann::json prove_laws(const std::string& dir) {
   const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe");
-  const std::string out = folder + "/laws.json";
+  const std::string out = dir + "/laws.json";
   std::cerr << "proofs\n";
-  const CommandEnd end = execute(
-      {{self.parent_path() / "vordb-proofs", "--all", "--json"}, out, folder + "/laws.txt", 0});
+  const CommandResult result = execute(
+      {{self.parent_path() / "vordb-proofs", "--all", "--json"}, out, dir + "/laws.txt", 0});
   std::string text;
-  if ((end.code != kExitPass && end.code != kExitViolation) ||
+  if ((result.code != kExitPass && result.code != kExitViolation) ||
       read_bytes(out, kLawsBytesMax, &text) != 0)
     return nullptr;
   return nlohmann::json::parse(text, nullptr, false);
@@ -55,27 +55,27 @@ nlohmann::json prove_laws(const std::string& folder) {
 // search could not be run, and an empty string otherwise.
 std::string explore_all(const ExploreLimits& limits, std::vector<SearchOutcome>& searches) {
   for (const sim::explore::Exploration& exploration : sim::explore::explorations()) {
-    if (exploration.setup.canary) continue;
+    if (exploration.model.canary) continue;
     std::cerr << "explore " << exploration.name << "\n";
-    ExploreLimits own = limits;
-    own.check_ends = exploration.all_orders;
-    searches.push_back({exploration, explore(exploration, own)});
-    const std::string& why = searches.back().explored.not_run;
-    if (!why.empty()) return absl::StrCat(std::string(exploration.name), ": ", why);
+    ExploreLimits model_limits = limits;
+    model_limits.check_termination = exploration.exhaustive;
+    searches.push_back({exploration, explore(exploration, model_limits)});
+    const std::string& error = searches.back().result.error;
+    if (!error.empty()) return absl::StrCat(std::string(exploration.name), ": ", error);
   }
   return "";
 }
 
 // Adds an empty report for each registered scenario. Prints a usage error and returns false if a
 // scenario cannot be loaded.
-bool load_all(const PostureArguments& arguments, std::vector<SwarmReport>& reports) {
+bool load_scenarios(const VerifyArguments& arguments, std::vector<SwarmReport>& reports) {
   for (const std::string& name : sim::registered_scenarios()) {
     SwarmReport& report = reports.emplace_back();
     report.arguments = {absl::StrCat(arguments.source, "/scenarios/", name, ".json"),
                         arguments.sets};
     absl::StatusOr<sim::Scenario> scenario = load(report.arguments);
     if (!scenario.ok()) {
-      usage(std::string(scenario.status().message()));
+      usage_error(std::string(scenario.status().message()));
       return false;
     }
     report.scenario = *std::move(scenario);
@@ -83,7 +83,7 @@ bool load_all(const PostureArguments& arguments, std::vector<SwarmReport>& repor
   return true;
 }
 
-int posture(const PostureArguments& arguments) {
+int verify(const VerifyArguments& arguments) {
   uint64_t seeds = 0, jobs = 0;
   ExploreLimits limits = {.memory_mb = kExploreMemoryMb};
   if (!parse_option("--seeds", arguments.seeds, 1, kSeedsMax, seeds) ||
@@ -91,26 +91,26 @@ int posture(const PostureArguments& arguments) {
       !parse_option("--states", arguments.states, 1, kStatesMax, limits.states))
     return kExitUsage;
   if (!arguments.out.ends_with(".md"))
-    return usage("-o expects a file name that ends in .md, not " + arguments.out);
+    return usage_error("-o expects a file name that ends in .md, not " + arguments.out);
   std::filesystem::path json = arguments.out;
   json.replace_extension(".json");
-  const std::string objection =
-      objection_to_outputs({arguments.mutants}, {arguments.out, json.string()});
-  if (!objection.empty()) return usage(objection);
+  const std::string path_error =
+      check_output_paths({arguments.mutants}, {arguments.out, json.string()});
+  if (!path_error.empty()) return usage_error(path_error);
   Evidence evidence;
   if (!arguments.mutants.empty()) {
     absl::StatusOr<MutantReport> mutants = read_mutant_report(arguments.mutants);
-    if (!mutants.ok()) return usage(absl::StrCat("--mutants: ", mutants.status().message()));
+    if (!mutants.ok()) return usage_error(absl::StrCat("--mutants: ", mutants.status().message()));
     evidence.mutants = *std::move(mutants);
   }
-  if (!load_all(arguments, evidence.reports)) return kExitUsage;
+  if (!load_scenarios(arguments, evidence.reports)) return kExitUsage;
   evidence.commit = commit_of(arguments.source, arguments.source + "/build");
   evidence.command = absl::StrCat("vordb-sim verify --seeds ", seeds);
   for (const std::string& set : arguments.sets) absl::StrAppend(&evidence.command, " --set ", set);
   limits.jobs = jobs;
   evidence.laws = prove_laws(arguments.source + "/build");
-  if (const std::string why = explore_all(limits, evidence.searches); !why.empty())
-    return not_run(why);
+  if (const std::string error = explore_all(limits, evidence.searches); !error.empty())
+    return not_run_error(error);
   // Each scenario gets its own seed range, because the same seed selects nearly the same faults,
   // knobs and fault points in every scenario.
   uint64_t first = seed_of_commit(evidence.commit);
@@ -123,33 +123,35 @@ int posture(const PostureArguments& arguments) {
     options.jobs = uint32_t(jobs);
     options.progress = true;
     report.swarm = run_swarm(report.scenario, std::move(options));
-    if (!report.swarm.complete())
-      return not_run(report.scenario.name + ": " + why_not_complete(report.swarm));
+    if (!report.swarm.is_complete())
+      return not_run_error(report.scenario.name + ": " + describe_incomplete(report.swarm));
     report.failures = failures_of(report.swarm);
   }
   for (const auto& [file, text] : {std::pair(arguments.out, markdown_of(evidence)),
                                    std::pair(json.string(), json_of(evidence))}) {
-    if (const std::string why = write_whole(file, text); !why.empty()) return not_run(why);
+    if (const std::string error = write_file_atomically(file, text); !error.empty())
+      return not_run_error(error);
   }
   int code = exit_code(evidence.reports);
-  std::string text = sum_of(evidence.reports);
-  for (const Strength& each : strengths_of(evidence.laws, evidence.searches, evidence.reports)) {
+  std::string text = summary_of(evidence.reports);
+  for (const Assurance& each : assurances_of(evidence.laws, evidence.searches, evidence.reports)) {
     if (!each.violated) continue;
     code = kExitViolation;
-    absl::StrAppend(&text, each.property, ": ", each.strength, " by ", each.layer, ", ",
+    absl::StrAppend(&text, each.property, ": ", each.level, " by ", each.method, ", ",
                     each.shown_by, "\n");
   }
-  absl::StrAppend(&text, arguments.out, ": ", gaps_of(evidence).size(), " coverage gaps\n");
+  absl::StrAppend(&text, arguments.out, ": ", coverage_gaps_of(evidence).size(),
+                  " coverage gaps\n");
   return print(text, code);
 }
 
 }  // namespace
 
-void add_posture(CommandLine& line) {
-  const auto arguments = std::make_shared<PostureArguments>();
+void add_verify(CommandLine& line) {
+  const auto arguments = std::make_shared<VerifyArguments>();
   Subcommand command = line.add(
       "verify", "Run the proofs, models and scenarios and generate the verification report",
-      [arguments] { return posture(*arguments); });
+      [arguments] { return verify(*arguments); });
   command.option("-o,--out", arguments->out,
                  "Write the report to this .md file, and a .json version next to it (default: "
                  "docs/evidence.md)");

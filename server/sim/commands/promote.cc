@@ -27,9 +27,9 @@ using Clock = std::chrono::steady_clock;
 constexpr size_t kGoldenBytesMax = 1 << 20;
 
 struct PromoteArguments {
-  std::string record;
+  std::string recording;
   std::string out;
-  std::string about;
+  std::string description;
   std::string seconds = "60";
   std::vector<std::string> rewrite;  // paths of golden scripts; excludes `recording` and `out`
 };
@@ -37,61 +37,61 @@ struct PromoteArguments {
 struct PromoteJob {
   const PromoteArguments& arguments;
   uint64_t seconds = 0;
-  RecordFile file;
+  RecordingFile file;
 };
 
 int run_job(const PromoteJob& job) {
-  const auto end = Clock::now() + std::chrono::seconds(job.seconds);
-  absl::StatusOr<sim::Golden> golden =
-      sim::promote(job.file.record, job.file.scenario, [end] { return Clock::now() < end; });
+  const auto deadline = Clock::now() + std::chrono::seconds(job.seconds);
+  absl::StatusOr<sim::Golden> golden = sim::promote(job.file.recording, job.file.scenario,
+                                                    [deadline] { return Clock::now() < deadline; });
   if (!golden.ok())
-    return usage(absl::StrCat(job.arguments.record, ": ", golden.status().message()));
-  golden->about = job.arguments.about;
+    return usage_error(absl::StrCat(job.arguments.recording, ": ", golden.status().message()));
+  golden->description = job.arguments.description;
   const std::string& out = job.arguments.out;
-  if (const std::string why = write_whole(out, write_golden(*golden)); !why.empty())
-    return not_run(why);
+  if (const std::string error = write_file_atomically(out, write_golden(*golden)); !error.empty())
+    return not_run_error(error);
   return print(
       absl::StrCat(
-          golden->told,
+          golden->expected,
           "To regenerate the expected output after a code change: vordb-sim promote --rewrite ",
           out, "\n"),
       kExitPass);
 }
 
 int rewrite(const std::string& file, sim::Golden& golden) {
-  const std::string told = tell(golden);
-  if (told == golden.told) return print(file + ": unchanged\n", kExitPass);
-  golden.told = told;
-  if (const std::string why = write_whole(file, write_golden(golden)); !why.empty())
-    return not_run(why);
+  const std::string actual = run_golden(golden);
+  if (actual == golden.expected) return print(file + ": unchanged\n", kExitPass);
+  golden.expected = actual;
+  if (const std::string error = write_file_atomically(file, write_golden(golden)); !error.empty())
+    return not_run_error(error);
   return print(file + ": updated; review the changes with `git diff`\n", kExitPass);
 }
 
 int rewrite(const std::string& file) {
   std::string text;
-  if (read_bytes(file, kGoldenBytesMax, &text) != 0) return usage(file + ": cannot be read");
+  if (read_bytes(file, kGoldenBytesMax, &text) != 0) return usage_error(file + ": cannot be read");
   absl::StatusOr<sim::Golden> golden = sim::read_golden(text);
-  if (!golden.ok()) return usage(absl::StrCat(file, ": ", golden.status().message()));
+  if (!golden.ok()) return usage_error(absl::StrCat(file, ": ", golden.status().message()));
   return run_in_subprocess(file, [&] { return rewrite(file, *golden); });
 }
 
 int promote(const PromoteArguments& arguments) {
   if (!arguments.rewrite.empty()) {
-    if (!arguments.record.empty() || !arguments.out.empty())
-      return usage("promote expects either RECORDING -o FILE or --rewrite FILE..., not both");
+    if (!arguments.recording.empty() || !arguments.out.empty())
+      return usage_error("promote expects either RECORDING -o FILE or --rewrite FILE..., not both");
     int worst = kExitPass;
     for (const std::string& file : arguments.rewrite) worst = std::max(worst, rewrite(file));
     return worst;
   }
-  if (arguments.record.empty() || arguments.out.empty())
-    return usage("promote expects RECORDING -o FILE, or --rewrite FILE...");
-  const std::string objection = objection_to_outputs({arguments.record}, {arguments.out});
-  if (!objection.empty()) return usage(objection);
+  if (arguments.recording.empty() || arguments.out.empty())
+    return usage_error("promote expects RECORDING -o FILE, or --rewrite FILE...");
+  const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
+  if (!path_error.empty()) return usage_error(path_error);
   PromoteJob job{arguments};
   if (!parse_option("--seconds", arguments.seconds, 1, kSecondsMax, job.seconds)) return kExitUsage;
-  return run_in_subprocess(arguments.record, [&] {
-    absl::StatusOr<RecordFile> file = load_run(arguments.record, "promote");
-    if (!file.ok()) return usage(std::string(file.status().message()));
+  return run_in_subprocess(arguments.recording, [&] {
+    absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "promote");
+    if (!file.ok()) return usage_error(std::string(file.status().message()));
     job.file = *std::move(file);
     return run_job(job);
   });
@@ -104,10 +104,10 @@ void add_promote(CommandLine& line) {
   Subcommand command =
       line.add("promote", "Convert a recording to a golden script (a regression test)",
                [arguments] { return promote(*arguments); });
-  command.option("recording", arguments->record, "Recording from `run --record` or `shrink`");
+  command.option("recording", arguments->recording, "Recording from `run --record` or `shrink`");
   command.option("-o,--out", arguments->out,
                  "Write the script to this file, for example scenarios/golden/NAME.txt");
-  command.option("--description", arguments->about,
+  command.option("--description", arguments->description,
                  "Add this text as a comment at the top of the script");
   command.option("--seconds", arguments->seconds,
                  "Limit the removal of unneeded decisions to this time (default: 60)");

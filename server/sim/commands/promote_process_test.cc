@@ -12,54 +12,55 @@ namespace {
 
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/one-node-crashes.json";
-const std::string kFew =
+const std::string kTinyRun =
     R"( --set 'buckets=[{"name": "few", "type": "lww", "keys": 2}]' --set 'minimum.relevant=[]')"
     R"( --set 'operations={"put": 1, "get": 1}' --set duration_ms=20 --set settle_ms=0)"
     R"( --set clients.count=1 --seed 3 )";
 
 TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expected output") {
-  const TempDir folder;
-  const std::string record = folder.path() + "/run.rec", script = folder.path() + "/run.txt";
-  const ProgramResult run = run_command(kSim + "run " + kScenario + kFew + "--record " + record);
+  const TempDir dir;
+  const std::string recording = dir.path() + "/run.rec", script = dir.path() + "/run.txt";
+  const ProgramResult run =
+      run_command(kSim + "run " + kScenario + kTinyRun + "--record " + recording);
   REQUIRE_MESSAGE(run.exit_status == 0, run.err);
-  const ProgramResult promoted =
-      run_command(kSim + "promote " + record + " -o " + script +
-                  " --description 'a put and a get' --seconds " + std::to_string(2 * kSlower));
+  const ProgramResult promoted = run_command(kSim + "promote " + recording + " -o " + script +
+                                             " --description 'a put and a get' --seconds " +
+                                             std::to_string(2 * kTimeoutScale));
   REQUIRE_MESSAGE(promoted.exit_status == 0, promoted.err);
   CHECK(promoted.out.find("ends PASS\n") != std::string::npos);
   const std::string text = read_file(script);
   CHECK(text.starts_with("VorDB golden script 1\n# a put and a get\nscenario\n  {"));
   CHECK(text.ends_with("  ends PASS\n"));
 
-  ProgramResult again = run_command(kSim + "promote --rewrite " + script);
-  CHECK(again.exit_status == 0);
-  CHECK(again.out == script + ": unchanged\n");
-  std::string other = text;
-  other.replace(other.find("ends PASS"), 9, "ends FAIL");
-  std::ofstream(script, std::ios::binary) << other;
-  again = run_command(kSim + "promote --rewrite " + script);
-  CHECK(again.exit_status == 0);
-  CHECK(again.out.starts_with(script + ": updated"));
+  ProgramResult rewritten = run_command(kSim + "promote --rewrite " + script);
+  CHECK(rewritten.exit_status == 0);
+  CHECK(rewritten.out == script + ": unchanged\n");
+  std::string modified = text;
+  modified.replace(modified.find("ends PASS"), 9, "ends FAIL");
+  std::ofstream(script, std::ios::binary) << modified;
+  rewritten = run_command(kSim + "promote --rewrite " + script);
+  CHECK(rewritten.exit_status == 0);
+  CHECK(rewritten.out.starts_with(script + ": updated"));
   CHECK(read_file(script) == text);
 }
 
 TEST_CASE("sim: promote reports invalid arguments and files as usage errors") {
-  const TempDir folder;
-  const std::string file = folder.path() + "/no.txt";
+  const TempDir dir;
+  const std::string file = dir.path() + "/no.txt";
   std::ofstream(file) << "no script\n";
-  const auto fails = [](const std::string& arguments, const std::string& why) {
+  const auto check_rejected = [](const std::string& arguments, const std::string& error) {
     CAPTURE(arguments);
     const ProgramResult result = run_command(kSim + "promote " + arguments);
     CHECK(result.exit_status == 2);
-    CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
   };
-  fails("", "promote expects RECORDING -o FILE, or --rewrite FILE...");
-  fails("run.rec", "promote expects RECORDING -o FILE");
-  fails("run.rec -o x.txt --rewrite x.txt", "not both");
-  fails("--rewrite " + file, file + ": line 1: expected \"VorDB golden script 1\"");
-  fails("--rewrite " + file + ".none", "cannot be read");
-  fails(file + " -o x.txt", file);
-  fails("run.rec -o x.txt --seconds 0", "--seconds expects a number from 1");
+  check_rejected("", "promote expects RECORDING -o FILE, or --rewrite FILE...");
+  check_rejected("run.rec", "promote expects RECORDING -o FILE");
+  check_rejected("run.rec -o x.txt --rewrite x.txt", "not both");
+  check_rejected("--rewrite " + file, file + ": line 1: expected \"VorDB golden script 1\"");
+  check_rejected("--rewrite " + file + ".none", "cannot be read");
+  check_rejected(file + " -o x.txt", file);
+  check_rejected("run.rec -o x.txt --seconds 0", "--seconds expects a number from 1");
 }
 
 }  // namespace

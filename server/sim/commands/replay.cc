@@ -22,7 +22,7 @@ namespace vordb::server {
 namespace {
 
 struct ReplayArguments {
-  std::string record;  // file path
+  std::string recording;  // file path
   EventArguments events;
   bool verbose = false;  // print every event
   bool json = false;
@@ -31,31 +31,31 @@ struct ReplayArguments {
 
 struct ReplayJob {
   const ReplayArguments& arguments;
-  sim::StoryBounds bounds;  // --verbose starts at `from`; the replay stops after `until`
-  const sim::Record& record;
+  sim::TimelineBounds bounds;  // --verbose starts at `from`; the replay stops after `until`
+  const sim::Recording& recording;
   const sim::Scenario& scenario;
 };
 
 // Formats the position at which --until stopped the replay.
-std::string stand_of(const ReplayJob& job, sim::Replay& replay) {
+std::string format_position(const ReplayJob& job, sim::Replay& replay) {
   sim::World& world = replay.world();
   const sim::Replay::Verdict verdict = replay.verdict();
   const uint64_t draws = world.decisions().draws();
   if (job.arguments.json)
     return nlohmann::json{{"scenario", job.scenario.name},
-                          {"seed", job.record.run.seed},
+                          {"seed", job.recording.run.seed},
                           {"event", world.events()},
                           {"decisions", draws},
                           {"hash", world.trace_hash().hex()},
-                          {"where", world.where()},
+                          {"where", world.status_text()},
                           {"replay_is_same", verdict.same},
                           {"replay", verdict.text},
-                          {"recorded_whole", job.record.end.has_value()}}
+                          {"recorded_whole", job.recording.end.has_value()}}
                .dump() +
            "\n";
-  return absl::StrCat(job.scenario.name, " seed ", job.record.run.seed, ": at event ",
+  return absl::StrCat(job.scenario.name, " seed ", job.recording.run.seed, ": at event ",
                       world.events(), "\nhash ", world.trace_hash().hex(), "\n", draws,
-                      " decisions, ", world.where(), "\nreplay: ", verdict.text, "\n");
+                      " decisions, ", world.status_text(), "\nreplay: ", verdict.text, "\n");
 }
 
 std::string report_of(const ReplayJob& job, sim::Replay& replay, const sim::RunResult& result,
@@ -66,17 +66,17 @@ std::string report_of(const ReplayJob& job, sim::Replay& replay, const sim::RunR
   nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
   json["replay_is_same"] = verdict.same;
   json["replay"] = verdict.text;
-  json["recorded_whole"] = job.record.end.has_value();
-  if (job.record.end) {
-    json["recorded_hash"] = job.record.end->hash.hex();
-    json["recorded_outcome"] = to_string(job.record.end->outcome);
+  json["recorded_whole"] = job.recording.end.has_value();
+  if (job.recording.end) {
+    json["recorded_hash"] = job.recording.end->hash.hex();
+    json["recorded_outcome"] = to_string(job.recording.end->outcome);
   }
   return json.dump() + "\n";
 }
 
 int run_job(const ReplayJob& job) {
-  const Stopwatch since;
-  sim::Replay replay(job.record, job.scenario);
+  const Stopwatch stopwatch;
+  sim::Replay replay(job.recording, job.scenario);
   sim::World& world = replay.world();
   bool more = true;
   while (more && world.events() < job.bounds.until) {
@@ -84,56 +84,64 @@ int run_job(const ReplayJob& job) {
       world.set_sink([](std::string_view line) { std::cout << line << std::flush; });
     more = replay.advance();
   }
-  if (more) return print(stand_of(job, replay), kExitPass);
+  if (more) return print(format_position(job, replay), kExitPass);
   const sim::RunResult result = replay.result();
-  const uint64_t real_ms = since.ms();
+  const uint64_t real_ms = stopwatch.ms();
   return print(report_of(job, replay, result, real_ms), exit_code(result.outcome));
 }
 
-std::string way_text(const sim::explore::Retracing& way, const RecordFile& file, bool json) {
-  const sim::explore::Retracing::Verdict verdict = way.verdict(file.record);
+std::string format_counterexample(const sim::explore::CounterexampleReplay& counterexample,
+                                  const RecordingFile& file, bool json) {
+  const sim::explore::CounterexampleReplay::Verdict verdict =
+      counterexample.verdict(file.recording);
   const std::string name(file.exploration->name);
-  const uint64_t events = way.trace().events(), draws = way.decisions().draws();
-  const std::string hash = way.trace().hash().hex();
+  const uint64_t events = counterexample.trace().events(),
+                 draws = counterexample.decisions().draws();
+  const std::string hash = counterexample.trace().hash().hex();
   if (json)
-    return nlohmann::json{{"exploration", name},          {"event", events},
-                          {"decisions", draws},           {"hash", hash},
-                          {"violation", way.violation()}, {"replay_is_same", verdict.same},
+    return nlohmann::json{{"exploration", name},
+                          {"event", events},
+                          {"decisions", draws},
+                          {"hash", hash},
+                          {"violation", counterexample.violation()},
+                          {"replay_is_same", verdict.same},
                           {"replay", verdict.text}}
                .dump() +
            "\n";
-  const std::string violation =
-      way.violation().empty() ? "" : absl::StrCat("VIOLATION ", way.violation(), "\n");
+  const std::string violation = counterexample.violation().empty()
+                                    ? ""
+                                    : absl::StrCat("VIOLATION ", counterexample.violation(), "\n");
   return absl::StrCat(name, ": at event ", events, "\n", violation, "hash ", hash, "\n", draws,
                       " decisions\nreplay: ", verdict.text, "\n");
 }
 
 // Replays a counterexample that was saved by `vordb-sim explore --record`.
-int retrace(const ReplayArguments& arguments, const sim::StoryBounds& bounds,
-            const RecordFile& file) {
-  sim::Chooser chooser(file.record.run.seed);
-  chooser.follow(file.record.script);
-  sim::explore::Retracing way(*file.exploration, std::move(chooser));
+int replay_counterexample(const ReplayArguments& arguments, const sim::TimelineBounds& bounds,
+                          const RecordingFile& file) {
+  sim::Chooser chooser(file.recording.run.seed);
+  chooser.follow(file.recording.script);
+  sim::explore::CounterexampleReplay counterexample(*file.exploration, std::move(chooser));
   bool more = true;
-  while (more && way.trace().events() < bounds.until) {
-    if (arguments.verbose && way.trace().events() + 1 >= bounds.from)
-      way.set_sink([](std::string_view line) { std::cout << line << std::flush; });
-    more = way.advance();
+  while (more && counterexample.trace().events() < bounds.until) {
+    if (arguments.verbose && counterexample.trace().events() + 1 >= bounds.from)
+      counterexample.set_sink([](std::string_view line) { std::cout << line << std::flush; });
+    more = counterexample.advance();
   }
-  return print(way_text(way, file, arguments.json),
-               way.violation().empty() ? kExitPass : kExitViolation);
+  return print(format_counterexample(counterexample, file, arguments.json),
+               counterexample.violation().empty() ? kExitPass : kExitViolation);
 }
 
 int replay(const ReplayArguments& arguments) {
-  sim::StoryBounds bounds;
+  sim::TimelineBounds bounds;
   if (!parse(arguments.events, bounds)) return kExitUsage;
   if (!arguments.events.from_event.empty() && !arguments.verbose)
-    return usage("--from-event requires --verbose");
-  if (arguments.verbose && arguments.json) return usage("--verbose and --json cannot be combined");
-  const absl::StatusOr<RecordFile> file = load_record(arguments.record);
-  if (!file.ok()) return usage(std::string(file.status().message()));
-  if (file->exploration) return retrace(arguments, bounds, *file);
-  ReplayJob job{arguments, bounds, file->record, file->scenario};
+    return usage_error("--from-event requires --verbose");
+  if (arguments.verbose && arguments.json)
+    return usage_error("--verbose and --json cannot be combined");
+  const absl::StatusOr<RecordingFile> file = load_recording(arguments.recording);
+  if (!file.ok()) return usage_error(std::string(file.status().message()));
+  if (file->exploration) return replay_counterexample(arguments, bounds, *file);
+  ReplayJob job{arguments, bounds, file->recording, file->scenario};
   return run_job(job);
 }
 
@@ -144,9 +152,9 @@ void add_replay(CommandLine& line) {
   Subcommand command = line.add(
       "replay", "Replay a recorded run and check that it matches the recording", [arguments] {
         const auto body = [&] { return replay(*arguments); };
-        return arguments->in_process ? body() : run_in_subprocess(arguments->record, body);
+        return arguments->in_process ? body() : run_in_subprocess(arguments->recording, body);
       });
-  command.required("recording", arguments->record,
+  command.required("recording", arguments->recording,
                    "Recording from `run --record`, `explore --record` or `shrink`");
   command.option("--until", arguments->events.until,
                  "Stop after this event and print the status of the run");

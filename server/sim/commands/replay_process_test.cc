@@ -22,8 +22,8 @@ const std::string kShort = " --set duration_ms=500 --set settle_ms=0 --set clien
 constexpr int kUsage = 2;
 
 struct RecordedRun {
-  TempDir folder;
-  std::string file = folder.path() + "/run.rec";
+  TempDir dir;
+  std::string file = dir.path() + "/run.rec";
   Json run;
 
   explicit RecordedRun(const std::string& arguments) {
@@ -43,16 +43,17 @@ Json json_of(const ProgramResult& result, int status) {
 
 TEST_CASE("replay: reproduces a run from its recording alone") {
   const RecordedRun recorded("--seed 7");
-  const Json plain =
+  const Json unrecorded =
       json_of(run_command(kSim + "run " + kScenario + kShort + "--seed 7 --json"), 0);
-  CHECK(plain["hash"] == recorded.run["hash"]);
-  for (const std::string how : {"", " --in-process"}) {
-    const Json again = json_of(run_command(kSim + "replay " + recorded.file + " --json" + how), 0);
-    CHECK(again["hash"] == recorded.run["hash"]);
-    CHECK(again["seed"] == 7);
-    CHECK(again["recorded_hash"] == recorded.run["hash"]);
-    CHECK(again["replay_is_same"] == true);
-    CHECK(again["replay"] == "identical to the recording");
+  CHECK(unrecorded["hash"] == recorded.run["hash"]);
+  for (const std::string flags : {"", " --in-process"}) {
+    const Json replayed =
+        json_of(run_command(kSim + "replay " + recorded.file + " --json" + flags), 0);
+    CHECK(replayed["hash"] == recorded.run["hash"]);
+    CHECK(replayed["seed"] == 7);
+    CHECK(replayed["recorded_hash"] == recorded.run["hash"]);
+    CHECK(replayed["replay_is_same"] == true);
+    CHECK(replayed["replay"] == "identical to the recording");
   }
   const ProgramResult text = run_command(kSim + "replay " + recorded.file);
   CHECK(text.out.find("replay: identical to the recording\n") != std::string::npos);
@@ -60,7 +61,7 @@ TEST_CASE("replay: reproduces a run from its recording alone") {
 
 TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as --trace") {
   const RecordedRun recorded("--seed 8");
-  const std::string trace = recorded.folder.path() + "/trace.txt";
+  const std::string trace = recorded.dir.path() + "/trace.txt";
   run_command(kSim + "run " + kScenario + kShort + "--seed 8 --trace " + trace);
   const ProgramResult part =
       run_command(kSim + "replay " + recorded.file + " --from-event 2000 --until 2050 --verbose");
@@ -72,31 +73,31 @@ TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as
   CHECK(read_file(trace).find(lines) != std::string::npos);
   CHECK(part.out.find("replay: matches the recording so far\n") != std::string::npos);
 
-  const Json stand =
+  const Json position =
       json_of(run_command(kSim + "replay " + recorded.file + " --until 2050 --json"), 0);
-  CHECK(stand["event"] == 2050);
-  CHECK(part.out.find(stand["hash"].get<std::string>()) != std::string::npos);
-  CHECK(stand["replay_is_same"] == true);
+  CHECK(position["event"] == 2050);
+  CHECK(part.out.find(position["hash"].get<std::string>()) != std::string::npos);
+  CHECK(position["replay_is_same"] == true);
 }
 
 TEST_CASE("replay: reproduces a violation") {
   // The canary fails about one run in 100.
-  TempDir folder;
-  const std::string file = folder.path() + "/run.rec";
+  TempDir dir;
+  const std::string file = dir.path() + "/run.rec";
   int status = 0;
   for (int seed = 1; seed < 1000 && status != 1; ++seed)
     status = run_command(kSim + "run " + kScenario + kShort + "--set canary=true --set " +
                          "duration_ms=20 --seed " + std::to_string(seed) + " --record " + file)
                  .exit_status;
   REQUIRE(status == 1);
-  const Json again = json_of(run_command(kSim + "replay " + file + " --json"), 1);
-  CHECK(again["replay_is_same"] == true);
-  CHECK(again["recorded_outcome"] == "VIOLATION");
+  const Json replayed = json_of(run_command(kSim + "replay " + file + " --json"), 1);
+  CHECK(replayed["replay_is_same"] == true);
+  CHECK(replayed["recorded_outcome"] == "VIOLATION");
 }
 
 TEST_CASE("replay: the recording of an aborted run is readable and reported as incomplete") {
-  TempDir folder;
-  const std::string file = folder.path() + "/run.rec";
+  TempDir dir;
+  const std::string file = dir.path() + "/run.rec";
   const pid_t process = fork();
   if (process == 0) {
     execl((std::string(VORDB_BIN_DIR) + "/vordb-sim").c_str(), "vordb-sim", "run",
@@ -108,41 +109,41 @@ TEST_CASE("replay: the recording of an aborted run is readable and reported as i
   CHECK(poll_until(60'000, [&] { return read_file(file).size() > 300'000; }));
   kill(process, SIGABRT);
   waitpid(process, nullptr, 0);
-  const Json stand = json_of(run_command(kSim + "replay " + file + " --until 5000 --json"), 0);
-  CHECK(stand["recorded_whole"] == false);
-  CHECK(stand["replay_is_same"] == true);
+  const Json position = json_of(run_command(kSim + "replay " + file + " --until 5000 --json"), 0);
+  CHECK(position["recorded_whole"] == false);
+  CHECK(position["replay_is_same"] == true);
 }
 
 TEST_CASE("replay: invalid arguments and files are usage errors") {
   const RecordedRun recorded("--seed 9");
-  const auto refused = [](const std::string& arguments, const std::string& why) {
+  const auto check_rejected = [](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "replay " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
   };
   const std::string bytes = read_file(recorded.file);
-  const auto written = [&](const std::string& content) {
-    const std::string file = recorded.folder.path() + "/other.rec";
+  const auto write_variant = [&](const std::string& content) {
+    const std::string file = recorded.dir.path() + "/other.rec";
     std::ofstream(file, std::ios::binary) << content;
     return file;
   };
-  refused("/nowhere/run.rec", "/nowhere/run.rec: cannot be read");
-  refused(recorded.folder.path(), "is a directory");
-  refused(kScenario, "not a recording");
-  refused(written(bytes.substr(0, bytes.size() - 1)), "is truncated at byte");
-  std::string damaged = bytes;
-  damaged[bytes.size() / 2] = char(damaged[bytes.size() / 2] ^ 4);
-  refused(written(damaged), "checksum mismatch");
-  refused(written(bytes + "x"), "is truncated at byte");
-  refused(recorded.file + " --until 0", "--until expects an event number");
-  refused(recorded.file + " --until soon", "--until expects an event number");
-  refused(recorded.file + " --from-event 5", "--from-event requires --verbose");
-  refused(recorded.file + " --verbose --json", "cannot be combined");
-  refused("", "recording is required");
-  const ProgramResult nowhere =
+  check_rejected("/nowhere/run.rec", "/nowhere/run.rec: cannot be read");
+  check_rejected(recorded.dir.path(), "is a directory");
+  check_rejected(kScenario, "not a recording");
+  check_rejected(write_variant(bytes.substr(0, bytes.size() - 1)), "is truncated at byte");
+  std::string corrupt = bytes;
+  corrupt[bytes.size() / 2] = char(corrupt[bytes.size() / 2] ^ 4);
+  check_rejected(write_variant(corrupt), "checksum mismatch");
+  check_rejected(write_variant(bytes + "x"), "is truncated at byte");
+  check_rejected(recorded.file + " --until 0", "--until expects an event number");
+  check_rejected(recorded.file + " --until soon", "--until expects an event number");
+  check_rejected(recorded.file + " --from-event 5", "--from-event requires --verbose");
+  check_rejected(recorded.file + " --verbose --json", "cannot be combined");
+  check_rejected("", "recording is required");
+  const ProgramResult missing_dir =
       run_command(kSim + "run " + kScenario + kShort + "--record /nowhere/run.rec");
-  CHECK(nowhere.exit_status == kUsage);
-  CHECK(nowhere.err.find("cannot be written") != std::string::npos);
+  CHECK(missing_dir.exit_status == kUsage);
+  CHECK(missing_dir.err.find("cannot be written") != std::string::npos);
   const ProgramResult full = run_command(kSim + "run " + kScenario + kShort + "--record /dev/full");
   CHECK(full.exit_status == kUsage);
   CHECK(full.err.find("could not be written completely") != std::string::npos);

@@ -25,9 +25,9 @@ namespace vordb::server {
 namespace {
 
 struct ReportArguments {
-  std::string record;  // file path
-  std::string with;    // a second recording to compare with; empty: none
-  std::string out;     // path of the HTML report
+  std::string recording;  // file path
+  std::string with;       // a second recording to compare with; empty: none
+  std::string out;        // path of the HTML report
   EventArguments events;
   bool text = false;  // print a text grid instead of writing HTML
   bool json = false;  // print a JSON summary of the HTML report
@@ -35,43 +35,48 @@ struct ReportArguments {
 
 struct ReportJob {
   const ReportArguments& arguments;
-  sim::StoryBounds bounds;
-  std::vector<RecordFile> files;  // two with --with, otherwise one
+  sim::TimelineBounds bounds;
+  std::vector<RecordingFile> files;  // two with --with, otherwise one
 };
 
-sim::Story told(const std::string& name, const RecordFile& file, const sim::StoryBounds& bounds) {
-  sim::Story story = file.story(bounds);
-  if (!story.parting.empty()) std::cerr << "vordb-sim: " << name << ": " << story.parting << "\n";
-  return story;
+sim::Timeline load_timeline(const std::string& name, const RecordingFile& file,
+                            const sim::TimelineBounds& bounds) {
+  sim::Timeline timeline = file.timeline(bounds);
+  if (!timeline.divergence.empty())
+    std::cerr << "vordb-sim: " << name << ": " << timeline.divergence << "\n";
+  return timeline;
 }
 
 std::string pages_json(const ReportArguments& arguments, const std::vector<sim::PageRun>& runs,
-                       uint64_t differs) {
+                       uint64_t difference) {
   nlohmann::json json = {{"page", arguments.out}, {"runs", nlohmann::json::array()}};
   for (const sim::PageRun& run : runs)
-    json["runs"].push_back({{"record", run.record},
-                            {"scenario", run.story.scenario},
-                            {"seed", run.story.seed},
-                            {"first", run.story.events.front().number},
-                            {"last", run.story.events.back().number},
-                            {"whole", run.story.over},
-                            {"replay_is_same", run.story.parting.empty()}});
-  if (runs.size() == 2) json["differs"] = differs;
+    json["runs"].push_back({{"record", run.recording},
+                            {"scenario", run.timeline.scenario},
+                            {"seed", run.timeline.seed},
+                            {"first", run.timeline.events.front().number},
+                            {"last", run.timeline.events.back().number},
+                            {"whole", run.timeline.complete},
+                            {"replay_is_same", run.timeline.divergence.empty()}});
+  if (runs.size() == 2) json["differs"] = difference;
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
 int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>& runs) {
   const absl::StatusOr<std::string> data = page_data(runs);
-  if (!data.ok()) return usage(std::string(data.status().message()));
-  if (const std::string why = write_whole(arguments.out, sim::page_of(*data)); !why.empty())
-    return not_run(why);
-  const uint64_t differs = runs.size() == 2 ? first_difference(runs[0].story, runs[1].story) : 0;
-  if (arguments.json) return print(pages_json(arguments, runs, differs), kExitPass);
-  std::string text = absl::StrCat(arguments.out, ": ", runs[0].story.events.size(), " events");
+  if (!data.ok()) return usage_error(std::string(data.status().message()));
+  if (const std::string error = write_file_atomically(arguments.out, sim::render_page(*data));
+      !error.empty())
+    return not_run_error(error);
+  const uint64_t difference =
+      runs.size() == 2 ? first_difference(runs[0].timeline, runs[1].timeline) : 0;
+  if (arguments.json) return print(pages_json(arguments, runs, difference), kExitPass);
+  std::string text = absl::StrCat(arguments.out, ": ", runs[0].timeline.events.size(), " events");
   if (runs.size() == 2) {
-    absl::StrAppend(&text, ", compared with ", runs[1].story.events.size(),
-                    differs == 0 ? ": no event differs"
-                                 : absl::StrCat(": the first difference is at event ", differs));
+    absl::StrAppend(&text, ", compared with ", runs[1].timeline.events.size(),
+                    difference == 0
+                        ? ": no event differs"
+                        : absl::StrCat(": the first difference is at event ", difference));
   }
   return print(text + "\n", kExitPass);
 }
@@ -79,30 +84,31 @@ int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>
 int run_job(const ReportJob& job) {
   const ReportArguments& arguments = job.arguments;
   if (arguments.text)
-    return print(text_grid(told(arguments.record, job.files[0], job.bounds)), kExitPass);
-  const sim::StoryBounds bounds = sim::page_bounds(job.bounds);
-  const sim::Story story = told(arguments.record, job.files[0], bounds);
-  if (arguments.with.empty()) return write_page(arguments, {{story, arguments.record}});
-  const sim::Story other = told(arguments.with, job.files[1], bounds);
-  return write_page(arguments, {{story, arguments.record}, {other, arguments.with}});
+    return print(text_grid(load_timeline(arguments.recording, job.files[0], job.bounds)),
+                 kExitPass);
+  const sim::TimelineBounds bounds = sim::page_bounds(job.bounds);
+  const sim::Timeline timeline = load_timeline(arguments.recording, job.files[0], bounds);
+  if (arguments.with.empty()) return write_page(arguments, {{timeline, arguments.recording}});
+  const sim::Timeline other = load_timeline(arguments.with, job.files[1], bounds);
+  return write_page(arguments, {{timeline, arguments.recording}, {other, arguments.with}});
 }
 
 int report(const ReportArguments& arguments) {
-  sim::StoryBounds bounds;
+  sim::TimelineBounds bounds;
   if (!parse(arguments.events, bounds)) return kExitUsage;
   if (arguments.text == !arguments.out.empty())
-    return usage("report expects exactly one of -o FILE.html and --text");
-  if (arguments.text && arguments.json) return usage("--text and --json cannot be combined");
+    return usage_error("report expects exactly one of -o FILE.html and --text");
+  if (arguments.text && arguments.json) return usage_error("--text and --json cannot be combined");
   if (arguments.text && !arguments.with.empty())
-    return usage("--with requires -o FILE.html and cannot be combined with --text");
-  const std::string objection =
-      objection_to_outputs({arguments.record, arguments.with}, {arguments.out});
-  if (!objection.empty()) return usage(objection);
+    return usage_error("--with requires -o FILE.html and cannot be combined with --text");
+  const std::string path_error =
+      check_output_paths({arguments.recording, arguments.with}, {arguments.out});
+  if (!path_error.empty()) return usage_error(path_error);
   ReportJob job{arguments, bounds, {}};
-  for (const std::string& name : {arguments.record, arguments.with}) {
+  for (const std::string& name : {arguments.recording, arguments.with}) {
     if (name.empty()) continue;
-    absl::StatusOr<RecordFile> file = load_record(name);
-    if (!file.ok()) return usage(std::string(file.status().message()));
+    absl::StatusOr<RecordingFile> file = load_recording(name);
+    if (!file.ok()) return usage_error(std::string(file.status().message()));
     job.files.push_back(*std::move(file));
   }
   return run_job(job);
@@ -114,9 +120,9 @@ void add_report(CommandLine& line) {
   const auto arguments = std::make_shared<ReportArguments>();
   Subcommand command = line.add(
       "report", "Render a recorded run as a space-time diagram in HTML or text", [arguments] {
-        return run_in_subprocess(arguments->record, [&] { return report(*arguments); });
+        return run_in_subprocess(arguments->recording, [&] { return report(*arguments); });
       });
-  command.required("recording", arguments->record,
+  command.required("recording", arguments->recording,
                    "Recording from `run --record`, `explore --record` or `shrink`");
   command.option("-o,--out", arguments->out, "Write the HTML report to this file");
   command.flag("--text", arguments->text,

@@ -14,8 +14,8 @@ const std::string kScenarios = std::string(VORDB_SOURCE_DIR) + "/scenarios/";
 constexpr int kUsage = 2;
 
 // Records a short three-node run and returns the path of the recording.
-std::string record(const TempDir& folder, int seed) {
-  const std::string file = folder.path() + "/run" + std::to_string(seed) + ".rec";
+std::string record(const TempDir& dir, int seed) {
+  const std::string file = dir.path() + "/run" + std::to_string(seed) + ".rec";
   const ProgramResult run = run_command(
       kSim + "run " + kScenarios +
       "three-node-crashes.json --set duration_ms=200 --set settle_ms=0 --set clients.count=2 "
@@ -39,9 +39,9 @@ std::string report(const std::string& arguments) {
 }  // namespace
 
 TEST_CASE("report: the HTML report is one deterministic, self-contained file") {
-  TempDir folder;
-  const std::string file = record(folder, 1);
-  const std::string html = folder.path() + "/run.html";
+  TempDir dir;
+  const std::string file = record(dir, 1);
+  const std::string html = dir.path() + "/run.html";
   CHECK(has(report(file + " --until 1000 -o " + html), html + ": 1000 events\n"));
   const std::string page = read_file(html);
   CHECK(page.starts_with("<!DOCTYPE html>"));
@@ -60,9 +60,9 @@ TEST_CASE("report: the HTML report is one deterministic, self-contained file") {
 }
 
 TEST_CASE("report: --with shows two runs and their first difference") {
-  TempDir folder;
-  const std::string one = record(folder, 1), two = record(folder, 2);
-  const std::string html = folder.path() + "/both.html";
+  TempDir dir;
+  const std::string one = record(dir, 1), two = record(dir, 2);
+  const std::string html = dir.path() + "/both.html";
   CHECK(has(report(one + " --until 500 --with " + one + " -o " + html), "no event differs"));
   CHECK(has(report(one + " --until 500 --with " + two + " -o " + html),
             "the first difference is at event "));
@@ -79,25 +79,26 @@ TEST_CASE("report: --with shows two runs and their first difference") {
 }
 
 TEST_CASE("report: invalid arguments and files are usage errors") {
-  TempDir folder;
-  const std::string file = record(folder, 1);
-  const std::string html = folder.path() + "/run.html";
-  const auto refused = [](const std::string& arguments, const std::string& why) {
+  TempDir dir;
+  const std::string file = record(dir, 1);
+  const std::string html = dir.path() + "/run.html";
+  const auto check_rejected = [](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "report " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(has(result.err, why), result.err);
+    CHECK_MESSAGE(has(result.err, error), result.err);
   };
-  refused("/nowhere/run.rec -o " + html, "/nowhere/run.rec: cannot be read");
-  refused(kScenarios + "kill.json -o " + html, "not a recording");
-  refused(file, "exactly one of -o FILE.html and --text");
-  refused(file + " --text -o " + html, "exactly one of -o FILE.html and --text");
-  refused(file + " --text --json", "--text and --json cannot be combined");
-  refused(file + " --text --with " + file, "--with requires -o FILE.html");
-  refused(file + " -o " + html + " --from-event 0", "--from-event expects an event number");
-  refused(file + " -o " + html + " --from-event 9 --until 8",
-          "--until expects an event number of at least 9, not 8");
-  refused(file + " -o " + html + " --from-event 100000000", "no events in the selected range");
-  refused(file + " -o /nowhere/run.html --until 5", "/nowhere/run.html: cannot be written");
+  check_rejected("/nowhere/run.rec -o " + html, "/nowhere/run.rec: cannot be read");
+  check_rejected(kScenarios + "kill.json -o " + html, "not a recording");
+  check_rejected(file, "exactly one of -o FILE.html and --text");
+  check_rejected(file + " --text -o " + html, "exactly one of -o FILE.html and --text");
+  check_rejected(file + " --text --json", "--text and --json cannot be combined");
+  check_rejected(file + " --text --with " + file, "--with requires -o FILE.html");
+  check_rejected(file + " -o " + html + " --from-event 0", "--from-event expects an event number");
+  check_rejected(file + " -o " + html + " --from-event 9 --until 8",
+                 "--until expects an event number of at least 9, not 8");
+  check_rejected(file + " -o " + html + " --from-event 100000000",
+                 "no events in the selected range");
+  check_rejected(file + " -o /nowhere/run.html --until 5", "/nowhere/run.html: cannot be written");
   CHECK(read_file(html).empty());
 }
 

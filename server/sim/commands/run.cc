@@ -27,7 +27,7 @@ struct RunArguments {
   ScenarioArguments scenario;
   std::string seed;  // empty: use the scenario's seed
   std::string trace;
-  std::string record;
+  std::string recording;
   bool json = false;
   bool in_process = false;
 };
@@ -51,22 +51,22 @@ int run_job(const RunJob& job) {
   sim::Trace::Sink sink;
   if (!job.arguments.trace.empty()) {
     file.open(job.arguments.trace, std::ios::binary);
-    if (!file) return usage(job.arguments.trace + ": cannot be written");
+    if (!file) return usage_error(job.arguments.trace + ": cannot be written");
     // Unbuffered, so that the trace is complete even if the run aborts.
     file << std::unitbuf;
     sink = [&file](std::string_view line) { file << line; };
   }
-  std::ofstream record;
-  if (!job.arguments.record.empty()) {
-    record.open(job.arguments.record, std::ios::binary);
-    if (!record) return usage(job.arguments.record + ": cannot be written");
+  std::ofstream recording;
+  if (!job.arguments.recording.empty()) {
+    recording.open(job.arguments.recording, std::ios::binary);
+    if (!recording) return usage_error(job.arguments.recording + ": cannot be written");
   }
-  const Stopwatch since;
+  const Stopwatch stopwatch;
   sim::RunResult result;
-  if (record.is_open()) {
+  if (recording.is_open()) {
     // Flush each frame, so that the recording of an aborted run is readable.
-    result = sim::record_run(job.scenario, job.seed, sink, [&record](std::string_view frame) {
-      record.write(frame.data(), std::streamsize(frame.size())).flush();
+    result = sim::record_run(job.scenario, job.seed, sink, [&recording](std::string_view frame) {
+      recording.write(frame.data(), std::streamsize(frame.size())).flush();
     });
   } else {
     result = std::make_unique<sim::World>(job.scenario, job.seed, sink)->run();
@@ -77,25 +77,26 @@ int run_job(const RunJob& job) {
     result.outcome = sim::RunOutcome::kUnderTested;
     result.untested.emplace_back(kNoWorkloadWrites);
   }
-  const uint64_t real_ms = since.ms();
+  const uint64_t real_ms = stopwatch.ms();
   if (file.is_open() && !file.flush())
-    return not_run(job.arguments.trace + ": could not be written completely");
-  if (record.is_open() && !record.flush())
-    return not_run(job.arguments.record + ": could not be written completely");
+    return not_run_error(job.arguments.trace + ": could not be written completely");
+  if (recording.is_open() && !recording.flush())
+    return not_run_error(job.arguments.recording + ": could not be written completely");
   if (job.arguments.json)
     return print(json_of(job.scenario, result, real_ms) + "\n", exit_code(result.outcome));
   std::string text = text_of(job.scenario, result, real_ms);
   if (!result.findings.clean())
-    text += block_of(failure_of(result), 0, run_command_line(job.arguments.scenario, job.seed));
+    text +=
+        format_failure(failure_of(result), 0, run_command_line(job.arguments.scenario, job.seed));
   return print(text, exit_code(result.outcome));
 }
 
 int run(const RunArguments& arguments) {
-  const std::string objection =
-      objection_to_outputs({arguments.scenario.file}, {arguments.trace, arguments.record});
-  if (!objection.empty()) return usage(objection);
+  const std::string path_error =
+      check_output_paths({arguments.scenario.file}, {arguments.trace, arguments.recording});
+  if (!path_error.empty()) return usage_error(path_error);
   const absl::StatusOr<sim::Scenario> scenario = load(arguments.scenario);
-  if (!scenario.ok()) return usage(std::string(scenario.status().message()));
+  if (!scenario.ok()) return usage_error(std::string(scenario.status().message()));
   uint64_t seed = scenario->seed;
   if (!arguments.seed.empty() && !parse_option("--seed", arguments.seed, 0, UINT64_MAX, seed))
     return kExitUsage;
@@ -115,7 +116,7 @@ void add_run(CommandLine& line) {
   command.option("--seed", arguments->seed,
                  "Use this random seed (default: the scenario's seed, or 1)");
   command.option("--trace", arguments->trace, "Write the trace of each event to this file");
-  command.option("--record", arguments->record,
+  command.option("--record", arguments->recording,
                  "Record all random decisions in this file, for `replay` and other commands");
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,

@@ -24,7 +24,7 @@ namespace vordb::server {
 namespace {
 
 struct ShrinkArguments {
-  std::string record;
+  std::string recording;
   std::string out;  // path of the shrunk recording
   std::string seconds = "60";
   std::string jobs = "2";
@@ -33,18 +33,18 @@ struct ShrinkArguments {
 
 struct ShrinkJob {
   const ShrinkArguments& arguments;
-  ShrinkEffort effort;
-  const RecordFile& file;
+  ShrinkBudget budget;
+  const RecordingFile& file;
 };
 
 // One measure of the run's size, before and after shrinking.
-struct Line {
+struct SizeRow {
   const char* name;
   uint64_t before;
   uint64_t after;
 };
 
-std::vector<Line> lines_of(const sim::ShrinkSize& before, const sim::ShrinkSize& after) {
+std::vector<SizeRow> size_rows(const sim::ShrinkSize& before, const sim::ShrinkSize& after) {
   return {
       {"events", before.events, after.events},    {"decisions", before.decisions, after.decisions},
       {"faults", before.faults, after.faults},    {"calls", before.operations, after.operations},
@@ -52,14 +52,14 @@ std::vector<Line> lines_of(const sim::ShrinkSize& before, const sim::ShrinkSize&
 }
 
 std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
-                      const sim::Shrunk& shrunk, double seconds) {
-  const StoryText story = story_text(shrunk.attempt.record, shrunk.attempt.scenario);
+                      const sim::ShrinkResult& shrunk, double seconds) {
+  const TimelineText timeline = timeline_text(shrunk.attempt.recording, shrunk.attempt.scenario);
   const sim::Violation& violation = shrunk.attempt.result.findings.violations()[0];
   const std::string command = absl::StrCat("vordb-sim replay ", job.arguments.out, " --verbose");
-  const std::vector<Line> lines = lines_of(before, sim::size_of(shrunk.attempt));
+  const std::vector<SizeRow> rows = size_rows(before, sim::size_of(shrunk.attempt));
   if (job.arguments.json) {
     nlohmann::json json = {{"scenario", shrunk.attempt.scenario.name},
-                           {"seed", shrunk.attempt.record.run.seed},
+                           {"seed", shrunk.attempt.recording.run.seed},
                            {"property", to_string(violation.property)},
                            {"violation", violation.text},
                            {"minimal", shrunk.minimal},
@@ -67,34 +67,33 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
                            {"seconds", seconds},
                            {"hash", shrunk.attempt.result.hash.hex()},
                            {"record", job.arguments.out},
-                           {"load_events", story.load_events},
-                           {"story", story.plain.lines},
-                           {"story_lines", story.lines()},
+                           {"load_events", timeline.load_events},
+                           {"story", timeline.summary.lines},
+                           {"story_lines", timeline.lines()},
                            {"replay", command}};
-    for (const Line& line : lines)
-      json[line.name] = {{"before", line.before}, {"after", line.after}};
+    for (const SizeRow& row : rows) json[row.name] = {{"before", row.before}, {"after", row.after}};
     return json.dump() + "\n";
   }
   std::string text =
-      absl::StrCat(shrunk.attempt.scenario.name, " seed ", shrunk.attempt.record.run.seed, ": ",
+      absl::StrCat(shrunk.attempt.scenario.name, " seed ", shrunk.attempt.recording.run.seed, ": ",
                    to_string(violation.property), ": ", violation.text, "\n");
-  for (const Line& line : lines) {
-    std::string name = line.name;
+  for (const SizeRow& row : rows) {
+    std::string name = row.name;
     name.resize(10, ' ');
-    absl::StrAppend(&text, name, " ", line.before, " -> ", line.after, "\n");
+    absl::StrAppend(&text, name, " ", row.before, " -> ", row.after, "\n");
   }
   absl::StrAppend(&text, shrunk.runs, " runs in ", uint64_t(seconds + 0.5), " s; ",
                   shrunk.minimal ? "minimal: no single fault or call can be removed"
                                  : "not minimal: reached the time limit (--seconds)",
-                  "\n", story.text(job.arguments.out), command, "\n");
+                  "\n", timeline.text(job.arguments.out), command, "\n");
   return text;
 }
 
 // Returns the reason why the recording cannot be shrunk, or an empty string if it can.
-std::string objection_to(const ShrinkJob& job, const sim::Attempt& first) {
-  const sim::Record& record = job.file.record;
-  if (first.record.end != record.end) {
-    sim::Replay replay(record, job.file.scenario);
+std::string check_shrinkable(const ShrinkJob& job, const sim::Attempt& first) {
+  const sim::Recording& recording = job.file.recording;
+  if (first.recording.end != recording.end) {
+    sim::Replay replay(recording, job.file.scenario);
     while (replay.advance()) {
     }
     replay.result();
@@ -106,42 +105,43 @@ std::string objection_to(const ShrinkJob& job, const sim::Attempt& first) {
 }
 
 int run_job(const ShrinkJob& job) {
-  const Stopwatch since;
-  const sim::Record& record = job.file.record;
+  const Stopwatch stopwatch;
+  const sim::Recording& recording = job.file.recording;
   sim::Attempt first =
-      sim::run_candidate({job.file.scenario, record.run.seed, record.script}, UINT64_MAX);
-  if (const std::string why = objection_to(job, first); !why.empty())
-    return usage(job.arguments.record + ": " + why);
+      sim::run_candidate({job.file.scenario, recording.run.seed, recording.script}, UINT64_MAX);
+  if (const std::string error = check_shrinkable(job, first); !error.empty())
+    return usage_error(job.arguments.recording + ": " + error);
   const sim::ShrinkSize before = size_of(first);
   Progress progress(true);
-  const sim::Shrunk shrunk =
-      shrink_within(std::move(first), job.effort,
-                    [&](const char* part, const sim::ShrinkSize& size, uint64_t runs) {
-                      progress.tell(absl::StrCat(part, ": ", size.events, " events, ", size.faults,
+  const sim::ShrinkResult shrunk =
+      shrink_within(std::move(first), job.budget,
+                    [&](const char* stage, const sim::ShrinkSize& size, uint64_t runs) {
+                      progress.show(absl::StrCat(stage, ": ", size.events, " events, ", size.faults,
                                                  " faults, ", size.operations, " calls, ", runs,
-                                                 " runs, ", int(since.seconds()), " s"));
+                                                 " runs, ", int(stopwatch.seconds()), " s"));
                     });
   progress.clear();
-  const double seconds = since.seconds();
-  if (const std::string why = write_shrunk(shrunk, job.arguments.out); !why.empty())
-    return not_run(why);
+  const double seconds = stopwatch.seconds();
+  if (const std::string error = write_shrunk(shrunk, job.arguments.out); !error.empty())
+    return not_run_error(error);
   return print(report_of(job, before, shrunk, seconds), kExitPass);
 }
 
 int shrink(const ShrinkArguments& arguments) {
-  ShrinkEffort effort;
-  if (!parse_option("--seconds", arguments.seconds, 1, kSecondsMax, effort.seconds) ||
-      !parse_option("--jobs", arguments.jobs, 1, kJobsMax, effort.jobs))
+  ShrinkBudget budget;
+  if (!parse_option("--seconds", arguments.seconds, 1, kSecondsMax, budget.seconds) ||
+      !parse_option("--jobs", arguments.jobs, 1, kJobsMax, budget.jobs))
     return kExitUsage;
-  const std::string objection = objection_to_outputs({arguments.record}, {arguments.out});
-  if (!objection.empty()) return usage(objection);
-  const absl::StatusOr<RecordFile> file = load_run(arguments.record, "shrink");
-  if (!file.ok()) return usage(std::string(file.status().message()));
-  if (!file->record.end)
-    return usage(arguments.record +
-                 ": the recording is incomplete because its process crashed or was killed; only a "
-                 "run that ends with a violation can be shrunk");
-  ShrinkJob job{arguments, effort, *file};
+  const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
+  if (!path_error.empty()) return usage_error(path_error);
+  const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "shrink");
+  if (!file.ok()) return usage_error(std::string(file.status().message()));
+  if (!file->recording.end)
+    return usage_error(
+        arguments.recording +
+        ": the recording is incomplete because its process crashed or was killed; only a "
+        "run that ends with a violation can be shrunk");
+  ShrinkJob job{arguments, budget, *file};
   return run_job(job);
 }
 
@@ -150,9 +150,9 @@ int shrink(const ShrinkArguments& arguments) {
 void add_shrink(CommandLine& line) {
   const auto arguments = std::make_shared<ShrinkArguments>();
   Subcommand command = line.add("shrink", "Minimize the recording of a failed run", [arguments] {
-    return run_in_subprocess(arguments->record, [&] { return shrink(*arguments); });
+    return run_in_subprocess(arguments->recording, [&] { return shrink(*arguments); });
   });
-  command.required("recording", arguments->record, "Recording from `run --record`");
+  command.required("recording", arguments->recording, "Recording from `run --record`");
   command.required("-o,--out", arguments->out, "Write the shrunk recording to this file");
   command.option("--seconds", arguments->seconds,
                  "Stop after this time with the smallest run so far (default: 60)");

@@ -16,17 +16,17 @@ using Json = nlohmann::json;
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenarios = std::string(VORDB_SOURCE_DIR) + "/scenarios/";
 // The response deadline is shorter than a network partition, so some seeds fail.
-const std::string kImpatient = kScenarios +
-                               "partitions.json --set duration_ms=4000 --set clients.count=1 "
-                               "--set clients.patience_ms=700 ";
+const std::string kShortDeadline = kScenarios +
+                                   "partitions.json --set duration_ms=4000 --set clients.count=1 "
+                                   "--set clients.patience_ms=700 ";
 const std::string kPasses = kScenarios +
                             "one-node-crashes.json --set duration_ms=300 --set settle_ms=0 "
                             "--set clients.count=2 ";
 constexpr int kUsage = 2;
 
 // Records the first seed whose run exits with `status`, and returns the path of the recording.
-std::string record(const TempDir& folder, const std::string& scenario, int status) {
-  const std::string file = folder.path() + "/run.rec";
+std::string record(const TempDir& dir, const std::string& scenario, int status) {
+  const std::string file = dir.path() + "/run.rec";
   for (int seed = 1; seed < 100; ++seed) {
     const std::string run = kSim + "run " + scenario + "--seed " + std::to_string(seed);
     if (run_command(run + " --record " + file).exit_status == status) return file;
@@ -45,34 +45,34 @@ Json json_of(const ProgramResult& result, int status) {
 }  // namespace
 
 TEST_CASE("shrink: produces a much smaller recording with the same violation") {
-  TempDir folder;
-  const std::string file = record(folder, kImpatient, 1);
-  const std::string small = folder.path() + "/small.rec";
+  TempDir dir;
+  const std::string file = record(dir, kShortDeadline, 1);
+  const std::string small = dir.path() + "/small.rec";
   // A generous limit, which is reached only on an overloaded machine.
-  const std::string within = " --seconds " + std::to_string(200 * kSlower);
+  const std::string time_limit = " --seconds " + std::to_string(200 * kTimeoutScale);
   const Json json =
-      json_of(run_command(kSim + "shrink " + file + " -o " + small + within + " --json"), 0);
+      json_of(run_command(kSim + "shrink " + file + " -o " + small + time_limit + " --json"), 0);
   CHECK(json["property"] == "answered_in_time");
-  for (const char* what : {"events", "decisions", "calls"})
-    CHECK(json[what]["after"].get<uint64_t>() * 10 <= json[what]["before"].get<uint64_t>());
+  for (const char* measure : {"events", "decisions", "calls"})
+    CHECK(json[measure]["after"].get<uint64_t>() * 10 <= json[measure]["before"].get<uint64_t>());
   CHECK(json["faults"]["after"] >= 1);
   CHECK(json["faults"]["after"] <= json["faults"]["before"]);
   CHECK(json["nodes"]["before"] == 5);
   CHECK(json["replay"] == "vordb-sim replay " + small + " --verbose");
   CHECK(json["load_events"] < json["events"]["after"]);
-  const auto story = json["story"].get<std::vector<std::string>>();
-  REQUIRE(story.size() == json["story_lines"]);
-  CHECK(story.back().find("VIOLATED answered_in_time") != std::string::npos);
+  const auto timeline = json["story"].get<std::vector<std::string>>();
+  REQUIRE(timeline.size() == json["story_lines"]);
+  CHECK(timeline.back().find("VIOLATED answered_in_time") != std::string::npos);
 
-  const Json again = json_of(run_command(kSim + "replay " + small + " --json"), 1);
-  CHECK(again["replay_is_same"] == true);
-  CHECK(again["hash"] == json["hash"]);
-  CHECK(again["events"] == json["events"]["after"]);
+  const Json replayed = json_of(run_command(kSim + "replay " + small + " --json"), 1);
+  CHECK(replayed["replay_is_same"] == true);
+  CHECK(replayed["hash"] == json["hash"]);
+  CHECK(replayed["events"] == json["events"]["after"]);
   const Json before = json_of(run_command(kSim + "replay " + file + " --json"), 1);
   CHECK(before["events"] == json["events"]["before"]);
 
   // An already shrunk recording can be shrunk again.
-  const std::string same = folder.path() + "/same.rec";
+  const std::string same = dir.path() + "/same.rec";
   const ProgramResult text = run_command(kSim + "shrink " + small + " -o " + same + " --seconds 1");
   CHECK(text.exit_status == 0);
   CHECK(text.out.find(": answered_in_time: client") != std::string::npos);
@@ -82,20 +82,20 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation") {
 }
 
 TEST_CASE("shrink: a passing run and invalid arguments are usage errors") {
-  TempDir folder;
-  const std::string file = record(folder, kPasses, 0);
-  const std::string small = folder.path() + "/small.rec";
-  const auto refused = [](const std::string& arguments, const std::string& why) {
+  TempDir dir;
+  const std::string file = record(dir, kPasses, 0);
+  const std::string small = dir.path() + "/small.rec";
+  const auto check_rejected = [](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "shrink " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(result.err.find(why) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
   };
-  refused(file + " -o " + small,
-          "the run ends with PASS; only a run with a violation can be shrunk");
-  refused("/nowhere/run.rec -o " + small, "/nowhere/run.rec: cannot be read");
-  refused(kScenarios + "kill.json -o " + small, "not a recording");
-  refused(file + " -o " + small + " --seconds 0", "--seconds expects a number from 1");
-  refused(file, "--out is required");
+  check_rejected(file + " -o " + small,
+                 "the run ends with PASS; only a run with a violation can be shrunk");
+  check_rejected("/nowhere/run.rec -o " + small, "/nowhere/run.rec: cannot be read");
+  check_rejected(kScenarios + "kill.json -o " + small, "not a recording");
+  check_rejected(file + " -o " + small + " --seconds 0", "--seconds expects a number from 1");
+  check_rejected(file, "--out is required");
   CHECK(read_file(small).empty());
 }
 

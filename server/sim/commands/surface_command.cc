@@ -28,12 +28,12 @@ struct CompatArguments {
 Json read_surface(const std::string& file) {
   std::string text;
   if (const int error = read_bytes(file, kSurfaceBytesMax, &text); error != 0) {
-    usage(absl::StrCat(file, ": ", std::strerror(error)));
+    usage_error(absl::StrCat(file, ": ", std::strerror(error)));
     return nullptr;
   }
   Json surface = Json::parse(text, nullptr, false);
   if (surface.is_object()) return surface;
-  usage(file + ": is not valid output of `vordb-sim surface --json`");
+  usage_error(file + ": is not valid output of `vordb-sim surface --json`");
   return nullptr;
 }
 
@@ -49,7 +49,7 @@ int compat(const CompatArguments& arguments) {
     absl::StrAppend(&out, changes.size(), " breaking changes\n");
     return print(out, changes.empty() ? kExitPass : kExitViolation);
   } catch (const Json::exception& error) {
-    return usage(
+    return usage_error(
         absl::StrCat(arguments.older, " or ", arguments.newer,
                      " is not valid output of `vordb-sim surface --json`: ", error.what()));
   }

@@ -26,7 +26,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kFailuresKept = 5;  // per scenario
+constexpr size_t kFailuresSaved = 5;  // per scenario
 
 struct SwarmArguments {
   std::vector<std::string> scenarios;
@@ -43,7 +43,7 @@ struct SwarmArguments {
 };
 
 // The parsed arguments.
-struct Order {
+struct SwarmJob {
   SeedPlan seeds;
   uint64_t jobs = 0;
   uint64_t shrink_seconds = 0;
@@ -52,86 +52,86 @@ struct Order {
 };
 
 // Prints a usage error and returns false if an argument or scenario is invalid.
-bool parse(const SwarmArguments& arguments, Order& order) {
-  const auto wrong = [](const std::string& why) {
-    usage(why);
+bool parse(const SwarmArguments& arguments, SwarmJob& job) {
+  const auto fail = [](const std::string& error) {
+    usage_error(error);
     return false;
   };
-  if (!parse_seeds(arguments.seeds, order.seeds))
-    return wrong(absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ",
-                              arguments.seeds));
-  if (!parse_shard(arguments.shard, order.seeds))
-    return wrong(absl::StrCat("--shard expects i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
-                              arguments.shard));
-  if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, order.jobs) ||
+  if (!parse_seeds(arguments.seeds, job.seeds))
+    return fail(absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ",
+                             arguments.seeds));
+  if (!parse_shard(arguments.shard, job.seeds))
+    return fail(absl::StrCat("--shard expects i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
+                             arguments.shard));
+  if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, job.jobs) ||
       !parse_option("--timeout-seconds", arguments.timeout_seconds, 1, kSecondsMax,
-                    order.timeout_seconds) ||
+                    job.timeout_seconds) ||
       !parse_option("--shrink-seconds", arguments.shrink_seconds, 0, kSecondsMax,
-                    order.shrink_seconds))
+                    job.shrink_seconds))
     return false;
   for (const std::string& file : arguments.scenarios) {
     SwarmReport report;
     report.arguments = {file, arguments.sets};
     absl::StatusOr<sim::Scenario> scenario = load(report.arguments);
-    if (!scenario.ok()) return wrong(std::string(scenario.status().message()));
+    if (!scenario.ok()) return fail(std::string(scenario.status().message()));
     report.scenario = *std::move(scenario);
-    order.reports.push_back(std::move(report));
+    job.reports.push_back(std::move(report));
   }
   return true;
 }
 
 // Runs the swarm of one scenario. `state` may be null. Returns an error if stored runs cannot be
 // loaded.
-absl::Status run_one(const SwarmArguments& arguments, const Order& order, SwarmState* state,
-                     SwarmReport& report) {
+absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob& job,
+                                SwarmState* state, SwarmReport& report) {
   SwarmOptions options;
-  options.seeds = order.seeds;
-  options.jobs = uint32_t(order.jobs);
-  options.timeout_seconds = order.timeout_seconds;
+  options.seeds = job.seeds;
+  options.jobs = uint32_t(job.jobs);
+  options.timeout_seconds = job.timeout_seconds;
   options.progress = !arguments.json;
-  absl::Status kept;
+  absl::Status stored;
   if (state != nullptr) {
-    std::string foreign;
-    if (absl::Status begun = state->begin(report.scenario, foreign); !begun.ok()) return begun;
-    if (!foreign.empty()) std::cerr << "vordb-sim: " << foreign << "\n";
-    if (absl::Status loaded = state->load(order.seeds, options.before); !loaded.ok()) return loaded;
-    options.made = [&](std::string_view line) {
-      if (kept.ok()) kept = state->keep(line);
+    std::string warning;
+    if (absl::Status status = state->begin(report.scenario, warning); !status.ok()) return status;
+    if (!warning.empty()) std::cerr << "vordb-sim: " << warning << "\n";
+    if (absl::Status loaded = state->load(job.seeds, options.previous); !loaded.ok()) return loaded;
+    options.on_run = [&](std::string_view line) {
+      if (stored.ok()) stored = state->store(line);
     };
   }
   report.swarm = run_swarm(report.scenario, std::move(options));
-  if (state != nullptr && kept.ok()) kept = state->end(report.swarm.real_ms);
-  if (!kept.ok())
+  if (state != nullptr && stored.ok()) stored = state->end(report.swarm.real_ms);
+  if (!stored.ok())
     report.swarm.not_run.push_back("cannot save results to the --state file: " +
-                                   std::string(kept.message()));
+                                   std::string(stored.message()));
   report.failures = failures_of(report.swarm);
   return absl::OkStatus();
 }
 
 // Returns 1 for the first scenario with this name, 2 for the second, and so on.
-size_t occurrence_of_name(const Order& order, const SwarmReport& report) {
-  return size_t(std::count_if(order.reports.data(), &report + 1, [&](const SwarmReport& other) {
+size_t occurrence_of_name(const SwarmJob& job, const SwarmReport& report) {
+  return size_t(std::count_if(job.reports.data(), &report + 1, [&](const SwarmReport& other) {
     return other.scenario.name == report.scenario.name;
   }));
 }
 
 // Saves the first kFailuresSaved failures, and prints each failure as soon as it has been saved.
-void tell_failures(const SwarmArguments& arguments, const Order& order, SwarmReport& report) {
-  const bool keeps = !arguments.keep.empty() && !report.swarm.interrupted;
+void report_failures(const SwarmArguments& arguments, const SwarmJob& job, SwarmReport& report) {
+  const bool should_save = !arguments.keep.empty() && !report.swarm.interrupted;
   Progress progress(!arguments.json);
   for (size_t i = 0; i < report.failures.size(); ++i) {
     Failure& failure = report.failures[i];
     // Recording a run that timed out would hang again.
-    if (keeps && i < kFailuresKept && failure.property != kRunTimeout) {
-      progress.tell(absl::StrCat("saving seed ", failure.seed, " of ", failure.signature));
-      const std::string why =
-          keep_failure(report.scenario, occurrence_of_name(order, report), arguments.keep,
-                       {order.shrink_seconds, order.jobs}, failure);
+    if (should_save && i < kFailuresSaved && failure.property != kRunTimeout) {
+      progress.show(absl::StrCat("saving seed ", failure.seed, " of ", failure.signature));
+      const std::string error =
+          save_failure(report.scenario, occurrence_of_name(job, report), arguments.keep,
+                       {job.shrink_seconds, job.jobs}, failure);
       progress.clear();
-      if (!why.empty()) std::cerr << "vordb-sim: cannot save the failure: " << why << "\n";
+      if (!error.empty()) std::cerr << "vordb-sim: cannot save the failure: " << error << "\n";
     }
     if (!arguments.json)
-      std::cout << block_of(failure, report.swarm.runs, report.replay(failure)) << std::flush;
+      std::cout << format_failure(failure, report.swarm.runs, report.replay(failure)) << std::flush;
   }
 }
 
@@ -139,46 +139,47 @@ std::string swarms_json(const std::vector<SwarmReport>& reports) {
   using Json = nlohmann::json;
   Json all = {{"swarms", Json::array()}};
   for (const SwarmReport& report : reports) all["swarms"].push_back(json_of(report));
-  const Json& told = reports.size() == 1 ? all["swarms"][0] : all;
-  return told.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  const Json& document = reports.size() == 1 ? all["swarms"][0] : all;
+  return document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 int swarm(const SwarmArguments& arguments) {
-  const std::string objection =
-      objection_to_outputs(arguments.scenarios, {arguments.state, arguments.markdown});
-  if (!objection.empty()) return usage(objection);
-  Order order;
-  if (!parse(arguments, order)) return kExitUsage;
+  const std::string path_error =
+      check_output_paths(arguments.scenarios, {arguments.state, arguments.markdown});
+  if (!path_error.empty()) return usage_error(path_error);
+  SwarmJob job;
+  if (!parse(arguments, job)) return kExitUsage;
   std::optional<SwarmState> state;
   if (!arguments.state.empty()) {
     absl::StatusOr<SwarmState> opened = SwarmState::open(arguments.state);
-    if (!opened.ok()) return usage(std::string(opened.status().message()));
+    if (!opened.ok()) return usage_error(std::string(opened.status().message()));
     state = *std::move(opened);
   }
   bool interrupted = false;
-  for (SwarmReport& report : order.reports) {
+  for (SwarmReport& report : job.reports) {
     if (interrupted) {
-      report.swarm.asked = order.seeds.count();
+      report.swarm.requested = job.seeds.count();
       report.swarm.not_run.push_back("interrupted before this scenario started");
     } else {
-      const absl::Status ran = run_one(arguments, order, state ? &*state : nullptr, report);
-      if (!ran.ok()) return not_run(std::string(ran.message()));
+      const absl::Status status =
+          run_scenario_swarm(arguments, job, state ? &*state : nullptr, report);
+      if (!status.ok()) return not_run_error(std::string(status.message()));
       interrupted = report.swarm.interrupted;
     }
-    if (!report.swarm.complete()) {
-      const std::string whose = order.reports.size() > 1 ? report.scenario.name + ": " : "";
-      not_run(whose + why_not_complete(report.swarm));
+    if (!report.swarm.is_complete()) {
+      const std::string prefix = job.reports.size() > 1 ? report.scenario.name + ": " : "";
+      not_run_error(prefix + describe_incomplete(report.swarm));
     }
     if (!arguments.json) std::cout << text_of(report.scenario, report.swarm) << std::flush;
-    tell_failures(arguments, order, report);
+    report_failures(arguments, job, report);
   }
-  const int code = exit_code(order.reports);
+  const int code = exit_code(job.reports);
   if (!arguments.markdown.empty()) {
-    const std::string why = write_whole(arguments.markdown, markdown_of(order.reports));
-    if (!why.empty()) return not_run(why);
+    const std::string error = write_file_atomically(arguments.markdown, markdown_of(job.reports));
+    if (!error.empty()) return not_run_error(error);
   }
-  if (arguments.json) return print(swarms_json(order.reports), code);
-  return print(order.reports.size() > 1 ? sum_of(order.reports) : "", code);
+  if (arguments.json) return print(swarms_json(job.reports), code);
+  return print(job.reports.size() > 1 ? summary_of(job.reports) : "", code);
 }
 
 }  // namespace

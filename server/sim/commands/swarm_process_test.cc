@@ -20,7 +20,7 @@ const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/one-no
 const std::string kShort = " --set duration_ms=50 --set settle_ms=0 --set clients.count=2 ";
 constexpr int kNotRun = 2;
 // Prevents a sanitizer, if linked in, from intercepting SIGSEGV or starting a leak checker process.
-const std::string kPlain = "handle_segv=0:detect_leaks=0";
+const std::string kSanitizerOptions = "handle_segv=0:detect_leaks=0";
 
 // Runs `command` with bash.
 ProgramResult run(const std::string& command) { return run_command("bash -c '" + command + "'"); }
@@ -43,12 +43,13 @@ pid_t launch(const std::vector<std::string>& arguments, const std::string& out,
   argv.push_back(nullptr);
   if (freopen(out.c_str(), "w", stdout) == nullptr || freopen(err.c_str(), "w", stderr) == nullptr)
     _exit(127);
-  for (const char* options : {"ASAN_OPTIONS", "TSAN_OPTIONS"}) setenv(options, kPlain.c_str(), 1);
+  for (const char* options : {"ASAN_OPTIONS", "TSAN_OPTIONS"})
+    setenv(options, kSanitizerOptions.c_str(), 1);
   execv(argv[0], argv.data());
   _exit(127);
 }
 
-bool gone(pid_t process) {
+bool has_exited(pid_t process) {
   const std::string state = read_file("/proc/" + std::to_string(process) + "/stat");
   return state.empty() || state.find(") Z ") != std::string::npos;
 }
@@ -65,7 +66,7 @@ TEST_CASE("swarm processes: no run is counted if no process can be started") {
   for (const std::string mode : {"swarm", "run"}) {
     // With a limit of one process, fork() fails. CAP_DAC_OVERRIDE keeps the checkout readable.
     const ProgramResult result =
-        run("ulimit -u 1; ASAN_OPTIONS=" + kPlain +
+        run("ulimit -u 1; ASAN_OPTIONS=" + kSanitizerOptions +
             " exec setpriv --reuid 65533 --clear-groups --inh-caps +dac_override" +
             " --ambient-caps +dac_override " + kSim + " " + mode + " " + kScenario + kShort);
     CHECK_MESSAGE(result.exit_status == kNotRun, result.out, result.err);
@@ -88,10 +89,10 @@ TEST_CASE("swarm processes: a failure to write the report is neither a pass nor 
 }
 
 TEST_CASE("swarm processes: a signal stops all workers, and partial results are printed") {
-  TempDir folder;
+  TempDir dir;
   for (const int signal : {SIGTERM, SIGINT, SIGKILL}) {
     CAPTURE(signal);
-    const std::string out = folder.path() + "/out", err = folder.path() + "/err";
+    const std::string out = dir.path() + "/out", err = dir.path() + "/err";
     const pid_t process =
         launch({"swarm", kScenario, "--keep", "", "--seeds", "1..100000", "--jobs", "2"}, out, err);
     std::vector<pid_t> children;
@@ -99,7 +100,7 @@ TEST_CASE("swarm processes: a signal stops all workers, and partial results are 
     kill(process, signal);
     int status = 0;
     waitpid(process, &status, 0);
-    CHECK(poll_until(10'000, [&] { return gone(children[0]) && gone(children[1]); }));
+    CHECK(poll_until(10'000, [&] { return has_exited(children[0]) && has_exited(children[1]); }));
     if (signal == SIGKILL) continue;
     CHECK(WIFEXITED(status));
     CHECK(WEXITSTATUS(status) == kNotRun);
@@ -112,17 +113,17 @@ TEST_CASE("swarm processes: a signal stops all workers, and partial results are 
 
 TEST_CASE("swarm processes: the time limit and a signal both name the seed of a hung run") {
   for (const bool interrupt : {false, true}) {
-    TempDir folder;
-    const std::string out = folder.path() + "/out", err = folder.path() + "/err";
+    TempDir dir;
+    const std::string out = dir.path() + "/out", err = dir.path() + "/err";
     const pid_t process =
-        launch({"swarm", kScenario, "--keep", folder.path(), "--seeds", "7..8", "--jobs", "1",
-                "--set", "duration_ms=3600000", "--timeout-seconds", interrupt ? "300" : "2"},
+        launch({"swarm", kScenario, "--keep", dir.path(), "--seeds", "7..8", "--jobs", "1", "--set",
+                "duration_ms=3600000", "--timeout-seconds", interrupt ? "300" : "2"},
                out, err);
     std::vector<pid_t> children;
     REQUIRE(poll_until(20'000, [&] { return (children = children_of(process)).size() == 1; }));
     kill(children[0], SIGSTOP);
     if (interrupt) kill(process, SIGTERM);
-    CHECK(poll_until(30'000, [&] { return gone(process) && gone(children[0]); }));
+    CHECK(poll_until(30'000, [&] { return has_exited(process) && has_exited(children[0]); }));
     kill(process, SIGKILL);
     int status = 0;
     waitpid(process, &status, 0);
@@ -137,27 +138,27 @@ TEST_CASE("swarm processes: the time limit and a signal both name the seed of a 
 }
 
 TEST_CASE("swarm processes: the subprocess of a run exits when its parent is killed") {
-  TempDir folder;
+  TempDir dir;
   for (const int signal : {SIGTERM, SIGINT, SIGKILL}) {
     CAPTURE(signal);
     const pid_t process = launch({"run", kScenario, "--set", "duration_ms=600000"},
-                                 folder.path() + "/out", folder.path() + "/err");
+                                 dir.path() + "/out", dir.path() + "/err");
     std::vector<pid_t> children;
     REQUIRE(poll_until(20'000, [&] { return (children = children_of(process)).size() == 1; }));
     kill(process, signal);
     int status = 0;
     waitpid(process, &status, 0);
     CHECK((WIFSIGNALED(status) || WEXITSTATUS(status) != 0));
-    CHECK(poll_until(10'000, [&] { return gone(children[0]); }));
+    CHECK(poll_until(10'000, [&] { return has_exited(children[0]); }));
   }
 }
 
 TEST_CASE("swarm processes: a crash of a worker is a violation, but an external kill is not") {
-  TempDir folder;
+  TempDir dir;
   for (const int signal : {SIGKILL, SIGTERM, SIGABRT, SIGSEGV}) {
     CAPTURE(signal);
-    const bool own_fault = signal == SIGABRT || signal == SIGSEGV;
-    const std::string out = folder.path() + "/out", err = folder.path() + "/err";
+    const bool is_crash = signal == SIGABRT || signal == SIGSEGV;
+    const std::string out = dir.path() + "/out", err = dir.path() + "/err";
     // The run is long, so the signal arrives before the worker reports a result.
     const pid_t process = launch({"swarm", kScenario, "--keep", "", "--seeds", "7..7", "--jobs",
                                   "1", "--set", "duration_ms=600000"},
@@ -167,12 +168,12 @@ TEST_CASE("swarm processes: a crash of a worker is a violation, but an external 
     kill(children[0], signal);
     int status = 0;
     waitpid(process, &status, 0);
-    CHECK(WEXITSTATUS(status) == (own_fault ? 1 : kNotRun));
-    const bool told =
+    CHECK(WEXITSTATUS(status) == (is_crash ? 1 : kNotRun));
+    const bool is_violation =
         read_file(out).find("seed 7: VIOLATION: the process ended by signal") != std::string::npos;
-    CHECK(told == own_fault);
+    CHECK(is_violation == is_crash);
     const bool not_run = read_file(err).find("0 of 1 runs completed") != std::string::npos;
-    CHECK(not_run == !own_fault);
+    CHECK(not_run == !is_crash);
   }
 }
 

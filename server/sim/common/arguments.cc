@@ -34,7 +34,7 @@ bool parse_set(const std::string& text, Override& out) {
   return true;
 }
 
-absl::StatusOr<sim::Scenario> load_unnamed(const ScenarioArguments& arguments) {
+absl::StatusOr<sim::Scenario> read_scenario_file(const ScenarioArguments& arguments) {
   std::string text;
   const int failure = read_bytes(arguments.file, kScenarioBytesMax, &text);
   if (failure == EISDIR) return absl::InvalidArgumentError("is a directory, not a scenario file");
@@ -64,28 +64,28 @@ void add_sets(Subcommand& command, std::vector<std::string>& sets) {
 }
 
 absl::StatusOr<sim::Scenario> load(const ScenarioArguments& arguments) {
-  absl::StatusOr<sim::Scenario> scenario = load_unnamed(arguments);
+  absl::StatusOr<sim::Scenario> scenario = read_scenario_file(arguments);
   if (scenario.ok()) return scenario;
   return absl::Status(scenario.status().code(),
                       absl::StrCat(arguments.file, ": ", scenario.status().message()));
 }
 
-bool parse(const EventArguments& arguments, sim::StoryBounds& bounds) {
+bool parse(const EventArguments& arguments, sim::TimelineBounds& bounds) {
   if (!arguments.from_event.empty() &&
       !parse_number(arguments.from_event, 1, UINT64_MAX, bounds.from)) {
-    usage("--from-event expects an event number, not " + arguments.from_event);
+    usage_error("--from-event expects an event number, not " + arguments.from_event);
     return false;
   }
   const uint64_t first = std::max<uint64_t>(bounds.from, 1);
   if (!arguments.until.empty() && !parse_number(arguments.until, first, UINT64_MAX, bounds.until)) {
-    usage(absl::StrCat("--until expects an event number of at least ", first, ", not ",
-                       arguments.until));
+    usage_error(absl::StrCat("--until expects an event number of at least ", first, ", not ",
+                             arguments.until));
     return false;
   }
   return true;
 }
 
-std::string shell_word(const std::string& text) {
+std::string shell_quote(const std::string& text) {
   const bool plain = !text.empty() && std::all_of(text.begin(), text.end(), [](unsigned char c) {
     return std::isalnum(c) != 0 || std::strchr("_-./=:,+@%", c) != nullptr;
   });
@@ -96,15 +96,15 @@ std::string shell_word(const std::string& text) {
 }
 
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed) {
-  std::string line = absl::StrCat("vordb-sim run ", shell_word(scenario.file), " --seed ", seed);
-  for (const std::string& set : scenario.sets) absl::StrAppend(&line, " --set ", shell_word(set));
+  std::string line = absl::StrCat("vordb-sim run ", shell_quote(scenario.file), " --seed ", seed);
+  for (const std::string& set : scenario.sets) absl::StrAppend(&line, " --set ", shell_quote(set));
   return line;
 }
 
 bool parse_option(const char* option, const std::string& text, uint64_t low, uint64_t high,
                   uint64_t& out) {
   if (parse_number(text, low, high, out)) return true;
-  usage(absl::StrCat(option, " expects a number from ", low, " to ", high, ", not ", text));
+  usage_error(absl::StrCat(option, " expects a number from ", low, " to ", high, ", not ", text));
   return false;
 }
 

@@ -29,10 +29,10 @@ struct EventArguments {
   std::string until;
 };
 // Sets the bounds that were given. Prints a usage error and returns false if one is invalid.
-bool parse(const EventArguments& arguments, sim::StoryBounds& bounds);
+bool parse(const EventArguments& arguments, sim::TimelineBounds& bounds);
 
 // Quotes `text` for a shell, if necessary.
-std::string shell_word(const std::string& text);
+std::string shell_quote(const std::string& text);
 // Returns the command line that reproduces this run.
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed);
 

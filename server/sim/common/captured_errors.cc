@@ -31,7 +31,7 @@ CapturedErrors& CapturedErrors::operator=(CapturedErrors&& other) noexcept {
   return *this;
 }
 
-bool CapturedErrors::take_over() const { return dup2(file_, STDERR_FILENO) >= 0; }
+bool CapturedErrors::redirect_stderr() const { return dup2(file_, STDERR_FILENO) >= 0; }
 
 std::string CapturedErrors::text() const {
   struct stat found;

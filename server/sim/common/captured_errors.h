@@ -17,7 +17,7 @@ class CapturedErrors {
   bool ok() const { return file_ >= 0; }
 
   // Redirects standard error to this buffer. Call it in the child. Returns false on failure.
-  bool take_over() const;
+  bool redirect_stderr() const;
 
   // Returns the last 64 KiB of the captured output. Call it in the parent.
   std::string text() const;

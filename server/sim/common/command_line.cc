@@ -10,43 +10,42 @@
 
 namespace vordb::server {
 
-void Subcommand::option(const char* names, std::string& to, const std::string& meaning) {
-  app_.add_option(names, to, meaning);
+void Subcommand::option(const char* names, std::string& target, const std::string& help) {
+  app_.add_option(names, target, help);
 }
 
-void Subcommand::option(const char* names, std::vector<std::string>& to,
-                        const std::string& meaning) {
-  app_.add_option(names, to, meaning);
+void Subcommand::option(const char* names, std::vector<std::string>& target,
+                        const std::string& help) {
+  app_.add_option(names, target, help);
 }
 
-void Subcommand::required(const char* names, std::string& to, const std::string& meaning) {
-  app_.add_option(names, to, meaning)->required();
+void Subcommand::required(const char* names, std::string& target, const std::string& help) {
+  app_.add_option(names, target, help)->required();
 }
 
-void Subcommand::required(const char* names, std::vector<std::string>& to,
-                          const std::string& meaning) {
-  app_.add_option(names, to, meaning)->required();
+void Subcommand::required(const char* names, std::vector<std::string>& target,
+                          const std::string& help) {
+  app_.add_option(names, target, help)->required();
 }
 
-void Subcommand::repeated(const char* names, std::vector<std::string>& to,
-                          const std::string& meaning) {
-  app_.add_option(names, to, meaning)->allow_extra_args(false);
+void Subcommand::repeated(const char* names, std::vector<std::string>& target,
+                          const std::string& help) {
+  app_.add_option(names, target, help)->allow_extra_args(false);
 }
 
-void Subcommand::flag(const char* names, bool& to, const std::string& meaning) {
-  app_.add_flag(names, to, meaning);
+void Subcommand::flag(const char* names, bool& target, const std::string& help) {
+  app_.add_flag(names, target, help);
 }
 
-CommandLine::CommandLine(const std::string& meaning) : app_(std::make_unique<CLI::App>(meaning)) {
+CommandLine::CommandLine(const std::string& help) : app_(std::make_unique<CLI::App>(help)) {
   app_->require_subcommand(1);
   app_->set_version_flag("--version", std::string("vordb-sim ") + version());
 }
 
 CommandLine::~CommandLine() = default;
 
-Subcommand CommandLine::add(const char* name, const std::string& meaning,
-                            std::function<int()> run) {
-  CLI::App& command = *app_->add_subcommand(name, meaning);
+Subcommand CommandLine::add(const char* name, const std::string& help, std::function<int()> run) {
+  CLI::App& command = *app_->add_subcommand(name, help);
   command.callback([this, run = std::move(run)] { chosen_ = run; });
   return Subcommand(command);
 }
@@ -60,7 +59,7 @@ int CommandLine::run(int argc, const char* const* argv) {
       app_->exit(error);
       return kExitPass;
     }
-    const std::string unknown = unknown_command(*app_);
+    const std::string unknown = unknown_command_error(*app_);
     app_->exit(CLI::ParseError(server::printable(unknown.empty() ? error.what() : unknown),
                                error.get_exit_code()));
     return kExitUsage;

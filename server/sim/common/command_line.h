@@ -20,13 +20,13 @@ class Subcommand {
 
   // `names` has the form "-o,--out"; a name without dashes is a positional argument. `target` is
   // unchanged if the option is absent.
-  void option(const char* names, std::string& to, const std::string& meaning);
-  void option(const char* names, std::vector<std::string>& to, const std::string& meaning);
-  void required(const char* names, std::string& to, const std::string& meaning);
-  void required(const char* names, std::vector<std::string>& to, const std::string& meaning);
+  void option(const char* names, std::string& target, const std::string& help);
+  void option(const char* names, std::vector<std::string>& target, const std::string& help);
+  void required(const char* names, std::string& target, const std::string& help);
+  void required(const char* names, std::vector<std::string>& target, const std::string& help);
   // An option that may be repeated, with one value each time.
-  void repeated(const char* names, std::vector<std::string>& to, const std::string& meaning);
-  void flag(const char* names, bool& to, const std::string& meaning);
+  void repeated(const char* names, std::vector<std::string>& target, const std::string& help);
+  void flag(const char* names, bool& target, const std::string& help);
 
  private:
   CLI::App& app_;
@@ -34,11 +34,11 @@ class Subcommand {
 
 class CommandLine {
  public:
-  explicit CommandLine(const std::string& meaning);
+  explicit CommandLine(const std::string& help);
   ~CommandLine();
 
   // `run` executes the command and returns its exit code.
-  Subcommand add(const char* name, const std::string& meaning, std::function<int()> run);
+  Subcommand add(const char* name, const std::string& help, std::function<int()> run);
 
   // Runs the selected command and returns its exit code. Prints usage errors to standard error.
   int run(int argc, const char* const* argv);

@@ -8,13 +8,13 @@
 
 namespace vordb::server {
 
-std::string commit_of(const std::string& source, const std::string& folder) {
+std::string commit_of(const std::string& source, const std::string& dir) {
   constexpr size_t kHashMax = 100;
   std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  const std::string out = folder + "/commit";
-  const CommandEnd end =
-      execute({{"git", "-C", source, "rev-parse", "HEAD"}, out, folder + "/git.log"});
+  std::filesystem::create_directories(dir, error);
+  const std::string out = dir + "/commit";
+  const CommandResult end =
+      execute({{"git", "-C", source, "rev-parse", "HEAD"}, out, dir + "/git.log"});
   std::string hash;
   if (end.code != 0 || read_bytes(out, kHashMax, &hash) != 0) return "";
   return hash.substr(0, hash.find('\n'));

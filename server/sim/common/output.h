@@ -8,20 +8,20 @@
 
 namespace vordb::server {
 
-inline int usage(const std::string& why) {
-  std::cerr << "vordb-sim: " << why << "\n";
+inline int usage_error(const std::string& message) {
+  std::cerr << "vordb-sim: " << message << "\n";
   return kExitUsage;
 }
 
-inline int not_run(const std::string& why) {
-  std::cerr << "vordb-sim: " << why << "\n";
+inline int not_run_error(const std::string& message) {
+  std::cerr << "vordb-sim: " << message << "\n";
   return kExitNotRun;
 }
 
 // Returns `code`, or kExitNotRun if writing to standard output fails.
 inline int print(const std::string& text, int code) {
   std::cout << text << std::flush;
-  return std::cout ? code : not_run("the result could not be written to standard output");
+  return std::cout ? code : not_run_error("the result could not be written to standard output");
 }
 
 }  // namespace vordb::server

@@ -23,13 +23,13 @@ bool are_same_file(const std::string& a, const std::string& b) {
 
 }  // namespace
 
-std::string objection_to_outputs(const std::vector<std::string>& inputs,
-                                 const std::vector<std::string>& outputs) {
+std::string check_output_paths(const std::vector<std::string>& inputs,
+                               const std::vector<std::string>& outputs) {
   for (size_t i = 0; i < outputs.size(); ++i) {
-    const fs::path folder = fs::path(outputs[i]).parent_path();
+    const fs::path dir = fs::path(outputs[i]).parent_path();
     std::error_code error;
-    if (!folder.empty() && !fs::is_directory(folder, error))
-      return absl::StrCat(outputs[i], ": cannot be written: no such directory: ", folder.string());
+    if (!dir.empty() && !fs::is_directory(dir, error))
+      return absl::StrCat(outputs[i], ": cannot be written: no such directory: ", dir.string());
     for (const std::string& input : inputs) {
       if (are_same_file(input, outputs[i]))
         return absl::StrCat(outputs[i],

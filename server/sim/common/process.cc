@@ -20,32 +20,32 @@ namespace vordb::server {
 namespace {
 
 // Returns whether `signal` results from an error in the process itself.
-bool is_own_fault(int signal) {
+bool is_crash_signal(int signal) {
   return signal == SIGABRT || signal == SIGSEGV || signal == SIGILL || signal == SIGFPE ||
          signal == SIGBUS || signal == SIGTRAP || signal == SIGSYS;
 }
 
-constexpr int kNoProgram = 127;
+constexpr int kExecFailed = 127;
 constexpr double kGraceSeconds = 20;
 constexpr useconds_t kPollUs = 5000;
 
-[[noreturn]] void become(const Command& command) {
+[[noreturn]] void exec_command(const Command& command) {
   const auto redirect = [](const std::string& path, int file) {
     const int opened = open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0644);
-    if (opened < 0 || dup2(opened, file) < 0) _exit(kNoProgram);
+    if (opened < 0 || dup2(opened, file) < 0) _exit(kExecFailed);
     close(opened);
   };
   redirect(command.out, STDOUT_FILENO);
   if (command.err == command.out) {
-    if (dup2(STDOUT_FILENO, STDERR_FILENO) < 0) _exit(kNoProgram);
+    if (dup2(STDOUT_FILENO, STDERR_FILENO) < 0) _exit(kExecFailed);
   } else {
     redirect(command.err, STDERR_FILENO);
   }
-  std::vector<char*> words;
-  for (const std::string& word : command.words) words.push_back(const_cast<char*>(word.c_str()));
-  words.push_back(nullptr);
-  execvp(words[0], words.data());
-  _exit(kNoProgram);
+  std::vector<char*> args;
+  for (const std::string& word : command.args) args.push_back(const_cast<char*>(word.c_str()));
+  args.push_back(nullptr);
+  execvp(args[0], args.data());
+  _exit(kExecFailed);
 }
 
 // Returns false if the process is still running after `seconds`.
@@ -61,29 +61,29 @@ bool ended_within(pid_t process, double seconds, int& status) {
 
 }  // namespace
 
-pid_t fork_bound() {
+pid_t fork_child() {
   std::fflush(nullptr);
   const pid_t parent = getpid();
   // Block these signals until the child has reset their handlers. Otherwise the inherited handlers
   // would consume them.
-  sigset_t ends, before;
-  sigemptyset(&ends);
-  for (const int signal : {SIGINT, SIGTERM}) sigaddset(&ends, signal);
-  sigprocmask(SIG_BLOCK, &ends, &before);
+  sigset_t blocked, old_mask;
+  sigemptyset(&blocked);
+  for (const int signal : {SIGINT, SIGTERM}) sigaddset(&blocked, signal);
+  sigprocmask(SIG_BLOCK, &blocked, &old_mask);
   const pid_t process = fork();
   if (process == 0) {
     // If the parent exited before prctl(), the signal will never be sent.
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) _exit(kExitNotRun);
     for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, SIG_DFL);
   }
-  sigprocmask(SIG_SETMASK, &before, nullptr);
+  sigprocmask(SIG_SETMASK, &old_mask, nullptr);
   return process;
 }
 
-ProcessEnd end_of(int wait_status) {
+ProcessExit classify_exit(int wait_status) {
   if (WIFSIGNALED(wait_status)) {
     const int signal = WTERMSIG(wait_status);
-    return {is_own_fault(signal),
+    return {is_crash_signal(signal),
             absl::StrCat("the process ended by signal ", signal, " (", strsignal(signal), ")")};
   }
   // A worker exits with kExitNotRun if it cannot continue. Any other exit is unexpected.
@@ -99,32 +99,32 @@ int wait_for(pid_t process) {
   return status;
 }
 
-int run_in_subprocess(const std::string& whose, const std::function<int()>& body) {
-  const pid_t process = fork_bound();
+int run_in_subprocess(const std::string& label, const std::function<int()>& body) {
+  const pid_t process = fork_child();
   if (process == 0) {
     const int code = body();
     std::fflush(nullptr);
     _exit(code);
   }
-  const auto say = [&whose](const std::string& what) {
-    std::fputs(absl::StrCat(whose, ": ", what, "\n").c_str(), stderr);
+  const auto report = [&label](const std::string& message) {
+    std::fputs(absl::StrCat(label, ": ", message, "\n").c_str(), stderr);
   };
   if (process < 0) {
-    say(absl::StrCat("cannot start a process: ", std::strerror(errno)));
+    report(absl::StrCat("cannot start a process: ", std::strerror(errno)));
     return kExitNotRun;
   }
   const int status = wait_for(process);
   if (WIFEXITED(status)) return WEXITSTATUS(status);
   // The reader has closed the pipe. Exit silently, as the command would without a subprocess.
   if (WTERMSIG(status) == SIGPIPE) raise(SIGPIPE);
-  const ProcessEnd end = end_of(status);
-  say((end.own_fault ? "VIOLATION: " : "did not complete: ") + end.text);
-  return end.own_fault ? kExitViolation : kExitNotRun;
+  const ProcessExit end = classify_exit(status);
+  report((end.crashed ? "VIOLATION: " : "did not complete: ") + end.text);
+  return end.crashed ? kExitViolation : kExitNotRun;
 }
 
-CommandEnd execute(const Command& command) {
-  const pid_t process = fork_bound();
-  if (process == 0) become(command);
+CommandResult execute(const Command& command) {
+  const pid_t process = fork_child();
+  if (process == 0) exec_command(command);
   if (process < 0) return {-1, absl::StrCat("cannot start a process: ", std::strerror(errno))};
   int status = 0;
   if (command.seconds <= 0) {
@@ -136,9 +136,9 @@ CommandEnd execute(const Command& command) {
       status = wait_for(process);
     }
   }
-  if (!WIFEXITED(status)) return {-1, end_of(status).text, end_of(status).own_fault};
-  if (WEXITSTATUS(status) == kNoProgram)
-    return {-1, absl::StrCat(command.words[0], " could not be started")};
+  if (!WIFEXITED(status)) return {-1, classify_exit(status).text, classify_exit(status).crashed};
+  if (WEXITSTATUS(status) == kExecFailed)
+    return {-1, absl::StrCat(command.args[0], " could not be started")};
   return {WEXITSTATUS(status), ""};
 }
 

@@ -14,14 +14,14 @@ namespace vordb::server {
 
 // Like fork(), but the child is killed when its parent exits, and has the default handlers for
 // SIGINT and SIGTERM. Returns -1 and sets errno on failure.
-pid_t fork_bound();
+pid_t fork_child();
 
 // The interpretation of the waitpid() status of a process that ended unexpectedly.
-struct ProcessEnd {
-  bool own_fault = false;  // it crashed, or the code under test exited
-  std::string text;        // such as "the process ended by signal 6 (Aborted)"
+struct ProcessExit {
+  bool crashed = false;  // it crashed, or the code under test exited
+  std::string text;      // such as "the process ended by signal 6 (Aborted)"
 };
-ProcessEnd end_of(int wait_status);
+ProcessExit classify_exit(int wait_status);
 
 // Waits for `process` to exit and returns its waitpid() status, or -1 on error.
 int wait_for(pid_t process);
@@ -32,20 +32,20 @@ int wait_for(pid_t process);
 //
 // `body` should load large inputs, such as a recording, itself. Each page that the parent has freed
 // causes a copy-on-write fault when the child reuses it, which costs a quarter of a replay's time.
-int run_in_subprocess(const std::string& whose, const std::function<int()>& body);
+int run_in_subprocess(const std::string& label, const std::function<int()>& body);
 
 // An external program, started without a shell.
 struct Command {
-  std::vector<std::string> words;  // the program, looked up in PATH, and its arguments
-  std::string out;                 // file for standard output
-  std::string err;                 // file for standard error; may equal `out`
-  double seconds = 0;              // time limit before SIGTERM, then SIGKILL; 0: none
+  std::vector<std::string> args;  // the program, looked up in PATH, and its arguments
+  std::string out;                // file for standard output
+  std::string err;                // file for standard error; may equal `out`
+  double seconds = 0;             // time limit before SIGTERM, then SIGKILL; 0: none
 };
-struct CommandEnd {
+struct CommandResult {
   int code = -1;         // -1: not started, or ended by a signal
-  std::string why;       // set if `code` is -1
+  std::string error;     // set if `code` is -1
   bool crashed = false;  // terminated by a signal that it caused, such as SIGABRT or SIGSEGV
 };
-CommandEnd execute(const Command& command);
+CommandResult execute(const Command& command);
 
 }  // namespace vordb::server

@@ -14,36 +14,36 @@ constexpr uint64_t kOverwriteMs = 100;
 constexpr uint64_t kLineMs = 5000;
 }  // namespace
 
-std::string bar_of(const ProgressFigures& figures) {
-  const double share = figures.asked == 0 ? 1 : double(figures.runs) / double(figures.asked);
+std::string progress_bar(const ProgressStats& stats) {
+  const double share = stats.requested == 0 ? 1 : double(stats.runs) / double(stats.requested);
   const size_t full = size_t(share * double(kWidth));
   std::string text = absl::StrCat("[", std::string(full, '#'), std::string(kWidth - full, '.'),
-                                  "] ", figures.runs, " of ", figures.asked, " runs");
-  if (figures.failed > 0) absl::StrAppend(&text, ", ", figures.failed, " failed");
-  if (figures.made == 0 || figures.runs >= figures.asked) return text;
-  const double each_ms = double(figures.ms) / double(figures.made);
-  absl::StrAppend(&text, ", ", uint64_t(each_ms * double(figures.asked - figures.runs) / 1000) + 1,
+                                  "] ", stats.runs, " of ", stats.requested, " runs");
+  if (stats.failed > 0) absl::StrAppend(&text, ", ", stats.failed, " failed");
+  if (stats.new_runs == 0 || stats.runs >= stats.requested) return text;
+  const double each_ms = double(stats.ms) / double(stats.new_runs);
+  absl::StrAppend(&text, ", ", uint64_t(each_ms * double(stats.requested - stats.runs) / 1000) + 1,
                   " s left");
   return text;
 }
 
-Progress::Progress(bool wanted) : wanted_(wanted), terminal_(isatty(STDERR_FILENO) == 1) {}
+Progress::Progress(bool enabled) : enabled_(enabled), terminal_(isatty(STDERR_FILENO) == 1) {}
 
-void Progress::tell(const ProgressFigures& figures) {
-  if (!wanted_) return;
+void Progress::show(const ProgressStats& stats) {
+  if (!enabled_) return;
   if (terminal_) {
-    if (figures.ms < next_ms_) return;
-    next_ms_ = figures.ms + kOverwriteMs;
-    return tell(bar_of(figures));
+    if (stats.ms < next_ms_) return;
+    next_ms_ = stats.ms + kOverwriteMs;
+    return show(progress_bar(stats));
   }
-  if (figures.ms < next_ms_ + kLineMs) return;
-  next_ms_ = figures.ms;
-  std::fprintf(stderr, "%llu of %llu runs\n", static_cast<unsigned long long>(figures.runs),
-               static_cast<unsigned long long>(figures.asked));
+  if (stats.ms < next_ms_ + kLineMs) return;
+  next_ms_ = stats.ms;
+  std::fprintf(stderr, "%llu of %llu runs\n", static_cast<unsigned long long>(stats.runs),
+               static_cast<unsigned long long>(stats.requested));
 }
 
-void Progress::tell(const std::string& text) {
-  if (!wanted_ || !terminal_) return;
+void Progress::show(const std::string& text) {
+  if (!enabled_ || !terminal_) return;
   std::fprintf(stderr, "\r\033[K%s", text.c_str());
   std::fflush(stderr);
   shown_ = true;

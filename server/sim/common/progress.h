@@ -8,31 +8,31 @@
 
 namespace vordb::server {
 
-struct ProgressFigures {
+struct ProgressStats {
   uint64_t runs = 0;
-  uint64_t asked = 0;
+  uint64_t requested = 0;
   uint64_t failed = 0;
-  uint64_t made = 0;  // runs completed during `ms`, excluding resumed ones
+  uint64_t new_runs = 0;  // runs completed during `ms`, excluding resumed ones
   uint64_t ms = 0;
 };
 // Formats a bar such as "[#####...............] 25 of 100 runs, 1 failed, 12 s left".
-std::string bar_of(const ProgressFigures& figures);
+std::string progress_bar(const ProgressStats& stats);
 
 class Progress {
  public:
-  explicit Progress(bool wanted);
+  explicit Progress(bool enabled);
   // Clears the progress line.
   ~Progress() { clear(); }
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  void tell(const ProgressFigures& figures);
+  void show(const ProgressStats& stats);
   // Shows a status text, on a terminal only.
-  void tell(const std::string& text);
+  void show(const std::string& text);
   void clear();
 
  private:
-  bool wanted_;
+  bool enabled_;
   bool terminal_;
   bool shown_ = false;
   uint64_t next_ms_ = 0;

@@ -10,33 +10,33 @@
 namespace vordb::server {
 
 namespace {
-constexpr size_t kRecordBytesMax = size_t{1} << 30;
+constexpr size_t kRecordingBytesMax = size_t{1} << 30;
 }
 
-absl::StatusOr<RecordFile> load_record(const std::string& file) {
-  const auto wrong = [&file](const auto&... why) {
-    return absl::InvalidArgumentError(absl::StrCat(file, ": ", why...));
+absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
+  const auto invalid = [&file](const auto&... parts) {
+    return absl::InvalidArgumentError(absl::StrCat(file, ": ", parts...));
   };
   std::string bytes;
-  const int failure = read_bytes(file, kRecordBytesMax, &bytes);
-  if (failure == EISDIR) return wrong("is a directory, not a recording");
+  const int failure = read_bytes(file, kRecordingBytesMax, &bytes);
+  if (failure == EISDIR) return invalid("is a directory, not a recording");
   if (failure == EFBIG)
-    return wrong("exceeds the recording size limit of ", kRecordBytesMax, " bytes");
-  if (failure != 0) return wrong("cannot be read");
-  absl::StatusOr<sim::Record> record = sim::read_record(bytes);
-  if (!record.ok()) return wrong(record.status().message());
+    return invalid("exceeds the recording size limit of ", kRecordingBytesMax, " bytes");
+  if (failure != 0) return invalid("cannot be read");
+  absl::StatusOr<sim::Recording> recording = sim::read_recording(bytes);
+  if (!recording.ok()) return invalid(recording.status().message());
   absl::StatusOr<std::optional<sim::explore::Exploration>> exploration =
-      sim::explore::exploration_of(*record);
-  if (!exploration.ok()) return wrong(exploration.status().message());
-  if (*exploration) return RecordFile{*std::move(record), {}, *std::move(exploration)};
-  absl::StatusOr<sim::Scenario> scenario = sim::parse_scenario(record->run.scenario);
+      sim::explore::exploration_of(*recording);
+  if (!exploration.ok()) return invalid(exploration.status().message());
+  if (*exploration) return RecordingFile{*std::move(recording), {}, *std::move(exploration)};
+  absl::StatusOr<sim::Scenario> scenario = sim::parse_scenario(recording->run.scenario);
   if (!scenario.ok())
-    return wrong("the recorded scenario is no longer valid: ", scenario.status().message());
-  return RecordFile{*std::move(record), *std::move(scenario), std::nullopt};
+    return invalid("the recorded scenario is no longer valid: ", scenario.status().message());
+  return RecordingFile{*std::move(recording), *std::move(scenario), std::nullopt};
 }
 
-absl::StatusOr<RecordFile> load_run(const std::string& file, const std::string& command) {
-  absl::StatusOr<RecordFile> loaded = load_record(file);
+absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command) {
+  absl::StatusOr<RecordingFile> loaded = load_recording(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;
   return absl::InvalidArgumentError(absl::StrCat(
       file, ": is a counterexample from `vordb-sim explore ",
@@ -44,9 +44,9 @@ absl::StatusOr<RecordFile> load_run(const std::string& file, const std::string& 
       "`; replay, report and export support counterexamples, but ", command, " does not"));
 }
 
-sim::Story RecordFile::story(const sim::StoryBounds& bounds) const {
-  return exploration ? tell_story(record, *exploration, bounds)
-                     : tell_story(record, scenario, bounds);
+sim::Timeline RecordingFile::timeline(const sim::TimelineBounds& bounds) const {
+  return exploration ? build_timeline(recording, *exploration, bounds)
+                     : build_timeline(recording, scenario, bounds);
 }
 
 }  // namespace vordb::server

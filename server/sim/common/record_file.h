@@ -12,18 +12,18 @@
 
 namespace vordb::server {
 
-struct RecordFile {
-  sim::Record record;
+struct RecordingFile {
+  sim::Recording recording;
   sim::Scenario scenario;  // parsed from the recording
   // Set instead of `scenario` if the recording is a counterexample of the model checker.
   std::optional<sim::explore::Exploration> exploration;
 
-  sim::Story story(const sim::StoryBounds& bounds) const;
+  sim::Timeline timeline(const sim::TimelineBounds& bounds) const;
 };
 
 // Returns InvalidArgument, with the file name in the message, for any failure.
-absl::StatusOr<RecordFile> load_record(const std::string& file);
+absl::StatusOr<RecordingFile> load_recording(const std::string& file);
 // Like load_recording(), but rejects counterexamples, which `command` does not support.
-absl::StatusOr<RecordFile> load_run(const std::string& file, const std::string& command);
+absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command);
 
 }  // namespace vordb::server

@@ -16,7 +16,7 @@ namespace vordb::server {
 
 namespace {
 
-bool answer_of(pid_t process) {
+bool wait_for_predicate(pid_t process) {
   if (process < 0) return false;
   const int status = wait_for(process);
   return WIFEXITED(status) && WEXITSTATUS(status) == 0;
@@ -24,45 +24,45 @@ bool answer_of(pid_t process) {
 
 }  // namespace
 
-pid_t ask_in_subprocess(const std::function<bool()>& body) {
-  const pid_t process = fork_bound();
+pid_t spawn_predicate(const std::function<bool()>& body) {
+  const pid_t process = fork_child();
   if (process != 0) return process;
   // Suppress the messages of failed assertions.
   if (std::freopen("/dev/null", "w", stderr) == nullptr) _exit(kExitNotRun);
   _exit(body() ? 0 : 1);
 }
 
-std::function<bool()> answer_in_subprocess(const std::function<bool()>& body) {
-  struct Asked {
-    explicit Asked(pid_t process) : process(process) {}
-    Asked(const Asked&) = delete;
-    Asked& operator=(const Asked&) = delete;
-    ~Asked() {
+std::function<bool()> async_predicate(const std::function<bool()>& body) {
+  struct Child {
+    explicit Child(pid_t process) : process(process) {}
+    Child(const Child&) = delete;
+    Child& operator=(const Child&) = delete;
+    ~Child() {
       if (process < 0) return;
       kill(process, SIGKILL);
       wait_for(process);
     }
     pid_t process;
   };
-  return [asked = std::make_shared<Asked>(ask_in_subprocess(body))] {
-    return answer_of(std::exchange(asked->process, -1));
+  return [child = std::make_shared<Child>(spawn_predicate(body))] {
+    return wait_for_predicate(std::exchange(child->process, -1));
   };
 }
 
 uint32_t count_in_subprocess(uint32_t count, uint32_t jobs,
                              const std::function<bool(uint32_t)>& body) {
-  std::deque<std::function<bool()>> answers;
-  uint32_t yes = 0;
-  const auto hear = [&] {
-    yes += answers.front()();
-    answers.pop_front();
+  std::deque<std::function<bool()>> results;
+  uint32_t true_count = 0;
+  const auto collect_one = [&] {
+    true_count += results.front()();
+    results.pop_front();
   };
   for (uint32_t i = 0; i < count; ++i) {
-    if (answers.size() == jobs) hear();
-    answers.push_back(answer_in_subprocess([&] { return body(i); }));
+    if (results.size() == jobs) collect_one();
+    results.push_back(async_predicate([&] { return body(i); }));
   }
-  while (!answers.empty()) hear();
-  return yes;
+  while (!results.empty()) collect_one();
+  return true_count;
 }
 
 }  // namespace vordb::server

@@ -11,11 +11,11 @@ namespace vordb::server {
 
 // Starts `body` without waiting; the process exits with 0 if it returns true. Returns -1 and sets
 // errno if no process can be started.
-pid_t ask_in_subprocess(const std::function<bool()>& body);
+pid_t spawn_predicate(const std::function<bool()>& body);
 
 // Starts `body` and returns a function that waits for its result. Destroying the function kills the
 // process.
-std::function<bool()> answer_in_subprocess(const std::function<bool()>& body);
+std::function<bool()> async_predicate(const std::function<bool()>& body);
 
 // Runs `body` for each index below `count`, `jobs` (at least 1) at a time, and returns the number
 // of true results.

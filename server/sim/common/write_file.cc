@@ -7,7 +7,7 @@
 
 namespace vordb::server {
 
-std::string write_whole(const std::string& path, const std::string& bytes) {
+std::string write_file_atomically(const std::string& path, const std::string& bytes) {
   struct stat found;
   const bool is_file = stat(path.c_str(), &found) != 0 || S_ISREG(found.st_mode);
   const std::string target = is_file ? path + ".partial" : path;

@@ -11,7 +11,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-std::string plain(const Json& value) {
+std::string plain_text(const Json& value) {
   return value.is_string() ? value.get<std::string>() : value.dump();
 }
 
@@ -31,13 +31,13 @@ class Comparison {
 
  private:
   template <typename... Parts>
-  void tell(const Parts&... parts) {
+  void add_change(const Parts&... parts) {
     changes_.push_back(absl::StrCat(parts...));
   }
 
   void compare_names(const char* list, const char* kind) {
     for (const Json& name : older_.at(list)) {
-      if (!contains(newer_.at(list), name)) tell(kind, " ", plain(name), " was removed");
+      if (!contains(newer_.at(list), name)) add_change(kind, " ", plain_text(name), " was removed");
     }
   }
 
@@ -48,51 +48,56 @@ class Comparison {
   // Calls `compare` for each item in section `kinds` of both surfaces, and reports removed items.
   template <typename Compare>
   void for_each(const char* kinds, const char* kind, Compare compare) {
-    for (const auto& [name, was] : older_.at(kinds).items()) {
-      const auto is = newer_.at(kinds).find(name);
-      if (is == newer_.at(kinds).end()) {
-        tell(kind, " ", name, " was removed");
+    for (const auto& [name, old_item] : older_.at(kinds).items()) {
+      const auto new_item = newer_.at(kinds).find(name);
+      if (new_item == newer_.at(kinds).end()) {
+        add_change(kind, " ", name, " was removed");
       } else {
-        compare(name, was, *is);
+        compare(name, old_item, *new_item);
       }
     }
   }
 
   void compare_messages() {
     for_each("messages", "message",
-             [this](const std::string& name, const Json& was, const Json& is) {
-               for (const auto& [state, effect] : was.at("effects").items()) {
-                 const std::string now = is.at("effects").value(state, "impossible");
-                 if (effect == "taken" && now != "taken")
-                   tell("message ", name, ": ", now, " in state ", state, ", was handled");
+             [this](const std::string& name, const Json& old_item, const Json& new_item) {
+               for (const auto& [state, effect] : old_item.at("effects").items()) {
+                 const std::string current = new_item.at("effects").value(state, "impossible");
+                 if (effect == "taken" && current != "taken")
+                   add_change("message ", name, ": ", current, " in state ", state,
+                              ", was handled");
                }
              });
   }
 
   void compare_schema() {
-    for_each("schema", "schema", [this](const std::string& name, const Json& was, const Json& is) {
-      for (const Json& field : was.at("fields")) {
-        const Json* now = field_of(is, field.at("number"));
-        const std::string path = absl::StrCat(name, ".", plain(field.at("name")));
-        if (now == nullptr) {
-          tell(path, " was removed");
-          continue;
-        }
-        // A new name may indicate that the field number was reused.
-        if (now->at("name") != field.at("name"))
-          tell(path, ": field number ", plain(field.at("number")), " is now named ",
-               plain(now->at("name")));
-        if (now->at("type") != field.at("type"))
-          tell(path, ": type is ", plain(now->at("type")), ", was ", plain(field.at("type")));
-        compare_constraints(path, field.at("constraints"), now->at("constraints"));
-      }
-      for (const auto& [choice, constraints] : is.at("choices").items())
-        compare_constraints(absl::StrCat(name, ".", choice),
-                            was.at("choices").value(choice, Json::object()), constraints);
-      for (const Json& field : is.at("fields")) {
-        if (field_of(was, field.at("number")) == nullptr) look_at_new(name, is, field);
-      }
-    });
+    for_each("schema", "schema",
+             [this](const std::string& name, const Json& old_item, const Json& new_item) {
+               for (const Json& field : old_item.at("fields")) {
+                 const Json* current = field_of(new_item, field.at("number"));
+                 const std::string path = absl::StrCat(name, ".", plain_text(field.at("name")));
+                 if (current == nullptr) {
+                   add_change(path, " was removed");
+                   continue;
+                 }
+                 // A new name may indicate that the field number was reused.
+                 if (current->at("name") != field.at("name"))
+                   add_change(path, ": field number ", plain_text(field.at("number")),
+                              " is now named ", plain_text(current->at("name")));
+                 if (current->at("type") != field.at("type"))
+                   add_change(path, ": type is ", plain_text(current->at("type")), ", was ",
+                              plain_text(field.at("type")));
+                 compare_constraints(path, field.at("constraints"), current->at("constraints"));
+               }
+               for (const auto& [choice, constraints] : new_item.at("choices").items())
+                 compare_constraints(absl::StrCat(name, ".", choice),
+                                     old_item.at("choices").value(choice, Json::object()),
+                                     constraints);
+               for (const Json& field : new_item.at("fields")) {
+                 if (field_of(old_item, field.at("number")) == nullptr)
+                   check_new_field(name, new_item, field);
+               }
+             });
   }
 
   static const Json* field_of(const Json& message, const Json& number) {
@@ -102,40 +107,42 @@ class Comparison {
     return nullptr;
   }
 
-  void look_at_new(const std::string& message, const Json& is, const Json& field) {
-    const std::string path = absl::StrCat(message, ".", plain(field.at("name")));
+  void check_new_field(const std::string& message, const Json& new_item, const Json& field) {
+    const std::string path = absl::StrCat(message, ".", plain_text(field.at("name")));
     if (field.at("constraints").value("required", false))
-      tell(path, " is new and required, but older versions do not send it");
+      add_change(path, " is new and required, but older versions do not send it");
     // Nodes reject peer messages with unknown fields.
-    if (is.at("between_nodes") == true && newer_.at("features") == older_.at("features"))
-      tell(path,
-           " is new, and older nodes reject it; guard it with a feature (core/api/features.h)");
+    if (new_item.at("between_nodes") == true && newer_.at("features") == older_.at("features"))
+      add_change(
+          path,
+          " is new, and older nodes reject it; guard it with a feature (core/api/features.h)");
   }
 
-  void compare_constraints(const std::string& path, const Json& was, const Json& is) {
-    for (const auto& [name, value] : is.items()) {
-      const auto before = was.find(name);
-      if (before == was.end() ? is_constraint(name) : is_stricter(name, *before, value))
-        tell(path, ": ", name, " ", plain(value), ", was ",
-             before == was.end() ? "unconstrained" : plain(*before));
+  void compare_constraints(const std::string& path, const Json& old_item, const Json& new_item) {
+    for (const auto& [name, value] : new_item.items()) {
+      const auto previous = old_item.find(name);
+      if (previous == old_item.end() ? is_constraint(name) : is_stricter(name, *previous, value))
+        add_change(path, ": ", name, " ", plain_text(value), ", was ",
+                   previous == old_item.end() ? "unconstrained" : plain_text(*previous));
     }
   }
 
   static bool is_constraint(std::string_view name) { return name != "any" && name != "sensitive"; }
 
-  static bool is_stricter(std::string_view name, const Json& was, const Json& is) {
-    if (name.starts_with("min")) return is > was;
-    if (name.starts_with("max")) return is < was;
-    return is_constraint(name) && is != was && is != false;
+  static bool is_stricter(std::string_view name, const Json& old_item, const Json& new_item) {
+    if (name.starts_with("min")) return new_item > old_item;
+    if (name.starts_with("max")) return new_item < old_item;
+    return is_constraint(name) && new_item != old_item && new_item != false;
   }
 
   void compare_enums() {
-    for_each("enums", "enum", [this](const std::string& name, const Json& was, const Json& is) {
-      for (const auto& [value, number] : was.items()) {
-        if (is.value(value, Json()) != number)
-          tell("enum ", name, ": ", value, " was removed or renumbered");
-      }
-    });
+    for_each("enums", "enum",
+             [this](const std::string& name, const Json& old_item, const Json& new_item) {
+               for (const auto& [value, number] : old_item.items()) {
+                 if (new_item.value(value, Json()) != number)
+                   add_change("enum ", name, ": ", value, " was removed or renumbered");
+               }
+             });
   }
 
   static std::string_view kind_of_setting(const Json& setting) {
@@ -145,25 +152,29 @@ class Comparison {
   }
 
   void compare_settings() {
-    for_each(
-        "settings", "setting", [this](const std::string& name, const Json& was, const Json& is) {
-          const std::string path = "setting " + name;
-          const std::string_view kind = kind_of_setting(is);
-          // Widening a choice to any string is compatible.
-          if (kind != kind_of_setting(was) && !(was.contains("choices") && kind == "a string"))
-            tell(path, ": expects ", plain(is.at("value")), ", was ", plain(was.at("value")));
-          if (is.at("default") != was.at("default"))
-            tell(path, ": default is ", plain(is.at("default")), ", was ",
-                 plain(was.at("default")));
-          for (const char* end : {"min", "max"}) {
-            if (is.contains(end) && was.contains(end) && is_stricter(end, was.at(end), is.at(end)))
-              tell(path, ": ", end, " ", plain(is.at(end)), ", was ", plain(was.at(end)));
-          }
-          for (const Json& choice : was.value("choices", Json::array())) {
-            if (!contains(is.value("choices", Json::array()), choice))
-              tell(path, ": choice ", plain(choice), " was removed");
-          }
-        });
+    for_each("settings", "setting",
+             [this](const std::string& name, const Json& old_item, const Json& new_item) {
+               const std::string path = "setting " + name;
+               const std::string_view kind = kind_of_setting(new_item);
+               // Widening a choice to any string is compatible.
+               if (kind != kind_of_setting(old_item) &&
+                   !(old_item.contains("choices") && kind == "a string"))
+                 add_change(path, ": expects ", plain_text(new_item.at("value")), ", was ",
+                            plain_text(old_item.at("value")));
+               if (new_item.at("default") != old_item.at("default"))
+                 add_change(path, ": default is ", plain_text(new_item.at("default")), ", was ",
+                            plain_text(old_item.at("default")));
+               for (const char* bound : {"min", "max"}) {
+                 if (new_item.contains(bound) && old_item.contains(bound) &&
+                     is_stricter(bound, old_item.at(bound), new_item.at(bound)))
+                   add_change(path, ": ", bound, " ", plain_text(new_item.at(bound)), ", was ",
+                              plain_text(old_item.at(bound)));
+               }
+               for (const Json& choice : old_item.value("choices", Json::array())) {
+                 if (!contains(new_item.value("choices", Json::array()), choice))
+                   add_change(path, ": choice ", plain_text(choice), " was removed");
+               }
+             });
   }
 
   const Json& older_;

@@ -19,8 +19,8 @@ namespace {
 using Json = nlohmann::json;
 
 // Totals over all scenarios.
-struct Sums {
-  explicit Sums(const std::vector<SwarmReport>& reports) {
+struct EvidenceTotals {
+  explicit EvidenceTotals(const std::vector<SwarmReport>& reports) {
     for (const SwarmReport& report : reports) {
       const SwarmResult& swarm = report.swarm;
       for (size_t i = 0; i < properties.size(); ++i) {
@@ -29,9 +29,9 @@ struct Sums {
         properties[i].violated += swarm.properties[i].violated;
       }
       for (size_t i = 0; i < hits.size(); ++i) hits[i] += swarm.faults[i].hits;
-      for (size_t i = 0; i < struck.size(); ++i) struck[i] += swarm.sites[i].struck;
-      add(moments, swarm.moments);
-      add(aimed, swarm.moment_hits);
+      for (size_t i = 0; i < fired.size(); ++i) fired[i] += swarm.sites[i].fired;
+      add(crash_points, swarm.crash_points);
+      add(aimed_crashes, swarm.crash_point_hits);
       add(injected, swarm.disk_injected);
       add(seen, swarm.disk_seen);
       messages.add(swarm.messages);
@@ -40,25 +40,25 @@ struct Sums {
 
   std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kProperties);
   std::vector<uint64_t> hits = std::vector<uint64_t>(sim::kFaultKinds);
-  std::vector<uint64_t> struck = std::vector<uint64_t>(sim::site_count());
-  std::vector<uint64_t> moments = std::vector<uint64_t>(sim::kMoments);
-  std::vector<uint64_t> aimed = std::vector<uint64_t>(sim::kMoments);
+  std::vector<uint64_t> fired = std::vector<uint64_t>(sim::site_count());
+  std::vector<uint64_t> crash_points = std::vector<uint64_t>(sim::kCrashPoints);
+  std::vector<uint64_t> aimed_crashes = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> injected = std::vector<uint64_t>(sim::kDiskFaults);
   std::vector<uint64_t> seen = std::vector<uint64_t>(sim::kDiskFaults);
   sim::MessageCoverage messages;
 
  private:
-  static void add(std::vector<uint64_t>& sums, const std::vector<uint64_t>& more) {
-    for (size_t i = 0; i < sums.size(); ++i) sums[i] += more[i];
+  static void add(std::vector<uint64_t>& totals, const std::vector<uint64_t>& values) {
+    for (size_t i = 0; i < totals.size(); ++i) totals[i] += values[i];
   }
 };
 
 // Lists the scenarios that satisfy `predicate`, or the exceptions if more than two thirds do.
-std::string names_of(const std::vector<SwarmReport>& reports,
-                     const std::function<bool(const SwarmResult&)>& holds) {
+std::string scenarios_where(const std::vector<SwarmReport>& reports,
+                            const std::function<bool(const SwarmResult&)>& predicate) {
   std::vector<std::string> names, others;
   for (const SwarmReport& report : reports)
-    (holds(report.swarm) ? names : others).push_back(report.scenario.name);
+    (predicate(report.swarm) ? names : others).push_back(report.scenario.name);
   if (names.empty()) return "none";
   if (others.empty()) return "all";
   if (names.size() > 2 * others.size()) return "all but " + absl::StrJoin(others, ", ");
@@ -70,7 +70,7 @@ std::vector<std::string> mutants_killed_by(const Evidence& evidence, const std::
 }
 
 // The canary fails on purpose in scenarios that enable it, so it is omitted from the report.
-bool is_of_canary(sim::Property property) { return property == sim::Property::kCanary; }
+bool is_canary(sim::Property property) { return property == sim::Property::kCanary; }
 
 void add_runs(std::string& out, const Evidence& evidence) {
   out +=
@@ -86,7 +86,7 @@ void add_runs(std::string& out, const Evidence& evidence) {
   }
 }
 
-void add_properties(std::string& out, const Evidence& evidence, const Sums& sums) {
+void add_properties(std::string& out, const Evidence& evidence, const EvidenceTotals& totals) {
   out +=
       "\n## Properties\n\nA property is evaluated whenever the state that it covers may have "
       "changed. A check is *relevant* if the covered situation actually occurred, so that a bug "
@@ -95,39 +95,40 @@ void add_properties(std::string& out, const Evidence& evidence, const Sums& sums
       "|---|---|---:|---:|---|---|\n";
   for (int i = 0; i < sim::kProperties; ++i) {
     const auto property = sim::Property(i);
-    if (is_of_canary(property)) continue;
-    const sim::PropertyCount& count = sums.properties[size_t(i)];
+    if (is_canary(property)) continue;
+    const sim::PropertyCount& count = totals.properties[size_t(i)];
     absl::StrAppend(
-        &out, "| `", to_string(property), "` | ", sim::promise_of(property), " | ", count.evaluated,
-        " | ", count.relevant, " | ",
-        names_of(
+        &out, "| `", to_string(property), "` | ", sim::description_of(property), " | ",
+        count.evaluated, " | ", count.relevant, " | ",
+        scenarios_where(
             evidence.reports,
             [i](const SwarmResult& swarm) { return swarm.properties[size_t(i)].relevant > 0; }),
         " | ", absl::StrJoin(mutants_killed_by(evidence, to_string(property)), ", "), " |\n");
   }
 }
 
-void add_faults(std::string& out, const Evidence& evidence, const Sums& sums) {
+void add_faults(std::string& out, const Evidence& evidence, const EvidenceTotals& totals) {
   out +=
       "\n## Faults\n\nThe faults are described in [fault_model.md](fault_model.md).\n\n"
       "| fault | hits | scenarios |\n|---|---:|---|\n";
-  for (size_t i = 0; i < sums.hits.size(); ++i)
-    absl::StrAppend(&out, "| ", to_string(sim::FaultKind(i)), " | ", sums.hits[i], " | ",
-                    names_of(evidence.reports,
-                             [i](const SwarmResult& swarm) { return swarm.faults[i].hits > 0; }),
-                    " |\n");
+  for (size_t i = 0; i < totals.hits.size(); ++i)
+    absl::StrAppend(
+        &out, "| ", to_string(sim::FaultKind(i)), " | ", totals.hits[i], " | ",
+        scenarios_where(evidence.reports,
+                        [i](const SwarmResult& swarm) { return swarm.faults[i].hits > 0; }),
+        " |\n");
   out += "\n| crash point | reached | crashes |\n|---|---:|---:|\n";
-  for (size_t i = 0; i < sums.moments.size(); ++i)
-    absl::StrAppend(&out, "| ", to_string(sim::Moment(i)), " | ", sums.moments[i], " | ",
-                    sums.aimed[i], " |\n");
+  for (size_t i = 0; i < totals.crash_points.size(); ++i)
+    absl::StrAppend(&out, "| ", to_string(sim::CrashPoint(i)), " | ", totals.crash_points[i], " | ",
+                    totals.aimed_crashes[i], " |\n");
   out += "\n| disk fault | injected | affected a read |\n|---|---:|---:|\n";
-  for (size_t i = 0; i < sums.injected.size(); ++i)
-    absl::StrAppend(&out, "| ", to_string(sim::DiskFault(i)), " | ", sums.injected[i], " | ",
-                    sums.seen[i], " |\n");
-  const size_t silent = size_t(std::count(sums.struck.begin(), sums.struck.end(), 0));
+  for (size_t i = 0; i < totals.injected.size(); ++i)
+    absl::StrAppend(&out, "| ", to_string(sim::DiskFault(i)), " | ", totals.injected[i], " | ",
+                    totals.seen[i], " |\n");
+  const size_t unfired = size_t(std::count(totals.fired.begin(), totals.fired.end(), 0));
   absl::StrAppend(&out, "\nOf the ", sim::site_count(), " fault points (`core/env/buggify.h`), ",
-                  sim::site_count() - silent, " fired, ",
-                  std::accumulate(sums.struck.begin(), sums.struck.end(), uint64_t{0}),
+                  sim::site_count() - unfired, " fired, ",
+                  std::accumulate(totals.fired.begin(), totals.fired.end(), uint64_t{0}),
                   " times in total.\n");
 }
 
@@ -155,36 +156,37 @@ void add_mutant_results(std::string& out, const std::optional<MutantReport>& rep
 
 }  // namespace
 
-std::vector<std::string> gaps_of(const Evidence& evidence) {
-  const Sums sums(evidence.reports);
+std::vector<std::string> coverage_gaps_of(const Evidence& evidence) {
+  const EvidenceTotals totals(evidence.reports);
   std::vector<std::string> gaps;
   for (int i = 0; i < sim::kProperties; ++i) {
     const std::string name = to_string(sim::Property(i));
-    if (is_of_canary(sim::Property(i))) continue;
-    if (sums.properties[size_t(i)].relevant == 0)
+    if (is_canary(sim::Property(i))) continue;
+    if (totals.properties[size_t(i)].relevant == 0)
       gaps.push_back("property " + name + ": never exercised");
     if (evidence.mutants && mutants_killed_by(evidence, name).empty())
       gaps.push_back("property " + name + ": not violated by any mutant");
   }
-  for (size_t i = 0; i < sums.hits.size(); ++i) {
-    if (sums.hits[i] == 0)
+  for (size_t i = 0; i < totals.hits.size(); ++i) {
+    if (totals.hits[i] == 0)
       gaps.push_back(absl::StrCat("fault ", to_string(sim::FaultKind(i)), ": never took effect"));
   }
-  for (size_t i = 0; i < sums.moments.size(); ++i) {
-    if (sums.aimed[i] == 0)
+  for (size_t i = 0; i < totals.crash_points.size(); ++i) {
+    if (totals.aimed_crashes[i] == 0)
       gaps.push_back(
-          absl::StrCat("crash point ", to_string(sim::Moment(i)), ": no crash was injected"));
+          absl::StrCat("crash point ", to_string(sim::CrashPoint(i)), ": no crash was injected"));
   }
-  for (size_t i = 0; i < sums.injected.size(); ++i) {
-    if (sums.seen[i] == 0)
+  for (size_t i = 0; i < totals.injected.size(); ++i) {
+    if (totals.seen[i] == 0)
       gaps.push_back(
           absl::StrCat("disk fault ", to_string(sim::DiskFault(i)), ": never affected a read"));
   }
-  for (size_t i = 0; i < sums.struck.size(); ++i) {
-    if (sums.struck[i] == 0)
+  for (size_t i = 0; i < totals.fired.size(); ++i) {
+    if (totals.fired[i] == 0)
       gaps.push_back(absl::StrCat("fault point ", sim::site_name(i), ": never fired"));
   }
-  for (const std::string& unmet : unmet_messages(sums.messages)) gaps.push_back(unmet);
+  for (const std::string& uncovered : uncovered_messages(totals.messages))
+    gaps.push_back(uncovered);
   if (evidence.mutants) {
     for (const MutantResult& mutant : evidence.mutants->mutants) {
       if (mutant.verdict() != MutantVerdict::kKilled)
@@ -198,31 +200,31 @@ std::vector<std::string> gaps_of(const Evidence& evidence) {
   for (const SearchOutcome& search : evidence.searches) {
     const sim::explore::Exploration& exploration = search.exploration;
     const std::string name = "model " + std::string(exploration.name) + ": ";
-    if (!search.explored.complete)
-      gaps.push_back(absl::StrCat(name, "explored only to depth ", search.explored.depth));
-    for (const std::string& what :
-         never_seen(exploration, search.explored.figures, exploration.all_orders))
-      gaps.push_back(name + what);
+    if (!search.result.complete)
+      gaps.push_back(absl::StrCat(name, "explored only to depth ", search.result.depth));
+    for (const std::string& gap :
+         coverage_gaps(exploration, search.result.stats, exploration.exhaustive))
+      gaps.push_back(name + gap);
   }
   return gaps;
 }
 
 std::string markdown_of(const Evidence& evidence) {
-  const Sums sums(evidence.reports);
+  const EvidenceTotals totals(evidence.reports);
   std::string out = "# Verification report\n\nGenerated by `" + evidence.command + "`";
   if (!evidence.commit.empty()) absl::StrAppend(&out, " at commit `", evidence.commit, "`");
   absl::StrAppend(&out, ". Seeds start at ",
                   evidence.reports.empty() ? 0 : evidence.reports[0].swarm.seeds.front().seed,
                   "; each commit uses different seeds.\n\n");
   add_runs(out, evidence);
-  add_properties(out, evidence, sums);
-  out += markdown_of(strengths_of(evidence.laws, evidence.searches, evidence.reports));
-  add_faults(out, evidence, sums);
+  add_properties(out, evidence, totals);
+  out += markdown_of(assurances_of(evidence.laws, evidence.searches, evidence.reports));
+  add_faults(out, evidence, totals);
   add_mutant_results(out, evidence.mutants);
   out +=
       "\n## Coverage gaps\n\n[fault_model.md](fault_model.md) lists the faults that the simulator "
       "does not model. The following cases are modeled but were not covered by these runs:\n\n";
-  const std::vector<std::string> gaps = gaps_of(evidence);
+  const std::vector<std::string> gaps = coverage_gaps_of(evidence);
   for (const std::string& gap : gaps) absl::StrAppend(&out, "- ", gap, "\n");
   if (gaps.empty()) out += "None.\n";
   return out;
@@ -233,8 +235,8 @@ std::string json_of(const Evidence& evidence) {
       {"commit", evidence.commit},
       {"command", evidence.command},
       {"swarms", Json::array()},
-      {"gaps", gaps_of(evidence)},
-      {"strengths", json_of(strengths_of(evidence.laws, evidence.searches, evidence.reports))},
+      {"gaps", coverage_gaps_of(evidence)},
+      {"strengths", json_of(assurances_of(evidence.laws, evidence.searches, evidence.reports))},
       {"mutants", evidence.mutants ? json_of(*evidence.mutants) : Json()}};
   for (const SwarmReport& report : evidence.reports) {
     Json swarm = json_of(report);

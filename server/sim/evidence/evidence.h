@@ -28,7 +28,7 @@ struct Evidence {
 // violated, a fault, crash point or fault point that never took effect, a message that was never
 // delivered in a possible receiver state, a mutant that was not killed, an incomplete or vacuous
 // model search, or missing proof or mutant results.
-std::vector<std::string> gaps_of(const Evidence& evidence);
+std::vector<std::string> coverage_gaps_of(const Evidence& evidence);
 
 std::string markdown_of(const Evidence& evidence);
 std::string json_of(const Evidence& evidence);

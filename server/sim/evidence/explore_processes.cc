@@ -27,13 +27,13 @@ namespace vordb::server {
 namespace {
 
 using sim::explore::Search;
-using sim::explore::SearchFigures;
 using sim::explore::SearchState;
+using sim::explore::SearchStats;
 using sim::explore::VisitedStates;
 
 constexpr uint64_t kSlotsMin = 1 << 20;
 // The search forks once the frontier has this many states per worker.
-constexpr size_t kStatesToShare = 64;
+constexpr size_t kStatesPerWorkerMin = 64;
 
 // A zero-initialized array that is shared with processes forked later. Untouched pages use no
 // physical memory.
@@ -41,59 +41,61 @@ template <typename T>
 class SharedMemory {
  public:
   explicit SharedMemory(size_t count) : count_(count) {
-    void* const at = mmap(nullptr, count * sizeof(T), PROT_READ | PROT_WRITE,
-                          MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (at == MAP_FAILED) throw std::bad_alloc();
-    first_ = static_cast<T*>(at);
+    void* const address = mmap(nullptr, count * sizeof(T), PROT_READ | PROT_WRITE,
+                               MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (address == MAP_FAILED) throw std::bad_alloc();
+    data_ = static_cast<T*>(address);
   }
-  ~SharedMemory() { munmap(first_, count_ * sizeof(T)); }
+  ~SharedMemory() { munmap(data_, count_ * sizeof(T)); }
   SharedMemory(const SharedMemory&) = delete;
   SharedMemory& operator=(const SharedMemory&) = delete;
 
-  T& operator[](size_t index) { return first_[index]; }
-  std::span<T> all() { return {first_, count_}; }
+  T& operator[](size_t index) { return data_[index]; }
+  std::span<T> all() { return {data_, count_}; }
 
  private:
-  T* first_;
+  T* data_;
   size_t count_;
 };
 
 constexpr size_t kChoicesMax = 4096;
 
 // A fixed-size representation of a counterexample, for shared memory.
-struct SharedViolation {
-  char what[1024];
+struct SharedCounterexample {
+  char violation[1024];
   uint32_t choices[kChoicesMax];
   uint64_t count;
-  bool then_plain;
+  bool then_default;
 
-  void set(const sim::explore::Violation& violation) {
-    std::strncpy(what, violation.what.c_str(), sizeof what - 1);
-    count = std::min(violation.choices.size(), kChoicesMax);
-    std::copy_n(violation.choices.begin(), count, choices);
-    then_plain = violation.then_plain;
+  void set(const sim::explore::Counterexample& counterexample) {
+    std::strncpy(violation, counterexample.violation.c_str(), sizeof violation - 1);
+    count = std::min(counterexample.choices.size(), kChoicesMax);
+    std::copy_n(counterexample.choices.begin(), count, choices);
+    then_default = counterexample.then_default;
   }
-  sim::explore::Violation get() const { return {what, {choices, choices + count}, then_plain}; }
+  sim::explore::Counterexample get() const {
+    return {violation, {choices, choices + count}, then_default};
+  }
 };
 
 // The state that one worker publishes in shared memory after each level of the search.
-struct Share {
+struct SearchWorkerState {
   uint64_t states;  // visited so far; updated and read concurrently
-  uint64_t layer;
+  uint64_t frontier_size;
   uint64_t depth;
   uint64_t violated;  // makes the other workers stop early
-  uint64_t cut;
-  SearchFigures figures;
-  SharedViolation violation;
+  uint64_t stopped;
+  SearchStats stats;
+  SharedCounterexample counterexample;
 };
 
 // Resident memory of this process, split into private and shared pages.
-struct Memory {
-  uint64_t own_mb = 0;
+struct ResidentMemory {
+  uint64_t private_mb = 0;
   uint64_t shared_mb = 0;
 };
 
-Memory memory() {
+ResidentMemory resident_memory() {
   long all = 0, resident = 0, shared = 0;
   if (FILE* const file = std::fopen("/proc/self/statm", "r")) {
     if (std::fscanf(file, "%ld %ld %ld", &all, &resident, &shared) != 3) resident = shared = 0;
@@ -103,25 +105,25 @@ Memory memory() {
   return {uint64_t(resident - shared) * page >> 20, uint64_t(shared) * page >> 20};
 }
 
-class Explorer {
+class ParallelSearch {
  public:
-  Explorer(const sim::explore::Exploration& exploration, const ExploreLimits& limits)
+  ParallelSearch(const sim::explore::Exploration& exploration, const ExploreLimits& limits)
       : limits_(limits),
         slots_(table_size(limits.states)),
-        ending_slots_(limits.check_ends ? table_size(limits.states) : 1),
+        terminating_slots_(limits.check_termination ? table_size(limits.states) : 1),
         visited_(slots_.all()),
-        ending_(ending_slots_.all()),
-        shares_(limits.jobs),
+        terminating_(terminating_slots_.all()),
+        workers_(limits.jobs),
         barrier_(1),
         search_(SearchState(exploration), visited_) {}
 
-  Explored run() {
-    while (search_.layer_size() > 0 && !over()) {
-      if (limits_.jobs > 1 && search_.layer_size() >= kStatesToShare * limits_.jobs)
+  ExploreResult run() {
+    while (search_.frontier_size() > 0 && !should_stop()) {
+      if (limits_.jobs > 1 && search_.frontier_size() >= kStatesPerWorkerMin * limits_.jobs)
         return run_in_processes();
       expand(0);
     }
-    return {search_.figures(), depth_, !over(), search_.found(), "", ""};
+    return {search_.stats(), depth_, !should_stop(), search_.counterexample(), "", ""};
   }
 
  private:
@@ -130,145 +132,145 @@ class Explorer {
     return std::bit_ceil(std::max<uint64_t>(2 * states, kSlotsMin));
   }
 
-  bool over() const { return cut_ || !search_.violation().empty(); }
+  bool should_stop() const { return stopped_ || !search_.violation().empty(); }
 
-  void expand(size_t share) {
-    Share& own = shares_[share];
-    search_.expand(limits_.check_ends ? &ending_ : nullptr, [&] {
-      __atomic_store_n(&own.states, search_.figures().states, __ATOMIC_RELAXED);
+  void expand(size_t worker) {
+    SearchWorkerState& self = workers_[worker];
+    search_.expand(limits_.check_termination ? &terminating_ : nullptr, [&] {
+      __atomic_store_n(&self.states, search_.stats().states, __ATOMIC_RELAXED);
       uint64_t states = 0;
       bool violated = false;
-      for (const Share& each : shares_.all()) {
+      for (const SearchWorkerState& each : workers_.all()) {
         states += __atomic_load_n(&each.states, __ATOMIC_RELAXED);
         violated = violated || __atomic_load_n(&each.violated, __ATOMIC_RELAXED) != 0;
       }
-      if (share == 0) tell_progress(states);
-      const Memory used = memory();
-      cut_ = violated || states >= limits_.states ||
-             used.own_mb * limits_.jobs + used.shared_mb >= limits_.memory_mb;
-      return cut_;
+      if (worker == 0) show_progress(states);
+      const ResidentMemory used = resident_memory();
+      stopped_ = violated || states >= limits_.states ||
+                 used.private_mb * limits_.jobs + used.shared_mb >= limits_.memory_mb;
+      return stopped_;
     });
-    cut_ = cut_ || visited_.overflowed() || ending_.overflowed();
-    __atomic_store_n(&own.violated, uint64_t(!search_.violation().empty()), __ATOMIC_RELAXED);
-    depth_ += !over();
+    stopped_ = stopped_ || visited_.overflowed() || terminating_.overflowed();
+    __atomic_store_n(&self.violated, uint64_t(!search_.violation().empty()), __ATOMIC_RELAXED);
+    depth_ += !should_stop();
   }
 
-  void tell_progress(uint64_t states) {
-    if (since_.seconds() < double(next_progress_s_)) return;
+  void show_progress(uint64_t states) {
+    if (stopwatch_.seconds() < double(next_progress_s_)) return;
     ++next_progress_s_;
-    progress_.tell(absl::StrCat(states, " states, depth ", depth_));
+    progress_.show(absl::StrCat(states, " states, depth ", depth_));
   }
 
   // The main loop of one worker. All workers synchronize after each level of the search.
-  void run_share(size_t share) {
-    search_.keep_share(share, limits_.jobs);
+  void run_worker(size_t worker) {
+    search_.keep_share(worker, limits_.jobs);
     for (;;) {
-      expand(share);
-      Share& own = shares_[share];
-      own.layer = search_.layer_size();
-      own.depth = depth_;
-      own.cut = cut_;
-      own.figures = search_.figures();
-      if (!search_.violation().empty()) own.violation.set(search_.found());
+      expand(worker);
+      SearchWorkerState& self = workers_[worker];
+      self.frontier_size = search_.frontier_size();
+      self.depth = depth_;
+      self.stopped = stopped_;
+      self.stats = search_.stats();
+      if (!search_.violation().empty()) self.counterexample.set(search_.counterexample());
       pthread_barrier_wait(&barrier_[0]);
-      uint64_t left = 0, ended = 0;
-      for (const Share& each : shares_.all()) {
-        left += each.layer;
-        ended += each.violated + each.cut;
+      uint64_t remaining = 0, ended = 0;
+      for (const SearchWorkerState& each : workers_.all()) {
+        remaining += each.frontier_size;
+        ended += each.violated + each.stopped;
       }
       pthread_barrier_wait(&barrier_[0]);  // all reads finish before the next level's writes
-      if (left == 0 || ended > 0) return progress_.clear();
+      if (remaining == 0 || ended > 0) return progress_.clear();
     }
   }
 
-  Explored run_in_processes() {
+  ExploreResult run_in_processes() {
     pthread_barrierattr_t attributes;
     pthread_barrierattr_init(&attributes);
     pthread_barrierattr_setpshared(&attributes, PTHREAD_PROCESS_SHARED);
     pthread_barrier_init(&barrier_[0], &attributes, unsigned(limits_.jobs));
     std::vector<pid_t> processes;
-    for (size_t share = 0; share < limits_.jobs; ++share) {
-      const pid_t process = fork_bound();
+    for (size_t worker = 0; worker < limits_.jobs; ++worker) {
+      const pid_t process = fork_child();
       if (process == 0) {
-        run_share(share);
+        run_worker(worker);
         std::_Exit(0);
       }
       if (process < 0) {
-        end_all(processes);
-        return {.not_run = std::string("cannot start a process: ") + std::strerror(errno)};
+        kill_all(processes);
+        return {.error = std::string("cannot start a process: ") + std::strerror(errno)};
       }
       processes.push_back(process);
     }
-    std::string why;
+    std::string error;
     for (size_t ended = 0; ended < processes.size(); ++ended) {
       int status = 0;
       const pid_t process = waitpid(-1, &status, 0);
       if (process > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0) continue;
       // The other workers would block at the barrier indefinitely.
-      why = process > 0 ? end_of(status).text : "cannot wait for a worker process";
-      end_all(processes);
+      error = process > 0 ? classify_exit(status).text : "cannot wait for a worker process";
+      kill_all(processes);
       break;
     }
-    return sum(why);
+    return merge_results(error);
   }
 
-  static void end_all(const std::vector<pid_t>& processes) {
+  static void kill_all(const std::vector<pid_t>& processes) {
     for (const pid_t process : processes) kill(process, SIGKILL);
     while (waitpid(-1, nullptr, 0) > 0) {
     }
   }
 
-  Explored sum(const std::string& not_run) {
-    Explored all;
-    all.not_run = not_run;
+  ExploreResult merge_results(const std::string& error) {
+    ExploreResult all;
+    all.error = error;
     all.complete = true;
     all.depth = SIZE_MAX;
-    for (const Share& share : shares_.all()) {
-      all.figures.add(share.figures);
-      all.depth = std::min(all.depth, size_t(share.depth));
-      if (share.violated != 0) all.violation = share.violation.get();
-      all.complete = all.complete && share.cut == 0 && share.violated == 0;
+    for (const SearchWorkerState& worker : workers_.all()) {
+      all.stats.add(worker.stats);
+      all.depth = std::min(all.depth, size_t(worker.depth));
+      if (worker.violated != 0) all.counterexample = worker.counterexample.get();
+      all.complete = all.complete && worker.stopped == 0 && worker.violated == 0;
     }
     return all;
   }
 
   ExploreLimits limits_;
-  SharedMemory<VisitedStates::Slot> slots_, ending_slots_;
-  VisitedStates visited_, ending_;
-  SharedMemory<Share> shares_;
+  SharedMemory<VisitedStates::Slot> slots_, terminating_slots_;
+  VisitedStates visited_, terminating_;
+  SharedMemory<SearchWorkerState> workers_;
   SharedMemory<pthread_barrier_t> barrier_;
   Search search_;
   size_t depth_ = 0;
-  bool cut_ = false;
-  Stopwatch since_;
+  bool stopped_ = false;
+  Stopwatch stopwatch_;
   Progress progress_{true};
   uint64_t next_progress_s_ = 1;
 };
 
 // Building the initial state runs node code (a write replicated to all owners), which can fail an
 // assertion. Returns that failure, or an empty string.
-std::string why_it_cannot_begin(const sim::explore::Exploration& exploration) {
-  const sim::ThrownAssertions thrown;
+std::string check_initial_state(const sim::explore::Exploration& exploration) {
+  const sim::ScopedThrowOnAssert throw_on_assert;
   try {
-    const SearchState first(exploration);
+    const SearchState initial(exploration);
     return "";
-  } catch (const sim::BrokenAssertion& broken) {
-    return "assertion failed: " + broken.text;
+  } catch (const sim::AssertionFailure& failure) {
+    return "assertion failed: " + failure.text;
   }
 }
 
 }  // namespace
 
-Explored explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits) {
-  if (const std::string why = why_it_cannot_begin(exploration); !why.empty())
-    return {.cannot_begin = why};
-  const Explored found = Explorer(exploration, limits).run();
-  if (found.violation.what.empty() || limits.jobs == 1) return found;
-  ExploreLimits alone = limits;
-  alone.jobs = 1;
-  const Explored again = Explorer(exploration, alone).run();
+ExploreResult explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits) {
+  if (const std::string error = check_initial_state(exploration); !error.empty())
+    return {.init_failure = error};
+  const ExploreResult found = ParallelSearch(exploration, limits).run();
+  if (found.counterexample.violation.empty() || limits.jobs == 1) return found;
+  ExploreLimits single_process = limits;
+  single_process.jobs = 1;
+  const ExploreResult repeated = ParallelSearch(exploration, single_process).run();
   // The second search may reach a limit before it finds the violation.
-  return again.violation.what.empty() ? found : again;
+  return repeated.counterexample.violation.empty() ? found : repeated;
 }
 
 }  // namespace vordb::server

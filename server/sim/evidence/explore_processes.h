@@ -17,23 +17,23 @@ struct ExploreLimits {
   uint64_t states = 0;
   uint64_t memory_mb = 0;
   uint64_t jobs = 1;
-  bool check_ends = false;
+  bool check_termination = false;
 };
 
-struct Explored {
-  sim::explore::SearchFigures figures;
+struct ExploreResult {
+  sim::explore::SearchStats stats;
   size_t depth = 0;  // number of fully explored levels
   bool complete = false;
-  sim::explore::Violation violation;  // its `violation` is empty if none was found
-  std::string cannot_begin;  // assertion that failed while building the initial state; empty: none
-  std::string not_run;       // why the search could not be run; empty on success
+  sim::explore::Counterexample counterexample;  // its `violation` is empty if none was found
+  std::string init_failure;  // assertion that failed while building the initial state; empty: none
+  std::string error;         // why the search could not be run; empty on success
 
-  bool violated() const { return !violation.what.empty() || !cannot_begin.empty(); }
+  bool violated() const { return !counterexample.violation.empty() || !init_failure.empty(); }
 };
 
 // Searches until the state space is exhausted, a property is violated or a limit is reached. If a
 // parallel search finds a violation, it is repeated in one process to make the counterexample
 // deterministic.
-Explored explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits);
+ExploreResult explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits);
 
 }  // namespace vordb::server

@@ -42,10 +42,10 @@ std::string error_line(const std::string& log) {
 
 absl::Status run_tool(const std::string& failure, const std::vector<std::string>& argv,
                       const std::string& log) {
-  const CommandEnd end = execute({argv, log, log});
+  const CommandResult end = execute({argv, log, log});
   if (end.code == 0) return absl::OkStatus();
   return absl::InternalError(
-      absl::StrCat(failure, ": ", end.code < 0 ? end.why : error_line(log), " (", log, ")"));
+      absl::StrCat(failure, ": ", end.code < 0 ? end.error : error_line(log), " (", log, ")"));
 }
 
 // Lists the files under `root`, except build output and node data.
@@ -161,7 +161,7 @@ absl::Status MutantBuild::run_patch(const Mutant& mutant, bool dry_run) const {
 absl::Status MutantBuild::revert() {
   applied_.clear();
   for (const auto& [path, contents] : originals_) {
-    if (const std::string error = write_whole(path, contents); !error.empty())
+    if (const std::string error = write_file_atomically(path, contents); !error.empty())
       return absl::InternalError(error);
   }
   originals_.clear();

@@ -28,7 +28,7 @@ constexpr double kHistoriesTimeoutSeconds = 1800;
 constexpr size_t kCheckOutputBytesMax = 256 << 20;
 
 struct CheckOutput {
-  CommandEnd end;
+  CommandResult end;
   bool timed_out = false;
   std::string out;
   std::string err;
@@ -39,7 +39,7 @@ struct CheckOutput {
 
   std::string summary() const {
     if (timed_out) return "timed out";
-    if (end.code < 0) return end.why;
+    if (end.code < 0) return end.error;
     return absl::StrCat("exit code ", end.code, err.empty() ? "" : ": ",
                         err.substr(0, err.find('\n')));
   }
@@ -215,7 +215,7 @@ absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
 
 std::string violated_property(std::string_view why) {
   const std::string_view prefix = why.substr(0, why.find(':'));
-  if (sim::property_named(prefix).has_value()) return std::string(prefix);
+  if (sim::find_property(prefix).has_value()) return std::string(prefix);
   return prefix.find("signal") != std::string_view::npos ? kAbort : "";
 }
 

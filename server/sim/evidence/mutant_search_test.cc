@@ -95,7 +95,7 @@ TEST_CASE("mutant search: a scenario must violate a named property, and only wit
   CHECK(harness.run(kCanarySim, kCanarySim).verdict == MutantVerdict::kError);
   CHECK(harness.run("exit 2", kPlainSim).verdict == MutantVerdict::kError);
 
-  harness.search.seconds = kSlower;
+  harness.search.seconds = kTimeoutScale;
   CHECK(harness.run(kPlainSim, kPlainSim).verdict == MutantVerdict::kSurvived);
   harness.mutant.properties = {"converged"};
   const CheckResult other = harness.run(kCanarySim, kPlainSim);
@@ -105,8 +105,8 @@ TEST_CASE("mutant search: a scenario must violate a named property, and only wit
 
 TEST_CASE("mutant search: a failed seed is classified by its property, or as an abort") {
   CHECK(violated_property("converged: placement 3: x") == "converged");
-  CHECK(violated_property(end_of(SIGABRT).text) == kAbort);
-  CHECK(violated_property(end_of(3 << 8).text) == "");
+  CHECK(violated_property(classify_exit(SIGABRT).text) == kAbort);
+  CHECK(violated_property(classify_exit(3 << 8).text) == "");
 }
 
 }  // namespace vordb::server::mutant_search_test

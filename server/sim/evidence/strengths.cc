@@ -12,72 +12,73 @@ namespace {
 
 using Json = nlohmann::json;
 using sim::Property;
-using sim::explore::Promise;
+using sim::explore::CheckedProperty;
 
 // Maps a property of the model checker to the equivalent property of the simulator.
-Property property_of(Promise promise) {
-  switch (promise) {
-    case Promise::kReadShowsAll:
+Property property_of(CheckedProperty checked) {
+  switch (checked) {
+    case CheckedProperty::kReadSeesAcked:
       return Property::kQuorumReadSeesAck;
-    case Promise::kEnds:
-    case Promise::kSettles:
+    case CheckedProperty::kConverges:
+    case CheckedProperty::kSettles:
       return Property::kClusterSettles;
-    case Promise::kOneConfiguration:
+    case CheckedProperty::kOneConfiguration:
       return Property::kOneConfiguration;
   }
   return Property::kClusterSettles;
 }
 
-void add_proofs(const Json& laws, const std::string& property, std::vector<Strength>& strengths) {
+void add_proofs(const Json& laws, const std::string& property, std::vector<Assurance>& assurances) {
   std::map<std::string, std::vector<std::string>> proved;  // law names, by bounds
-  std::vector<std::string> broken;
+  std::vector<std::string> refuted;
   for (const Json& law : laws) {
     if (law["property"] != property) continue;
     const auto name = law["law"].get<std::string>();
     if (law["holds"].get<bool>()) {
       proved[law["bounds"].get<std::string>()].push_back(name);
     } else {
-      broken.push_back(name);
+      refuted.push_back(name);
     }
   }
   std::vector<std::string> groups;
   for (const auto& [bounds, names] : proved)
     groups.push_back(absl::StrCat(absl::StrJoin(names, ", "), " (", bounds, ")"));
   if (!groups.empty())
-    strengths.push_back({property, "proofs", "proved for all values", absl::StrJoin(groups, "; ")});
-  if (!broken.empty())
-    strengths.push_back({property, "proofs", "VIOLATED", absl::StrJoin(broken, ", "), true});
+    assurances.push_back(
+        {property, "proofs", "proved for all values", absl::StrJoin(groups, "; ")});
+  if (!refuted.empty())
+    assurances.push_back({property, "proofs", "VIOLATED", absl::StrJoin(refuted, ", "), true});
 }
 
-std::string strength_of(const SearchOutcome& search) {
-  if (search.explored.violated()) return "VIOLATED";
-  if (!search.explored.complete) return "incomplete";
-  if (search.exploration.all_orders) return "complete: all interleavings within bounds";
-  const size_t departures = search.exploration.departures;
-  if (departures == 0) return "complete: default schedule with client requests at any point";
-  return "complete: at most " + sim::counted(departures, "deviation") +
+std::string assurance_level(const SearchOutcome& search) {
+  if (search.result.violated()) return "VIOLATED";
+  if (!search.result.complete) return "incomplete";
+  if (search.exploration.exhaustive) return "complete: all interleavings within bounds";
+  const size_t deviations = search.exploration.deviations;
+  if (deviations == 0) return "complete: default schedule with client requests at any point";
+  return "complete: at most " + sim::pluralize(deviations, "deviation") +
          " from the default schedule";
 }
 
 void add_explorations(const std::vector<SearchOutcome>& searches, Property property,
-                      std::vector<Strength>& strengths) {
+                      std::vector<Assurance>& assurances) {
   std::map<std::string, std::vector<std::string>> names;  // model names, by assurance level
   for (const SearchOutcome& search : searches) {
-    const bool all_orders = search.exploration.all_orders;
-    for (const Promise promise : promises_of(search.exploration, all_orders)) {
+    const bool exhaustive = search.exploration.exhaustive;
+    for (const CheckedProperty checked : checked_properties(search.exploration, exhaustive)) {
       const bool tested =
-          search.explored.violated() || search.explored.figures.relevant[size_t(promise)] > 0;
-      if (tested && property_of(promise) == property)
-        names[strength_of(search)].emplace_back(search.exploration.name);
+          search.result.violated() || search.result.stats.relevant[size_t(checked)] > 0;
+      if (tested && property_of(checked) == property)
+        names[assurance_level(search)].emplace_back(search.exploration.name);
     }
   }
-  for (const auto& [strength, setups] : names)
-    strengths.push_back({to_string(property), "model checking", strength,
-                         absl::StrJoin(setups, ", "), strength == "VIOLATED"});
+  for (const auto& [level, models] : names)
+    assurances.push_back({to_string(property), "model checking", level, absl::StrJoin(models, ", "),
+                          level == "VIOLATED"});
 }
 
 void add_samples(const std::vector<SwarmReport>& swarms, Property property,
-                 std::vector<Strength>& strengths) {
+                 std::vector<Assurance>& assurances) {
   uint64_t runs = 0, relevant = 0, violated = 0;
   for (const SwarmReport& report : swarms) {
     const sim::PropertyCount& count = report.swarm.properties[size_t(property)];
@@ -86,27 +87,27 @@ void add_samples(const std::vector<SwarmReport>& swarms, Property property,
     violated += count.violated;
   }
   if (relevant == 0) return;
-  strengths.push_back({to_string(property), "simulation", violated > 0 ? "VIOLATED" : "sampled",
-                       absl::StrCat(relevant, " relevant checks in ", runs, " runs"),
-                       violated > 0});
+  assurances.push_back({to_string(property), "simulation", violated > 0 ? "VIOLATED" : "sampled",
+                        absl::StrCat(relevant, " relevant checks in ", runs, " runs"),
+                        violated > 0});
 }
 
 }  // namespace
 
-std::vector<Strength> strengths_of(const Json& laws, const std::vector<SearchOutcome>& searches,
-                                   const std::vector<SwarmReport>& swarms) {
-  std::vector<Strength> strengths;
+std::vector<Assurance> assurances_of(const Json& laws, const std::vector<SearchOutcome>& searches,
+                                     const std::vector<SwarmReport>& swarms) {
+  std::vector<Assurance> assurances;
   for (int i = 0; i < sim::kProperties; ++i) {
     const auto property = Property(i);
     if (property == Property::kCanary) continue;
-    add_proofs(laws, to_string(property), strengths);
-    add_explorations(searches, property, strengths);
-    add_samples(swarms, property, strengths);
+    add_proofs(laws, to_string(property), assurances);
+    add_explorations(searches, property, assurances);
+    add_samples(swarms, property, assurances);
   }
-  return strengths;
+  return assurances;
 }
 
-std::string markdown_of(const std::vector<Strength>& strengths) {
+std::string markdown_of(const std::vector<Assurance>& assurances) {
   std::string out =
       "\n## Assurance levels\n\n"
       "Each property is checked by up to three methods ([verification.md](verification.md)). "
@@ -115,18 +116,18 @@ std::string markdown_of(const std::vector<Strength>& strengths) {
       "(see `vordb-sim explore --list`). *Sampled*: no simulated run violated it. No method proves "
       "liveness over unbounded time: model checking stops when the cluster is quiescent.\n\n"
       "| property | method | assurance level | evidence |\n|---|---|---|---|\n";
-  for (const Strength& each : strengths)
-    absl::StrAppend(&out, "| `", each.property, "` | ", each.layer, " | ", each.strength, " | ",
+  for (const Assurance& each : assurances)
+    absl::StrAppend(&out, "| `", each.property, "` | ", each.method, " | ", each.level, " | ",
                     each.shown_by, " |\n");
   return out;
 }
 
-Json json_of(const std::vector<Strength>& strengths) {
+Json json_of(const std::vector<Assurance>& assurances) {
   Json out = Json::array();
-  for (const Strength& each : strengths)
+  for (const Assurance& each : assurances)
     out.push_back({{"property", each.property},
-                   {"layer", each.layer},
-                   {"strength", each.strength},
+                   {"layer", each.method},
+                   {"strength", each.level},
                    {"shown_by", each.shown_by},
                    {"violated", each.violated}});
   return out;

@@ -16,26 +16,26 @@ namespace vordb::server {
 
 struct SearchOutcome {
   sim::explore::Exploration exploration;
-  Explored explored;
+  ExploreResult result;
 };
 
 // The result of one verification method for one property.
-struct Strength {
+struct Assurance {
   std::string property;
-  std::string layer;  // "proofs", "model checking" or "simulation"
-  std::string strength;
+  std::string method;  // "proofs", "model checking" or "simulation"
+  std::string level;
   std::string shown_by;
   bool violated = false;
 };
 
 // `laws` is the output of `vordb-proofs --json`. The result is ordered by property, then by method,
 // strongest first.
-std::vector<Strength> strengths_of(const nlohmann::json& laws,
-                                   const std::vector<SearchOutcome>& searches,
-                                   const std::vector<SwarmReport>& swarms);
+std::vector<Assurance> assurances_of(const nlohmann::json& laws,
+                                     const std::vector<SearchOutcome>& searches,
+                                     const std::vector<SwarmReport>& swarms);
 
 // Formats a section of the verification report.
-std::string markdown_of(const std::vector<Strength>& strengths);
-nlohmann::json json_of(const std::vector<Strength>& strengths);
+std::string markdown_of(const std::vector<Assurance>& assurances);
+nlohmann::json json_of(const std::vector<Assurance>& assurances);
 
 }  // namespace vordb::server

@@ -6,16 +6,16 @@
 namespace vordb::server::strengths_test {
 namespace {
 
-using sim::explore::Promise;
+using sim::explore::CheckedProperty;
 
-SearchOutcome search_of(const char* name, bool all_orders, bool complete) {
+SearchOutcome search_of(const char* name, bool exhaustive, bool complete) {
   SearchOutcome search;
   search.exploration.name = name;
-  search.exploration.all_orders = all_orders;
-  search.exploration.departures = all_orders ? 0 : 1;
-  search.exploration.setup.reads = 0;
-  search.explored.complete = complete;
-  search.explored.figures.relevant[size_t(Promise::kEnds)] = 7;
+  search.exploration.exhaustive = exhaustive;
+  search.exploration.deviations = exhaustive ? 0 : 1;
+  search.exploration.model.reads = 0;
+  search.result.complete = complete;
+  search.result.stats.relevant[size_t(CheckedProperty::kConverges)] = 7;
   return search;
 }
 
@@ -23,11 +23,11 @@ nlohmann::json law(const char* name, bool holds) {
   return {{"law", name}, {"property", "converged"}, {"bounds", "2 mutations"}, {"holds", holds}};
 }
 
-std::vector<std::string> told(const std::vector<Strength>& strengths) {
+std::vector<std::string> lines_of(const std::vector<Assurance>& assurances) {
   std::vector<std::string> lines;
-  for (const Strength& each : strengths)
-    lines.push_back(each.property + ", " + each.layer + ": " + each.strength + ", " +
-                    each.shown_by + (each.violated ? " !" : ""));
+  for (const Assurance& each : assurances)
+    lines.push_back(each.property + ", " + each.method + ": " + each.level + ", " + each.shown_by +
+                    (each.violated ? " !" : ""));
   return lines;
 }
 
@@ -40,7 +40,7 @@ TEST_CASE("assurance: the methods of each property are listed strongest first") 
   const std::vector<SearchOutcome> searches = {search_of("move", false, true),
                                                search_of("write", true, true),
                                                search_of("write-read", true, false)};
-  CHECK(told(strengths_of(laws, searches, {swarm, swarm})) ==
+  CHECK(lines_of(assurances_of(laws, searches, {swarm, swarm})) ==
         std::vector<std::string>{
             "cluster_settles, model checking: complete: all interleavings within bounds, write",
             "cluster_settles, model checking: complete: at most 1 deviation from the default "
@@ -53,11 +53,11 @@ TEST_CASE("assurance: the methods of each property are listed strongest first") 
 
 TEST_CASE("assurance: a violation found by any method is reported for its property") {
   SearchOutcome search = search_of("write", true, false);
-  search.explored.violation.what = "cluster does not quiesce";
+  search.result.counterexample.violation = "cluster does not quiesce";
   SwarmReport swarm;
   swarm.swarm.properties[size_t(sim::Property::kConverged)] = {10, 4, 1};
-  CHECK(told(strengths_of(nlohmann::json::array({law("set-commutative", false)}), {search},
-                          {swarm})) ==
+  CHECK(lines_of(assurances_of(nlohmann::json::array({law("set-commutative", false)}), {search},
+                               {swarm})) ==
         std::vector<std::string>{"cluster_settles, model checking: VIOLATED, write !",
                                  "converged, proofs: VIOLATED, set-commutative !",
                                  "converged, simulation: VIOLATED, 4 relevant checks in 0 runs !"});

@@ -66,7 +66,7 @@ std::string type_of(const FieldDescriptor* field) {
   return field->is_repeated() ? "repeated " + type : type;
 }
 
-Json described(const Descriptor* message, const RuleTables& of_nodes) {
+Json describe(const Descriptor* message, const RuleTables& peer_rules) {
   Json fields = Json::array();
   for (int i = 0; i < message->field_count(); ++i) {
     const FieldDescriptor* field = message->field(i);
@@ -82,7 +82,7 @@ Json described(const Descriptor* message, const RuleTables& of_nodes) {
   }
   const std::string file = message->file()->name();
   return {{"file", file.substr(file.rfind('/') + 1)},
-          {"between_nodes", of_nodes.find(message) != nullptr},
+          {"between_nodes", peer_rules.find(message) != nullptr},
           {"fields", fields},
           {"choices", choices}};
 }
@@ -93,22 +93,22 @@ void add_enum(const EnumDescriptor* type, Json& enums) {
 }
 
 // Adds `message` and its nested types.
-void add_message(const Descriptor* message, const RuleTables& of_nodes, Json& out) {
-  out["schema"][message->name()] = described(message, of_nodes);
+void add_message(const Descriptor* message, const RuleTables& peer_rules, Json& out) {
+  out["schema"][message->name()] = describe(message, peer_rules);
   for (int i = 0; i < message->enum_type_count(); ++i)
     add_enum(message->enum_type(i), out["enums"]);
   for (int i = 0; i < message->nested_type_count(); ++i)
-    add_message(message->nested_type(i), of_nodes, out);
+    add_message(message->nested_type(i), peer_rules, out);
 }
 
 void add_schema(Json& out) {
-  const RuleTables of_nodes({pb::PeerMessage::descriptor()}, true);
+  const RuleTables peer_rules({pb::PeerMessage::descriptor()}, true);
   for (const FileDescriptor* file :
        {pb::Request::descriptor()->file(), pb::PeerMessage::descriptor()->file(),
         pb::ClusterMessage::descriptor()->file(), pb::Entry::descriptor()->file()}) {
     for (int i = 0; i < file->enum_type_count(); ++i) add_enum(file->enum_type(i), out["enums"]);
     for (int i = 0; i < file->message_type_count(); ++i)
-      add_message(file->message_type(i), of_nodes, out);
+      add_message(file->message_type(i), peer_rules, out);
   }
 }
 
@@ -118,15 +118,15 @@ const char* name_of_effect(Effect effect) {
       return "impossible";
     case Effect::kIgnored:
       return "ignored";
-    case Effect::kRefused:
+    case Effect::kRejected:
       return "refused";
-    case Effect::kTaken:
+    case Effect::kHandled:
       return "taken";
   }
   return "";
 }
 
-Json described(const MessageRow& row) {
+Json describe(const MessageRow& row) {
   Json effects = Json::object();
   for (size_t state = 0; state < kReceiverStates; ++state) {
     if (row.possible(ReceiverState(state)))
@@ -142,7 +142,7 @@ bool is_timer(std::string_view name) {
          name.ends_with("_intervals");
 }
 
-Json described(const Setting& setting) {
+Json describe(const Setting& setting) {
   Json out = {{"default", default_text(setting)}, {"value", range_text(setting)}};
   if (setting.is_number()) {
     out["min"] = setting.min;
@@ -173,8 +173,8 @@ void add_messages(std::string& out, const Json& messages) {
                     message["to"].get<std::string>(), "\n");
     for (const char* effect : {"taken", "refused", "ignored"}) {
       std::vector<std::string> states;
-      for (const auto& [state, what] : message["effects"].items()) {
-        if (what == effect) states.push_back(state);
+      for (const auto& [state, actual] : message["effects"].items()) {
+        if (actual == effect) states.push_back(state);
       }
       if (!states.empty())
         absl::StrAppend(&out, "  ", effect, ": ", absl::StrJoin(states, ", "), "\n");
@@ -197,18 +197,17 @@ void add_schema(std::string& out, const Json& schema) {
 }  // namespace
 
 Json surface() {
-  Json out = {{"actors", kActorNames}, {"features", program_features()}};
+  Json out = {{"actors", kActorNames}, {"features", supported_features()}};
   for (size_t state = 0; state < kReceiverStates; ++state)
     out["states"].push_back(to_string(ReceiverState(state)));
-  for (const MessageRow& row : vordb::message_table()) out["messages"][row.name()] = described(row);
+  for (const MessageRow& row : vordb::message_table()) out["messages"][row.name()] = describe(row);
   for (const OperationRow& row : kOperationTable) out["operations"].push_back(row.name);
   add_schema(out);
   const Knobs knobs;
   for (const sim::KnobRow& row : sim::knob_rows()) {
     if (is_timer(row.name)) out["timers"][row.name] = knobs.*row.value;
   }
-  for (const Setting& setting : settings_table())
-    out["settings"][setting.name] = described(setting);
+  for (const Setting& setting : settings_table()) out["settings"][setting.name] = describe(setting);
   return out;
 }
 

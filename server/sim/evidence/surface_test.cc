@@ -61,7 +61,7 @@ TEST_CASE("compat: an identical surface and additions to the client API are not 
 
 TEST_CASE("compat: each kind of breaking change is reported") {
   struct Case {
-    std::string told;
+    std::string expected;
     std::function<void(Json&)> change;
   };
   const Case cases[] = {
@@ -106,12 +106,12 @@ TEST_CASE("compat: each kind of breaking change is reported") {
        }},
   };
   const Json older = surface();
-  for (const Case& of : cases) {
+  for (const Case& test_case : cases) {
     Json newer = older;
-    of.change(newer);
+    test_case.change(newer);
     const std::vector<std::string> changes = breaking_changes(older, newer);
-    REQUIRE_MESSAGE(!changes.empty(), of.told);
-    CHECK(changes.front() == of.told);
+    REQUIRE_MESSAGE(!changes.empty(), test_case.expected);
+    CHECK(changes.front() == test_case.expected);
   }
 }
 

@@ -17,20 +17,20 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kSeenMax = 300;
+constexpr size_t kObservedMax = 300;
 
-std::string promise_named(const std::string& property) {
-  if (const auto named = sim::property_named(property)) return promise_of(*named);
+std::string expected_behavior(const std::string& property) {
+  if (const auto named = sim::find_property(property)) return description_of(*named);
   if (property == kRunTimeout) return "Every run finishes within its time limit.";
   return "A node never fails an assertion or crashes on its own.";
 }
 
-Failure failure_in(const SwarmResult::Seed& seed) {
+Failure failure_of_seed(const SwarmResult::Seed& seed) {
   Failure failure;
   failure.signature = seed.signature;
   failure.property = seed.property;
-  failure.promised = promise_named(seed.property);
-  failure.seen = seed.seen;
+  failure.expected = expected_behavior(seed.property);
+  failure.observed = seed.observed;
   failure.count = 1;
   failure.seed = seed.seed;
   failure.events = seed.events;
@@ -44,16 +44,16 @@ std::vector<Failure> failures_of(const SwarmResult& swarm) {
   std::map<std::string, Failure> by_signature;
   for (const SwarmResult::Seed& seed : swarm.seeds) {
     if (seed.outcome != sim::RunOutcome::kViolation) continue;
-    Failure one = failure_in(seed);
-    const auto [known, is_new] = by_signature.emplace(seed.signature, one);
+    Failure current = failure_of_seed(seed);
+    const auto [it, is_new] = by_signature.emplace(seed.signature, current);
     if (is_new) continue;
-    one.count = known->second.count + 1;
-    const bool faster =
-        std::tie(one.events, one.seed) < std::tie(known->second.events, known->second.seed);
-    if (faster)
-      known->second = std::move(one);
+    current.count = it->second.count + 1;
+    const bool shorter =
+        std::tie(current.events, current.seed) < std::tie(it->second.events, it->second.seed);
+    if (shorter)
+      it->second = std::move(current);
     else
-      known->second.count = one.count;
+      it->second.count = current.count;
   }
   std::vector<Failure> failures;
   for (auto& [signature, failure] : by_signature) failures.push_back(std::move(failure));
@@ -66,15 +66,15 @@ Failure failure_of(const sim::RunResult& result) {
   const sim::Violation& first = result.findings.violations()[0];
   Failure failure;
   failure.property = to_string(first.property);
-  failure.promised = promise_of(first.property);
-  failure.seen = first.text;
+  failure.expected = description_of(first.property);
+  failure.observed = first.text;
   failure.signature = signature_of(first.property, first.text);
   failure.seed = result.seed;
   failure.events = result.events;
   return failure;
 }
 
-std::string block_of(const Failure& failure, uint64_t runs, const std::string& replay) {
+std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay) {
   std::string text = "\nFAILURE " + failure.property;
   if (runs > 0) {
     absl::StrAppend(&text, " in ", failure.count, " of ", runs, " runs");
@@ -82,17 +82,18 @@ std::string block_of(const Failure& failure, uint64_t runs, const std::string& r
     if (failure.count == 1) absl::StrAppend(&text, ": seed ", failure.seed);
     if (failure.events > 0) absl::StrAppend(&text, ", ", failure.events, " events");
   }
-  absl::StrAppend(&text, "\n  expected:  ", failure.promised,
-                  "\n  observed:  ", sim::printable(failure.seen, kSeenMax), "\n");
-  if (!failure.story.empty()) {
+  absl::StrAppend(&text, "\n  expected:  ", failure.expected,
+                  "\n  observed:  ", sim::printable(failure.observed, kObservedMax), "\n");
+  if (!failure.timeline.empty()) {
     text += "  timeline:\n";
-    for (const absl::string_view line : absl::StrSplit(failure.story, '\n', absl::SkipEmpty()))
+    for (const absl::string_view line : absl::StrSplit(failure.timeline, '\n', absl::SkipEmpty()))
       absl::StrAppend(&text, "    ", line, "\n");
   }
   absl::StrAppend(&text, "  replay:    ", replay, "\n");
-  const std::string& kept = failure.small.empty() ? failure.record : failure.small;
-  if (!kept.empty())
-    absl::StrAppend(&text, "             vordb-sim replay ", shell_word(kept), " --verbose\n");
+  const std::string& saved =
+      failure.shrunk_recording.empty() ? failure.recording : failure.shrunk_recording;
+  if (!saved.empty())
+    absl::StrAppend(&text, "             vordb-sim replay ", shell_quote(saved), " --verbose\n");
   absl::StrAppend(&text, "  signature: ", failure.signature, "\n");
   return text;
 }

@@ -13,16 +13,16 @@ namespace vordb::server {
 struct Failure {
   std::string signature;
   std::string property;
-  std::string promised;
-  std::string seen;  // in the shortest run
+  std::string expected;
+  std::string observed;  // in the shortest run
   uint64_t count = 0;
   uint64_t seed = 0;    // of the run with the fewest events
   uint64_t events = 0;  // of that run; 0 if it aborted
   bool aborted = false;
   // Set by save_failure(); empty if not saved.
-  std::string story;   // timeline summary
-  std::string record;  // path of the recording
-  std::string small;   // path of the shrunk recording
+  std::string timeline;          // timeline summary
+  std::string recording;         // path of the recording
+  std::string shrunk_recording;  // path of the shrunk recording
 };
 
 // Returns the failures, most frequent first.
@@ -31,6 +31,6 @@ Failure failure_of(const sim::RunResult& result);
 
 // `replay` is the command that reproduces the run. `runs` is the size of the swarm, or 0 for a
 // single run.
-std::string block_of(const Failure& failure, uint64_t runs, const std::string& replay);
+std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay);
 
 }  // namespace vordb::server

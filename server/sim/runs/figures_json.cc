@@ -4,18 +4,18 @@
 
 namespace vordb::server {
 
-nlohmann::json json_of(const sim::ClientFigures& clients) {
+nlohmann::json json_of(const sim::ClientStats& clients) {
   nlohmann::json json = {{"calls", clients.calls},
                          {"acknowledged", clients.acknowledged},
-                         {"answered", clients.answered},
-                         {"refused", clients.refused},
+                         {"answered", clients.reads},
+                         {"refused", clients.rejected},
                          {"unknown", clients.unknown},
                          {"retries", clients.retries},
                          {"abandoned", clients.abandoned},
                          {"repeats", clients.repeats},
                          {"pipelined", clients.pipelined},
                          {"ordered", clients.ordered},
-                         {"contexts_given", clients.contexts_given}};
+                         {"contexts_given", clients.contexts_sent}};
   for (int operation = 0; operation < kOperations; ++operation)
     json["by_operation"][to_string(Operation(operation))] = clients.by_operation[size_t(operation)];
   return json;
@@ -31,26 +31,27 @@ nlohmann::json json_of(const sim::Findings& findings) {
   return json;
 }
 
-nlohmann::json json_of(const sim::FaultPace& pace) {
+nlohmann::json json_of(const sim::FaultRate& rate) {
   nlohmann::json json = nlohmann::json::object();
-  for (const sim::PaceField& field : sim::kPaceFields) json[field.name] = pace.*field.field;
+  for (const sim::FaultRateField& field : sim::kFaultRateFields)
+    json[field.name] = rate.*field.field;
   return json;
 }
 
 nlohmann::json json_of_faults(const sim::RunResult& result) {
-  const sim::FaultFigures& figures = result.faults;
-  nlohmann::json json = {{"crashes_on", figures.on[size_t(sim::FaultKind::kCrash)] ||
-                                            figures.on[size_t(sim::FaultKind::kPowerLoss)]},
-                         {"crashes", figures.crashes()}};
+  const sim::FaultStats& stats = result.faults;
+  nlohmann::json json = {{"crashes_on", stats.enabled[size_t(sim::FaultKind::kCrash)] ||
+                                            stats.enabled[size_t(sim::FaultKind::kPowerLoss)]},
+                         {"crashes", stats.crashes()}};
   for (int kind = 0; kind < sim::kFaultKinds; ++kind)
     json["kinds"][to_string(sim::FaultKind(kind))] = {
-        {"on", result.faults.on[size_t(kind)]},
+        {"on", result.faults.enabled[size_t(kind)]},
         {"hits", result.faults.hits[size_t(kind)]},
-        {"pace", json_of(result.faults.paces[size_t(kind)])}};
-  for (int moment = 0; moment < sim::kMoments; ++moment)
-    json["moments"][to_string(sim::Moment(moment))] = {
-        {"seen", result.faults.moments[size_t(moment)]},
-        {"hits", result.faults.moment_hits[size_t(moment)]}};
+        {"pace", json_of(result.faults.rates[size_t(kind)])}};
+  for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
+    json["moments"][to_string(sim::CrashPoint(crash_point))] = {
+        {"seen", result.faults.crash_points[size_t(crash_point)]},
+        {"hits", result.faults.crash_point_hits[size_t(crash_point)]}};
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
     const sim::DiskFaultCount& count = result.disk[sim::DiskFault(fault)];
     json["disk"][to_string(sim::DiskFault(fault))] = {{"injected", count.injected},
@@ -60,26 +61,27 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
 }
 
 // Includes only the enabled fault points.
-nlohmann::json json_of(const sim::SiteFigures& sites) {
+nlohmann::json json_of(const sim::SiteStats& sites) {
   nlohmann::json json = nlohmann::json::object();
   for (size_t site = 0; site < sim::site_count(); ++site) {
-    const sim::SiteFigures::Count& count = sites.sites[site];
-    if (count.on) json[sim::site_name(site)] = {{"passed", count.passed}, {"struck", count.struck}};
+    const sim::SiteStats::Count& count = sites.sites[site];
+    if (count.enabled)
+      json[sim::site_name(site)] = {{"passed", count.reached}, {"struck", count.fired}};
   }
   return json;
 }
 
-nlohmann::json json_of(const sim::NetworkFigures& network) {
+nlohmann::json json_of(const sim::NetworkStats& network) {
   nlohmann::json json = nlohmann::json::object();
   for (const sim::NetworkField& field : sim::kNetworkFields)
     json[field.name] = network.*field.field;
   return json;
 }
 
-nlohmann::json json_of(const sim::OperatorFigures& operators) {
-  return {{"asked", operators.asked},
+nlohmann::json json_of(const sim::OperatorStats& operators) {
+  return {{"asked", operators.requested},
           {"done", operators.done},
-          {"refused", operators.refused},
+          {"refused", operators.rejected},
           {"unknown", operators.unknown}};
 }
 

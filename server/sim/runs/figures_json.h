@@ -7,12 +7,12 @@
 
 namespace vordb::server {
 
-nlohmann::json json_of(const sim::ClientFigures& clients);
+nlohmann::json json_of(const sim::ClientStats& clients);
 nlohmann::json json_of(const sim::Findings& findings);
-nlohmann::json json_of(const sim::FaultPace& pace);
-nlohmann::json json_of(const sim::NetworkFigures& network);
-nlohmann::json json_of(const sim::OperatorFigures& operators);
-nlohmann::json json_of(const sim::SiteFigures& sites);
+nlohmann::json json_of(const sim::FaultRate& rate);
+nlohmann::json json_of(const sim::NetworkStats& network);
+nlohmann::json json_of(const sim::OperatorStats& operators);
+nlohmann::json json_of(const sim::SiteStats& sites);
 // Encodes the statistics of injected faults, crash points and disk faults.
 nlohmann::json json_of_faults(const sim::RunResult& result);
 

@@ -15,7 +15,7 @@ namespace vordb::server {
 // Writes the files to `dir`, creating it if needed, and sets the corresponding fields of `failure`.
 // Skips shrinking if `budget.seconds` is 0. An `occurrence` above 1 is added to the file names, to
 // separate scenarios with the same name. Returns an error message, or an empty string on success.
-std::string keep_failure(const sim::Scenario& scenario, size_t occurrence,
-                         const std::string& folder, ShrinkEffort effort, Failure& failure);
+std::string save_failure(const sim::Scenario& scenario, size_t occurrence, const std::string& dir,
+                         ShrinkBudget budget, Failure& failure);
 
 }  // namespace vordb::server

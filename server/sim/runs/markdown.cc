@@ -34,9 +34,9 @@ void add_failure(std::string& out, const SwarmReport& report, const Failure& fai
   absl::StrAppend(&out, "<details>\n<summary><code>", failure.signature, "</code>: ", failure.count,
                   " of ", report.swarm.runs, " runs of ", escaped(report.scenario.name),
                   "</summary>\n\n");
-  absl::StrAppend(&out, "Expected: ", escaped(failure.promised),
-                  "  \nObserved: ", escaped(failure.seen), "\n\n");
-  if (!failure.story.empty()) out += fenced("text", failure.story);
+  absl::StrAppend(&out, "Expected: ", escaped(failure.expected),
+                  "  \nObserved: ", escaped(failure.observed), "\n\n");
+  if (!failure.timeline.empty()) out += fenced("text", failure.timeline);
   absl::StrAppend(&out, fenced("sh", report.replay(failure)), "</details>\n\n");
 }
 
@@ -50,14 +50,14 @@ std::string markdown_of(const std::vector<SwarmReport>& reports) {
     uint64_t failed = 0;
     for (const Failure& failure : report.failures) failed += failure.count;
     absl::StrAppend(&out, "| ", escaped(report.scenario.name), " | ", verdict(report.swarm), " | ",
-                    report.swarm.runs, " of ", report.swarm.asked, " | ", failed, " | ",
+                    report.swarm.runs, " of ", report.swarm.requested, " | ", failed, " | ",
                     rate(report.swarm.events, report.swarm.real_ms), " |\n");
   }
   out += "\n";
   for (const SwarmReport& report : reports) {
-    for (const std::string& why : report.swarm.untested)
-      absl::StrAppend(&out, "- ", escaped(report.scenario.name), " is under-tested: ", escaped(why),
-                      "\n");
+    for (const std::string& reason : report.swarm.untested)
+      absl::StrAppend(&out, "- ", escaped(report.scenario.name),
+                      " is under-tested: ", escaped(reason), "\n");
     if (!report.swarm.untested.empty()) out += "\n";
     for (const Failure& failure : report.failures) add_failure(out, report, failure);
   }

@@ -26,11 +26,11 @@ Json json_of(const sim::MessageCoverage& messages) {
 
 void add_json(const Json& json, sim::MessageCoverage& messages) {
   for (size_t row = 0; row < kMessageRows; ++row) {
-    const auto of = json.find(vordb::message_table()[row].name());
-    if (of == json.end()) continue;
+    const auto it = json.find(vordb::message_table()[row].name());
+    if (it == json.end()) continue;
     for (size_t state = 0; state < kReceiverStates; ++state) {
       messages.count(row, ReceiverState(state),
-                     of->value(to_string(ReceiverState(state)), uint64_t{0}));
+                     it->value(to_string(ReceiverState(state)), uint64_t{0}));
     }
   }
 }
@@ -50,26 +50,26 @@ std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
 
 }  // namespace
 
-std::vector<std::string> unmet_messages(const sim::MessageCoverage& messages) {
-  std::vector<std::string> unmet;
+std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages) {
+  std::vector<std::string> uncovered;
   for (size_t row = 0; row < kMessageRows; ++row) {
     const std::string unseen = unseen_of(messages, row);
     if (!unseen.empty())
-      unmet.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
-                                   " was never delivered in: ", unseen));
+      uncovered.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
+                                       " was never delivered in: ", unseen));
   }
-  return unmet;
+  return uncovered;
 }
 
-void message_table(std::string& out, const sim::MessageCoverage& messages) {
+void append_message_table(std::string& out, const sim::MessageCoverage& messages) {
   absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
                         "delivered", "states", "seen", "never seen in");
   sim::MessageCoverage::Cells all;
   for (size_t row = 0; row < kMessageRows; ++row) {
-    const MessageRow& of = vordb::message_table()[row];
+    const MessageRow& entry = vordb::message_table()[row];
     const sim::MessageCoverage::Cells cells = messages.cells(row);
-    absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", of.name(),
-                          kActorNames[size_t(of.from)], kActorNames[size_t(of.to)],
+    absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),
+                          kActorNames[size_t(entry.from)], kActorNames[size_t(entry.to)],
                           messages.seen(row), cells.possible, cells.seen, unseen_of(messages, row));
     all.possible += cells.possible;
     all.seen += cells.seen;

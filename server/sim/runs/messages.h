@@ -15,9 +15,9 @@ nlohmann::json json_of(const sim::MessageCoverage& messages);
 void add_json(const nlohmann::json& json, sim::MessageCoverage& messages);
 
 // Returns one line for each message type that was never delivered in some possible receiver state.
-std::vector<std::string> unmet_messages(const sim::MessageCoverage& messages);
+std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages);
 
 // Appends a table with the possible, covered and uncovered receiver states of each message type.
-void message_table(std::string& out, const sim::MessageCoverage& messages);
+void append_message_table(std::string& out, const sim::MessageCoverage& messages);
 
 }  // namespace vordb::server

@@ -12,16 +12,17 @@ std::string rate(uint64_t count, uint64_t ms) {
   return ms == 0 ? "-" : absl::StrCat(count * 1000 / ms);
 }
 
-void cluster_table(std::string& out, const sim::NetworkFigures& network,
-                   const sim::OperatorFigures& operators) {
+void append_cluster_table(std::string& out, const sim::NetworkStats& network,
+                          const sim::OperatorStats& operators) {
   absl::StrAppendFormat(&out, "\n%-28s %12s\n", "network", "messages");
   for (const sim::NetworkField& field : sim::kNetworkFields) {
     if (network.*field.field > 0)
       absl::StrAppendFormat(&out, "%-28s %12u\n", field.name, network.*field.field);
   }
-  if (operators.asked + operators.done > 0)
+  if (operators.requested + operators.done > 0)
     absl::StrAppendFormat(&out, "operator commands %u: %u completed, %u rejected, %u unknown\n",
-                          operators.asked, operators.done, operators.refused, operators.unknown);
+                          operators.requested, operators.done, operators.rejected,
+                          operators.unknown);
 }
 
 std::string configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind) {
@@ -31,58 +32,58 @@ std::string configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind) {
 
 namespace {
 
-std::string effective_rate(sim::FaultKind kind, const sim::FaultPace& pace) {
-  if (pace.came == 0 || kind == sim::FaultKind::kAimedCrash) return "-";
-  return absl::StrCat(pace.waited_us / 1000 / pace.came, " ms");
+std::string effective_rate(sim::FaultKind kind, const sim::FaultRate& stats) {
+  if (stats.occurred == 0 || kind == sim::FaultKind::kAimedCrash) return "-";
+  return absl::StrCat(stats.waited_us / 1000 / stats.occurred, " ms");
 }
 
 }  // namespace
 
-void fault_table_head(std::string& out) {
+void append_fault_header(std::string& out) {
   absl::StrAppendFormat(&out, "\n%-16s %7s %12s %12s %10s %8s %8s\n", "fault", "runs", "interval",
                         "effective", "expected", "due", "hits");
 }
 
-void fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
-               const FaultSum& sum) {
+void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
+                      const FaultSum& sum) {
   // Integer arithmetic gives the same output on every platform.
-  const uint64_t hundredths = sum.pace.expected_millionths / 10'000;
+  const uint64_t hundredths = sum.rate.expected_millionths / 10'000;
   absl::StrAppendFormat(&out, "%-16s %7u %12s %12s %7u.%02u %8u %8u\n", to_string(kind), sum.runs,
-                        configured_rate(plan, kind), effective_rate(kind, sum.pace),
-                        hundredths / 100, hundredths % 100, sum.pace.came, sum.hits);
+                        configured_rate(plan, kind), effective_rate(kind, sum.rate),
+                        hundredths / 100, hundredths % 100, sum.rate.occurred, sum.hits);
 }
 
-std::vector<SiteSum> sums_of(const sim::SiteFigures& sites) {
+std::vector<SiteSum> sums_of(const sim::SiteStats& sites) {
   std::vector<SiteSum> sums;
-  for (const sim::SiteFigures::Count& count : sites.sites)
-    sums.push_back({count.on ? 1u : 0u, count.passed, count.struck});
+  for (const sim::SiteStats::Count& count : sites.sites)
+    sums.push_back({count.enabled ? 1u : 0u, count.reached, count.fired});
   return sums;
 }
 
-std::vector<std::string> silent_sites(const std::vector<SiteSum>& sites) {
-  std::vector<std::string> silent;
+std::vector<std::string> unfired_sites(const std::vector<SiteSum>& sites) {
+  std::vector<std::string> unfired;
   bool any = false;
   for (size_t site = 0; site < sim::site_count(); ++site) {
     any |= sites[site].runs > 0;
-    if (sites[site].struck == 0) silent.emplace_back(sim::site_name(site));
+    if (sites[site].fired == 0) unfired.emplace_back(sim::site_name(site));
   }
-  return any ? silent : std::vector<std::string>();
+  return any ? unfired : std::vector<std::string>();
 }
 
-void site_table(std::string& out, const std::vector<SiteSum>& sites) {
-  bool headed = false;
+void append_site_table(std::string& out, const std::vector<SiteSum>& sites) {
+  bool has_header = false;
   for (size_t site = 0; site < sim::site_count(); ++site) {
     const SiteSum& sum = sites[site];
-    if (sum.struck == 0) continue;
-    if (!std::exchange(headed, true))
+    if (sum.fired == 0) continue;
+    if (!std::exchange(has_header, true))
       absl::StrAppendFormat(&out, "\n%-28s %12s %12s %12s\n", "fault point", "runs", "reached",
                             "fired");
     absl::StrAppendFormat(&out, "%-28s %12u %12u %12u\n", sim::site_name(site), sum.runs,
-                          sum.passed, sum.struck);
+                          sum.reached, sum.fired);
   }
 }
 
-void property_table(std::string& out, const std::vector<sim::PropertyCount>& counts) {
+void append_property_table(std::string& out, const std::vector<sim::PropertyCount>& counts) {
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s %9s\n", "property", "evaluated", "relevant",
                         "violated");
   for (int property = 0; property < sim::kProperties; ++property) {

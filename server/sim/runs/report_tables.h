@@ -17,16 +17,16 @@ std::string rate(uint64_t count, uint64_t ms);
 // formats their probability in ppm.
 std::string configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind);
 
-void property_table(std::string& out, const std::vector<sim::PropertyCount>& counts);
-void fault_table_head(std::string& out);
-void fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
-               const FaultSum& sum);
-std::vector<SiteSum> sums_of(const sim::SiteFigures& sites);
+void append_property_table(std::string& out, const std::vector<sim::PropertyCount>& counts);
+void append_fault_header(std::string& out);
+void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
+                      const FaultSum& sum);
+std::vector<SiteSum> sums_of(const sim::SiteStats& sites);
 // Lists the fault points that fired.
-void site_table(std::string& out, const std::vector<SiteSum>& sites);
+void append_site_table(std::string& out, const std::vector<SiteSum>& sites);
 // Returns the names of the fault points that never fired, or nothing if none was enabled.
-std::vector<std::string> silent_sites(const std::vector<SiteSum>& sites);
-void cluster_table(std::string& out, const sim::NetworkFigures& network,
-                   const sim::OperatorFigures& operators);
+std::vector<std::string> unfired_sites(const std::vector<SiteSum>& sites);
+void append_cluster_table(std::string& out, const sim::NetworkStats& network,
+                          const sim::OperatorStats& operators);
 
 }  // namespace vordb::server

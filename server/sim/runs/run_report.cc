@@ -21,17 +21,18 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   for (const sim::Violation& violation : result.findings.violations())
     absl::StrAppend(&out, "violated ", to_string(violation.property), " at event ", violation.step,
                     ", ", violation.time_us, " us: ", violation.text, "\n");
-  for (const std::string& why : result.untested) absl::StrAppend(&out, "under-tested: ", why, "\n");
+  for (const std::string& reason : result.untested)
+    absl::StrAppend(&out, "under-tested: ", reason, "\n");
   if (result.node_lost)
     out += "the run ended early: disk corruption that a single node cannot recover from\n";
   absl::StrAppendFormat(
       &out, "%u nodes, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %u starts, %s\n",
       result.nodes, result.events, rate(result.events, real_ms), result.draws,
       result.simulated_us / 1000, real_ms, result.boots, result.buffered ? "buffered" : "fsync");
-  const sim::ClientFigures& clients = result.clients;
+  const sim::ClientStats& clients = result.clients;
   absl::StrAppendFormat(
       &out, "calls %u: %u mutations acknowledged, %u reads completed, %u rejected, %u unknown, ",
-      clients.calls, clients.acknowledged, clients.answered, clients.refused, clients.unknown);
+      clients.calls, clients.acknowledged, clients.reads, clients.rejected, clients.unknown);
   absl::StrAppendFormat(&out, "%u retries, %u abandoned, %u repeated, ", clients.retries,
                         clients.abandoned, clients.repeats);
   absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
@@ -39,18 +40,18 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   std::vector<sim::PropertyCount> counts;
   for (int property = 0; property < sim::kProperties; ++property)
     counts.push_back(result.findings.count(sim::Property(property)));
-  property_table(out, counts);
-  fault_table_head(out);
+  append_property_table(out, counts);
+  append_fault_header(out);
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
-    if (result.faults.on[size_t(kind)])
-      fault_row(out, scenario.faults, sim::FaultKind(kind),
-                {1, result.faults.hits[size_t(kind)], result.faults.paces[size_t(kind)]});
+    if (result.faults.enabled[size_t(kind)])
+      append_fault_row(out, scenario.faults, sim::FaultKind(kind),
+                       {1, result.faults.hits[size_t(kind)], result.faults.rates[size_t(kind)]});
   }
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
-  for (int moment = 0; moment < sim::kMoments; ++moment)
-    absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::Moment(moment)),
-                          result.faults.moments[size_t(moment)],
-                          result.faults.moment_hits[size_t(moment)]);
+  for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
+    absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::CrashPoint(crash_point)),
+                          result.faults.crash_points[size_t(crash_point)],
+                          result.faults.crash_point_hits[size_t(crash_point)]);
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "disk fault", "injected", "seen");
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
     const sim::DiskFaultCount& count = result.disk[sim::DiskFault(fault)];
@@ -58,10 +59,10 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
       absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::DiskFault(fault)),
                             count.injected, count.seen);
   }
-  site_table(out, sums_of(result.sites));
+  append_site_table(out, sums_of(result.sites));
   if (result.nodes > 1) {
-    cluster_table(out, result.network, result.operators);
-    message_table(out, result.messages);
+    append_cluster_table(out, result.network, result.operators);
+    append_message_table(out, result.messages);
   }
   return out;
 }
@@ -93,7 +94,7 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                                   {"event", violation.step},
                                   {"time_us", violation.time_us},
                                   {"text", violation.text},
-                                  {"promised", sim::promise_of(violation.property)},
+                                  {"promised", sim::description_of(violation.property)},
                                   {"signature", signature_of(violation.property, violation.text)}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
@@ -109,15 +110,16 @@ std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {
 }
 
 std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
-                          const std::string& said) {
-  const std::string reason = sim::abort_reason(said);
+                          const std::string& stderr_text) {
+  const std::string reason = sim::abort_reason(stderr_text);
   const std::string text = reason.empty() ? end : absl::StrCat(end, ": ", reason);
   Json json = {{"scenario", scenario.name},
                {"seed", seed},
                {"outcome", to_string(sim::RunOutcome::kViolation)},
                {"aborted", true}};
-  json["violations"] = Json::array(
-      {{{"property", "abort"}, {"text", text}, {"signature", sim::signature_of_abort(said, end)}}});
+  json["violations"] = Json::array({{{"property", "abort"},
+                                     {"text", text},
+                                     {"signature", sim::signature_of_abort(stderr_text, end)}}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

@@ -15,7 +15,7 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
 
 // Describes a run whose process aborted. `end` is a description of how the process ended.
 std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
-                          const std::string& said);
+                          const std::string& stderr_text);
 
 // The name that a run which exceeded its time limit reports as its violated property.
 inline constexpr char kRunTimeout[] = "timeout";

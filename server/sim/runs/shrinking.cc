@@ -9,31 +9,32 @@
 
 namespace vordb::server {
 
-sim::Shrunk shrink_within(sim::Attempt first, ShrinkEffort effort, const ShrinkHeard& heard) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(effort.seconds);
+sim::ShrinkResult shrink_within(sim::Attempt first, ShrinkBudget budget,
+                                const ShrinkProgress& on_progress) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(budget.seconds);
   const sim::Property property = first.result.findings.violations()[0].property;
   sim::ShrinkOptions options;
   options.fails = [property](const sim::RunResult& result) {
     return !result.findings.clean() && result.findings.violations()[0].property == property;
   };
-  options.go_on = [end] { return std::chrono::steady_clock::now() < end; };
-  options.apart = answer_in_subprocess;
-  options.at_once = effort.jobs;
-  if (heard) options.progress = heard;
+  options.has_time = [end] { return std::chrono::steady_clock::now() < end; };
+  options.start_isolated = async_predicate;
+  options.parallelism = budget.jobs;
+  if (on_progress) options.progress = on_progress;
   return sim::shrink(std::move(first), options);
 }
 
-std::string write_shrunk(const sim::Shrunk& shrunk, const std::string& path) {
-  const std::string bytes = write_record(shrunk.attempt.record);
-  const absl::StatusOr<sim::Record> record = sim::read_record(bytes);
-  if (!record.ok()) return std::string(record.status().message());
-  sim::Replay replay(*record, shrunk.attempt.scenario);
+std::string write_shrunk(const sim::ShrinkResult& shrunk, const std::string& path) {
+  const std::string bytes = write_recording(shrunk.attempt.recording);
+  const absl::StatusOr<sim::Recording> recording = sim::read_recording(bytes);
+  if (!recording.ok()) return std::string(recording.status().message());
+  sim::Replay replay(*recording, shrunk.attempt.scenario);
   while (replay.advance()) {
   }
   replay.result();
   if (const auto verdict = replay.verdict(); !verdict.same)
     return "the shrunk run does not reproduce: " + verdict.text;
-  return write_whole(path, bytes);
+  return write_file_atomically(path, bytes);
 }
 
 }  // namespace vordb::server

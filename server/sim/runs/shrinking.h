@@ -10,20 +10,21 @@
 
 namespace vordb::server {
 
-using ShrinkHeard =
-    std::function<void(const char* part, const sim::ShrinkSize& size, uint64_t runs)>;
+using ShrinkProgress =
+    std::function<void(const char* stage, const sim::ShrinkSize& size, uint64_t runs)>;
 
-struct ShrinkEffort {
+struct ShrinkBudget {
   uint64_t seconds = 0;
   uint64_t jobs = 1;  // concurrent processes
 };
 
 // `first` must have a violation. Only candidates whose first violation is of the same property are
 // accepted. `on_progress` may be null.
-sim::Shrunk shrink_within(sim::Attempt first, ShrinkEffort effort, const ShrinkHeard& heard);
+sim::ShrinkResult shrink_within(sim::Attempt first, ShrinkBudget budget,
+                                const ShrinkProgress& on_progress);
 
 // Verifies that the recording replays exactly, and writes it to `path`. Returns an error message,
 // or an empty string on success.
-std::string write_shrunk(const sim::Shrunk& shrunk, const std::string& path);
+std::string write_shrunk(const sim::ShrinkResult& shrunk, const std::string& path);
 
 }  // namespace vordb::server

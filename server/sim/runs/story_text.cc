@@ -14,20 +14,20 @@ constexpr size_t kLinesMax = 24;
 
 }  // namespace
 
-std::string StoryText::text(const std::string& record) const {
+std::string TimelineText::text(const std::string& recording) const {
   std::string text;
-  for (const std::string& line : plain.lines) absl::StrAppend(&text, line, "\n");
-  if (plain.left_out > 0)
-    absl::StrAppend(&text, "... ", plain.left_out, " more lines: vordb-sim report ",
-                    shell_word(record), " --text\n");
+  for (const std::string& line : summary.lines) absl::StrAppend(&text, line, "\n");
+  if (summary.omitted > 0)
+    absl::StrAppend(&text, "... ", summary.omitted, " more lines: vordb-sim report ",
+                    shell_quote(recording), " --text\n");
   return text;
 }
 
-StoryText story_text(const sim::Record& record, const sim::Scenario& scenario) {
-  const sim::Story story = tell_story(record, scenario);
-  const auto load = std::find_if(story.events.begin(), story.events.end(),
+TimelineText timeline_text(const sim::Recording& recording, const sim::Scenario& scenario) {
+  const sim::Timeline timeline = build_timeline(recording, scenario);
+  const auto load = std::find_if(timeline.events.begin(), timeline.events.end(),
                                  [](const auto& event) { return event.phase == "load"; });
-  return {plain_story(story, kLinesMax), uint64_t(story.events.end() - load)};
+  return {summarize_timeline(timeline, kLinesMax), uint64_t(timeline.events.end() - load)};
 }
 
 }  // namespace vordb::server

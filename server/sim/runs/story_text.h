@@ -10,16 +10,16 @@
 
 namespace vordb::server {
 
-struct StoryText {
-  sim::PlainStory plain;
+struct TimelineText {
+  sim::TimelineSummary summary;
   uint64_t load_events = 0;  // events from the start of the load phase, excluding setup
 
-  uint64_t lines() const { return plain.lines.size() + plain.left_out; }
+  uint64_t lines() const { return summary.lines.size() + summary.omitted; }
   // `recording` is the file name to show in the command that prints the full timeline.
-  std::string text(const std::string& record) const;
+  std::string text(const std::string& recording) const;
 };
 
 // Replays the recording to build the summary.
-StoryText story_text(const sim::Record& record, const sim::Scenario& scenario);
+TimelineText timeline_text(const sim::Recording& recording, const sim::Scenario& scenario);
 
 }  // namespace vordb::server

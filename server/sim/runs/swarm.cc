@@ -36,21 +36,21 @@ volatile std::sig_atomic_t interrupted_by = 0;
 void interrupt(int signal) { interrupted_by = signal; }
 
 // Catches SIGINT and SIGTERM during its lifetime, so that the swarm can stop with partial results.
-class Interrupts {
+class InterruptGuard {
  public:
-  Interrupts() {
+  InterruptGuard() {
     interrupted_by = 0;
     struct sigaction action = {};
     action.sa_handler = interrupt;
     sigaction(SIGINT, &action, &int_before_);
     sigaction(SIGTERM, &action, &term_before_);
   }
-  ~Interrupts() {
+  ~InterruptGuard() {
     sigaction(SIGINT, &int_before_, nullptr);
     sigaction(SIGTERM, &term_before_, nullptr);
   }
-  Interrupts(const Interrupts&) = delete;
-  Interrupts& operator=(const Interrupts&) = delete;
+  InterruptGuard(const InterruptGuard&) = delete;
+  InterruptGuard& operator=(const InterruptGuard&) = delete;
 
  private:
   struct sigaction int_before_ = {};
@@ -66,7 +66,7 @@ struct Worker {
   std::string partial;
   uint64_t started_ms = 0;  // when the current seed began, on Swarm::active_ms_
 
-  bool idle() const { return pipe < 0; }
+  bool is_idle() const { return pipe < 0; }
 };
 
 void write_all(int file, const std::string& text) {
@@ -79,14 +79,14 @@ void write_all(int file, const std::string& text) {
   }
 }
 
-[[noreturn]] void work(const sim::Scenario& scenario, SeedQueue seeds, int out) {
+[[noreturn]] void run_worker(const sim::Scenario& scenario, SeedQueue seeds, int out) {
   for (; !seeds.empty(); seeds.advance()) {
-    const Stopwatch since;
+    const Stopwatch stopwatch;
     try {
       auto world = std::make_unique<sim::World>(scenario, seeds.next());
       sim::RunResult result = world->run();
       result.seed = seeds.next();
-      write_all(out, json_of(scenario, result, since.ms()) + "\n");
+      write_all(out, json_of(scenario, result, stopwatch.ms()) + "\n");
     } catch (const std::bad_alloc&) {
       _exit(kExitNotRun);
     }
@@ -99,23 +99,23 @@ class Swarm {
   Swarm(const sim::Scenario& scenario, SwarmOptions options)
       : scenario_(scenario),
         timeout_seconds_(options.timeout_seconds),
-        made_(std::move(options.made)),
-        result_(std::move(options.before)),
-        before_runs_(result_.runs),
-        before_ms_(result_.real_ms) {
+        on_run_(std::move(options.on_run)),
+        result_(std::move(options.previous)),
+        previous_runs_(result_.runs),
+        previous_ms_(result_.real_ms) {
     for (const SwarmResult::Seed& seed : result_.seeds) done_.insert(seed.seed);
-    result_.asked = options.seeds.count();
-    for (uint64_t job = 0; job < std::min<uint64_t>(options.jobs, result_.asked); ++job)
+    result_.requested = options.seeds.count();
+    for (uint64_t job = 0; job < std::min<uint64_t>(options.jobs, result_.requested); ++job)
       workers_.push_back({SeedQueue(options.seeds, done_, job, options.jobs), -1, -1, {}, {}});
   }
 
   SwarmResult run(bool wants_progress) {
     Progress progress(wants_progress);
-    const Interrupts interrupts;
-    while (interrupted_by == 0 && start_all() && take_some()) {
+    const InterruptGuard interrupts;
+    while (interrupted_by == 0 && start_all() && poll_workers()) {
       kill_overdue_workers();
-      progress.tell(ProgressFigures{result_.runs, result_.asked, failed_,
-                                    result_.runs - before_runs_, stopwatch_.ms()});
+      progress.show(ProgressStats{result_.runs, result_.requested, failed_,
+                                  result_.runs - previous_runs_, stopwatch_.ms()});
     }
     progress.clear();
     result_.interrupted = interrupted_by != 0;
@@ -124,9 +124,9 @@ class Swarm {
           result_.not_run.begin(),
           absl::StrCat("interrupted by signal ", int(interrupted_by), " (",
                        strsignal(interrupted_by), "); running seeds:", running_seeds()));
-    end_all();
-    result_.real_ms = before_ms_ + stopwatch_.ms();
-    judge(scenario_, result_);
+    kill_all();
+    result_.real_ms = previous_ms_ + stopwatch_.ms();
+    check_coverage(scenario_, result_);
     return std::move(result_);
   }
 
@@ -135,18 +135,18 @@ class Swarm {
   // workers run. Returns false if no worker is running afterwards.
   bool start_all() {
     for (Worker& worker : workers_) {
-      if (!worker.idle() || worker.seeds.empty() || start(worker)) continue;
-      const std::string why = absl::StrCat("cannot start a process: ", std::strerror(errno));
-      if (any_runs()) return true;
-      result_.not_run.push_back(why);
+      if (!worker.is_idle() || worker.seeds.empty() || start(worker)) continue;
+      const std::string reason = absl::StrCat("cannot start a process: ", std::strerror(errno));
+      if (any_running()) return true;
+      result_.not_run.push_back(reason);
       return false;
     }
-    return any_runs();
+    return any_running();
   }
 
   void kill_overdue_workers() {
     for (Worker& worker : workers_) {
-      if (worker.idle() || active_ms_ - worker.started_ms < timeout_seconds_ * 1000) continue;
+      if (worker.is_idle() || active_ms_ - worker.started_ms < timeout_seconds_ * 1000) continue;
       kill_worker(worker);
       if (worker.seeds.empty()) continue;
       // Not passed to on_run_: a resumed swarm retries the seed, possibly with a higher limit.
@@ -165,15 +165,15 @@ class Swarm {
   std::string running_seeds() const {
     std::string seeds;
     for (const Worker& worker : workers_) {
-      if (!worker.idle() && !worker.seeds.empty())
+      if (!worker.is_idle() && !worker.seeds.empty())
         absl::StrAppend(&seeds, " ", worker.seeds.next());
     }
     return seeds.empty() ? " none" : seeds;
   }
 
-  bool any_runs() const {
+  bool any_running() const {
     return std::any_of(workers_.begin(), workers_.end(),
-                       [](const Worker& worker) { return !worker.idle(); });
+                       [](const Worker& worker) { return !worker.is_idle(); });
   }
 
   bool start(Worker& worker) {
@@ -181,14 +181,14 @@ class Swarm {
     if (pipe(ends) != 0) return false;
     // If no file descriptor is available, the worker's standard error is not captured.
     CapturedErrors errors = CapturedErrors::make();
-    worker.process = fork_bound();
+    worker.process = fork_child();
     if (worker.process == 0) {
       close(ends[0]);
       for (const Worker& other : workers_) {
-        if (!other.idle()) close(other.pipe);
+        if (!other.is_idle()) close(other.pipe);
       }
-      if (errors.ok() && !errors.take_over()) _exit(kExitNotRun);
-      work(scenario_, worker.seeds, ends[1]);
+      if (errors.ok() && !errors.redirect_stderr()) _exit(kExitNotRun);
+      run_worker(scenario_, worker.seeds, ends[1]);
     }
     const int error = errno;
     close(ends[1]);
@@ -205,13 +205,13 @@ class Swarm {
   }
 
   // Waits for results and reads those that are available. Returns false if poll() fails.
-  bool take_some() {
+  bool poll_workers() {
     std::vector<pollfd> waiting;
-    std::vector<Worker*> heard;
+    std::vector<Worker*> polled;
     for (Worker& worker : workers_) {
-      if (worker.idle()) continue;
+      if (worker.is_idle()) continue;
       waiting.push_back({worker.pipe, POLLIN, 0});
-      heard.push_back(&worker);
+      polled.push_back(&worker);
     }
     if (poll(waiting.data(), nfds_t(waiting.size()), kWorkerPollMs) < 0) {
       if (errno == EINTR) return true;
@@ -221,26 +221,26 @@ class Swarm {
     const uint64_t now_ms = stopwatch_.ms();
     active_ms_ += std::min<uint64_t>(now_ms - std::exchange(polled_ms_, now_ms), kWorkerPollMs);
     for (size_t i = 0; i < waiting.size(); ++i) {
-      if (waiting[i].revents != 0) take(*heard[i]);
+      if (waiting[i].revents != 0) read_from(*polled[i]);
     }
     return true;
   }
 
-  void take(Worker& worker) {
+  void read_from(Worker& worker) {
     char buffer[65536];
     const ssize_t got = read(worker.pipe, buffer, sizeof buffer);
     if (got < 0 && errno == EINTR) return;
     if (got > 0) {
       worker.partial.append(buffer, size_t(got));
-      return take_lines(worker);
+      return process_lines(worker);
     }
-    const std::string unread =
+    const std::string read_error =
         got < 0 ? absl::StrCat("cannot read the result: ", std::strerror(errno)) : "";
     if (got < 0) kill(worker.process, SIGKILL);
-    ended(worker, unread);
+    handle_exit(worker, read_error);
   }
 
-  void take_lines(Worker& worker) {
+  void process_lines(Worker& worker) {
     for (;;) {
       const size_t end = worker.partial.find('\n');
       if (end == std::string::npos) return;
@@ -253,36 +253,36 @@ class Swarm {
 
   void add(const Worker& worker, std::string_view line) {
     const absl::Status added = add_run(line, result_);
-    if (!added.ok()) return not_run(worker, std::string(added.message()));
+    if (!added.ok()) return record_not_run(worker, std::string(added.message()));
     failed_ += result_.seeds.back().outcome == sim::RunOutcome::kViolation;
-    if (made_) made_(line);
+    if (on_run_) on_run_(line);
   }
 
   // Handles the end of a worker's pipe. If seeds remain, the process died while running the next
   // one, which is recorded as aborted or not run, and skipped.
-  void ended(Worker& worker, const std::string& unread) {
+  void handle_exit(Worker& worker, const std::string& read_error) {
     close(worker.pipe);
     worker.pipe = -1;
-    const ProcessEnd end = end_of(wait_for(worker.process));
+    const ProcessExit end = classify_exit(wait_for(worker.process));
     const CapturedErrors errors = std::move(worker.errors);
-    const std::string said = errors.text();
-    std::fputs(said.c_str(), stderr);
+    const std::string stderr_text = errors.text();
+    std::fputs(stderr_text.c_str(), stderr);
     if (worker.seeds.empty()) return;
-    if (unread.empty() && end.own_fault) {
-      add(worker, json_of_abort(scenario_, worker.seeds.next(), end.text, said));
+    if (read_error.empty() && end.crashed) {
+      add(worker, json_of_abort(scenario_, worker.seeds.next(), end.text, stderr_text));
     } else {
-      not_run(worker, unread.empty() ? end.text : unread);
+      record_not_run(worker, read_error.empty() ? end.text : read_error);
     }
     worker.seeds.advance();
   }
 
-  void not_run(const Worker& worker, const std::string& why) {
-    result_.not_run.push_back(absl::StrCat("seed ", worker.seeds.next(), ": ", why));
+  void record_not_run(const Worker& worker, const std::string& reason) {
+    result_.not_run.push_back(absl::StrCat("seed ", worker.seeds.next(), ": ", reason));
   }
 
-  void end_all() {
+  void kill_all() {
     for (Worker& worker : workers_) {
-      if (!worker.idle()) kill_worker(worker);
+      if (!worker.is_idle()) kill_worker(worker);
     }
   }
 
@@ -291,10 +291,10 @@ class Swarm {
   const Stopwatch stopwatch_;
   uint64_t polled_ms_ = 0;
   uint64_t active_ms_ = 0;  // real time, without the periods in which the swarm was suspended
-  std::function<void(std::string_view)> made_;
+  std::function<void(std::string_view)> on_run_;
   SwarmResult result_;
-  uint64_t before_runs_;
-  uint64_t before_ms_;
+  uint64_t previous_runs_;
+  uint64_t previous_ms_;
   uint64_t failed_ = 0;
   std::set<uint64_t> done_;
   std::vector<Worker> workers_;

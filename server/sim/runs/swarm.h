@@ -19,9 +19,9 @@ struct SwarmOptions {
   // A run that takes longer in real time is killed and counts as a failure.
   uint64_t timeout_seconds = 300;
   bool progress = false;  // print progress to standard error
-  SwarmResult before;     // results of earlier runs, which are counted and not repeated
+  SwarmResult previous;   // results of earlier runs, which are counted and not repeated
   // Optional. Receives each completed run as a line of JSON; see add_run().
-  std::function<void(std::string_view line)> made;
+  std::function<void(std::string_view line)> on_run;
 };
 
 // On SIGINT or SIGTERM, returns the results so far.

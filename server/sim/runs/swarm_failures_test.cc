@@ -43,18 +43,18 @@ std::set<uint64_t> seeds_of(const nlohmann::json& swarm) {
 }
 
 TEST_CASE("swarm failures: each signature has one report, whose commands reproduce it") {
-  TempDir folder;
-  const std::string keep = folder.path() + "/kept it";
+  TempDir dir;
+  const std::string keep = dir.path() + "/kept it";
   const ProgramResult result = swarm("--seeds 1..300 --shrink-seconds 1 --keep '" + keep +
-                                     "' --markdown " + folder.path() + "/m.md");
+                                     "' --markdown " + dir.path() + "/m.md");
   REQUIRE(result.exit_status == 1);
   std::smatch block;
-  const std::regex shape(
+  const std::regex pattern(
       "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  expected:  Tests failure reporting: .*\n"
       "  observed:  this run is one of those.*\n  timeline:\n(    .*\n)+"
       "  replay:    (vordb-sim run .*)\n             vordb-sim replay '.*small.rec' --verbose\n  "
       "signature: (canary-[0-9a-f]{8})\n");
-  REQUIRE_MESSAGE(std::regex_search(result.out, block, shape), result.out, result.err);
+  REQUIRE_MESSAGE(std::regex_search(result.out, block, pattern), result.out, result.err);
   CHECK_FALSE(has(block.suffix().str(), "FAILURE"));
   CHECK(has(block.str(), "VIOLATED canary"));
   const std::string signature = block[4], replay = block[3];
@@ -65,21 +65,21 @@ TEST_CASE("swarm failures: each signature has one report, whose commands reprodu
   for (const std::string end : {".rec", ".small.rec"})
     CHECK(run_command(kSim + " replay '" + keep + "/one-node-crashes-" + signature + end + "'")
               .exit_status == 1);
-  const std::string markdown = read_file(folder.path() + "/m.md");
+  const std::string markdown = read_file(dir.path() + "/m.md");
   CHECK(has(markdown, "| one-node-crashes | VIOLATION | 300 of 300 | "));
   CHECK(has(markdown, "<summary><code>" + signature + "</code>: "));
   CHECK(has(markdown, "```sh\n" + replay + "\n```\n"));
 }
 
 TEST_CASE("swarm failures: nothing is saved without a failure or with an empty --keep") {
-  TempDir folder;
-  const std::string keep = folder.path() + "/kept";
+  TempDir dir;
+  const std::string keep = dir.path() + "/kept";
   CHECK(swarm("--set canary=false --seeds 1..4 --keep " + keep).exit_status != 1);
   CHECK(access(keep.c_str(), F_OK) != 0);
-  CHECK(run_command("cd " + folder.path() + " && " + kSim + " swarm " + kScenarios +
+  CHECK(run_command("cd " + dir.path() + " && " + kSim + " swarm " + kScenarios +
                     "one-node-crashes.json" + kTiny + "--seeds 1..300 --keep ''")
             .exit_status == 1);
-  CHECK(access((folder.path() + "/vordb-sim-failures").c_str(), F_OK) != 0);
+  CHECK(access((dir.path() + "/vordb-sim-failures").c_str(), F_OK) != 0);
 }
 
 TEST_CASE("swarm failures: the exit code is the most severe of all scenarios") {
@@ -94,22 +94,22 @@ TEST_CASE("swarm failures: the exit code is the most severe of all scenarios") {
 }
 
 TEST_CASE("swarm failures: scenarios with the same name keep separate recordings") {
-  TempDir folder;
+  TempDir dir;
   const ProgramResult result =
       run_command(kSim + " swarm " + kScenarios + "one-node-crashes.json " + kScenarios +
                   "one-node-crashes.json" + kTiny +
-                  "--seeds 1..300 --shrink-seconds 0 --json --keep " + folder.path());
+                  "--seeds 1..300 --shrink-seconds 0 --json --keep " + dir.path());
   const nlohmann::json json = nlohmann::json::parse(result.out);
-  std::set<std::string> records;
+  std::set<std::string> recordings;
   for (const nlohmann::json& each : json["swarms"])
-    records.insert(each["failures"].at(0)["record"].get<std::string>());
-  CHECK(records.size() == 2);
-  for (const std::string& record : records) CHECK(std::filesystem::exists(record));
+    recordings.insert(each["failures"].at(0)["record"].get<std::string>());
+  CHECK(recordings.size() == 2);
+  for (const std::string& recording : recordings) CHECK(std::filesystem::exists(recording));
 }
 
 TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED") {
-  TempDir folder;
-  const std::string file = folder.path() + "/minimal.json";
+  TempDir dir;
+  const std::string file = dir.path() + "/minimal.json";
   std::ofstream(file) << R"({"name": "minimal", "duration_ms": 100, "buckets": [{"name": "b"}],
       "clients": {"count": 2}, "operations": {"put": 1}, "faults": {"swarm": false}})";
   const std::string command = kSim + " swarm " + file + " --keep '' --seeds 1..2 ";
@@ -129,44 +129,45 @@ TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED")
 }
 
 TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one") {
-  TempDir folder;
-  const std::string state = folder.path() + "/s.db", seeds = "--seeds 1..400 --keep '' ";
+  TempDir dir;
+  const std::string state = dir.path() + "/s.db", seeds = "--seeds 1..400 --keep '' ";
   const std::string whole = without_times(swarm(seeds).out);
   // Start a much larger swarm and interrupt it once it has stored some runs.
-  const std::string err = folder.path() + "/err";
+  const std::string err = dir.path() + "/err";
   const int process = std::stoi(
       swarm("--seeds 1..100000 --keep '' --state " + state + " >/dev/null 2>" + err + " & echo $!")
           .out);
-  std::error_code none_yet;
+  std::error_code size_error;
   CHECK(poll_until(20'000, [&] {
-    const auto size = std::filesystem::file_size(state + "-wal", none_yet);
-    return !none_yet && size > 500'000;
+    const auto size = std::filesystem::file_size(state + "-wal", size_error);
+    return !size_error && size > 500'000;
   }));
   kill(process, SIGINT);
   CHECK(poll_until(20'000, [&] { return has(read_file(err), "interrupted by signal 2"); }));
   CHECK(poll_until(20'000, [&] { return kill(process, 0) != 0; }));
-  std::smatch made;
-  const std::string told = read_file(err);
-  REQUIRE(std::regex_search(told, made, std::regex("([0-9]+) of 100000 runs completed")));
-  CHECK(std::stoi(made[1]) > 5);
-  const ProgramResult rest = swarm(seeds + "--state " + state);
-  CHECK_MESSAGE(without_times(rest.out) == whole, rest.out, rest.err);
+  std::smatch completed;
+  const std::string errors = read_file(err);
+  REQUIRE(std::regex_search(errors, completed, std::regex("([0-9]+) of 100000 runs completed")));
+  CHECK(std::stoi(completed[1]) > 5);
+  const ProgramResult resumed = swarm(seeds + "--state " + state);
+  CHECK_MESSAGE(without_times(resumed.out) == whole, resumed.out, resumed.err);
   // All seeds are stored now, so none is run.
   const ProgramResult none = swarm(seeds + "--state " + state + " --json");
   CHECK(nlohmann::json::parse(none.out)["runs"] == 400);
 }
 
 TEST_CASE("swarm state: runs with other settings are reported and not counted") {
-  TempDir folder;
-  const std::string state = folder.path() + "/s.db";
+  TempDir dir;
+  const std::string state = dir.path() + "/s.db";
   swarm("--seeds 1..3 --keep '' --state " + state);
   const ProgramResult other =
       swarm("--set duration_ms=21 --seeds 1..4 --keep '' --json --state " + state);
   CHECK_MESSAGE(has(other.err, "holds 3 runs with a different scenario or settings"), other.err);
   CHECK(nlohmann::json::parse(other.out)["runs"] == 4);
-  const ProgramResult wrong = swarm("--seeds 1..4 --state " + kScenarios + "one-node-crashes.json");
-  CHECK(wrong.exit_status == 2);
-  CHECK(has(wrong.err, "one-node-crashes.json: "));
+  const ProgramResult invalid =
+      swarm("--seeds 1..4 --state " + kScenarios + "one-node-crashes.json");
+  CHECK(invalid.exit_status == 2);
+  CHECK(has(invalid.err, "one-node-crashes.json: "));
 }
 
 TEST_CASE("swarm shards: shards are disjoint and cover all seeds") {

@@ -33,7 +33,7 @@ int exit_code(const std::vector<SwarmReport>& reports);
 // Does not include the failure details; see format_failure().
 std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm);
 // Returns a summary table with one line per swarm.
-std::string sum_of(const std::vector<SwarmReport>& reports);
+std::string summary_of(const std::vector<SwarmReport>& reports);
 nlohmann::json json_of(const SwarmReport& report);
 // Returns a GitHub summary: a table of the scenarios and a collapsible section per failure.
 std::string markdown_of(const std::vector<SwarmReport>& reports);

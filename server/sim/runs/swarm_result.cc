@@ -20,10 +20,10 @@ using Json = nlohmann::json;
 
 // The smallest expected count for which a rate is checked. At 25, a count of zero is five standard
 // deviations from the mean.
-constexpr double kExpectedToJudge = 25;
+constexpr double kMinExpectedCount = 25;
 constexpr double kSigmas = 5;
 
-double expected(const sim::FaultPace& pace) { return double(pace.expected_millionths) / 1e6; }
+double expected(const sim::FaultRate& rate) { return double(rate.expected_millionths) / 1e6; }
 
 uint64_t count_workload_writes(const Json& by_operation) {
   uint64_t writes = 0;
@@ -53,7 +53,7 @@ void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
     swarm.untested.push_back(absl::StrFormat(
         "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
         "or longer runs, or change faults.%s",
-        to_string(kind), sum.runs, swarm.runs, sum.pace.came, sim::setting_of(kind)));
+        to_string(kind), sum.runs, swarm.runs, sum.rate.occurred, sim::setting_of(kind)));
   }
 }
 
@@ -79,11 +79,11 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
     seed.outcome = sim::RunOutcome::kViolation;
     const Json& first = json["violations"][0];
     seed.property = first["property"];
-    seed.seen = first["text"];
+    seed.observed = first["text"];
     seed.signature = first["signature"];
   }
   if (json.contains("aborted")) {
-    seed.why = seed.seen;
+    seed.reason = seed.observed;
     swarm.seeds.push_back(std::move(seed));
     ++swarm.runs;
     return absl::OkStatus();
@@ -91,10 +91,10 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   seed.hash = json["hash"];
   seed.events = json["events"];
   if (seed.outcome == sim::RunOutcome::kViolation) {
-    seed.why = absl::StrCat(seed.property, ": ", seed.seen);
+    seed.reason = absl::StrCat(seed.property, ": ", seed.observed);
   } else if (outcome == to_string(sim::RunOutcome::kUnderTested)) {
     seed.outcome = sim::RunOutcome::kUnderTested;
-    seed.why = json["untested"][0];
+    seed.reason = json["untested"][0];
   }
   swarm.seeds.push_back(std::move(seed));
   ++swarm.runs;
@@ -112,46 +112,46 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   }
   for (const sim::NetworkField& field : sim::kNetworkFields)
     swarm.network.*field.field += json["network"][field.name].get<uint64_t>();
-  swarm.operators.asked += json["operators"]["asked"].get<uint64_t>();
+  swarm.operators.requested += json["operators"]["asked"].get<uint64_t>();
   swarm.operators.done += json["operators"]["done"].get<uint64_t>();
-  swarm.operators.refused += json["operators"]["refused"].get<uint64_t>();
+  swarm.operators.rejected += json["operators"]["refused"].get<uint64_t>();
   swarm.operators.unknown += json["operators"]["unknown"].get<uint64_t>();
   add_json(json["messages"], swarm.messages);
   const Json& faults = json["faults"];
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
-    const Json& one = faults["kinds"][to_string(sim::FaultKind(kind))];
+    const Json& entry = faults["kinds"][to_string(sim::FaultKind(kind))];
     FaultSum& sum = swarm.faults[size_t(kind)];
-    sum.runs += one["on"].get<bool>();
-    sum.hits += one["hits"].get<uint64_t>();
-    for (const sim::PaceField& field : sim::kPaceFields)
-      sum.pace.*field.field += one["pace"][field.name].get<uint64_t>();
+    sum.runs += entry["on"].get<bool>();
+    sum.hits += entry["hits"].get<uint64_t>();
+    for (const sim::FaultRateField& field : sim::kFaultRateFields)
+      sum.rate.*field.field += entry["pace"][field.name].get<uint64_t>();
   }
   for (const auto& [name, count] : json["sites"].items()) {
     SiteSum& sum = swarm.sites[*sim::site_named(name)];
     ++sum.runs;
-    sum.passed += count["passed"].get<uint64_t>();
-    sum.struck += count["struck"].get<uint64_t>();
+    sum.reached += count["passed"].get<uint64_t>();
+    sum.fired += count["struck"].get<uint64_t>();
   }
   if (faults["crashes_on"].get<bool>()) {
     ++swarm.crash_runs;
     swarm.crashes += faults["crashes"].get<uint64_t>();
   }
-  for (int moment = 0; moment < sim::kMoments; ++moment) {
-    const Json& one = faults["moments"][to_string(sim::Moment(moment))];
-    swarm.moments[size_t(moment)] += one["seen"].get<uint64_t>();
-    swarm.moment_hits[size_t(moment)] += one["hits"].get<uint64_t>();
+  for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point) {
+    const Json& entry = faults["moments"][to_string(sim::CrashPoint(crash_point))];
+    swarm.crash_points[size_t(crash_point)] += entry["seen"].get<uint64_t>();
+    swarm.crash_point_hits[size_t(crash_point)] += entry["hits"].get<uint64_t>();
   }
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
-    const Json& one = faults["disk"][to_string(sim::DiskFault(fault))];
-    swarm.disk_injected[size_t(fault)] += one["injected"].get<uint64_t>();
-    swarm.disk_seen[size_t(fault)] += one["seen"].get<uint64_t>();
+    const Json& entry = faults["disk"][to_string(sim::DiskFault(fault))];
+    swarm.disk_injected[size_t(fault)] += entry["injected"].get<uint64_t>();
+    swarm.disk_seen[size_t(fault)] += entry["seen"].get<uint64_t>();
   }
   return absl::OkStatus();
 }
 
-std::string why_not_complete(const SwarmResult& swarm) {
+std::string describe_incomplete(const SwarmResult& swarm) {
   constexpr size_t kReasonsMax = 5;
-  std::string text = absl::StrCat(swarm.runs, " of ", swarm.asked, " runs completed");
+  std::string text = absl::StrCat(swarm.runs, " of ", swarm.requested, " runs completed");
   for (size_t i = 0; i < std::min(swarm.not_run.size(), kReasonsMax); ++i)
     absl::StrAppend(&text, "\n  ", swarm.not_run[i]);
   if (swarm.not_run.size() > kReasonsMax)
@@ -161,14 +161,14 @@ std::string why_not_complete(const SwarmResult& swarm) {
 
 int exit_code(const SwarmResult& swarm) {
   const sim::RunOutcome outcome = swarm.outcome();
-  if (outcome != sim::RunOutcome::kViolation && !swarm.complete()) return kExitNotRun;
+  if (outcome != sim::RunOutcome::kViolation && !swarm.is_complete()) return kExitNotRun;
   return exit_code(outcome);
 }
 
-void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
+void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
   std::sort(swarm.seeds.begin(), swarm.seeds.end(),
             [](const SwarmResult::Seed& a, const SwarmResult::Seed& b) { return a.seed < b.seed; });
-  if (swarm.asked == 0) {
+  if (swarm.requested == 0) {
     swarm.untested.emplace_back("this shard has no seeds: use more --seeds or fewer shards");
     return;
   }
@@ -182,18 +182,18 @@ void judge(const sim::Scenario& scenario, SwarmResult& swarm) {
   }
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     const FaultSum& sum = swarm.faults[size_t(kind)];
-    const double mean = expected(sum.pace);
-    if (mean < kExpectedToJudge) continue;
+    const double mean = expected(sum.rate);
+    if (mean < kMinExpectedCount) continue;
     const std::string fault = absl::StrCat("the fault ", to_string(sim::FaultKind(kind)));
-    if (std::abs(double(sum.pace.came) - mean) > kSigmas * std::sqrt(mean))
+    if (std::abs(double(sum.rate.occurred) - mean) > kSigmas * std::sqrt(mean))
       swarm.untested.push_back(absl::StrFormat(
           "%s was due %u times, but %.1f were expected at a configured rate of %s", fault,
-          sum.pace.came, mean, configured_rate(scenario.faults, sim::FaultKind(kind))));
+          sum.rate.occurred, mean, configured_rate(scenario.faults, sim::FaultKind(kind))));
   }
   double crashes_expected = 0;
   for (const sim::FaultKind kind : {sim::FaultKind::kCrash, sim::FaultKind::kPowerLoss})
-    crashes_expected += expected(swarm.faults[size_t(kind)].pace);
-  if (crashes_expected >= kExpectedToJudge &&
+    crashes_expected += expected(swarm.faults[size_t(kind)].rate);
+  if (crashes_expected >= kMinExpectedCount &&
       swarm.crashes < scenario.minimum.crashes * swarm.crash_runs)
     swarm.untested.push_back(absl::StrCat("only ", swarm.crashes, " crashes in the ",
                                           swarm.crash_runs, " runs with crashes enabled"));

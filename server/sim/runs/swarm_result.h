@@ -29,14 +29,14 @@ inline constexpr char kNoWorkloadWrites[] =
 struct FaultSum {
   uint64_t runs = 0;  // runs in which it was enabled
   uint64_t hits = 0;
-  sim::FaultPace pace;
+  sim::FaultRate rate;
 };
 
 // Totals of one fault point (core/env/buggify.h) over a swarm.
 struct SiteSum {
   uint64_t runs = 0;  // runs in which it was enabled
-  uint64_t passed = 0;
-  uint64_t struck = 0;
+  uint64_t reached = 0;
+  uint64_t fired = 0;
 };
 
 // The totals and per-seed results of a swarm.
@@ -45,15 +45,15 @@ struct SwarmResult {
     uint64_t seed = 0;
     sim::RunOutcome outcome = sim::RunOutcome::kPass;
     std::string hash;
-    std::string why;  // the first violation, or why the run is UNDER-TESTED
+    std::string reason;  // the first violation, or why the run is UNDER-TESTED
     uint64_t events = 0;
     // The first violation of the run, if any:
     std::string property;  // "abort" if the process aborted
-    std::string seen;
+    std::string observed;
     std::string signature;
   };
 
-  uint64_t asked = 0;
+  uint64_t requested = 0;
   uint64_t runs = 0;
   uint64_t events = 0;
   uint64_t simulated_us = 0;
@@ -67,12 +67,12 @@ struct SwarmResult {
   std::vector<SiteSum> sites = std::vector<SiteSum>(sim::site_count());
   uint64_t crash_runs = 0;  // runs in which crashes were enabled
   uint64_t crashes = 0;     // total crashes in those runs
-  std::vector<uint64_t> moments = std::vector<uint64_t>(sim::kMoments);
-  std::vector<uint64_t> moment_hits = std::vector<uint64_t>(sim::kMoments);
+  std::vector<uint64_t> crash_points = std::vector<uint64_t>(sim::kCrashPoints);
+  std::vector<uint64_t> crash_point_hits = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> disk_injected = std::vector<uint64_t>(sim::kDiskFaults);
   std::vector<uint64_t> disk_seen = std::vector<uint64_t>(sim::kDiskFaults);
-  sim::NetworkFigures network;
-  sim::OperatorFigures operators;
+  sim::NetworkStats network;
+  sim::OperatorStats operators;
   sim::MessageCoverage messages;
   std::vector<Seed> seeds;
   std::vector<std::string> untested;  // why the swarm as a whole is UNDER-TESTED
@@ -80,11 +80,11 @@ struct SwarmResult {
   bool interrupted = false;
 
   sim::RunOutcome outcome() const;  // of the completed runs
-  bool complete() const { return not_run.empty() && runs == asked; }
+  bool is_complete() const { return not_run.empty() && runs == requested; }
 };
 
 // Describes an incomplete swarm: the number of completed runs, and the reasons.
-std::string why_not_complete(const SwarmResult& swarm);
+std::string describe_incomplete(const SwarmResult& swarm);
 int exit_code(const SwarmResult& swarm);
 
 // Adds a run, given the output of json_of(), json_of_abort() or json_of_timeout(). Returns
@@ -93,6 +93,6 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
 // Sorts the seeds and fills in `swarm.untested`; call it after adding all runs. Each property that
 // the scenario requires must have been exercised, and each configured fault must have taken effect
 // and occurred at its configured rate.
-void judge(const sim::Scenario& scenario, SwarmResult& swarm);
+void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::server

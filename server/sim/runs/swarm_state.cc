@@ -34,7 +34,7 @@ PRAGMA user_version=1;
 std::string hex(uint64_t digest) { return absl::StrFormat("%016x", digest); }
 
 // Hashes the running executable, so that results of different builds are kept apart.
-std::string program_digest() {
+std::string binary_digest() {
   std::ifstream file("/proc/self/exe", std::ios::binary);
   std::string chunk(1 << 20, '\0'), digest;
   while (file.read(chunk.data(), std::streamsize(chunk.size())) || file.gcount() > 0) {
@@ -51,60 +51,60 @@ SwarmState::SwarmState(SwarmState&&) noexcept = default;
 SwarmState& SwarmState::operator=(SwarmState&&) noexcept = default;
 SwarmState::~SwarmState() = default;
 
-absl::Status SwarmState::wrong() const {
+absl::Status SwarmState::sqlite_error() const {
   return absl::UnavailableError(absl::StrCat(file_, ": ", sqlite3_errmsg(database_.get())));
 }
 
 absl::StatusOr<SwarmState> SwarmState::open(const std::string& file) {
   SwarmState state(file);
-  state.program_ = program_digest();
+  state.binary_digest_ = binary_digest();
   sqlite3* opened = nullptr;
   const int code = sqlite3_open(file.c_str(), &opened);
   state.database_.reset(opened);
-  if (code != SQLITE_OK) return state.wrong();
+  if (code != SQLITE_OK) return state.sqlite_error();
   sqlite3_busy_timeout(opened, kBusyMs);
   if (!sim::execute(opened, "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; BEGIN IMMEDIATE"))
-    return state.wrong();
+    return state.sqlite_error();
   uint64_t format = 0, tables = 0;
   {
-    sim::SqliteStatement asked(opened, "PRAGMA user_version");
-    if (asked.next()) format = asked.number_at(0);
-    sim::SqliteStatement counted(opened, "SELECT count(*) FROM sqlite_master");
-    if (counted.next()) tables = counted.number_at(0);
+    sim::SqliteStatement version_query(opened, "PRAGMA user_version");
+    if (version_query.next()) format = version_query.number_at(0);
+    sim::SqliteStatement table_query(opened, "SELECT count(*) FROM sqlite_master");
+    if (table_query.next()) tables = table_query.number_at(0);
   }
   if (format != kFormat && tables > 0)
     return absl::InvalidArgumentError(
         absl::StrCat(file, ": not a swarm state file of this vordb-sim version; use another file"));
-  if (format != kFormat && !sim::execute(opened, kSchema)) return state.wrong();
-  if (!sim::execute(opened, "COMMIT")) return state.wrong();
+  if (format != kFormat && !sim::execute(opened, kSchema)) return state.sqlite_error();
+  if (!sim::execute(opened, "COMMIT")) return state.sqlite_error();
   return state;
 }
 
-absl::Status SwarmState::begin(const sim::Scenario& scenario, std::string& foreign) {
+absl::Status SwarmState::begin(const sim::Scenario& scenario, std::string& warning) {
   const std::string digest = hex(sim::digest_of(scenario.text));
   sim::SqliteStatement insert(
       database_.get(),
       "INSERT OR IGNORE INTO swarms(scenario_digest, program_digest, name, scenario) "
       "VALUES(?,?,?,?)");
-  insert.text(digest).text(program_).text(scenario.name).text(scenario.text).write();
-  sim::SqliteStatement mine(database_.get(),
-                            "SELECT id FROM swarms WHERE scenario_digest=? AND program_digest=?");
-  mine.text(digest).text(program_);
-  if (!insert.ok() || !mine.next()) return wrong();
-  swarm_ = mine.number_at(0);
+  insert.text(digest).text(binary_digest_).text(scenario.name).text(scenario.text).write();
+  sim::SqliteStatement current(
+      database_.get(), "SELECT id FROM swarms WHERE scenario_digest=? AND program_digest=?");
+  current.text(digest).text(binary_digest_);
+  if (!insert.ok() || !current.next()) return sqlite_error();
+  swarm_ = current.number_at(0);
   sim::SqliteStatement others(database_.get(),
                               "SELECT scenario_digest<>?, count(*) FROM swarms JOIN runs ON "
                               "swarm=id WHERE name=? AND id<>? GROUP BY 1 ORDER BY 1");
   others.text(digest).text(scenario.name).number(swarm_);
-  foreign.clear();
+  warning.clear();
   while (others.next())
-    absl::StrAppend(&foreign, foreign.empty() ? "" : " and ", others.number_at(1), " runs ",
+    absl::StrAppend(&warning, warning.empty() ? "" : " and ", others.number_at(1), " runs ",
                     others.number_at(0) != 0 ? "with a different scenario or settings"
                                              : "from a different vordb-sim build");
-  if (!foreign.empty())
-    foreign = absl::StrCat(file_, " holds ", foreign, " for ", scenario.name,
+  if (!warning.empty())
+    warning = absl::StrCat(file_, " holds ", warning, " for ", scenario.name,
                            "; they are kept but not counted");
-  return others.ok() ? absl::OkStatus() : wrong();
+  return others.ok() ? absl::OkStatus() : sqlite_error();
 }
 
 absl::Status SwarmState::load(const SeedPlan& seeds, SwarmResult& swarm) {
@@ -117,28 +117,28 @@ absl::Status SwarmState::load(const SeedPlan& seeds, SwarmResult& swarm) {
   sim::SqliteStatement time(database_.get(), "SELECT real_ms FROM swarms WHERE id=?");
   time.number(swarm_);
   if (time.next()) swarm.real_ms = time.number_at(0);
-  return rows.ok() && time.ok() ? absl::OkStatus() : wrong();
+  return rows.ok() && time.ok() ? absl::OkStatus() : sqlite_error();
 }
 
-absl::Status SwarmState::keep(std::string_view line) {
+absl::Status SwarmState::store(std::string_view line) {
   const nlohmann::json json = nlohmann::json::parse(line);
   sim::SqliteStatement row(database_.get(), "INSERT OR REPLACE INTO runs VALUES(?,?,?,?,?,?,?,?)");
   row.number(swarm_).text(absl::StrCat(json["seed"].get<uint64_t>()));
   row.text(json["outcome"].get<std::string>());
   const bool aborted = json.contains("aborted");
-  aborted ? row.nothing() : row.text(json["hash"].get<std::string>());
-  aborted ? row.nothing() : row.number(json["events"].get<uint64_t>());
-  aborted ? row.nothing() : row.number(json["real_ms"].get<uint64_t>());
+  aborted ? row.null() : row.text(json["hash"].get<std::string>());
+  aborted ? row.null() : row.number(json["events"].get<uint64_t>());
+  aborted ? row.null() : row.number(json["real_ms"].get<uint64_t>());
   const nlohmann::json& violations = json["violations"];
-  violations.empty() ? row.nothing() : row.text(violations[0]["signature"].get<std::string>());
+  violations.empty() ? row.null() : row.text(violations[0]["signature"].get<std::string>());
   row.text(line).write();
-  return row.ok() ? absl::OkStatus() : wrong();
+  return row.ok() ? absl::OkStatus() : sqlite_error();
 }
 
 absl::Status SwarmState::end(uint64_t real_ms) {
   sim::SqliteStatement row(database_.get(), "UPDATE swarms SET real_ms=? WHERE id=?");
   row.number(real_ms).number(swarm_).write();
-  return row.ok() ? absl::OkStatus() : wrong();
+  return row.ok() ? absl::OkStatus() : sqlite_error();
 }
 
 }  // namespace vordb::server

@@ -27,11 +27,11 @@ class SwarmState {
 
   // Selects the swarm of `scenario` for the following calls. Sets `warning` if the file has runs of
   // a scenario with this name that cannot be reused, and clears it otherwise.
-  absl::Status begin(const sim::Scenario& scenario, std::string& foreign);
+  absl::Status begin(const sim::Scenario& scenario, std::string& warning);
   // Adds the stored runs of `seeds` to `swarm`.
   absl::Status load(const SeedPlan& seeds, SwarmResult& swarm);
   // Stores one run, in the format that add_run() accepts.
-  absl::Status keep(std::string_view line);
+  absl::Status store(std::string_view line);
   // Stores the total real time of the swarm.
   absl::Status end(uint64_t real_ms);
 
@@ -40,10 +40,10 @@ class SwarmState {
     void operator()(sqlite3* database) const;
   };
   explicit SwarmState(std::string file) : file_(std::move(file)) {}
-  absl::Status wrong() const;
+  absl::Status sqlite_error() const;
 
   std::string file_;
-  std::string program_;  // digest of the running binary
+  std::string binary_digest_;  // digest of the running binary
   std::unique_ptr<sqlite3, Close> database_;
   uint64_t swarm_ = 0;
 };

@@ -22,7 +22,7 @@ constexpr int kUsage = 2;
 constexpr int kUnderTested = 3;
 
 // Accepts UNDER-TESTED, because a few seeds may not exercise every property.
-void check_holds(const std::string& arguments, const std::string& scenario = "one-node-crashes") {
+void check_passes(const std::string& arguments, const std::string& scenario = "one-node-crashes") {
   const ProgramResult result = swarm(arguments, scenario);
   CHECK_MESSAGE((result.exit_status == 0 || result.exit_status == kUnderTested), scenario, " ",
                 arguments, ": status ", result.exit_status, "\n", result.out, result.err);
@@ -40,23 +40,24 @@ size_t count_of(const std::string& text, const std::string& part) {
 }
 
 // Disables knob randomization and fault points, which did not exist when these seeds failed.
-void check_as_it_was(const std::string& arguments,
-                     const std::string& scenario = "one-node-crashes") {
-  check_holds(arguments + " --set faults.odd_knobs_max=0 --set faults.sites_per_million=0",
-              scenario);
+void check_legacy_seed(const std::string& arguments,
+                       const std::string& scenario = "one-node-crashes") {
+  check_passes(arguments + " --set faults.odd_knobs_max=0 --set faults.sites_per_million=0",
+               scenario);
 }
 
 TEST_CASE("swarm: regression seeds in which expired data reappeared") {
   for (const char* seed : {"2", "6", "9", "11", "25", "68"})
-    check_as_it_was(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
-  check_as_it_was("--set duration_ms=3000 --set node.shards=1 --seeds 15..15");
+    check_legacy_seed(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
+  check_legacy_seed("--set duration_ms=3000 --set node.shards=1 --seeds 15..15");
 }
 
 TEST_CASE("swarm: regression seeds in which the timestamp of a response was not durable") {
   for (const char* seed : {"2059", "2100", "2143"})
-    check_as_it_was(std::string("--set duration_ms=3000 --set buckets.4.ttl_seconds=0 --set "
-                                "buckets.5.ttl_seconds=0 --set buckets.6.ttl_seconds=0 --seeds ") +
-                    seed + ".." + seed);
+    check_legacy_seed(
+        std::string("--set duration_ms=3000 --set buckets.4.ttl_seconds=0 --set "
+                    "buckets.5.ttl_seconds=0 --set buckets.6.ttl_seconds=0 --seeds ") +
+        seed + ".." + seed);
 }
 
 // Each of these once reported a violation, caused by a bug in the node or in an oracle.
@@ -65,51 +66,51 @@ TEST_CASE("swarm: single-node regression seeds") {
        {"900182",   "900089",   "900163",   "900450",   "900606",   "900114",  "900280",
         "900582",   "900595",   "900662",   "900268",   "900484",   "900534",  "500054",
         "91001197", "91001439", "91001516", "91001789", "92000006", "92002652"})
-    check_as_it_was(std::string("--seeds ") + seed + ".." + seed);
-  check_as_it_was(
+    check_legacy_seed(std::string("--seeds ") + seed + ".." + seed);
+  check_legacy_seed(
       "--set faults.swarm=false --set faults.clock_step_every_ms=400 --set "
       "faults.crash_every_ms=400 --set faults.no_space_every_ms=0 --set "
       "faults.sync_failure_every_ms=0 --seeds 1034..1034");
   for (const char* seed : {"930149", "3267399143", "2074735560", "2405692506"})
-    check_as_it_was(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
+    check_legacy_seed(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
 }
 
 TEST_CASE("swarm: regression seeds with randomized knobs and fault points") {
   for (const char* seed : {"6200036", "6200084"})
-    check_holds(std::string("--set duration_ms=4000 --seeds ") + seed + ".." + seed);
+    check_passes(std::string("--set duration_ms=4000 --seeds ") + seed + ".." + seed);
   // A counter was read while it was partially deleted.
-  check_holds("--seeds 40333532..40333532");
-  check_holds("--set duration_ms=4000 --seeds 6200072..6200072", "ttl-and-deletes");
-  check_holds("--set duration_ms=4000 --seeds 6200154..6200154", "everything");
+  check_passes("--seeds 40333532..40333532");
+  check_passes("--set duration_ms=4000 --seeds 6200072..6200072", "ttl-and-deletes");
+  check_passes("--set duration_ms=4000 --seeds 6200154..6200154", "everything");
   // A node wrongly suspected a peer and rejected requests that only that peer may serve.
-  check_holds("--set duration_ms=4000 --seeds 2026122277..2026122277", "ttl-and-deletes");
+  check_passes("--set duration_ms=4000 --seeds 2026122277..2026122277", "ttl-and-deletes");
   // A node read from a different owner than the one it had written to.
-  check_holds("--seeds 3649073425..3649073425", "founding");
+  check_passes("--seeds 3649073425..3649073425", "founding");
   // A page of a set included an element that a later read of the whole set lacked.
-  check_holds("--set duration_ms=3000 --seeds 3797909355..3797909355");
+  check_passes("--set duration_ms=3000 --seeds 3797909355..3797909355");
 }
 
 TEST_CASE("swarm: cluster regression seeds") {
-  check_as_it_was("--set duration_ms=4000 --seeds 3320437489..3320437489", "membership-churn");
-  check_as_it_was("--set duration_ms=4000 --seeds 4086047703..4086047703", "everything");
-  check_as_it_was("--set duration_ms=4000 --seeds 6100009..6100009", "everything");
+  check_legacy_seed("--set duration_ms=4000 --seeds 3320437489..3320437489", "membership-churn");
+  check_legacy_seed("--set duration_ms=4000 --seeds 4086047703..4086047703", "everything");
+  check_legacy_seed("--set duration_ms=4000 --seeds 6100009..6100009", "everything");
   // A partitioned owner purged data that the others had renewed.
-  check_as_it_was("--set duration_ms=4000 --seeds 6200010..6200010", "ttl-and-deletes");
+  check_legacy_seed("--set duration_ms=4000 --seeds 6200010..6200010", "ttl-and-deletes");
   // A partition with idle owners blocked garbage collection in another partition.
-  check_holds("--seeds 714000027..714000027", "membership-churn");
+  check_passes("--seeds 714000027..714000027", "membership-churn");
   // A rejoining node reverted to an older configuration than the one it was using.
-  check_holds("--seeds 4123541899..4123541899", "membership-churn");
+  check_passes("--seeds 4123541899..4123541899", "membership-churn");
   // A departing member received the first batch of its missing data but never the next.
-  check_holds("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
+  check_passes("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
   // A member that had joined sent a malformed bootstrap entry.
-  check_holds("--set clients.think_us_max=20000 --seeds 7400059..7400059", "founding-by-seeds");
+  check_passes("--set clients.think_us_max=20000 --seeds 7400059..7400059", "founding-by-seeds");
   // A batch after a handoff rewrote the record of the dropped vnode.
-  check_holds("--set clients.think_us_max=20000 --seeds 7400015..7400015", "membership-churn");
+  check_passes("--set clients.think_us_max=20000 --seeds 7400015..7400015", "membership-churn");
 }
 
 // Sanitized builds are ten times slower and run only ten seeds, too few for full coverage.
 void check_hundred(uint64_t from) {
-  if (kSanitized) return check_holds("--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 10));
+  if (kSanitized) return check_passes("--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 10));
   const std::string arguments = "--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 100);
   const ProgramResult result = swarm(arguments, "one-node-crashes");
   CHECK_MESSAGE(result.exit_status == 0, arguments, ": status ", result.exit_status, "\n",
@@ -129,14 +130,14 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario pass") {
        {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
         "membership-churn", "moving", "buckets", "founding", "everything", "kill",
         "partition-delay", "combined", "rolling-upgrade", "users", "permanent-faults"}) {
-    check_holds("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
+    check_passes("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
     from += kSeeds;
   }
 }
 
 TEST_CASE("swarm: fresh seeds recover from a hot key and from overload") {
   for (const char* scenario : {"hot-key", "overload"})
-    check_holds("--jobs 2" + fresh_seeds(0, 6), scenario);
+    check_passes("--jobs 2" + fresh_seeds(0, 6), scenario);
 }
 
 TEST_CASE("run: the three chaos scenarios pass with full coverage at their default seeds") {
@@ -152,8 +153,8 @@ TEST_CASE("swarm: the canary fails about one run in 100 and is reported") {
       "--set duration_ms=20 --set settle_ms=0 --set clients.count=1 --jobs 2 --seeds 1..300";
   const ProgramResult with = swarm(arguments + " --set canary=true", "one-node-crashes");
   CHECK(with.exit_status == kViolation);
-  const size_t told = count_of(with.out, ": VIOLATION: canary: this run is one of those");
-  CHECK_MESSAGE((1 <= told && told <= 12), with.out);
+  const size_t reported = count_of(with.out, ": VIOLATION: canary: this run is one of those");
+  CHECK_MESSAGE((1 <= reported && reported <= 12), with.out);
   const ProgramResult without = swarm(arguments, "one-node-crashes");
   CHECK_MESSAGE(without.exit_status != kViolation, without.out);
   CHECK(count_of(without.out, "canary") == 0);

@@ -5,9 +5,9 @@
 #include "properties/proofs/unknown.h"
 
 namespace vordb {
-using Number = proofs::Unknown<64>;
+using Number = proofs::Symbolic<64>;
 }
 
 namespace vordb::crdt {
-using CounterTotal = proofs::Unknown<128>;
+using CounterTotal = proofs::Symbolic<128>;
 }
