@@ -32,7 +32,7 @@ record() {
 }
 
 record "$out/cut.rec" "$scenarios/partitions.json" --seed 1 --set clients.count=6 \
-  --set duration_ms=4000 --set clients.patience_ms=700
+  --set duration_ms=4000 --set clients.response_deadline_ms=700
 "$bin/vordb-sim" shrink "$out/cut.rec" -o "$out/small.rec" --seconds 120
 record "$out/one.rec" "$scenarios/everything.json" --seed 7 --set duration_ms=1500
 record "$out/two.rec" "$scenarios/everything.json" --seed 7 --set duration_ms=1500 \

@@ -17,7 +17,7 @@ void assertion_failed(const char* condition, const char* message, const char* fi
     const std::string name = last_slash == nullptr ? file : last_slash + 1;
     assertion_handler(name + ":" + std::to_string(line) + ": " + message + " (" + condition + ")");
   }
-  std::fprintf(stderr, "%s:%d: assertion broken: %s (%s)\n", file, line, message, condition);
+  std::fprintf(stderr, "%s:%d: assertion failed: %s (%s)\n", file, line, message, condition);
   std::fflush(stderr);
   std::abort();
 }

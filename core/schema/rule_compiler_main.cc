@@ -132,7 +132,7 @@ void print_root(const Descriptor* root, bool rejects_unknown) {
     std::printf("[[maybe_unused]] bool is_valid(const %s& message);\n", class_of(type).c_str());
   for (const Descriptor* type : tables.types()) print_type(*tables.find(type), type);
   std::printf("\n}  // namespace\n}  // namespace %s\n", name_space.c_str());
-  std::printf("\nbool keeps_rules(const %s& message) { return %s::is_valid(message); }\n",
+  std::printf("\nbool satisfies_rules(const %s& message) { return %s::is_valid(message); }\n",
               class_of(root).c_str(), name_space.c_str());
 }
 

@@ -113,7 +113,7 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
       [&](std::string_view name, const auto& field) {
         const bool included =
             name != "cache" && name != "ticks" && name != "reported_at" &&
-            name != "configured_at" && name != "commits" && name != "turned_away" &&
+            name != "configured_at" && name != "commits" && name != "rejected_messages" &&
             (name != "configuration" || !membership);  // already covered by the membership actor
         if (included) add_fields(field, fingerprint);
       },

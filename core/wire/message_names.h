@@ -31,9 +31,9 @@ inline constexpr std::array<const char*, kDriverTags + std::variant_size_v<Messa
     "configuration_chosen",
     "configuration_in_use",
     "peers_suspected",
-    "members_found",
-    "clock_judged",
-    "node_reborn",
+    "member_endpoints",
+    "clock_checked",
+    "node_rejoined",
     "service_changed",
     "shard_report"};
 static_assert(kTagNames.back() != nullptr, "kTagNames must have an entry for every message");

@@ -142,12 +142,12 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
     return names;
   };
   const uint64_t own = harness.shard().configuration()->cluster_hash();
-  Names expected = {"join",           "join_reply",      "founding_hello",
-                    "founding_entry", "founding_stored", "founding_refusal",
-                    "seed_call"};
+  Names expected = {"join",           "join_reply",      "bootstrap_hello",
+                    "bootstrap_entry", "bootstrap_stored", "bootstrap_rejection",
+                    "discovery_probe"};
   CHECK(allowed_from_non_member(own + 1) == expected);
   // The sender may have been admitted by a configuration that this node does not have yet.
-  expected.insert({"call", "news"});
+  expected.insert({"handshake", "config_update"});
   CHECK(allowed_from_non_member(own) == expected);
 }
 

@@ -30,7 +30,7 @@ absl::Status check_error(const Reply& reply, const char* field) {
 
 absl::Status check_challenge(const pb::JoinChallenge& challenge) {
   if (!parse_address(challenge.address()))
-    return field_error("Invitation.address", "must be host:port");
+    return field_error("JoinChallenge.address", "must be host:port");
   return absl::OkStatus();
 }
 
@@ -50,12 +50,12 @@ absl::Status check_join_reply(const pb::JoinReply& reply) {
 }
 
 absl::Status check_handshake(const pb::Handshake& handshake) {
-  if (!parse_address(handshake.address())) return field_error("Call.address", "must be host:port");
+  if (!parse_address(handshake.address())) return field_error("Handshake.address", "must be host:port");
   const auto& addresses = handshake.member_addresses();
   if (!std::all_of(addresses.begin(), addresses.end(),
                    [](const std::string& address) { return parse_address(address).has_value(); }))
-    return field_error("Call.member_addresses", "must each be host:port");
-  if (!handshake.has_heartbeat()) return field_error("Call.heartbeat", "is required");
+    return field_error("Handshake.member_addresses", "must each be host:port");
+  if (!handshake.has_heartbeat()) return field_error("Handshake.heartbeat", "is required");
   return absl::OkStatus();
 }
 
@@ -63,21 +63,21 @@ absl::Status check_bootstrap(const pb::ClusterMessage& body) {
   if (body.has_bootstrap_hello()) {
     const pb::BootstrapHello& hello = body.bootstrap_hello();
     if (!is_node_id(hello.node_id()))
-      return field_error("FoundingHello.node_id", "must be a valid node ID");
+      return field_error("BootstrapHello.node_id", "must be a valid node ID");
     if (!parse_address(hello.reply_address()))
-      return field_error("FoundingHello.reply_address", "must be host:port");
+      return field_error("BootstrapHello.reply_address", "must be host:port");
   }
   if (body.has_discovery_probe()) {
     const pb::DiscoveryProbe& probe = body.discovery_probe();
     if (!parse_address(probe.seed_address()))
-      return field_error("SeedCall.seed_address", "must be host:port");
+      return field_error("DiscoveryProbe.seed_address", "must be host:port");
     if (!is_node_id(probe.node_id()))
-      return field_error("SeedCall.node_id", "must be a valid node ID");
+      return field_error("DiscoveryProbe.node_id", "must be a valid node ID");
     if (!parse_address(probe.address()))
-      return field_error("SeedCall.address", "must be host:port");
+      return field_error("DiscoveryProbe.address", "must be host:port");
   }
   if (body.has_bootstrap_entry() && !parse_address(body.bootstrap_entry().reply_address()))
-    return field_error("FoundingEntry.reply_address", "must be host:port");
+    return field_error("BootstrapEntry.reply_address", "must be host:port");
   return absl::OkStatus();
 }
 

@@ -100,7 +100,7 @@ void fill_field(AnyMessage* message, const FieldDescriptor* field, int depth, ui
     case FieldDescriptor::CPPTYPE_INT64:
       return reflection->SetInt64(message, field, n);
     case FieldDescriptor::CPPTYPE_BOOL:
-      return reflection->SetBool(message, field, field->name() != "has_places");
+      return reflection->SetBool(message, field, field->name() != "has_back_refs");
     case FieldDescriptor::CPPTYPE_ENUM:
       return reflection->SetEnumValue(message, field, 1);
     default:

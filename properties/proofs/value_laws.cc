@@ -203,7 +203,7 @@ bool counter_update_is_inflationary() {
 std::vector<Law> value_laws() {
   const std::string one_each = "2 replicas with 1 mutation each, and ";
   return {
-      {"register-later-shown", "register_not_stale",
+      {"register-later-write-wins", "register_linearizable",
        "a read returns the result of the later of two puts or deletions", one_each + "2 writes",
        later_write_wins},
       {"register-expired-hidden", "register_expired_hidden",
@@ -215,23 +215,23 @@ std::vector<Law> value_laws() {
       {"set-seen-addition-removed", "set_removed_stays",
        "an element does not reappear after a removal that observed it", one_each + "a removal",
        seen_addition_is_removed},
-      {"set-removal-takes-what-was-read", "set_context_removes",
+      {"set-removal-deletes-observed", "set_context_removes",
        "a client's removal deletes exactly the additions that it has read",
        "1 replica with 2 mutations, and a removal", removal_deletes_observed_dots},
       {"set-deadline-never-shortened", "set_add_not_lost",
        "a renewal keeps the later of the two deadlines", one_each + "a renewal",
        deadline_is_never_shortened},
-      {"counter-increment-counted", "counter_explained",
+      {"counter-increment-counted", "counter_sum_valid",
        "a counter includes each increment exactly once", "2 mutations and an increment",
        increment_is_counted_once},
-      {"counter-reset-takes-what-it-saw", "counter_reset_stays",
+      {"counter-reset-clears-observed", "counter_reset_stays",
        "only increments that a reset did not observe survive it",
        "2 mutations, an increment and a reset", reset_clears_observed_increments},
-      {"register-includes-past", "converged", "merging an older state of a register has no effect",
+      {"register-inflationary", "converged", "merging an older state of a register has no effect",
        one_each + "a put or deletion", write_is_inflationary},
-      {"set-includes-past", "converged", "merging an older state of a set element has no effect",
+      {"set-inflationary", "converged", "merging an older state of a set element has no effect",
        one_each + "an addition or removal", set_update_is_inflationary},
-      {"counter-includes-past", "converged", "merging an older state of a counter has no effect",
+      {"counter-inflationary", "converged", "merging an older state of a counter has no effect",
        "2 mutations, and an increment or reset", counter_update_is_inflationary},
   };
 }

@@ -36,8 +36,8 @@ TEST_CASE("access oracle: a response must be consistent with one of the configur
   CHECK(verdict(Operation::kGet, {"read:ca*"}, kServed) == "");
   CHECK(verdict(Operation::kGet, {"read:ca"}, kServed) == "only_allowed_served");
   CHECK(verdict(Operation::kPut, {"read:*"}, kServed) == "only_allowed_served");
-  CHECK(verdict(Operation::kGet, {""}, kServed) == "deleted_user_refused");
-  CHECK(verdict(Operation::kGet, {"admin"}, kForbidden) == "allowed_not_refused");
+  CHECK(verdict(Operation::kGet, {""}, kServed) == "deleted_user_rejected");
+  CHECK(verdict(Operation::kGet, {"admin"}, kForbidden) == "allowed_not_rejected");
   CHECK(verdict(Operation::kGet, {"read:cart", ""}, kServed) == "");
   CHECK(verdict(Operation::kGet, {"read:cart", ""}, kForbidden) == "");
 }

@@ -34,7 +34,7 @@ TEST_CASE("a failed assertion ends its run with a violation and has no other eff
   const Violation& first = result.findings.violations()[0];
   CHECK(first.property == Property::kAssertionsHold);
   CHECK(first.step == result.events);
-  CHECK(first.text.starts_with("broken_assertion_test.cc:"));
+  CHECK(first.text.starts_with("assertion_failure_test.cc:"));
   CHECK(first.text.ends_with(": injected failure (--left_ > 0)"));
 
   // The next run in this process is unaffected, and outside of runs assertions still abort.

@@ -79,7 +79,7 @@ enum class Property : uint8_t {
 };
 inline constexpr int kProperties = int(Property::kCanary) + 1;
 
-// The name of a property in reports, such as "register_not_stale".
+// The name of a property in reports, such as "register_linearizable".
 const char* to_string(Property property);
 // Returns nullopt if no property has this name.
 std::optional<Property> find_property(std::string_view name);

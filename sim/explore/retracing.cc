@@ -29,7 +29,7 @@ constexpr Bound kBounds[] = {
     {"crashes", [](Exploration& e) -> size_t& { return e.model.restarts; }},
     {"losses", [](Exploration& e) -> size_t& { return e.losses; }},
     {"ticks", [](Exploration& e) -> size_t& { return e.ticks; }},
-    {"departures", [](Exploration& e) -> size_t& { return e.deviations; }},
+    {"deviations", [](Exploration& e) -> size_t& { return e.deviations; }},
 };
 
 EventKind event_kind(Step::Kind kind) {
@@ -180,7 +180,7 @@ void CounterexampleReplay::trace_changes(size_t node, const SmallCluster& before
 void CounterexampleReplay::trace_report(const PathReport& report) {
   step_log_.insert(step_log_.end(), report.timeline.begin(), report.timeline.end());
   for (const std::string& line : report.timeline)
-    trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "set-up"}, line);
+    trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "model"}, line);
   if (report.violation.empty()) return;
   violation_ = report.violation;
   violated_ = report.property;

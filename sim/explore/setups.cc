@@ -80,15 +80,15 @@ const std::vector<Model>& models() {
 
 const std::vector<Model>& paxos_models() {
   static const std::vector<Model> all = {
-      paxos_model("chain-create", 3, {create(0, "a")}),
-      paxos_model("chain-two-create", 3, {create(0, "a"), create(1, "b")}),
-      paxos_model("chain-2prop", 3, {join(0), remove(1, 2)}),
-      paxos_model("chain-grow", 1, {join(0), join(0)}),
-      paxos_model("chain-2epochs", 3,
+      paxos_model("paxos-create", 3, {create(0, "a")}),
+      paxos_model("paxos-two-create", 3, {create(0, "a"), create(1, "b")}),
+      paxos_model("paxos-2prop", 3, {join(0), remove(1, 2)}),
+      paxos_model("paxos-grow", 1, {join(0), join(0)}),
+      paxos_model("paxos-2epochs", 3,
                   {create(0, "a"), create(1, "b"), create(2, "c"), create(0, "d")}),
-      paxos_model("chain-leave", 2, {leave(0, 0), create(1, "a")}),
-      paxos_model("chain-leave-two", 4, {leave(0, 0), leave(1, 1)}),
-      paxos_model("chain-bucket", 3, {create(0, "a"), join(1), create(2, "a"), leave(1, 2)}),
+      paxos_model("paxos-leave", 2, {leave(0, 0), create(1, "a")}),
+      paxos_model("paxos-leave-two", 4, {leave(0, 0), leave(1, 1)}),
+      paxos_model("paxos-bucket", 3, {create(0, "a"), join(1), create(2, "a"), leave(1, 2)}),
   };
   return all;
 }

@@ -80,19 +80,19 @@ TEST_CASE("model leave: a W=1 write survives when its owner leaves") { walk("lea
 TEST_CASE("model replace-dead: two owners are lost in sequence") { walk("replace-dead"); }
 TEST_CASE("model twice: two consecutive moves") { walk("twice"); }
 
-TEST_CASE("model chain-2prop: a node is admitted while another is removed") {
-  walk_paxos("chain-2prop");
+TEST_CASE("model paxos-2prop: a node is admitted while another is removed") {
+  walk_paxos("paxos-2prop");
 }
-TEST_CASE("model chain-grow: one member grows to three") { walk_paxos("chain-grow"); }
-TEST_CASE("model chain-2epochs: all members create buckets concurrently") {
-  walk_paxos("chain-2epochs");
+TEST_CASE("model paxos-grow: one member grows to three") { walk_paxos("paxos-grow"); }
+TEST_CASE("model paxos-2epochs: all members create buckets concurrently") {
+  walk_paxos("paxos-2epochs");
 }
-TEST_CASE("model chain-leave: the first of two members leaves") { walk_paxos("chain-leave"); }
-TEST_CASE("model chain-leave-two: two of four members leave concurrently") {
-  walk_paxos("chain-leave-two");
+TEST_CASE("model paxos-leave: the first of two members leaves") { walk_paxos("paxos-leave"); }
+TEST_CASE("model paxos-leave-two: two of four members leave concurrently") {
+  walk_paxos("paxos-leave-two");
 }
-TEST_CASE("model chain-bucket: concurrent bucket and membership changes") {
-  walk_paxos("chain-bucket");
+TEST_CASE("model paxos-bucket: concurrent bucket and membership changes") {
+  walk_paxos("paxos-bucket");
 }
 
 }  // namespace setups_test

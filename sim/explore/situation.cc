@@ -67,7 +67,7 @@ const char* name_of(Step::Kind kind) {
     case Step::Kind::kTick:
       return "tick";
     case Step::Kind::kNotify:
-      return "tell";
+      return "notify";
     case Step::Kind::kEntry:
       return "entry";
     case Step::Kind::kDrained:
@@ -77,11 +77,11 @@ const char* name_of(Step::Kind kind) {
     case Step::Kind::kRead:
       return "read";
     case Step::Kind::kAdmin:
-      return "wish";
+      return "admin";
     case Step::Kind::kIsolate:
-      return "part";
+      return "isolate";
     case Step::Kind::kWithhold:
-      return "miss";
+      return "withhold";
     case Step::Kind::kHeal:
       return "heal";
   }

@@ -201,7 +201,7 @@ class Document {
       const Json key = {
           {"cat", "fault"}, {"name", fault->kind}, {"id", absl::StrCat("fault", ++id)}};
       Json begin = key;
-      begin["args"] = {{"event", fault->event}, {"what", fault->text}};
+      begin["args"] = {{"event", fault->event}, {"description", fault->text}};
       add("b", fault->begin_us * kNsPerUs, {}, std::move(begin));
       add("e", fault->end_us * kNsPerUs, {}, key);
     }
@@ -215,8 +215,8 @@ class Document {
                  {"cause", event.cause},
                  {"phase", event.phase},
                  {"draws", event.draws},
-                 {"life", event.start_id}};
-    if (!event.input.empty()) args["brought"] = event.input;
+                 {"start_id", event.start_id}};
+    if (!event.input.empty()) args["input"] = event.input;
     if (!event.arrived.empty()) args["message"] = event.arrived[0].body;
     if (!event.notes.empty()) args["notes"] = notes_of(event.notes);
     const std::string kind = to_string(event.kind);

@@ -83,7 +83,7 @@ Arrow response_arrow(const TimelineEvent& sent, const TimelineEvent& ended) {
 }  // namespace
 
 const char* to_string(Arrow::Kind kind) {
-  static constexpr const char* kNames[] = {"message", "call", "answer"};
+  static constexpr const char* kNames[] = {"message", "request", "response"};
   return kNames[int(kind)];
 }
 

@@ -54,17 +54,17 @@ TEST_CASE("export: the sample timeline in SQLite format") {
   CHECK(query("SELECT count(*) FROM events") == Rows{"9"});
   CHECK(query("SELECT * FROM events WHERE number = 6") ==
         Rows{"6|4|1201|n1|1|1|peer_message|load|replicate|60|000000000000abc6"});
-  CHECK(query("SELECT kind, sender, receiver, sent_event, arrived_event, lost_event, fate, bytes "
-              "FROM messages ORDER BY id") == Rows{"call|c0|n0|2|3|NULL|arrived|NULL",
+  CHECK(query("SELECT kind, sender, receiver, sent_event, arrived_event, lost_event, result, bytes "
+              "FROM messages ORDER BY id") == Rows{"request|c0|n0|2|3|NULL|arrived|NULL",
                                                    "message|n0|n1|4|6|NULL|arrived|42",
                                                    "message|n1|n0|6|NULL|6|lost, the link is cut|9",
-                                                   "answer|n0|c0|4|8|NULL|arrived|NULL"});
-  CHECK(query("SELECT kind, what, event, begin_us, end_us FROM faults") ==
+                                                   "response|n0|c0|4|8|NULL|arrived|NULL"});
+  CHECK(query("SELECT kind, description, event, begin_us, end_us FROM faults") ==
         Rows{"partition|n0 | n1 for 5000 us|5|1200|6200"});
   CHECK(query("SELECT property, text, event, time_us FROM violations") ==
         Rows{"acked_durable|k1 is not on the disk|9|2000"});
-  CHECK(query("SELECT who, what FROM notes WHERE event IS NULL") == Rows{"phase|form"});
-  CHECK(query("SELECT event, who FROM notes WHERE event > 7") ==
+  CHECK(query("SELECT source, description FROM notes WHERE event IS NULL") == Rows{"phase|form"});
+  CHECK(query("SELECT event, source FROM notes WHERE event > 7") ==
         Rows{"8|client 0", "9|acked_durable"});
   CHECK(query("PRAGMA foreign_key_check").empty());
 }

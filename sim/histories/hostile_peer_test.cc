@@ -198,7 +198,7 @@ class Cluster {
     *call->mutable_heartbeat() = heartbeat;
     call->set_nonce(1);
     call->add_member_addresses("n1:7001");
-    samples["call"].push_back(std::move(message));
+    samples["handshake"].push_back(std::move(message));
   }
 
   // This cluster was not bootstrapped from a member list, so build those messages by hand, as sent

@@ -49,7 +49,7 @@ std::vector<HistoryProfile> make_profiles() {
                 {Target::kResetCounter, 20},
                 {Target::kTtlRegister, 20},
                 {Target::kTtlCounter, 20}})},
-      {"apart", actions({{Action::kSyncWithLaggard, 60}, {Action::kDropEntry, 20}}),
+      {"laggard", actions({{Action::kSyncWithLaggard, 60}, {Action::kDropEntry, 20}}),
        targets({{Target::kErasedRegister, 40},
                 {Target::kResetCounter, 40},
                 {Target::kTtlRegister, 10},

@@ -81,7 +81,7 @@ TEST_CASE("histories of three owners: disks restored from stale clones") {
 
 TEST_CASE("histories of three owners: large clock skew") { run_profile("skews"); }
 
-TEST_CASE("histories of three owners: a lagging owner") { run_profile("apart"); }
+TEST_CASE("histories of three owners: a lagging owner") { run_profile("laggard"); }
 
 TEST_CASE("histories of three owners: buckets are created and dropped") {
   CHECK(run_profile("drops").dropped_buckets > kFixedSeeds);

@@ -59,7 +59,7 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
         !parsed.ok()) {
       findings_->record_violation(
           Property::kRecordsIntact,
-          "what is stored of " + label_of(node, id) + ": " + std::string(parsed.message()));
+          "corrupt stored state of " + label_of(node, id) + ": " + std::string(parsed.message()));
       found.erase(at);
     }
   }
@@ -96,7 +96,7 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
       if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name) ||
           !decode_entry(key, record->value, &entry).ok()) {
         findings_->record_violation(Property::kRecordsIntact,
-                                    "a damaged entry of " + label_of(node, id));
+                                    "corrupt entry in " + label_of(node, id));
         continue;
       }
       for (const crdt::LiveDot& live : entry.live)

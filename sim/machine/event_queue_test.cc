@@ -88,7 +88,7 @@ TEST_CASE("trace: the sink receives one line per event") {
   event.kind = EventKind::kTick;
   trace.event(event, 4);
   trace.note(13, EventSource::node(0), "crash");
-  CHECK(text == "12 n3/0 tick life=0 digest=0000000000000000 draws=4\n13 n0: crash\n");
+  CHECK(text == "12 n3/0 tick start=0 digest=0000000000000000 draws=4\n13 n0: crash\n");
 }
 
 }  // namespace

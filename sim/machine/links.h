@@ -51,13 +51,13 @@ inline constexpr NetworkField kNetworkFields[] = {{"sent", &NetworkStats::sent},
                                                   {"lost", &NetworkStats::lost},
                                                   {"cut", &NetworkStats::cut},
                                                   {"full", &NetworkStats::full},
-                                                  {"doubled", &NetworkStats::duplicated},
+                                                  {"duplicated", &NetworkStats::duplicated},
                                                   {"reordered", &NetworkStats::reordered},
                                                   {"held", &NetworkStats::held},
                                                   {"slow", &NetworkStats::slow},
                                                   {"resets", &NetworkStats::resets},
                                                   {"broken", &NetworkStats::broken},
-                                                  {"nobody", &NetworkStats::no_listener},
+                                                  {"no_listener", &NetworkStats::no_listener},
                                                   {"orphans", &NetworkStats::orphans}};
 
 // The random faults of one link. Rates are per million messages.

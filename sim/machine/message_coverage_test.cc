@@ -49,8 +49,8 @@ const std::vector<Cell> kRequiredCells = {
     {"digest", S::kShard},
     {"snapshot_pull", S::kOwner},
     {"snapshot_part", S::kReceiving},
-    {"scrub_ask", S::kOwner},
-    {"scrub_answer", S::kOwner},
+    {"scrub_request", S::kOwner},
+    {"scrub_response", S::kOwner},
     {"mutate", S::kOwner},
     {"read", S::kUnfenced},
     {"read", S::kOwner},
@@ -72,20 +72,20 @@ const std::vector<Cell> kRequiredCells = {
     {"accepted", S::kJoining},
     {"heartbeat", S::kUp},
     {"heartbeat", S::kJoining},
-    {"news", S::kUp},
+    {"config_update", S::kUp},
     {"moves", S::kUp},
     {"join", S::kUp},
     {"join_reply", S::kRequestingJoin},
-    {"founding_hello", S::kBootstrapping},
-    {"founding_entry", S::kBootstrapping},
-    {"founding_stored", S::kBootstrapping},
-    {"seed_call", S::kRequestingJoin},
-    {"seed_call", S::kUp},
+    {"bootstrap_hello", S::kBootstrapping},
+    {"bootstrap_entry", S::kBootstrapping},
+    {"bootstrap_stored", S::kBootstrapping},
+    {"discovery_probe", S::kRequestingJoin},
+    {"discovery_probe", S::kUp},
 };
 
 TEST_CASE("messages: a few runs cover the important receiver states") {
   MessageCoverage all;
-  for (const char* name : {"everything", "membership-churn", "founding", "founding-by-seeds"}) {
+  for (const char* name : {"everything", "membership-churn", "bootstrap", "bootstrap-by-seeds"}) {
     const Scenario scenario = load_scenario(name, {{"/duration_ms", "4000"}});
     for (const uint64_t seed : {1, 2, 3}) {
       const RunResult result = std::make_unique<World>(scenario, seed)->run();
@@ -141,19 +141,19 @@ TEST_CASE("messages: a message in an impossible receiver state is a violation") 
                    if (message.has_delta()) message.set_replication_n(10);
                    return message.has_delta();
                  }),
-                 "delta in a state in which none comes: ill-formed");
+                 "delta in an impossible receiver state: ill-formed");
   check_contains(first_violation([](pb::PeerMessage& message) {
                    if (message.has_ack()) message.set_shard(60);
                    return message.has_ack();
                  }),
-                 "ack in a state in which none comes: misplaced");
+                 "ack in an impossible receiver state: misplaced");
   check_contains(first_violation([](pb::PeerMessage& message) {
                    if (!message.has_read_reply()) return false;
                    const uint64_t op = message.read_reply().op();
                    message.mutable_list_reply()->set_op(op);
                    return true;
                  }),
-                 "list_reply in a state in which none comes");
+                 "list_reply in an impossible receiver state");
 }
 
 TEST_CASE("messages: receiver_state() has no side effects") {

@@ -235,7 +235,7 @@ void SimNode::on_send(const pb::PeerMessage& message) {
                                 [](const Shard& shard) { return is_held(shard.service()); });
   if (held && !message.has_cluster_message())
     host_->findings().record_violation(Property::kCloneRejected,
-                                       name_ + " speaks of its data before the others follow it");
+                                       name_ + " sent a data message before its peers confirmed its start");
   if (const std::optional<CrashPoint> point = crash_point_of(message))
     host_->on_crash_point(number_, *point);
 }
@@ -255,7 +255,7 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   if (found == open_.end()) {
     host_->findings().record_violation(
         Property::kRespondsOnce,
-        "client id " + std::to_string(client) + " was answered without an open request");
+        "client id " + std::to_string(client) + " got a response without a pending request");
     return;
   }
   OpenRequest open = std::move(found->second);
@@ -324,7 +324,7 @@ void SimNode::advance_disk() {
   device_events_.clear();
   if (!disk_.advance(device_events_)) {
     host_->trace().note(host_->now_us(), EventSource::node(number_),
-                        "a write failed: the process ends");
+                        "write failed: the process exits");
     return host_->on_process_exit(number_);
   }
   for (SimDiskEvent& completed : device_events_) {

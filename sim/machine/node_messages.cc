@@ -53,7 +53,7 @@ void SimNode::record_coverage(const pb::PeerMessage& message, ReceiverState stat
   if (entry.possible(state)) return;
   host_->findings().record_violation(
       Property::kMessagesExpected,
-      name_ + " got a " + entry.name() + " in a state in which none comes: " + to_string(state));
+      name_ + " received " + entry.name() + " in an impossible receiver state: " + to_string(state));
 }
 
 }  // namespace vordb::sim

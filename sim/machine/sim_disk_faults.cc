@@ -41,7 +41,7 @@ const char* to_string(DiskFault fault) {
     case DiskFault::kReadError:
       return "read_error";
     case DiskFault::kCorruption:
-      return "damage";
+      return "corruption";
     case DiskFault::kSilentRot:
       return "silent_rot";
     case DiskFault::kStaleRead:
@@ -53,7 +53,7 @@ const char* to_string(DiskFault fault) {
     case DiskFault::kWiped:
       return "wiped";
     case DiskFault::kOpenCorruption:
-      return "open_damage";
+      return "open_corruption";
   }
   return "unknown";
 }
@@ -82,11 +82,11 @@ bool SimDiskImage::read_fails() {
 absl::Status SimDiskImage::open() {
   if (store_corrupt_) {
     ++counts_[DiskFault::kOpenCorruption].seen;
-    return absl::DataLossError("the store does not open: simulated damage");
+    return absl::DataLossError("cannot open the store: simulated corruption");
   }
   if (space_ == Space::kFull) {
     ++counts_[DiskFault::kNoSpace].seen;
-    return absl::UnavailableError("the store does not open: no space");
+    return absl::UnavailableError("cannot open the store: no space");
   }
   return absl::OkStatus();
 }

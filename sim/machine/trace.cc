@@ -35,11 +35,11 @@ const char* to_string(DeliveryResult result) {
     case DeliveryResult::kFull:
       return "lost, the queue is full";
     case DeliveryResult::kReset:
-      return "lost, the connection breaks";
+      return "lost, connection reset on send";
     case DeliveryResult::kBroken:
-      return "lost, the connection broke";
+      return "lost, connection reset in flight";
     case DeliveryResult::kNoListener:
-      return "nobody listens";
+      return "lost, the receiver is down";
   }
   return "?";
 }
@@ -60,7 +60,7 @@ void Trace::event(const Event& event, uint64_t draws) {
   if (!sink_) return;
   char line[160];
   const int size = std::snprintf(
-      line, sizeof line, "%llu %c%u/%u %s life=%u digest=%016llx draws=%llu\n",
+      line, sizeof line, "%llu %c%u/%u %s start=%u digest=%016llx draws=%llu\n",
       static_cast<unsigned long long>(event.time_us), is_client_event(event.kind) ? 'c' : 'n',
       event.actor, event.shard, to_string(event.kind), event.start_id,
       static_cast<unsigned long long>(event.digest), static_cast<unsigned long long>(draws));
@@ -81,7 +81,7 @@ void Trace::comment(uint64_t time_us, const EventSource& source, std::string_vie
 
 void Trace::report_input(uint64_t time_us, uint32_t node, std::string_view text) {
   if (listener_) listener_->on_input(text);
-  if (sink_) write_line(time_us, EventSource::node(node).text(), "takes " + std::string(text));
+  if (sink_) write_line(time_us, EventSource::node(node).text(), "receives " + std::string(text));
 }
 
 void Trace::report_delivery(uint64_t time_us, const PeerDelivery& delivery) {

@@ -29,7 +29,7 @@ struct FaultRateField {
   uint64_t FaultRate::*field;
 };
 inline constexpr FaultRateField kFaultRateFields[] = {
-    {"came", &FaultRate::occurred},
+    {"occurred", &FaultRate::occurred},
     {"expected_millionths", &FaultRate::expected_millionths},
     {"waited_us", &FaultRate::waited_us},
     {"overdue_us", &FaultRate::overdue_us}};

@@ -15,34 +15,34 @@ namespace {
 
 // In the order of their enumerations.
 constexpr const char* kVnodeSites[] = {
-    "loads_past_cache", "reads_past_cache",   "keeps_no_load",      "keeps_no_read",
-    "keeps_no_write",   "step_of_one",        "list_page_of_one",   "writes_for_nothing",
-    "record_again",     "announces_later",    "announces_again",    "announcement_asks",
-    "answers_twice",    "acks_twice",         "refuses_ack",        "drops_early_ack",
+    "load_bypasses_cache", "read_bypasses_cache",   "load_not_cached",      "read_not_cached",
+    "write_not_cached",   "delete_step_of_one",        "list_page_of_one",   "commits_empty_batch",
+    "rewrites_record",     "announces_later",    "announces_again",    "announcement_wants_reply",
+    "replies_twice",    "acks_twice",         "rejects_ack",        "drops_early_ack",
     "delta_twice",      "delta_ends_early",   "gossips_in_flight",  "catches_up_early",
-    "gossips_later",    "gossip_of_one_dot",  "body_of_one_key",    "refuses_push",
-    "push_twice",       "fetch_ends",         "fetches_later",      "fetches_anyway",
-    "pull_twice",       "pulls_at_once",      "giver_forgets",      "giver_loses_patience",
-    "part_of_one",      "sweeps_later",       "sweep_page_of_one",  "forgets_later",
-    "keeps_dot",        "keeps_answer",       "purges_out_of_turn", "purges_later",
-    "keeps_spent",      "strips_later",       "strips_one",         "scrubs_now",
-    "scrub_gives_up",   "scrub_incomparable", "hands_over_later",   "drops_later",
+    "gossips_later",    "gossip_of_one_dot",  "body_of_one_key",    "rejects_push",
+    "push_twice",       "abandons_fetch",         "fetches_later",      "fetches_anyway",
+    "pull_twice",       "pulls_at_once",      "sender_drops_session",      "sender_times_out",
+    "part_of_one",      "sweeps_later",       "sweep_page_of_one",  "trims_log_later",
+    "keeps_log_record",        "keeps_stored_result",       "purges_out_of_turn", "purges_later",
+    "keeps_droppable_entry",      "strips_later",       "strips_one",         "scrubs_now",
+    "abandons_scrub",   "scrub_incomparable", "hands_off_later",   "drops_later",
     "stable_later",     "ticks_later",
 };
 constexpr const char* kShardSites[] = {
-    "digest_anyway",
+    "resends_digest",
     "reports_again",
     "reports_later",
 };
 constexpr const char* kCoordinatorSites[] = {
-    "asks_self_last",  "reads_twice",   "ignores_answer",   "ignores_ack",    "waits_for_nobody",
-    "repairs_nothing", "mutates_twice", "lists_one_by_one", "list_asks_next", "gathers_again",
+    "avoids_local_replica",  "reads_twice",   "ignores_read_response",   "ignores_ack",    "retries_at_once",
+    "skips_read_repair", "mutates_twice", "lists_one_by_one", "list_fails_over_early", "repeats_quorum_read",
 };
 constexpr const char* kMembershipSites[] = {
-    "skips_heartbeat", "tells_news",    "asks_for_news",    "suspects",
-    "reports_moves",   "moves_to_next", "proposes_at_once", "gives_up_ballot",
-    "requests_twice",  "votes_twice",   "housekeeps_later", "forgets_clean_reports",
-    "founds_later",
+    "skips_heartbeat", "sends_config_update",    "requests_config_update",    "suspects_member",
+    "reports_moves",   "move_report_fails_over", "proposes_at_once", "abandons_ballot",
+    "requests_twice",  "votes_twice",   "housekeeps_later", "resets_empty_reports",
+    "bootstraps_later",
 };
 static_assert(std::size(kVnodeSites) == size_t(VnodeSite::kTicksLater) + 1);
 static_assert(std::size(kShardSites) == size_t(ShardSite::kReportsLater) + 1);

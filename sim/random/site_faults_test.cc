@@ -18,7 +18,7 @@ TEST_CASE("fault points: each has a unique name") {
     CHECK(names.insert(site_name(site)).second);
     CHECK(site_named(site_name(site)) == site);
   }
-  CHECK(std::string(site_name(index_of(MembershipSite::kBootstrapsLater))) == "founds_later");
+  CHECK(std::string(site_name(index_of(MembershipSite::kBootstrapsLater))) == "bootstraps_later");
   CHECK_FALSE(site_named("founds_never"));
 }
 

@@ -22,7 +22,7 @@ Scenario one_way_partition() {
   Overrides overrides = {{"/nodes/count", "2"},
                          {"/clients/count", "2"},
                          {"/duration_ms", "2000"},
-                         {"/clients/patience_ms", "700"},
+                         {"/clients/response_deadline_ms", "700"},
                          {"/faults/swarm", "false"}};
   for (const char* fault : {"loss", "doubling", "delay", "reset", "reordering", "split", "isolate",
                             "bridge", "ring", "clog"})

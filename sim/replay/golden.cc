@@ -42,7 +42,7 @@ std::string golden_output(const Attempt& attempt) {
   std::string text;
   for (const std::string& line : summarize_timeline(timeline, kGoldenLinesMax).lines)
     absl::StrAppend(&text, line, "\n");
-  return absl::StrCat(text, "ends ", to_string(timeline.outcome), "\n");
+  return absl::StrCat(text, "result ", to_string(timeline.outcome), "\n");
 }
 
 // Returns the summary without digits, so that times do not affect comparisons.

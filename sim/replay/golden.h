@@ -22,7 +22,7 @@ struct Golden {
   Scenario scenario;
   uint64_t seed = 0;
   std::shared_ptr<Script> script = std::make_shared<Script>();  // matched loosely
-  std::string expected;  // timeline summary and outcome; the "told" section of the file
+  std::string expected;  // timeline summary and outcome; the "timeline" section of the file
 };
 
 // Limits that keep a script short enough to review.

@@ -58,7 +58,7 @@ TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few de
   const auto golden = promote(recording, scenario, [&] { return ++tries < 400; });
   REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
   CHECK(golden->expected.find("client 0: call") != std::string::npos);
-  CHECK(golden->expected.find("ends PASS") != std::string::npos);
+  CHECK(golden->expected.find("result PASS") != std::string::npos);
   size_t decisions = 0, recorded = 0;
   for (const auto& [stream, drawn] : golden->script->streams) decisions += drawn.size();
   for (const auto& [stream, drawn] : recording.script->streams) recorded += drawn.size();
@@ -91,14 +91,14 @@ TEST_CASE("golden scripts: an invalid script is rejected with its line number") 
   CHECK(parse_error(header + "  " + scenario + "\nseed x\n") ==
         "line 4: expected \"seed\" and a number");
   const std::string prefix = header + "  " + scenario + "\nseed 1\ndecisions\n";
-  CHECK(parse_error(prefix) == "line 6: expected a decision or \"told\"");
+  CHECK(parse_error(prefix) == "line 6: expected a decision or \"timeline\"");
   for (const char* line :
        {"1 client 5: asks maybe", "1 client 5: asks 3 of 3", "client 5: asks yes",
         "1 nobody 5: asks yes", "1 client 5: dances yes", "1 fault x: asks yes"})
-    CHECK(parse_error(prefix + "  " + line + "\ntold\n").starts_with("line 6: invalid decision"));
-  CHECK(parse_error(prefix + "told\n  something\nelse\n") ==
+    CHECK(parse_error(prefix + "  " + line + "\ntimeline\n").starts_with("line 6: invalid decision"));
+  CHECK(parse_error(prefix + "timeline\n  something\nelse\n") ==
         "line 8: expected a line of output, indented by two spaces");
-  CHECK(read_golden(prefix + "  1 fault crash: fault_is_on yes\ntold\n  something\n").ok());
+  CHECK(read_golden(prefix + "  1 fault crash: fault_is_on yes\ntimeline\n  something\n").ok());
 }
 
 }  // namespace

@@ -124,7 +124,7 @@ std::string write_golden(const Golden& golden) {
                   "\ndecisions\n");
   for (const Draw& drawn : in_draw_order(*golden.script))
     absl::StrAppend(&text, "  ", drawn.time_us, " ", text_of(drawn), "\n");
-  absl::StrAppend(&text, "told\n", prefix_lines("  ", golden.expected));
+  absl::StrAppend(&text, "timeline\n", prefix_lines("  ", golden.expected));
   return text;
 }
 
@@ -158,7 +158,7 @@ absl::StatusOr<Golden> read_golden(std::string_view text) {
     drawn.number = number++;
     golden.script->streams[drawn.stream].push_back(drawn);
   }
-  if (!reader.consume("told")) return reader.error("expected a decision or \"told\"");
+  if (!reader.consume("timeline")) return reader.error("expected a decision or \"timeline\"");
   while (const auto line = reader.consume_prefixed("  "))
     absl::StrAppend(&golden.expected, *line, "\n");
   if (!reader.at_end()) return reader.error("expected a line of output, indented by two spaces");

@@ -100,7 +100,7 @@ void check_replay(const std::string& name, uint64_t seed) {
 
 TEST_CASE("replay: reproduces the recorded run") {
   for (const char* name :
-       {"one-node-crashes", "everything", "membership-churn", "partitions", "founding"}) {
+       {"one-node-crashes", "everything", "membership-churn", "partitions", "bootstrap"}) {
     for (const uint64_t seed : {1, 2}) check_replay(name, seed);
   }
 }

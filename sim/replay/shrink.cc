@@ -198,7 +198,7 @@ bool Shrinker::remove_machines() {
                            [variant](uint64_t) { return kAlternativeTargets[variant - 1]; });
     return with_settings({{"/nodes/count", std::to_string(count)},
                           {"/nodes/spare", std::to_string(spare)},
-                          {"/nodes/least", std::to_string(min_nodes)}},
+                          {"/nodes/min_serving", std::to_string(min_nodes)}},
                          std::move(script));
   };
   const Scenario::Nodes& nodes = best_.scenario.nodes;

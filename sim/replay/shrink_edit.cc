@@ -95,7 +95,7 @@ std::vector<std::string> fault_settings_of(const Scenario& scenario) {
                              : scenario.faults.every_ms[size_t(kind)] > 0;
     if (enabled) names.push_back("/faults/" + setting_of(kind));
   }
-  if (scenario.faults.random_knobs_max > 0) names.emplace_back("/faults/odd_knobs_max");
+  if (scenario.faults.random_knobs_max > 0) names.emplace_back("/faults/random_knobs_max");
   if (scenario.faults.sites_per_million > 0) names.emplace_back("/faults/sites_per_million");
   return names;
 }

@@ -75,7 +75,7 @@ void check_faults_are_minimal(const Attempt& attempt, const ShrinkOptions& optio
 Scenario short_timeout_scenario() {
   return load_scenario(
       "partitions",
-      {{"/duration_ms", "2500"}, {"/clients/count", "6"}, {"/clients/patience_ms", "700"}});
+      {{"/duration_ms", "2500"}, {"/clients/count", "6"}, {"/clients/response_deadline_ms", "700"}});
 }
 
 }  // namespace
@@ -135,7 +135,7 @@ TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
   constexpr Property kProperty = Property::kRespondsInTime;
   // A round trip to another node exceeds this timeout.
   const Attempt first = failing(
-      load_scenario("partitions", {{"/duration_ms", "4000"}, {"/clients/patience_ms", "1"}}),
+      load_scenario("partitions", {{"/duration_ms", "4000"}, {"/clients/response_deadline_ms", "1"}}),
       kProperty);
   Shrinker shrinker(first, options_for(kProperty));
   CHECK(shrinker.try_smaller_scenarios(true));

@@ -70,7 +70,7 @@ bool Shrinker::try_smaller_scenarios(bool without_faults) {
       };
       set("/nodes/count", nodes);
       set("/nodes/spare", 0);
-      set("/nodes/least", std::min(nodes, original.nodes.min_serving));
+      set("/nodes/min_serving", std::min(nodes, original.nodes.min_serving));
       set("/clients/count", (original.workload.clients - 1) / part + 1);
       set("/clients/hot_keys", 1);
       set("/duration_ms", (original.duration_ms - 1) / kDurationDivisor + 1);

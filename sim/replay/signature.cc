@@ -9,7 +9,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr std::string_view kAssertionMarker = ": assertion broken: ";
+constexpr std::string_view kAssertionMarker = ": assertion failed: ";
 
 bool is_digit(char c) { return '0' <= c && c <= '9'; }
 

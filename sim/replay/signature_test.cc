@@ -53,14 +53,14 @@ TEST_CASE("signature: is a property name and eight platform-independent hex digi
 
 TEST_CASE("signature: a failed assertion is identified by its file and message") {
   const std::string one =
-      "a line before\n/work/a/core/vnode/log.cc:117: assertion broken: it rises (a < b)\nmore\n";
-  CHECK(abort_reason(one) == "log.cc: assertion broken: it rises (a < b)");
+      "a line before\n/work/a/core/vnode/log.cc:117: assertion failed: it rises (a < b)\nmore\n";
+  CHECK(abort_reason(one) == "log.cc: assertion failed: it rises (a < b)");
   CHECK(signature_of_abort(one, "signal 6") ==
-        signature_of_abort("log.cc:4: assertion broken: it rises (a < b)", "signal 11"));
+        signature_of_abort("log.cc:4: assertion failed: it rises (a < b)", "signal 11"));
   CHECK(signature_of_abort(one, "signal 6") !=
-        signature_of_abort("log.cc:4: assertion broken: it rises (b < a)", "signal 6"));
+        signature_of_abort("log.cc:4: assertion failed: it rises (b < a)", "signal 6"));
   CHECK(signature_of_abort(one, "signal 6") !=
-        signature_of_abort("disk.cc:4: assertion broken: it rises (a < b)", "signal 6"));
+        signature_of_abort("disk.cc:4: assertion failed: it rises (a < b)", "signal 6"));
   CHECK(signature_of_abort("", "signal 6 (Aborted)") !=
         signature_of_abort("", "signal 11 (Segmentation fault)"));
   CHECK(abort_reason("==4==ERROR: AddressSanitizer: heap-use-after-free on 0x1") ==

@@ -29,7 +29,7 @@ bool is_default_name(const std::string& name) {
 
 absl::Status check_nodes(const Scenario::Nodes& nodes) {
   if (nodes.min_serving > nodes.count)
-    return setting_error("/nodes/least", "must be at most /nodes/count");
+    return setting_error("/nodes/min_serving", "must be at most /nodes/count");
   if (nodes.bootstrap != Scenario::Bootstrap::kJoin && nodes.count > cluster::kInitialMembersMax)
     return setting_error("/nodes/count",
                          absl::StrCat("must be at most ", cluster::kInitialMembersMax,

@@ -75,11 +75,11 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
   read_number(json, "repeat_per_million", workload.repeat_per_million);
   read_number(json, "sticky_per_million", workload.sticky_per_million);
   read_number(json, "switch_per_million", workload.switch_per_million);
-  read_number(json, "impatient_per_million", workload.timeout_per_million);
+  read_number(json, "timeout_per_million", workload.timeout_per_million);
   read_number(json, "users", workload.users);
   read_number(json, "hostile", workload.hostile);
   read_number(json, "timeout_ms", workload.timeout_ms);
-  read_number(json, "patience_ms", workload.response_deadline_ms);
+  read_number(json, "response_deadline_ms", workload.response_deadline_ms);
 }
 
 void read_open_loop(const Json& json, OpenLoopPlan& plan) {
@@ -131,9 +131,9 @@ void read_nodes(const Json& json, Scenario::Nodes& nodes) {
   read_number(json, "count", nodes.count);
   read_number(json, "spare", nodes.spare);
   nodes.min_serving = nodes.count;
-  read_number(json, "least", nodes.min_serving);
+  read_number(json, "min_serving", nodes.min_serving);
   read_number(json, "zones", nodes.zones);
-  const std::string bootstrap = string_member(json, "founding");
+  const std::string bootstrap = string_member(json, "bootstrap");
   if (bootstrap == "members") nodes.bootstrap = Scenario::Bootstrap::kMembers;
   if (bootstrap == "seeds") nodes.bootstrap = Scenario::Bootstrap::kSeeds;
 }
@@ -141,7 +141,7 @@ void read_nodes(const Json& json, Scenario::Nodes& nodes) {
 void read_faults(const Json& json, FaultPlan& faults) {
   read_flag(json, "swarm", faults.swarm);
   read_number(json, "aimed_per_million", faults.aimed_per_million);
-  read_number(json, "odd_knobs_max", faults.random_knobs_max);
+  read_number(json, "random_knobs_max", faults.random_knobs_max);
   read_number(json, "sites_per_million", faults.sites_per_million);
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     if (FaultKind(kind) == FaultKind::kAimedCrash) continue;

@@ -129,7 +129,7 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
 }
 
 TEST_CASE("schema: lists the same names and limits as the code") {
-  std::set<std::string> faults = {"swarm", "odd_knobs_max", "sites_per_million"};
+  std::set<std::string> faults = {"swarm", "random_knobs_max", "sites_per_million"};
   for (int kind = 0; kind < kFaultKinds; ++kind) faults.insert(setting_of(FaultKind(kind)));
   CHECK(names_of(settings_of("faults")) == faults);
 

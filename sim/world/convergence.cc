@@ -88,10 +88,10 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
       const std::string label = label_of(*node) + " shard " + std::to_string(shard);
       if (configuration->epoch == 0) return label + " has joined no cluster";
       if (node->shards()[shard].service() != Service::kFull)
-        return label + " does not serve all yet";
+        return label + " is not fully serving yet";
       if (!first) first = configuration;
       if (configuration->cluster_hash() != first->cluster_hash())
-        return label + " is in another cluster than " + label_of(*nodes[0]);
+        return label + " is in a different cluster from " + label_of(*nodes[0]);
       if (configuration->epoch != first->epoch)
         return label + " is at epoch " + std::to_string(configuration->epoch) + ", " +
                label_of(*nodes[0]) + " at " + std::to_string(first->epoch);
@@ -107,20 +107,20 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
     const auto node = std::find_if(nodes.begin(), nodes.end(), [&](const SimNode* one) {
       return one->options().node_id == member.node_id;
     });
-    if (node == nodes.end()) return label + " is a member, and no longer there";
+    if (node == nodes.end()) return label + " is a member, but its machine is out of service";
     if ((*node)->options().address != member.address)
       return label + " listens at " + (*node)->options().address + ", not at " + member.address;
     if ((*node)->options().features != member.features)
-      return label + " runs a program of other features than its entry says";
+      return label + " supports different features than its member entry lists";
   }
   if (members != nodes.size())
     return std::to_string(members) + " members of " + std::to_string(nodes.size());
-  if (!features_to_enable(*first).empty()) return "a feature waits to be switched on";
+  if (!features_to_enable(*first).empty()) return "a feature is not enabled yet";
   for (size_t p = 0; p < first->partitions.size(); ++p) {
     const Partition& partition = first->partitions[p];
-    if (partition.move != 0) return "partition " + std::to_string(p) + " moves";
+    if (partition.move != 0) return "partition " + std::to_string(p) + " is moving";
     if (!partition.draining.empty())
-      return "partition " + std::to_string(p) + " drains from node " +
+      return "partition " + std::to_string(p) + " is draining from node " +
              std::to_string(partition.draining[0]);
   }
   return "";
@@ -131,7 +131,7 @@ std::string why_not_connected(const std::vector<const SimNode*>& nodes) {
     for (const Shard& shard : node->shards()) {
       const std::vector<NodeNumber> suspected = shard.stats(0).suspected;
       if (!suspected.empty())
-        return label_of(*node) + " does not hear member " + std::to_string(suspected[0]);
+        return label_of(*node) + " suspects member " + std::to_string(suspected[0]);
     }
   }
   return "";
@@ -157,7 +157,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
         const Entries entries = entries_of(node->disk(), id);
         if (!owns.contains(node)) {
           if (entries.empty()) continue;
-          return label_of(id) + ": " + label_of(*node) + " is no owner and holds " +
+          return label_of(id) + ": " + label_of(*node) + " is not an owner but holds " +
                  std::to_string(entries.size()) + " entries";
         }
         if (first == nullptr) {

@@ -161,7 +161,7 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t
   if (candidates.empty()) return;
   if (kind == FaultKind::kCrashAll) {
     ++stats_.hits[size_t(kind)];
-    for (const uint32_t one : candidates) host_->crash(one, crash_kind(kind), "crash of all");
+    for (const uint32_t one : candidates) host_->crash(one, crash_kind(kind), "crash of all nodes");
     return;
   }
   if (!aimed)
@@ -274,7 +274,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       const bool detected = injection_choices(kind).chance(Decision::kRotIsDetected, 800'000);
       const bool rotted = node.disk().inject_rot(detected);
       return host_->trace_fault(
-          kind, (rotted ? (detected ? "detected" : "silent") : "nothing to rot") + where);
+          kind, (rotted ? (detected ? "detected" : "silent") : "no records to corrupt") + where);
     }
     default:
       return;

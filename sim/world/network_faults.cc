@@ -69,7 +69,7 @@ std::string NetworkFaults::degrade_links(FaultKind kind, const std::vector<uint3
     }
   }
   return (everywhere ? std::string("everywhere") : "around n" + std::to_string(center)) + ", " +
-         std::to_string(rate) + (kind == FaultKind::kDelay ? " us at most" : " in a million");
+         std::to_string(rate) + (kind == FaultKind::kDelay ? " us at most" : " per million");
 }
 
 std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, uint64_t until_us) {
@@ -107,7 +107,7 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
       const size_t receivers = size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1));
       for (size_t i = 1; i <= receivers; ++i)
         links_->cut(cut.cause, present[0], present[i], cut.held_until_us);
-      return "n" + std::to_string(present[0]) + " is not heard by " + std::to_string(receivers) +
+      return "n" + std::to_string(present[0]) + " loses outbound links: " + std::to_string(receivers) +
              held;
     }
     case FaultKind::kBridge: {
@@ -115,7 +115,7 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
       const auto [first, second] =
           split(1, size_t(choices.between(Decision::kCutPlace, 2, present.size() - 1)));
       cut_halves(cut, first, second);
-      return "n" + std::to_string(present[0]) + " joins" + names(first) + " and" + names(second) +
+      return "n" + std::to_string(present[0]) + " bridges" + names(first) + " and" + names(second) +
              held;
     }
     case FaultKind::kRing: {
@@ -135,7 +135,7 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
         if (out) links_->clog(present[0], other, until_us);
         if (in) links_->clog(other, present[0], until_us);
       }
-      return "n" + std::to_string(present[0]) + (out && in ? "" : out ? " outwards" : " inwards");
+      return "n" + std::to_string(present[0]) + (out && in ? "" : out ? " outbound" : " inbound");
     }
     default:
       return "";

@@ -23,7 +23,7 @@ Scenario buggify_scenario(const std::string& name) {
   return load_scenario(name, {{"/duration_ms", "2000"},
                               {"/settle_ms", "100"},
                               {"/faults/swarm", "false"},
-                              {"/faults/odd_knobs_max", "8"},
+                              {"/faults/random_knobs_max", "8"},
                               {"/faults/sites_per_million", "300000"},
                               {"/minimum", "{}"}});
 }

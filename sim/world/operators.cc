@@ -126,7 +126,7 @@ bool Operators::begin_join() {
                        1 + choices_of(FaultKind::kJoin).below(Decision::kStartWait, 50'000));
   machines_[machine].role = MachineRole::kServing;
   host_->trace_operator(machine_name(machine) +
-                        (by_seeds ? " joins by its seeds" : " is told to join"));
+                        (by_seeds ? " joins through its seed nodes" : " joins by command"));
   if (!by_seeds) jobs_.push_back({FaultKind::kJoin, machine});
   return true;
 }
@@ -137,7 +137,7 @@ bool Operators::begin_leave() {
   const uint32_t machine = pick(FaultKind::kLeave, serving);
   if (!host_->machine(machine).up()) return false;
   machines_[machine].role = MachineRole::kLeaving;
-  host_->trace_operator(machine_name(machine) + " is told to leave");
+  host_->trace_operator(machine_name(machine) + " leaves by command");
   jobs_.push_back({FaultKind::kLeave, machine});
   return true;
 }
@@ -152,7 +152,7 @@ bool Operators::begin_removal(FaultKind kind) {
     return false;
   const uint32_t machine = pick(kind, serving);
   machines_[machine].role = MachineRole::kDead;
-  host_->trace_operator(machine_name(machine) + " dies for good");
+  host_->trace_operator(machine_name(machine) + " fails permanently");
   host_->crash(machine, SimDiskImage::Crash::kKill, "dead");
   host_->change_disk(machine, nullptr, true);
   jobs_.push_back({kind, machine});
@@ -180,11 +180,11 @@ bool Operators::begin_disk_loss(FaultKind kind) {
   }
   host_->crash(machine, SimDiskImage::Crash::kKill, "its disk is replaced");
   if (kind == FaultKind::kWipe) {
-    host_->trace_operator(machine_name(machine) + " comes back empty");
+    host_->trace_operator(machine_name(machine) + " restarts with an empty disk");
     host_->machine(machine).set_seeds(addresses_except(machine));
     host_->change_disk(machine, nullptr, true);
   } else {
-    host_->trace_operator(machine_name(machine) + " comes back as it was some time ago");
+    host_->trace_operator(machine_name(machine) + " restarts from an older backup");
     host_->change_disk(machine, &*backup, true);
     machines_[machine].restored = true;
   }
@@ -203,8 +203,8 @@ bool Operators::begin_rot() {
   const bool detected = choices_of(kind).chance(Decision::kRotIsDetected, 800'000);
   if (!host_->machine(machine).disk().inject_rot(detected, kMetaFamily + 1)) return false;
   host_->set_disk_corrupt(machine, true);
-  host_->trace_operator("data of " + machine_name(machine) + " rots" +
-                        (detected ? "" : ", and its disk does not know"));
+  host_->trace_operator("data of " + machine_name(machine) + " is corrupted" +
+                        (detected ? "" : " silently"));
   jobs_.push_back({kind, machine});
   jobs_.back().not_before_us =
       host_->now_us() + choices_of(kind).below(Decision::kOperatorWait, 1'000'000);
@@ -363,7 +363,7 @@ void Operators::finish(const Job& job) {
   machines_[job.subject].backup.reset();
   // Cancel the other changes of this machine.
   std::erase_if(jobs_, [&](const Job& other) { return other.subject == job.subject; });
-  host_->crash(job.subject, SimDiskImage::Crash::kKill, "switched off");
+  host_->crash(job.subject, SimDiskImage::Crash::kKill, "shut down");
   if (job.kind == FaultKind::kLeave) host_->change_disk(job.subject, nullptr, false);
 }
 
@@ -374,8 +374,8 @@ void Operators::on_response(uint32_t machine, const ClusterChangeReply& reply) {
   });
   if (found == jobs_.end() || found->contact != machine) {
     findings_->record_violation(Property::kAdminResponseValid,
-                                "request " + std::to_string(reply.request) + " was answered at " +
-                                    machine_name(machine) + ", where none waits");
+                                "request " + std::to_string(reply.request) + " got a response at " +
+                                    machine_name(machine) + ", where it is not pending");
     return;
   }
   found->request = 0;
@@ -383,7 +383,7 @@ void Operators::on_response(uint32_t machine, const ClusterChangeReply& reply) {
       std::string(to_string(found->kind)) + " of " + machine_name(found->subject);
   if (reply.error.has_value()) {
     ++stats_.rejected;
-    host_->trace_operator(description + " was refused: " + reply.error->message);
+    host_->trace_operator(description + " was rejected: " + reply.error->message);
     // The operator has now been warned about the data loss, and accepts it in the retry.
     if (found->step == 1) found->accept_loss = true;
     return;
@@ -399,7 +399,7 @@ void Operators::on_response(uint32_t machine, const ClusterChangeReply& reply) {
   jobs_.erase(found);
   if (!is_done(job))
     findings_->record_violation(Property::kAdminResponseValid,
-                                description + " was answered ok and is not done");
+                                description + " returned ok but has not taken effect");
   finish(job);
 }
 

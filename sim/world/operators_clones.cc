@@ -32,7 +32,7 @@ bool Operators::begin_clone() {
   std::optional<SimRecords>& backup = machines_[machine].backup;
   const bool is_old = backup && choices_of(kind).chance(Decision::kTakesBackup, 500'000);
   const SimRecords copy = is_old ? *backup : host_->machine(machine).disk().copy();
-  host_->trace_operator((is_old ? "an older copy of the disk of " : "a copy of the disk of ") +
+  host_->trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
                         machine_name(machine) + " is started on " + machine_name(spare));
   host_->change_disk(spare, &copy, false);
   host_->machine(spare).set_node_id(machine_name(machine));
@@ -56,11 +56,11 @@ void Operators::check_clones() {
     if (node.up() && node.shards()[0].service() == Service::kFull)
       findings_->record_violation(
           Property::kCloneRejected,
-          machine_name(clone) + " serves, on a copy of the disk of " + node.options().node_id);
+          machine_name(clone) + " is serving from a clone of the disk of " + node.options().node_id);
     const bool stable = healthy && machines_[clone].boots_at_clone == boots_in_service();
     if (stable && host_->now_us() < machines_[clone].clone_until_us) continue;
     machines_[clone].role = MachineRole::kSpare;
-    host_->crash(clone, SimDiskImage::Crash::kKill, "the copy is switched off");
+    host_->crash(clone, SimDiskImage::Crash::kKill, "the clone is shut down");
     host_->change_disk(clone, nullptr, false);
     host_->machine(clone).set_node_id(machine_name(clone));
   }
@@ -75,7 +75,7 @@ void Operators::check_false_clone_detection() {
     if (service == Service::kFull) machines_[machine].restored = false;
     if (service == Service::kClone && !machines_[machine].restored)
       findings_->record_violation(Property::kCloneRejected,
-                                  machine_name(machine) + " takes its disk for a copy");
+                                  machine_name(machine) + " wrongly detected its disk as a clone");
   }
 }
 

@@ -64,7 +64,7 @@ void World::on_process_exit(uint32_t index) {
     schedule_boot(index, 200'000);
   } else {
     findings_.record_violation(Property::kRestarts,
-                               "the node did not start again, and nothing is wrong with its disk");
+                               "the node failed to restart although its disk is healthy");
   }
 }
 

@@ -152,7 +152,7 @@ std::string World::why_not_converged_now() {
 
 // Why the clients or the cluster are not idle yet; empty if they are.
 std::string World::why_not_done() const {
-  if (!clients_done()) return "clients wait for answers";
+  if (!clients_done()) return "clients are waiting for responses";
   if (is_single_node()) return machines_[0].node->up() ? "" : "the node is down";
   if (const std::string reason = why_not_quiescent(); !reason.empty()) return reason;
   for (const SimNode* node : serving()) {
@@ -219,7 +219,7 @@ void World::advance_phase() {
     }
     case Phase::kAudit:
       if (clients_done()) phase_ = Phase::kDone;
-      reason = "clients wait for answers";
+      reason = "clients are waiting for responses";
       break;
     case Phase::kDone:
       return;
@@ -258,7 +258,7 @@ void World::check_single_cluster() {
     if (cluster.empty()) cluster = own;
     if (own != cluster)
       findings_.record_violation(Property::kClusterSettles, "n" + std::to_string(node->number()) +
-                                                                " is in a cluster of its own");
+                                                                " is in a separate cluster");
   }
 }
 
@@ -282,7 +282,7 @@ void World::check() {
     findings_.record_check(Property::kRespondsInTime, true);
     if (now_us_ <= std::max(*since_us, faults_->stalled_until_us()) + timeout_us) continue;
     findings_.record_violation(Property::kRespondsInTime, "client " + std::to_string(client) +
-                                                              " waits for an answer since " +
+                                                              " has been waiting for a response since " +
                                                               std::to_string(*since_us));
   }
   Event next;
@@ -301,7 +301,7 @@ void World::check_scrubs() {
       findings_.record_violation(
           Property::kScrubAgrees,
           machine.node->options().node_id +
-              " found that another owner holds something else with an equal clock");
+              " found that another owner has an equal clock but different entries");
     }
   }
 }
@@ -311,7 +311,7 @@ void World::check_scrubs() {
 void World::check_canary() {
   findings_.record_check(Property::kCanary, true);
   if (canary_fails_)
-    findings_.record_violation(Property::kCanary, "this run is one of those that must fail");
+    findings_.record_violation(Property::kCanary, "canary: this run fails on purpose");
 }
 
 RunResult World::result() {

@@ -67,7 +67,7 @@ TEST_CASE("debug: --json prints one document per command, including errors") {
   for (size_t index = 3; index < 7; ++index) CHECK(responses[index]["ok"] == false);
   CHECK(responses[6]["error"] == "state expects a node from 0 to 2, not 7");
   CHECK(responses[7]["commands"].size() == 16);
-  CHECK(responses[8]["planned"].size() == 5);
+  CHECK(responses[8]["pending"].size() == 5);
   CHECK(responses[9]["events"][0]["event"] == 2000);
 }
 
@@ -75,8 +75,8 @@ TEST_CASE("debug: a branch with a dropped message can be saved and replayed") {
   const RecordedRun run;
   const auto pending = responses_of(run("find peer_message\nback\npending 100\n", "--json"));
   uint64_t id = 0;
-  for (const nlohmann::json& event : pending[2]["planned"]) {
-    if (event["kind"] == "peer_message" && id == 0) id = event["number"];
+  for (const nlohmann::json& event : pending[2]["pending"]) {
+    if (event["kind"] == "peer_message" && id == 0) id = event["id"];
   }
   REQUIRE(id > 0);
   const std::string number = std::to_string(id);

@@ -41,7 +41,7 @@ std::optional<uint64_t> parse_uint64(const std::string& text) {
 json message_json(const sim::TimelineMessage& message) {
   return {{"from", message.from},
           {"to", message.to},
-          {"fate", to_string(message.result)},
+          {"result", to_string(message.result)},
           {"name", message.name},
           {"body", message.body}};
 }
@@ -50,13 +50,13 @@ json event_json(const TimelineEvent& event) {
   json out = {{"event", event.number},         {"cause", event.cause},
               {"time_us", event.time_us},      {"lane", event.lane.name()},
               {"kind", to_string(event.kind)}, {"phase", event.phase},
-              {"brought", event.input}};
+              {"input", event.input}};
   if (event.lane.kind == Lane::Kind::kNode) out["shard"] = event.shard;
   for (const sim::TimelineMessage& message : event.arrived) out["message"] = message_json(message);
   for (const sim::TimelineMessage& message : event.lost)
     out["lost"].push_back(message_json(message));
   for (const sim::TimelineNote& note : event.notes)
-    out["notes"].push_back({{"who", note.source.text()}, {"what", note.text}});
+    out["notes"].push_back({{"source", note.source.text()}, {"text", note.text}});
   return out;
 }
 
@@ -154,7 +154,7 @@ void DebugSession::help(Words) {
       list.push_back({{"name", command.name},
                       {"short", command.short_name},
                       {"arguments", command.arguments},
-                      {"meaning", command.description}});
+                      {"description", command.description}});
       continue;
     }
     std::string left = absl::StrCat(command.name, " ", command.arguments);
@@ -171,9 +171,9 @@ void DebugSession::print_position() {
   if (json_) {
     json out = {{"ok", true},
                 {"event", debugger_.event()},
-                {"over", debugger_.has_ended()},
+                {"ended", debugger_.has_ended()},
                 {"branched", debugger_.is_branched()},
-                {"where", debugger_.world().status_text()}};
+                {"status", debugger_.world().status_text()}};
     if (debugger_.last()) out["last"] = event_json(*debugger_.last());
     for (const sim::Violation& violation : violations)
       out["violations"].push_back(
@@ -300,12 +300,12 @@ void DebugSession::pending(Words words) {
     if (++shown > *count) break;
     const std::string lane = lane_of(entry.event).name();
     if (json_) {
-      list.push_back({{"number", entry.id},
+      list.push_back({{"id", entry.id},
                       {"time_us", entry.event.time_us},
                       {"lane", lane},
                       {"kind", to_string(entry.event.kind)},
                       {"cause", entry.event.cause},
-                      {"carries", entry.payload},
+                      {"payload", entry.payload},
                       {"lost", entry.is_dropped}});
       continue;
     }
@@ -313,7 +313,7 @@ void DebugSession::pending(Words words) {
          << to_string(entry.event.kind) << (entry.payload.empty() ? "" : ": ") << entry.payload
          << (entry.is_dropped ? " (will be dropped)" : "") << "\n";
   }
-  if (json_) out_ << dump({{"ok", true}, {"planned", list}});
+  if (json_) out_ << dump({{"ok", true}, {"pending", list}});
 }
 
 void DebugSession::drop(Words words) {
@@ -358,7 +358,7 @@ void DebugSession::save(Words words) {
   if (const std::string error = write_file_atomically(words[0], branch.bytes); !error.empty())
     return print_error(error);
   if (json_) {
-    out_ << dump({{"ok", true}, {"record", words[0]}, {"hash", branch.result.hash.hex()}});
+    out_ << dump({{"ok", true}, {"recording", words[0]}, {"hash", branch.result.hash.hex()}});
   } else {
     out_ << words[0] << ": " << branch.result.events << " events, ends with "
          << to_string(branch.result.outcome) << "\n";

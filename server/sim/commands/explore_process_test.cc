@@ -33,7 +33,7 @@ TEST_CASE("explore: all interleavings of a write, a read and a crash satisfy the
 }
 
 TEST_CASE("explore: ownership changes tolerate a deviation at any point") {
-  for (const char* const name : {"move", "move-one", "move-called-off", "shrink", "grow", "leave",
+  for (const char* const name : {"move", "move-one", "move-aborted", "shrink", "grow", "leave",
                                  "replace-wiped", "replace-dead"})
     check_complete(name);
 }

@@ -172,7 +172,7 @@ TEST_CASE("export: sqlite contains all events and messages and supports the docu
     return std::stoull(query_rows(file, sql).at(0));
   };
   CHECK(number("SELECT count(*) FROM events") == recorded.run["events"].get<uint64_t>());
-  CHECK(number("SELECT count(*) FROM messages WHERE kind = 'message' AND fate = 'arrived'") ==
+  CHECK(number("SELECT count(*) FROM messages WHERE kind = 'message' AND result = 'arrived'") ==
         recorded.run["network"]["arrived"].get<uint64_t>());
   CHECK(query_rows(file, "PRAGMA foreign_key_check").empty());
   CHECK(query_rows(file, "PRAGMA integrity_check").at(0) == "ok");

@@ -27,7 +27,7 @@ TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expec
                                              " --description 'a put and a get' --seconds " +
                                              std::to_string(2 * kTimeoutScale));
   REQUIRE_MESSAGE(promoted.exit_status == 0, promoted.err);
-  CHECK(promoted.out.find("ends PASS\n") != std::string::npos);
+  CHECK(promoted.out.find("result PASS\n") != std::string::npos);
   const std::string text = read_file(script);
   CHECK(text.starts_with("VorDB golden script 1\n# a put and a get\nscenario\n  {"));
   CHECK(text.ends_with("  ends PASS\n"));
@@ -36,7 +36,7 @@ TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expec
   CHECK(rewritten.exit_status == 0);
   CHECK(rewritten.out == script + ": unchanged\n");
   std::string modified = text;
-  modified.replace(modified.find("ends PASS"), 9, "ends FAIL");
+  modified.replace(modified.find("result PASS"), 11, "result FAIL");
   std::ofstream(script, std::ios::binary) << modified;
   rewritten = run_command(kSim + "promote --rewrite " + script);
   CHECK(rewritten.exit_status == 0);

@@ -47,10 +47,10 @@ std::string format_position(const ReplayJob& job, sim::Replay& replay) {
                           {"event", world.events()},
                           {"decisions", draws},
                           {"hash", world.trace_hash().hex()},
-                          {"where", world.status_text()},
+                          {"status", world.status_text()},
                           {"replay_is_same", verdict.same},
                           {"replay", verdict.text},
-                          {"recorded_whole", job.recording.end.has_value()}}
+                          {"recording_complete", job.recording.end.has_value()}}
                .dump() +
            "\n";
   return absl::StrCat(job.scenario.name, " seed ", job.recording.run.seed, ": at event ",
@@ -66,7 +66,7 @@ std::string report_of(const ReplayJob& job, sim::Replay& replay, const sim::RunR
   nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
   json["replay_is_same"] = verdict.same;
   json["replay"] = verdict.text;
-  json["recorded_whole"] = job.recording.end.has_value();
+  json["recording_complete"] = job.recording.end.has_value();
   if (job.recording.end) {
     json["recorded_hash"] = job.recording.end->hash.hex();
     json["recorded_outcome"] = to_string(job.recording.end->outcome);

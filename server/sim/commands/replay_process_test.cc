@@ -110,7 +110,7 @@ TEST_CASE("replay: the recording of an aborted run is readable and reported as i
   kill(process, SIGABRT);
   waitpid(process, nullptr, 0);
   const Json position = json_of(run_command(kSim + "replay " + file + " --until 5000 --json"), 0);
-  CHECK(position["recorded_whole"] == false);
+  CHECK(position["recording_complete"] == false);
   CHECK(position["replay_is_same"] == true);
 }
 

@@ -51,14 +51,14 @@ std::string pages_json(const ReportArguments& arguments, const std::vector<sim::
                        uint64_t difference) {
   nlohmann::json json = {{"page", arguments.out}, {"runs", nlohmann::json::array()}};
   for (const sim::PageRun& run : runs)
-    json["runs"].push_back({{"record", run.recording},
+    json["runs"].push_back({{"recording", run.recording},
                             {"scenario", run.timeline.scenario},
                             {"seed", run.timeline.seed},
                             {"first", run.timeline.events.front().number},
                             {"last", run.timeline.events.back().number},
-                            {"whole", run.timeline.complete},
+                            {"complete", run.timeline.complete},
                             {"replay_is_same", run.timeline.divergence.empty()}});
-  if (runs.size() == 2) json["differs"] = difference;
+  if (runs.size() == 2) json["first_difference"] = difference;
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 

@@ -70,12 +70,12 @@ TEST_CASE("report: --with shows two runs and their first difference") {
   const auto json = nlohmann::json::parse(
       report(one + " --from-event 3 --until 9 --with " + two + " --json -o " + html));
   CHECK(json["page"] == html);
-  CHECK(json["runs"][1]["record"] == two);
+  CHECK(json["runs"][1]["recording"] == two);
   CHECK(json["runs"][1]["first"] == 3);
   CHECK(json["runs"][1]["last"] == 9);
-  CHECK(json["runs"][1]["whole"] == false);
+  CHECK(json["runs"][1]["complete"] == false);
   CHECK(json["runs"][1]["replay_is_same"] == true);
-  CHECK(json["differs"] >= 3);
+  CHECK(json["first_difference"] >= 3);
 }
 
 TEST_CASE("report: invalid arguments and files are usage errors") {

@@ -66,10 +66,10 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
                            {"runs", shrunk.runs},
                            {"seconds", seconds},
                            {"hash", shrunk.attempt.result.hash.hex()},
-                           {"record", job.arguments.out},
+                           {"recording", job.arguments.out},
                            {"load_events", timeline.load_events},
-                           {"story", timeline.summary.lines},
-                           {"story_lines", timeline.lines()},
+                           {"timeline", timeline.summary.lines},
+                           {"timeline_lines", timeline.lines()},
                            {"replay", command}};
     for (const SizeRow& row : rows) json[row.name] = {{"before", row.before}, {"after", row.after}};
     return json.dump() + "\n";

@@ -18,7 +18,7 @@ const std::string kScenarios = std::string(VORDB_SOURCE_DIR) + "/scenarios/";
 // The response deadline is shorter than a network partition, so some seeds fail.
 const std::string kShortDeadline = kScenarios +
                                    "partitions.json --set duration_ms=4000 --set clients.count=1 "
-                                   "--set clients.patience_ms=700 ";
+                                   "--set clients.response_deadline_ms=700 ";
 const std::string kPasses = kScenarios +
                             "one-node-crashes.json --set duration_ms=300 --set settle_ms=0 "
                             "--set clients.count=2 ";
@@ -52,7 +52,7 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation") {
   const std::string time_limit = " --seconds " + std::to_string(200 * kTimeoutScale);
   const Json json =
       json_of(run_command(kSim + "shrink " + file + " -o " + small + time_limit + " --json"), 0);
-  CHECK(json["property"] == "answered_in_time");
+  CHECK(json["property"] == "responds_in_time");
   for (const char* measure : {"events", "decisions", "calls"})
     CHECK(json[measure]["after"].get<uint64_t>() * 10 <= json[measure]["before"].get<uint64_t>());
   CHECK(json["faults"]["after"] >= 1);
@@ -60,9 +60,9 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation") {
   CHECK(json["nodes"]["before"] == 5);
   CHECK(json["replay"] == "vordb-sim replay " + small + " --verbose");
   CHECK(json["load_events"] < json["events"]["after"]);
-  const auto timeline = json["story"].get<std::vector<std::string>>();
-  REQUIRE(timeline.size() == json["story_lines"]);
-  CHECK(timeline.back().find("VIOLATED answered_in_time") != std::string::npos);
+  const auto timeline = json["timeline"].get<std::vector<std::string>>();
+  REQUIRE(timeline.size() == json["timeline_lines"]);
+  CHECK(timeline.back().find("VIOLATED responds_in_time") != std::string::npos);
 
   const Json replayed = json_of(run_command(kSim + "replay " + small + " --json"), 1);
   CHECK(replayed["replay_is_same"] == true);
@@ -75,8 +75,8 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation") {
   const std::string same = dir.path() + "/same.rec";
   const ProgramResult text = run_command(kSim + "shrink " + small + " -o " + same + " --seconds 1");
   CHECK(text.exit_status == 0);
-  CHECK(text.out.find(": answered_in_time: client") != std::string::npos);
-  CHECK(text.out.find(" s  VIOLATED answered_in_time: client") != std::string::npos);
+  CHECK(text.out.find(": responds_in_time: client") != std::string::npos);
+  CHECK(text.out.find(" s  VIOLATED responds_in_time: client") != std::string::npos);
   CHECK(text.out.find("\nvordb-sim replay " + same + " --verbose\n") != std::string::npos);
   CHECK(json_of(run_command(kSim + "replay " + same + " --json"), 1)["replay_is_same"] == true);
 }

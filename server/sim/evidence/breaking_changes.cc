@@ -63,7 +63,7 @@ class Comparison {
              [this](const std::string& name, const Json& old_item, const Json& new_item) {
                for (const auto& [state, effect] : old_item.at("effects").items()) {
                  const std::string current = new_item.at("effects").value(state, "impossible");
-                 if (effect == "taken" && current != "taken")
+                 if (effect == "handled" && current != "handled")
                    add_change("message ", name, ": ", current, " in state ", state,
                               ", was handled");
                }

@@ -236,7 +236,7 @@ std::string json_of(const Evidence& evidence) {
       {"command", evidence.command},
       {"swarms", Json::array()},
       {"gaps", coverage_gaps_of(evidence)},
-      {"strengths", json_of(assurances_of(evidence.laws, evidence.searches, evidence.reports))},
+      {"assurance", json_of(assurances_of(evidence.laws, evidence.searches, evidence.reports))},
       {"mutants", evidence.mutants ? json_of(*evidence.mutants) : Json()}};
   for (const SwarmReport& report : evidence.reports) {
     Json swarm = json_of(report);

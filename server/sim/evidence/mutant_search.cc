@@ -163,7 +163,7 @@ CheckResult search_seeds(const Mutant& mutant, const MutantCheck& check,
     runs += swarm["runs"].get<uint64_t>();
     for (const nlohmann::json& run : swarm["seeds"]) {
       if (run["outcome"] != to_string(sim::RunOutcome::kViolation)) continue;
-      const std::string property = violated_property(run["why"].get<std::string>());
+      const std::string property = violated_property(run["reason"].get<std::string>());
       if (std::count(mutant.properties.begin(), mutant.properties.end(), property) > 0)
         return confirm_violation(mutant, check, search, property, run["seed"].get<uint64_t>());
       ++unexpected;

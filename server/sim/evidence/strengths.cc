@@ -126,8 +126,8 @@ Json json_of(const std::vector<Assurance>& assurances) {
   Json out = Json::array();
   for (const Assurance& each : assurances)
     out.push_back({{"property", each.property},
-                   {"layer", each.method},
-                   {"strength", each.level},
+                   {"method", each.method},
+                   {"level", each.level},
                    {"shown_by", each.shown_by},
                    {"violated", each.violated}});
   return out;

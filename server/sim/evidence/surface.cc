@@ -119,9 +119,9 @@ const char* name_of_effect(Effect effect) {
     case Effect::kIgnored:
       return "ignored";
     case Effect::kRejected:
-      return "refused";
+      return "rejected";
     case Effect::kHandled:
-      return "taken";
+      return "handled";
   }
   return "";
 }
@@ -171,7 +171,7 @@ void add_messages(std::string& out, const Json& messages) {
   for (const auto& [name, message] : messages.items()) {
     absl::StrAppend(&out, "message ", name, ": ", message["from"].get<std::string>(), " to ",
                     message["to"].get<std::string>(), "\n");
-    for (const char* effect : {"taken", "refused", "ignored"}) {
+    for (const char* effect : {"handled", "rejected", "ignored"}) {
       std::vector<std::string> states;
       for (const auto& [state, actual] : message["effects"].items()) {
         if (actual == effect) states.push_back(state);

@@ -7,8 +7,8 @@ namespace vordb::server {
 nlohmann::json json_of(const sim::ClientStats& clients) {
   nlohmann::json json = {{"calls", clients.calls},
                          {"acknowledged", clients.acknowledged},
-                         {"answered", clients.reads},
-                         {"refused", clients.rejected},
+                         {"reads", clients.reads},
+                         {"rejected", clients.rejected},
                          {"unknown", clients.unknown},
                          {"retries", clients.retries},
                          {"abandoned", clients.abandoned},
@@ -47,9 +47,9 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
     json["kinds"][to_string(sim::FaultKind(kind))] = {
         {"on", result.faults.enabled[size_t(kind)]},
         {"hits", result.faults.hits[size_t(kind)]},
-        {"pace", json_of(result.faults.rates[size_t(kind)])}};
+        {"rate", json_of(result.faults.rates[size_t(kind)])}};
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
-    json["moments"][to_string(sim::CrashPoint(crash_point))] = {
+    json["crash_points"][to_string(sim::CrashPoint(crash_point))] = {
         {"seen", result.faults.crash_points[size_t(crash_point)]},
         {"hits", result.faults.crash_point_hits[size_t(crash_point)]}};
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
@@ -66,7 +66,7 @@ nlohmann::json json_of(const sim::SiteStats& sites) {
   for (size_t site = 0; site < sim::site_count(); ++site) {
     const sim::SiteStats::Count& count = sites.sites[site];
     if (count.enabled)
-      json[sim::site_name(site)] = {{"passed", count.reached}, {"struck", count.fired}};
+      json[sim::site_name(site)] = {{"reached", count.reached}, {"fired", count.fired}};
   }
   return json;
 }
@@ -79,9 +79,9 @@ nlohmann::json json_of(const sim::NetworkStats& network) {
 }
 
 nlohmann::json json_of(const sim::OperatorStats& operators) {
-  return {{"asked", operators.requested},
+  return {{"requested", operators.requested},
           {"done", operators.done},
-          {"refused", operators.rejected},
+          {"rejected", operators.rejected},
           {"unknown", operators.unknown}};
 }
 

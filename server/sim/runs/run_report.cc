@@ -94,7 +94,7 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                                   {"event", violation.step},
                                   {"time_us", violation.time_us},
                                   {"text", violation.text},
-                                  {"promised", sim::description_of(violation.property)},
+                                  {"expected", sim::description_of(violation.property)},
                                   {"signature", signature_of(violation.property, violation.text)}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

@@ -102,7 +102,7 @@ TEST_CASE("swarm failures: scenarios with the same name keep separate recordings
   const nlohmann::json json = nlohmann::json::parse(result.out);
   std::set<std::string> recordings;
   for (const nlohmann::json& each : json["swarms"])
-    recordings.insert(each["failures"].at(0)["record"].get<std::string>());
+    recordings.insert(each["failures"].at(0)["recording"].get<std::string>());
   CHECK(recordings.size() == 2);
   for (const std::string& recording : recordings) CHECK(std::filesystem::exists(recording));
 }

@@ -92,7 +92,7 @@ Json json_of(const SwarmReport& report) {
   const sim::Scenario& scenario = report.scenario;
   Json json = {{"scenario", scenario.name},
                {"outcome", verdict(swarm)},
-               {"asked", swarm.requested},
+               {"requested", swarm.requested},
                {"runs", swarm.runs},
                {"not_run", swarm.not_run},
                {"events", swarm.events},
@@ -120,29 +120,29 @@ Json json_of(const SwarmReport& report) {
   for (size_t site = 0; site < sim::site_count(); ++site) {
     const SiteSum& sum = swarm.sites[site];
     json["sites"][sim::site_name(site)] = {
-        {"runs", sum.runs}, {"passed", sum.reached}, {"struck", sum.fired}};
+        {"runs", sum.runs}, {"reached", sum.reached}, {"fired", sum.fired}};
   }
-  json["silent_sites"] = unfired_sites(swarm.sites);
+  json["unfired_sites"] = unfired_sites(swarm.sites);
   json["seeds"] = Json::array();
   for (const SwarmResult::Seed& seed : swarm.seeds)
     json["seeds"].push_back({{"seed", seed.seed},
                              {"outcome", to_string(seed.outcome)},
                              {"hash", seed.hash},
                              {"events", seed.events},
-                             {"why", seed.reason},
+                             {"reason", seed.reason},
                              {"signature", seed.signature}});
   json["failures"] = Json::array();
   for (const Failure& failure : report.failures)
     json["failures"].push_back({{"signature", failure.signature},
                                 {"property", failure.property},
-                                {"promised", failure.expected},
+                                {"expected", failure.expected},
                                 {"seen", failure.observed},
                                 {"count", failure.count},
                                 {"seed", failure.seed},
                                 {"events", failure.events},
-                                {"story", failure.timeline},
-                                {"record", failure.recording},
-                                {"small", failure.shrunk_recording},
+                                {"timeline", failure.timeline},
+                                {"recording", failure.recording},
+                                {"shrunk_recording", failure.shrunk_recording},
                                 {"replay", report.replay(failure)}});
   return json;
 }

@@ -112,9 +112,9 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   }
   for (const sim::NetworkField& field : sim::kNetworkFields)
     swarm.network.*field.field += json["network"][field.name].get<uint64_t>();
-  swarm.operators.requested += json["operators"]["asked"].get<uint64_t>();
+  swarm.operators.requested += json["operators"]["requested"].get<uint64_t>();
   swarm.operators.done += json["operators"]["done"].get<uint64_t>();
-  swarm.operators.rejected += json["operators"]["refused"].get<uint64_t>();
+  swarm.operators.rejected += json["operators"]["rejected"].get<uint64_t>();
   swarm.operators.unknown += json["operators"]["unknown"].get<uint64_t>();
   add_json(json["messages"], swarm.messages);
   const Json& faults = json["faults"];
@@ -124,20 +124,20 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
     sum.runs += entry["on"].get<bool>();
     sum.hits += entry["hits"].get<uint64_t>();
     for (const sim::FaultRateField& field : sim::kFaultRateFields)
-      sum.rate.*field.field += entry["pace"][field.name].get<uint64_t>();
+      sum.rate.*field.field += entry["rate"][field.name].get<uint64_t>();
   }
   for (const auto& [name, count] : json["sites"].items()) {
     SiteSum& sum = swarm.sites[*sim::site_named(name)];
     ++sum.runs;
-    sum.reached += count["passed"].get<uint64_t>();
-    sum.fired += count["struck"].get<uint64_t>();
+    sum.reached += count["reached"].get<uint64_t>();
+    sum.fired += count["fired"].get<uint64_t>();
   }
   if (faults["crashes_on"].get<bool>()) {
     ++swarm.crash_runs;
     swarm.crashes += faults["crashes"].get<uint64_t>();
   }
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point) {
-    const Json& entry = faults["moments"][to_string(sim::CrashPoint(crash_point))];
+    const Json& entry = faults["crash_points"][to_string(sim::CrashPoint(crash_point))];
     swarm.crash_points[size_t(crash_point)] += entry["seen"].get<uint64_t>();
     swarm.crash_point_hits[size_t(crash_point)] += entry["hits"].get<uint64_t>();
   }

@@ -42,7 +42,7 @@ size_t count_of(const std::string& text, const std::string& part) {
 // Disables knob randomization and fault points, which did not exist when these seeds failed.
 void check_legacy_seed(const std::string& arguments,
                        const std::string& scenario = "one-node-crashes") {
-  check_passes(arguments + " --set faults.odd_knobs_max=0 --set faults.sites_per_million=0",
+  check_passes(arguments + " --set faults.random_knobs_max=0 --set faults.sites_per_million=0",
                scenario);
 }
 
@@ -85,7 +85,7 @@ TEST_CASE("swarm: regression seeds with randomized knobs and fault points") {
   // A node wrongly suspected a peer and rejected requests that only that peer may serve.
   check_passes("--set duration_ms=4000 --seeds 2026122277..2026122277", "ttl-and-deletes");
   // A node read from a different owner than the one it had written to.
-  check_passes("--seeds 3649073425..3649073425", "founding");
+  check_passes("--seeds 3649073425..3649073425", "bootstrap");
   // A page of a set included an element that a later read of the whole set lacked.
   check_passes("--set duration_ms=3000 --seeds 3797909355..3797909355");
 }
@@ -103,7 +103,7 @@ TEST_CASE("swarm: cluster regression seeds") {
   // A departing member received the first batch of its missing data but never the next.
   check_passes("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
   // A member that had joined sent a malformed bootstrap entry.
-  check_passes("--set clients.think_us_max=20000 --seeds 7400059..7400059", "founding-by-seeds");
+  check_passes("--set clients.think_us_max=20000 --seeds 7400059..7400059", "bootstrap-by-seeds");
   // A batch after a handoff rewrote the record of the dropped vnode.
   check_passes("--set clients.think_us_max=20000 --seeds 7400015..7400015", "membership-churn");
 }
@@ -128,7 +128,7 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario pass") {
   uint64_t from = 0;
   for (const char* scenario :
        {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
-        "membership-churn", "moving", "buckets", "founding", "everything", "kill",
+        "membership-churn", "address-changes", "buckets", "bootstrap", "everything", "kill",
         "partition-delay", "combined", "rolling-upgrade", "users", "permanent-faults"}) {
     check_passes("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
     from += kSeeds;
