@@ -15,7 +15,7 @@
 
 #include "properties/architecture_rules.h"
 #include "properties/command_output.h"
-#include "properties/folder_rules.h"
+#include "properties/include_cycles.h"
 
 namespace vordb::properties::architecture_test {
 namespace {
@@ -136,7 +136,7 @@ TEST_CASE("architecture: the include cycle rules detect violations") {
         "core/a/x.h includes core/b, core/b/y.h includes core/c, core/c/z.cc includes core/a");
   CHECK(directory_cycle_violations({a, file("core/b/y.h", "core/a/x.h")}).size() == 1);
   const SourceFile reads = file("core/vnode/reads.cc", "core/vnode/writes.h");
-  CHECK(component_cycle_violations({reads, file("core/vnode/writes.h", "core/vnode/part.h")})
+  CHECK(component_cycle_violations({reads, file("core/vnode/writes.h", "core/vnode/component.h")})
             .empty());
   CHECK(component_cycle_violations({reads, file("core/vnode/writes.h", "core/vnode/reads.h")})
             .size() == 1);

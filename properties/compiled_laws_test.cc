@@ -32,7 +32,8 @@ std::string compile(const std::string& source, const std::string& header,
 }  // namespace
 
 TEST_CASE("compiled laws: the unmodified sources compile") {
-  for (const std::string source : {"core/cluster/quorum.h", "core/crdt/dot.h", "core/crdt/hlc.cc"})
+  for (const std::string source :
+       {"core/cluster/config/quorum.h", "core/crdt/dot.h", "core/crdt/hlc.cc"})
     CHECK(compile(source, source, "#include", "#include") == "");
 }
 
@@ -45,16 +46,16 @@ TEST_CASE("compiled laws: a source that violates a law does not compile") {
     const char* expected_error;
   };
   const Case cases[] = {
-      {"core/cluster/quorum.h", "core/cluster/quorum.h", "2 * some > all", "2 * some >= all",
-       "two majorities of one group share no member"},
-      {"core/cluster/quorum.h", "core/cluster/quorum.h", "w + r > n", "w + r >= n",
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "2 * some > all",
+       "2 * some >= all", "two majorities of one group share no member"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "w + r > n", "w + r >= n",
        "quorums_overlap() is wrong"},
-      {"core/cluster/quorum.h", "core/cluster/quorum.h", "n - quorum + 1", "n - quorum",
-       "min_to_overlap() is too small"},
-      {"core/cluster/quorum.h", "core/cluster/quorum.h", "2 * some > all", "2 * some > all + 1",
-       "is_majority() rejects"},
-      {"core/cluster/quorum.h", "core/cluster/quorum.h", "all / 2 + 1", "(all + 1) / 2",
-       "smallest_majority() is too small"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "n - quorum + 1",
+       "n - quorum", "min_to_overlap() is too small"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "2 * some > all",
+       "2 * some > all + 1", "is_majority() rejects"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "all / 2 + 1",
+       "(all + 1) / 2", "smallest_majority() is too small"},
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "return extrapolated > wall ?", "return true ?",
        "a tick is behind the wall clock"},
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "(wall > last_ ? wall : last_)", "wall",

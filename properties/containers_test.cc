@@ -2,7 +2,7 @@
 #include <map>
 #include <set>
 
-#include "core/cluster/ring.h"
+#include "core/cluster/config/ring.h"
 #include "core/crdt/hlc.h"
 #include "core/crdt/vnode_clock.h"
 #include "core/env/batch.h"

@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "properties/disk_model.h"
-#include "properties/disk_rocks_side.h"
+#include "properties/rocks_disk_fixture.h"
 #include "sim/machine/sim_disk.h"
 
 namespace vordb::properties::disk_crash_test {

@@ -7,8 +7,8 @@
 
 #include <doctest/doctest.h>
 
+#include "properties/disk_fixture.h"
 #include "properties/disk_model.h"
-#include "properties/disk_side.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::properties::disk_random_test {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/api/messages.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "io/node/shard_network.h"
 #include "proto/peer.pb.h"
 #include "sim/machine/event_queue.h"

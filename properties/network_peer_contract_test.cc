@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/api/messages.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "io/node/shard_network.h"
 #include "io/testing/peer_fixture.h"
 #include "proto/peer.pb.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/cli/cli.h"
-#include "server/common/standard_files.h"
+#include "server/common/standard_fds.h"
 
 int main(int argc, char** argv) {
   vordb::server::reserve_standard_fds();

@@ -22,7 +22,7 @@
 #include "io/node/runtime.h"
 #include "io/rocks/data_dir.h"
 #include "server/common/printable.h"
-#include "server/common/standard_files.h"
+#include "server/common/standard_fds.h"
 #include "server/common/version.h"
 #include "server/node/config.h"
 #include "server/node/exposure.h"

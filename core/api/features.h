@@ -12,7 +12,7 @@ namespace vordb {
 
 using Features = std::vector<std::string>;  // sorted
 
-// The configuration holds users (core/cluster/user_changes.h).
+// The configuration holds users (core/cluster/access/user_changes.h).
 inline constexpr std::string_view kUsers = "users";
 
 // The features of this binary, and the subset without kUsers from which upgrade tests start.

@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
+#include "core/api/addressing.h"
 #include "core/api/client_api.h"
-#include "core/api/delivery.h"
 #include "core/api/peer_health.h"
 #include "core/api/service.h"
 #include "core/api/users.h"

@@ -5,8 +5,8 @@
 
 #include "core/base/assert.h"
 #include "core/base/fingerprint.h"
-#include "core/cluster/errors.h"
-#include "core/cluster/shard_start.h"
+#include "core/cluster/consensus/change_errors.h"
+#include "core/cluster/membership/node_startup.h"
 #include "core/env/membership_sites.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"

@@ -6,11 +6,11 @@
 // implementation is split by subject:
 //
 // - core/cluster/membership.cc: configuration changes (Paxos, ChangeQueue)
-// - core/cluster/peers.cc: messages and health (FailureDetector, ClockMonitor)
-// - core/cluster/calls.cc: handshakes (AddressProber, StartTracker, CloneDetector)
-// - core/cluster/join.cc: joining and admission (JoinAttempt)
-// - core/cluster/found.cc: creating a cluster (Bootstrap)
-// - core/cluster/progress.cc: periodic maintenance (MoveTracker, Rebuild)
+// - core/cluster/membership_messaging.cc: messages and health (FailureDetector, ClockMonitor)
+// - core/cluster/membership_handshake.cc: handshakes (AddressProber, StartTracker, CloneDetector)
+// - core/cluster/membership_join.cc: joining and admission (JoinAttempt)
+// - core/cluster/membership_bootstrap.cc: creating a cluster (Bootstrap)
+// - core/cluster/membership_maintenance.cc: periodic maintenance (MoveTracker, Rebuild)
 #pragma once
 
 #include <cstdint>
@@ -21,26 +21,26 @@
 #include <string>
 #include <vector>
 
-#include "core/api/delivery.h"
+#include "core/api/addressing.h"
 #include "core/api/messages.h"
 #include "core/api/node_options.h"
 #include "core/api/receiver_state.h"
 #include "core/api/service.h"
 #include "core/base/fields.h"
-#include "core/cluster/chain.h"
-#include "core/cluster/change_queue.h"
-#include "core/cluster/configuration.h"
-#include "core/cluster/contacts.h"
-#include "core/cluster/disk_life.h"
-#include "core/cluster/founding.h"
-#include "core/cluster/healing.h"
-#include "core/cluster/health/clock_monitor.h"
-#include "core/cluster/heartbeats.h"
-#include "core/cluster/join_attempt.h"
-#include "core/cluster/lives.h"
-#include "core/cluster/move_tracker.h"
-#include "core/cluster/operations.h"
-#include "core/cluster/recognition.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/change_queue.h"
+#include "core/cluster/consensus/config_operations.h"
+#include "core/cluster/consensus/paxos.h"
+#include "core/cluster/membership/address_prober.h"
+#include "core/cluster/membership/bootstrap.h"
+#include "core/cluster/membership/clock_monitor.h"
+#include "core/cluster/membership/clone_detector.h"
+#include "core/cluster/membership/failure_detector.h"
+#include "core/cluster/membership/join_attempt.h"
+#include "core/cluster/membership/start_history.h"
+#include "core/cluster/membership/start_tracker.h"
+#include "core/cluster/rebalancing/move_tracker.h"
+#include "core/cluster/rebalancing/rebuild.h"
 #include "core/env/env.h"
 
 namespace vordb {

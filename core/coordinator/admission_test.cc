@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "core/coordinator/testing/coordinator_lab.h"
+#include "core/coordinator/testing/coordinator_harness.h"
 
 namespace vordb::coordinator::admission_test {
 namespace {

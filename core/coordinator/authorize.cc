@@ -1,7 +1,7 @@
 // Authorization of client requests (C31).
 #include <utility>
 
-#include "core/cluster/access.h"
+#include "core/cluster/access/authorization.h"
 #include "core/coordinator/coordinator.h"
 
 namespace vordb::coordinator {

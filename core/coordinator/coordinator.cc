@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/base/fingerprint.h"
-#include "core/cluster/access.h"
+#include "core/cluster/access/authorization.h"
 #include "core/env/coordinator_knobs.h"
 #include "core/env/coordinator_sites.h"
 #include "proto/peer.pb.h"

@@ -38,7 +38,7 @@
 #include "core/api/service.h"
 #include "core/base/fields.h"
 #include "core/base/op_table.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/coordinator/admission.h"
 #include "core/coordinator/lock_table.h"
 #include "core/coordinator/work.h"

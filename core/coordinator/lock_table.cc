@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/fingerprint.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/ring.h"
 #include "core/coordinator/coordinator.h"
 
 namespace vordb::coordinator {

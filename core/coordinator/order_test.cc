@@ -2,7 +2,7 @@
 // once, with its own timeout.
 #include <doctest/doctest.h>
 
-#include "core/coordinator/testing/coordinator_lab.h"
+#include "core/coordinator/testing/coordinator_harness.h"
 
 namespace order_test {
 

@@ -11,7 +11,7 @@
 #include "absl/container/inlined_vector.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 
 namespace vordb::coordinator {
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/coordinator/testing/coordinator_lab.h"
+#include "core/coordinator/testing/coordinator_harness.h"
 
 namespace random_test {
 

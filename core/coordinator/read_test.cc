@@ -1,7 +1,7 @@
 // Tests of single-replica reads, quorum reads, write-back and key listing.
 #include <doctest/doctest.h>
 
-#include "core/coordinator/testing/coordinator_lab.h"
+#include "core/coordinator/testing/coordinator_harness.h"
 
 namespace read_test {
 

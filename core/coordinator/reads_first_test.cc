@@ -3,7 +3,7 @@
 // state.
 #include <doctest/doctest.h>
 
-#include "core/coordinator/testing/coordinator_lab.h"
+#include "core/coordinator/testing/coordinator_harness.h"
 
 namespace reads_first_test {
 

@@ -13,7 +13,7 @@
 #include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/coordinator/lock_table.h"
-#include "core/coordinator/merge_answers.h"
+#include "core/coordinator/merge_responses.h"
 #include "core/coordinator/owner_sets.h"
 #include "core/crdt/dot.h"
 #include "core/storage/causal_token.h"

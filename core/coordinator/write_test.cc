@@ -2,7 +2,7 @@
 // each set under one placement version.
 #include <doctest/doctest.h>
 
-#include "core/coordinator/testing/coordinator_lab.h"
+#include "core/coordinator/testing/coordinator_harness.h"
 
 namespace write_test {
 

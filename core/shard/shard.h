@@ -18,14 +18,14 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "core/api/addressing.h"
 #include "core/api/client_api.h"
-#include "core/api/delivery.h"
 #include "core/api/node_options.h"
 #include "core/api/receiver_state.h"
 #include "core/api/service.h"
 #include "core/base/tick.h"
 #include "core/env/env.h"
-#include "core/shard/shard_figures.h"
+#include "core/shard/shard_stats.h"
 
 namespace vordb {
 

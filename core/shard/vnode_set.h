@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "core/base/fields.h"
 #include "core/shard/digests.h"
-#include "core/shard/shard_figures.h"
+#include "core/shard/shard_stats.h"
 #include "core/shard/vnode_table.h"
 #include "core/vnode/vnode.h"
 

@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "core/storage/answers.h"
-#include "core/vnode/part.h"
+#include "core/storage/stored_result.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/tasks.h"
 

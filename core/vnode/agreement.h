@@ -3,7 +3,7 @@
 // stable time (D10).
 #pragma once
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 
 namespace vordb::vnode {
 

@@ -6,7 +6,7 @@
 #include "core/vnode/agreement.h"
 #include "core/vnode/catch_up.h"
 #include "core/vnode/gossip.h"
-#include "core/vnode/handover.h"
+#include "core/vnode/handoff.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/crdt/dot.h"
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 
 namespace vordb::pb {
 class PeerMessage;

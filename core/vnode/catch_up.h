@@ -3,7 +3,7 @@
 // it can limit the combined load from all peers and prevent them from sending the same mutations.
 #pragma once
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 
 namespace vordb::vnode {
 

@@ -6,7 +6,7 @@
 #include <span>
 
 #include "absl/status/status.h"
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::vnode {

@@ -13,7 +13,7 @@
 #include "core/vnode/announcements.h"
 #include "core/vnode/deltas.h"
 #include "core/vnode/garbage_collector.h"
-#include "core/vnode/handover.h"
+#include "core/vnode/handoff.h"
 #include "core/vnode/reads.h"
 #include "core/vnode/snapshot_receiver.h"
 #include "core/vnode/state/stored_vnode.h"

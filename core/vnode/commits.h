@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/commit_group.h"
 
 namespace vordb::vnode {

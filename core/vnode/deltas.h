@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/tasks.h"
 

@@ -7,7 +7,7 @@
 // - causal contexts that the vnode clock covers.
 #pragma once
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::vnode {

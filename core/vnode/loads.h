@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstdint>
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::vnode {

@@ -2,7 +2,7 @@
 // is added to the vnode clock only if the message contains all entries that it touched (D4 to D6).
 #pragma once
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::pb {

@@ -7,7 +7,7 @@
 #include "core/env/vnode_knobs.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/acknowledgements.h"
-#include "core/vnode/effects.h"
+#include "core/vnode/mutation_applier.h"
 #include "core/vnode/replies.h"
 
 namespace vordb::vnode {

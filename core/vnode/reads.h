@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "core/api/cached_read.h"
-#include "core/cluster/configuration.h"
-#include "core/vnode/part.h"
+#include "core/cluster/config/configuration.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/tasks.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 
 namespace vordb::vnode {
 

@@ -17,7 +17,7 @@
 #include "core/vnode/garbage_collector.h"
 #include "core/vnode/merges.h"
 #include "core/vnode/state/key_update.h"
-#include "core/vnode/state/session_number.h"
+#include "core/vnode/state/session_id.h"
 #include "core/vnode/writes.h"
 #include "proto/peer.pb.h"
 

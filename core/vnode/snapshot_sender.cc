@@ -10,7 +10,7 @@
 #include "core/env/vnode_sites.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/key_update.h"
-#include "core/vnode/state/session_number.h"
+#include "core/vnode/state/session_id.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::pb {

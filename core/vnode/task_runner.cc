@@ -13,7 +13,7 @@
 #include "core/vnode/merges.h"
 #include "core/vnode/mutations.h"
 #include "core/vnode/reads.h"
-#include "core/vnode/scrubbing.h"
+#include "core/vnode/scrubber.h"
 #include "core/vnode/snapshot_receiver.h"
 #include "core/vnode/snapshot_sender.h"
 

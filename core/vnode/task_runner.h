@@ -3,7 +3,7 @@
 // group.
 #pragma once
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::vnode {

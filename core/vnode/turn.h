@@ -10,7 +10,7 @@
 #include "core/api/node_options.h"
 #include "core/base/ids.h"
 #include "core/base/tick.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/env/env.h"
 #include "core/vnode/metrics.h"
 #include "core/vnode/state/background_limits.h"

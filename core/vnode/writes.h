@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/vnode/part.h"
+#include "core/vnode/component.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/tasks.h"
 

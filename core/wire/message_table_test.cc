@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "core/cluster/configuration.h"
-#include "core/shard/testing/shard_lab.h"
+#include "core/cluster/config/configuration.h"
+#include "core/shard/testing/shard_harness.h"
 #include "core/wire/peer_codec.h"
 #include "proto/peer.pb.h"
 
@@ -142,8 +142,12 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
     return names;
   };
   const uint64_t own = harness.shard().configuration()->cluster_hash();
-  Names expected = {"join",           "join_reply",      "bootstrap_hello",
-                    "bootstrap_entry", "bootstrap_stored", "bootstrap_rejection",
+  Names expected = {"join",
+                    "join_reply",
+                    "bootstrap_hello",
+                    "bootstrap_entry",
+                    "bootstrap_stored",
+                    "bootstrap_rejection",
                     "discovery_probe"};
   CHECK(allowed_from_non_member(own + 1) == expected);
   // The sender may have been admitted by a configuration that this node does not have yet.

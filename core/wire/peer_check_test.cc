@@ -9,7 +9,7 @@
 #include <string>
 
 #include "core/api/client_api.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/storage/codec.h"
 #include "proto/options.pb.h"
 #include "proto/peer.pb.h"

@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "core/cluster/configuration.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
 #include "core/crdt/key_state.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "core/cluster/ring.h"
+#include "core/cluster/config/ring.h"
 #include "core/crdt/key_state.h"
 #include "core/storage/causal_token.h"
 #include "core/wire/peer_check.h"

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "core/base/ids.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 
 namespace vordb {
 

@@ -20,8 +20,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "core/cluster/ballot.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/ballot.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/wire/message_table.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/cluster/access.h"
+#include "core/cluster/access/authorization.h"
 #include "io/access/secret_file.h"
 
 namespace vordb::io {

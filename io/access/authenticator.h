@@ -1,5 +1,6 @@
 // Client authentication: maps credentials to users and tracks the login state of each connection.
-// Authorization rules are in core/cluster/access.h. Used only by the owning shard's thread.
+// Authorization rules are in core/cluster/access/authorization.h. Used only by the owning shard's
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "io/access/audit_log.h"
 
 namespace vordb::io {

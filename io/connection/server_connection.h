@@ -14,7 +14,7 @@
 #include "io/metrics/metrics.h"
 #include "io/net/connection_table.h"
 #include "io/net/frame_buffer.h"
-#include "io/net/gentle_closer.h"
+#include "io/net/lingering_closer.h"
 #include "io/net/reply_ring.h"
 #include "io/net/resume_queue.h"
 

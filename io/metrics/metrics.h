@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/api/client_api.h"
-#include "core/shard/shard_figures.h"
+#include "core/shard/shard_stats.h"
 #include "io/metrics/log_telemetry.h"
 #include "io/net/backend.h"
 #include "io/peer/peer_shared.h"

@@ -5,7 +5,7 @@
 #include <deque>
 
 #include "absl/strings/escaping.h"
-#include "core/cluster/access.h"
+#include "core/cluster/access/authorization.h"
 #include "io/access/secret_file.h"
 #include "io/testing/frame_fixture.h"
 #include "io/testing/http_fixture.h"

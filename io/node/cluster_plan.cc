@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/cluster/operations.h"
+#include "core/cluster/consensus/config_operations.h"
 
 namespace vordb::io {
 namespace {

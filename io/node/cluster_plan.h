@@ -2,7 +2,7 @@
 // node's load before and after.
 #pragma once
 
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "io/net/node_admin.h"
 
 namespace vordb::io {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_join.h"
 #include "core/base/host_port.h"
-#include "core/cluster/moves.h"
-#include "core/cluster/operations.h"
+#include "core/cluster/config/partition_moves.h"
+#include "core/cluster/consensus/config_operations.h"
 #include "io/net/steady_time.h"
 #include "io/node/cluster_plan.h"
 #include "io/node/shard_loop.h"

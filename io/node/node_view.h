@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/api/node_options.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "io/metrics/metrics.h"
 #include "io/net/asio.h"
 #include "io/net/node_admin.h"

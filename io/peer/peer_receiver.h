@@ -9,7 +9,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
-#include "core/api/delivery.h"
+#include "core/api/addressing.h"
 #include "core/base/message_arena.h"
 #include "io/peer/peer_shared.h"
 #include "proto/peer.pb.h"

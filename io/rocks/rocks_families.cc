@@ -9,7 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
-#include "io/rocks/rocks_damage.h"
+#include "io/rocks/corruption_listener.h"
 #include "rocksdb/db.h"
 #include "rocksdb/options.h"
 

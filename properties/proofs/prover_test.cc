@@ -8,7 +8,7 @@
 #include <sstream>
 #include <vector>
 
-#include "properties/proofs/unknown.h"
+#include "properties/proofs/symbolic.h"
 
 namespace vordb::properties::prover_test {
 namespace {

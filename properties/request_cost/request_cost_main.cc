@@ -15,7 +15,7 @@
 #include "core/base/assert.h"
 #include "core/base/message_arena.h"
 #include "core/base/tick.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/shard/shard.h"
 #include "core/vnode/testing/memory_disk.h"
 #include "core/wire/client_codec.h"

@@ -4,8 +4,8 @@
 #include <cmath>
 
 #include <nlohmann/json.hpp>
-#include "core/cluster/configuration.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
 #include "server/bench/bench_cluster.h"
 #include "server/bench/bench_join.h"
 #include "server/bench/bench_soak.h"

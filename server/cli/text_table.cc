@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
-#include "server/common/columns.h"
+#include "server/common/display_width.h"
 #include "server/common/printable.h"
 
 namespace vordb::server {

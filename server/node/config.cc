@@ -19,7 +19,7 @@
 #include <system_error>
 
 #include "core/base/host_port.h"
-#include "core/cluster/founding.h"
+#include "core/cluster/membership/bootstrap.h"
 #include "server/common/read_bytes.h"
 #include "server/common/version.h"
 
@@ -407,6 +407,41 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   }
   if (!config.text.empty()) config.action = Config::Action::kPrint;
   return config;
+}
+
+// Formats the settings for --print-config and docs/configuration.md.
+
+std::string print_config(const Config& config) {
+  std::string text;
+  std::string_view group;
+  for (const Setting& setting : settings_table()) {
+    if (group != setting.group) {
+      group = setting.group;
+      text += fmt::format("{}{}\n", text.empty() ? "# " : "\n# ", group);
+    }
+    const auto origin = config.origins.find(setting.name);
+    text += fmt::format("{} = {}  # {}\n", setting.name, toml_value(config.settings, setting),
+                        origin == config.origins.end() ? "default" : origin->second);
+  }
+  return text;
+}
+
+std::string config_docs() {
+  std::string text;
+  std::string_view group;
+  for (const Setting& setting : settings_table()) {
+    if (group != setting.group) {
+      group = setting.group;
+      text += fmt::format(
+          "{}### {}\n\n| Setting | Default | Allowed values | Description |\n|---|---|---|---|\n",
+          text.empty() ? "" : "\n", group);
+    }
+    const std::string value = setting.default_text ? std::string(setting.default_text)
+                                                   : fmt::format("`{}`", default_text(setting));
+    text += fmt::format("| `{}` | {} | {} | {} |\n", setting.name, value, range_text(setting),
+                        setting.description);
+  }
+  return text;
 }
 
 }  // namespace vordb::server

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
+#include "sim/histories/cluster_harness.h"
 
 namespace absence_test {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/api/client_api.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "sim/checkers/findings.h"
 
 namespace vordb::sim {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "sim/checkers/oracle.h"
-#include "sim/checkers/presence.h"
-#include "sim/random/bound.h"
+#include "sim/checkers/presence_model.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

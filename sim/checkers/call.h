@@ -31,7 +31,7 @@ struct ClockBounds {
 // Whether the operation creates or deletes a bucket.
 bool changes_bucket_table(Operation operation);
 
-struct SessionGuarantee;  // sim/checkers/promise.h
+struct SessionGuarantee;  // sim/checkers/session_guarantee.h
 
 struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run

@@ -7,9 +7,9 @@
 #include <map>
 #include <utility>
 
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "sim/checkers/findings.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

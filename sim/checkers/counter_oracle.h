@@ -7,7 +7,7 @@
 #include "sim/checkers/counter_model.h"
 #include "sim/checkers/key_deadline.h"
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

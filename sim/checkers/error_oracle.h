@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -19,7 +19,7 @@
 #include "sim/checkers/call.h"
 #include "sim/checkers/catalogue.h"
 #include "sim/checkers/findings.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

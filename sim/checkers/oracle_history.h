@@ -9,7 +9,7 @@
 
 #include "sim/checkers/error_oracle.h"
 #include "sim/checkers/oracle.h"
-#include "sim/checkers/promise.h"
+#include "sim/checkers/session_guarantee.h"
 
 namespace vordb::sim {
 

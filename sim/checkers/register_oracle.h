@@ -6,7 +6,7 @@
 
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/register_model.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

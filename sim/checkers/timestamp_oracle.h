@@ -5,9 +5,9 @@
 
 #include <vector>
 
-#include "sim/checkers/known_before.h"
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound.h"
+#include "sim/checkers/running_max.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/api/messages.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "sim/checkers/findings.h"
 
 namespace vordb::sim {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "sim/checkers/call.h"
-#include "sim/checkers/known_before.h"
+#include "sim/checkers/running_max.h"
 
 namespace vordb::sim {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/checkers/promise.h"
+#include "sim/checkers/session_guarantee.h"
 
 namespace vordb::sim {
 

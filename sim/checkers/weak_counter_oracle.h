@@ -9,7 +9,7 @@
 #include "sim/checkers/key_deadline.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/weak_counter.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -6,10 +6,10 @@
 #include <optional>
 #include <vector>
 
-#include "sim/checkers/known_before.h"
 #include "sim/checkers/oracle.h"
+#include "sim/checkers/running_max.h"
 #include "sim/checkers/weak_register.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/checkers/promise.h"
+#include "sim/checkers/session_guarantee.h"
 #include "sim/checkers/set_page.h"
 
 namespace vordb::sim {

@@ -10,8 +10,8 @@
 
 #include "core/api/client_api.h"
 #include "core/base/fingerprint.h"
+#include "sim/explore/path_report.h"
 #include "sim/explore/small_cluster.h"
-#include "sim/explore/walk_report.h"
 
 namespace vordb::sim::explore {
 

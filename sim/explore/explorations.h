@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/explore/setups.h"
-#include "sim/explore/situation.h"
+#include "sim/explore/models.h"
+#include "sim/explore/system_state.h"
 
 namespace vordb::sim::explore {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "sim/checkers/broken_assertion.h"
+#include "sim/checkers/assertion_failure.h"
 
 namespace vordb::sim::explore {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/checkers/broken_assertion.h"
-#include "sim/random/counted.h"
+#include "sim/checkers/assertion_failure.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::sim::explore {
 

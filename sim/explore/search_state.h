@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "sim/explore/explorations.h"
-#include "sim/explore/situation.h"
+#include "sim/explore/system_state.h"
 
 namespace vordb::sim::explore {
 
@@ -49,7 +49,7 @@ class SearchState {
   // The next step of the default schedule, or nullopt in a terminal state.
   std::optional<Step> default_step() const;
   // A failed assertion is reported as a violation if assertions are set to throw
-  // (sim/checkers/broken_assertion.h).
+  // (sim/checkers/assertion_failure.h).
   void take(const Step& step, PathReport& report);
   // Checks a terminal state; see SystemState::check_final_state().
   void check_final_state(PathReport& report) const;

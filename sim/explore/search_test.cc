@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/explore/retracing.h"
+#include "sim/explore/counterexample_replay.h"
 
 namespace search_test {
 

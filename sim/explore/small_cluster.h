@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "core/base/cow.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/shard/shard.h"
 #include "core/vnode/testing/memory_disk.h"
 #include "proto/peer.pb.h"

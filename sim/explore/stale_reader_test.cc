@@ -4,9 +4,9 @@
 
 #include <doctest/doctest.h>
 
-#include "sim/explore/entries.h"
-#include "sim/explore/setups.h"
-#include "sim/explore/situation.h"
+#include "sim/explore/config_log.h"
+#include "sim/explore/models.h"
+#include "sim/explore/system_state.h"
 
 namespace stale_reader_test {
 

@@ -11,8 +11,8 @@
 
 #include "sim/export/mermaid.h"
 #include "sim/export/perfetto.h"
+#include "sim/export/sample_timeline_test.h"
 #include "sim/export/shiviz.h"
-#include "sim/export/story_sample_test.h"
 
 namespace vordb::sim::export_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "sim/export/reading.h"
+#include "sim/export/timeline_views.h"
 
 namespace vordb::sim {
 

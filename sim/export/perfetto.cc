@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "sim/export/reading.h"
+#include "sim/export/timeline_views.h"
 
 namespace vordb::sim {
 

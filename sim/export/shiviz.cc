@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
-#include "sim/export/reading.h"
+#include "sim/export/timeline_views.h"
 
 namespace vordb::sim {
 

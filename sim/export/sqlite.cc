@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "sim/export/reading.h"
 #include "sim/export/sqlite_statement.h"
+#include "sim/export/timeline_views.h"
 
 namespace vordb::sim {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/export/story_sample_test.h"
+#include "sim/export/sample_timeline_test.h"
 
 namespace vordb::sim::sqlite_test {
 namespace {

@@ -17,15 +17,15 @@
 #include <string>
 #include <vector>
 
-#include "core/cluster/configuration.h"
-#include "core/cluster/founding.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
+#include "core/cluster/membership/bootstrap.h"
 #include "core/storage/record_keys.h"
 #include "core/wire/sanitized_test.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
-#include "sim/histories/hostile_watch_test.h"
-#include "sim/histories/peer_mutations.h"
+#include "sim/histories/cluster_harness.h"
+#include "sim/histories/peer_message_fuzzer.h"
+#include "sim/histories/victim_checker_test.h"
 #include "sim/replay/fresh_seed_test.h"
 
 namespace hostile_peer_test {

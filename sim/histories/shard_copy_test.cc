@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "core/base/tick.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/shard/shard.h"
 #include "core/vnode/testing/memory_disk.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
+#include "sim/histories/cluster_harness.h"
 #include "sim/machine/digest.h"
 #include "sim/machine/trace.h"
 #include "sim/random/chooser.h"

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "core/cluster/configuration.h"
-#include "core/cluster/ring.h"
-#include "core/vnode/testing/falsify_test.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
+#include "core/vnode/testing/corrupt_register_test.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
+#include "sim/histories/cluster_harness.h"
 
 namespace shard_idle_test {
 

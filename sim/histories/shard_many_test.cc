@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <string>
 
-#include "core/cluster/configuration.h"
-#include "sim/histories/cluster_lab.h"
+#include "core/cluster/config/configuration.h"
+#include "sim/histories/cluster_harness.h"
 #include "sim/replay/fresh_seed_test.h"
 
 namespace shard_many_test {

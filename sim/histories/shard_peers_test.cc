@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "core/cluster/configuration.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
+#include "sim/histories/cluster_harness.h"
 
 namespace shard_peers_test {
 

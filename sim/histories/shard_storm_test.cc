@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <string>
 
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
+#include "sim/histories/cluster_harness.h"
 
 namespace shard_storm_test {
 

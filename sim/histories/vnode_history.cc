@@ -2,11 +2,12 @@
 #include "sim/histories/vnode_history.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/env/knobs.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"
-#include "sim/random/knob_reach.h"
+#include "sim/random/knob_randomization.h"
 
 namespace vordb::sim {
 
@@ -348,6 +349,486 @@ std::string run_history(const HistoryProfile& profile, uint64_t seed, HistorySta
     return std::string(profile.name) + ", seed " + std::to_string(seed) + ", " +
            std::to_string(steps) + " steps: " + (shorter.empty() ? error : shorter);
   }
+}
+
+// Steps in which one owner is out of step with the others: it misses messages, has a slow disk, or
+// purges before they do.
+
+// Exposes rules that discard state or rely on it too early: the error shows when the laggard
+// resumes.
+void VnodeHistory::sync_with_laggard(NodeNumber laggard) {
+  const SyncRound round{.laggard = laggard,
+                        .receives = Receives(chooser_.below(3)),
+                        .writes_wait = chooser_.below(2) == 0,
+                        .reads_wait = chooser_.below(4) == 0};
+  if (chooser_.below(2) == 0) harness_.drop_packets();
+  if (chooser_.below(4) == 0) {
+    // Only the node's next generation can propagate its last mutation.
+    const NodeNumber other = any_node();
+    if (chooser_.below(2) == 0) {
+      mutate(other);
+      harness_.settle(other);
+      harness_.drop_packets_from(other, 0);
+    }
+    restart(other);
+  }
+  if (chooser_.below(2) == 0) {
+    mutate(laggard);
+    harness_.advance(1 + chooser_.below(10));
+    mutate(any_node());
+  }
+  if (round.reads_wait) harness_.disk(laggard).async_reads = true;
+  run_sync(round);
+  if (chooser_.below(4) == 0) {
+    if (chooser_.below(2) == 0) harness_.skew(laggard, -int64_t(chooser_.below(kHourMs)));
+    restart(laggard);
+    if (chooser_.below(2) == 0) mutate(laggard);
+  }
+}
+
+void VnodeHistory::run_sync(const SyncRound& round) {
+  const NodeNumber laggard = round.laggard;
+  const auto drain = [&](NodeNumber node) {
+    if (node != laggard || !(round.writes_wait || round.reads_wait)) return harness_.settle(node);
+    harness_.flush(node);
+    while (!round.writes_wait && harness_.disk(node).pending() > 0) harness_.make_one_durable(node);
+  };
+  for (uint64_t rounds = 1 + chooser_.below(4); rounds > 0; --rounds) {
+    harness_.advance(1000);
+    for (NodeNumber node = 1; node <= kOwners; ++node) {
+      harness_.tick(node);
+      drain(node);
+    }
+    for (size_t left = kDeliveriesMax; left > 0; --left) {
+      if (round.receives == Receives::kNothing) harness_.drop_packets_to(laggard);
+      if (round.receives == Receives::kAnnouncements) harness_.drop_data_to(laggard);
+      if (harness_.packets.empty()) break;
+      const NodeNumber to = harness_.packets[0].to;
+      harness_.deliver(0);
+      drain(to);
+    }
+    for (NodeNumber node = 1; node <= kOwners; ++node) {
+      harness_.sweep(node);
+      drain(node);
+    }
+  }
+}
+
+// A wiped node is rebuilt from a single owner, whose snapshot represents removals only by absence.
+// The third owner, which has missed the removals, then repairs the key on the rebuilt node.
+void VnodeHistory::rebuild_from(NodeNumber node, NodeNumber source) {
+  const NodeNumber other = NodeNumber(6 - node - source);
+  const std::string key = chooser_.below(2) == 0 ? "s" : "w";
+  for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
+    remove_observed(source, key, kDefaultSet);
+    harness_.settle(source);
+  }
+  harness_.drop_packets();
+  harness_.run_rounds(
+      10, [other](const VnodeHarness::Packet& packet, const pb::PeerMessage& message) {
+        return packet.from != other && packet.to != other && message.gossip().keys().empty();
+      });
+  if (!is_healthy(other)) return;
+  harness_.repair(other, node, key, kDefaultSet);
+  if (!harness_.packets.empty()) harness_.deliver(0);
+}
+
+// Exchanges only announcements (times and clocks) and drops all data.
+void VnodeHistory::announce() {
+  harness_.advance(1000);
+  for (NodeNumber node = 1; node <= kOwners; ++node) harness_.tick(node);
+  for (;;) {
+    for (NodeNumber node = 1; node <= kOwners; ++node) {
+      harness_.settle(node);
+      harness_.drop_data_to(node);
+    }
+    if (harness_.packets.empty()) return;
+    harness_.deliver(0);
+  }
+}
+
+// One owner purges a whole expired set before it has received every addition and before the others
+// have received any removal. Its disk may then be lost.
+void VnodeHistory::purge_alone(NodeNumber at) {
+  const NodeNumber first = NodeNumber(1 + at % kOwners);
+  const NodeNumber second = NodeNumber(1 + first % kOwners);
+  const std::string key = chooser_.below(2) == 0 ? "t" : "u";
+  const BucketId bucket = VnodeHarness::kTtlSet;
+  const auto add = [&](NodeNumber node) {
+    add_new(node, key, bucket);
+    harness_.settle(node);
+  };
+  if (chooser_.below(2) == 0) {
+    add(first);
+    harness_.drop_packets_to(at);
+    harness_.deliver_all_except_to(at);
+    add(second);
+    harness_.deliver_all();
+  }
+  if (chooser_.below(2) == 0) harness_.quiesce();
+  harness_.advance(VnodeHarness::kTtlMs + chooser_.below(60'000));
+  for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
+    purge(at);
+    if (chooser_.below(2) == 0) {
+      harness_.drop_packets();
+      announce();
+    }
+  }
+  if (profile_.loses_disks() && chooser_.below(2) == 0 && are_others_healthy(at)) wipe(at);
+}
+
+// The client operations of a random history, and their recording for the final checks.
+
+namespace {
+
+constexpr size_t kSavedContextsMax = 6;
+constexpr uint32_t kBitsMax = 62;  // the counter total is signed
+
+}  // namespace
+
+void VnodeHistory::mutate(NodeNumber at) {
+  switch (HistoryProfile::pick(profile_.targets, chooser_)) {
+    case HistoryTarget::kRegister:
+      put(at, "q", kDefaultLww);
+      break;
+    case HistoryTarget::kErasedRegister: {
+      const std::optional<std::string> observed = harness_.value(at, "r");
+      if (chooser_.below(2) == 0) {
+        put(at, "r", kDefaultLww);
+      } else {
+        const OpId op = harness_.erase(at, "r", kDefaultLww);
+        record_.erase_value({kDefaultLww, "r"}, op);
+        if (observed) record_.record_overwrite({kDefaultLww, "r"}, op, *observed);
+      }
+      break;
+    }
+    case HistoryTarget::kSet:
+      if (chooser_.below(3) < 2) {
+        add_new(at, "s", kDefaultSet);
+      } else {
+        remove_observed(at, "s", kDefaultSet);
+      }
+      break;
+    case HistoryTarget::kBusySet:
+      change_busy_set(at, "w", kDefaultSet);
+      break;
+    case HistoryTarget::kCounter: {
+      const int64_t by = int64_t(chooser_.below(9)) - 4;
+      if (by != 0) record_.increment({kDefaultCounter, "c"}, by, harness_.increment(at, "c", by));
+      break;
+    }
+    case HistoryTarget::kResetCounter: {
+      const HistoryChecker::Key key{kDefaultCounter, "d"};
+      if (chooser_.below(3) == 0) {
+        const int64_t observed = harness_.counter_value(at, "d");
+        record_.reset(key, harness_.erase(at, "d", kDefaultCounter), observed);
+      } else if (bits_ < kBitsMax) {
+        const int64_t bit = int64_t{1} << bits_++;
+        record_.increment(key, bit, harness_.increment(at, "d", bit));
+      }
+      break;
+    }
+    case HistoryTarget::kTtlRegister:
+      if (chooser_.below(4) == 0) {
+        harness_.erase(at, "k", VnodeHarness::kTtlRegister);
+      } else {
+        harness_.put(at, "k", "v" + std::to_string(++serial_), VnodeHarness::kTtlRegister);
+      }
+      break;
+    case HistoryTarget::kTtlSet:
+      change_busy_set(at, "t", VnodeHarness::kTtlSet);
+      break;
+    case HistoryTarget::kRenewedSet:
+      renew(at);
+      break;
+    case HistoryTarget::kTtlCounter:
+      if (chooser_.below(5) == 0) {
+        harness_.erase(at, "m", VnodeHarness::kTtlCounter);
+      } else {
+        harness_.increment(at, "m", 1 + int64_t(chooser_.below(3)), VnodeHarness::kTtlCounter);
+      }
+      break;
+    case HistoryTarget::kTransientBucket: {
+      // Also write to dropped buckets, since an owner may have a stale configuration.
+      const auto& from = dropped_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_;
+      if (from.empty()) break;
+      const BucketId bucket = from[chooser_.below(from.size())];
+      if (chooser_.below(4) > 0) {
+        add_new(at, "b", bucket);
+      } else {
+        change_busy_set(at, "b", bucket);
+      }
+    }
+  }
+}
+
+void VnodeHistory::put(NodeNumber at, const std::string& key, BucketId bucket) {
+  std::set<std::string> known;
+  if (key == "q") known = known_puts(at);
+  const std::optional<std::string> observed = harness_.value(at, key, bucket);
+  if (observed) known.insert(*observed);
+  const std::string value = "v" + std::to_string(++serial_);
+  const OpId op = harness_.put(at, key, value, bucket);
+  record_.put({bucket, key}, value, op);
+  for (const std::string& earlier : known) record_.record_overwrite({bucket, key}, op, earlier);
+}
+
+// Returns the puts that causally precede this client's next one, even if this owner has not
+// received them: the client observes elements that were added after those puts.
+std::set<std::string> VnodeHistory::known_puts(NodeNumber at) {
+  std::set<std::string> known;
+  for (const std::string& element : harness_.members(at, "s", kDefaultSet)) {
+    if (const auto put = put_before_.find(element); put != put_before_.end())
+      known.insert(put->second);
+  }
+  return known;
+}
+
+void VnodeHistory::add_new(NodeNumber at, const std::string& key, BucketId bucket) {
+  std::vector<std::string> elements;
+  for (uint64_t left = 1 + chooser_.below(3); left > 0; --left) {
+    elements.push_back("e" + std::to_string(++serial_));
+  }
+  stats_.additions += elements.size();
+  const std::optional<std::string> value = harness_.value(at, "q");
+  const OpId op = harness_.add(at, key, elements, bucket);
+  for (const std::string& element : elements) {
+    record_.add({bucket, key}, element, op);
+    if (value) put_before_[element] = *value;
+  }
+}
+
+void VnodeHistory::change_busy_set(NodeNumber at, const std::string& key, BucketId bucket) {
+  const uint64_t roll = chooser_.below(10);
+  if (roll < 6) {
+    std::vector<std::string> elements{"w" + std::to_string(chooser_.below(4))};
+    if (chooser_.below(2) == 0) elements.push_back("w4");
+    stats_.additions += elements.size();
+    const OpId op = harness_.add(at, key, elements, bucket);
+    for (const std::string& element : elements) record_.add({bucket, key}, element, op);
+  } else if (roll < 9) {
+    remove_observed(at, key, bucket);
+  } else {
+    erase_collection(at, key, bucket);
+  }
+}
+
+void VnodeHistory::save_context(NodeNumber at, const std::string& key, BucketId bucket) {
+  VnodeHarness::TokenPtr seen = harness_.causal_token(at, key, bucket);
+  if (!seen) return;
+  if (contexts_.size() == kSavedContextsMax) contexts_.erase(contexts_.begin());
+  contexts_.push_back({key, bucket, std::move(seen), record_.now()});
+}
+
+// Sometimes uses the causal context of an earlier read, at this or another owner.
+void VnodeHistory::remove_observed(NodeNumber at, const std::string& key, BucketId bucket) {
+  const std::vector<std::string> observed = harness_.members(at, key, bucket);
+  if (chooser_.below(3) == 0) save_context(at, key, bucket);
+  if (observed.empty()) return;
+  std::vector<std::string> victims{observed[chooser_.below(observed.size())]};
+  if (chooser_.below(3) == 0) victims.push_back(observed[chooser_.below(observed.size())]);
+  VnodeHarness::TokenPtr seen;
+  uint64_t time = record_.now();
+  const auto by = std::find_if(contexts_.begin(), contexts_.end(), [&](const SavedContext& l) {
+    return l.key == key && l.bucket == bucket;
+  });
+  if (by != contexts_.end() && chooser_.below(2) == 0) {
+    seen = by->seen;
+    time = by->time;
+  }
+  const bool uses_current_state = seen == nullptr;
+  const OpId op = harness_.remove(at, key, victims, bucket, std::move(seen));
+  for (const std::string& victim : victims) {
+    record_.remove({bucket, key}, victim, time);
+    if (uses_current_state) record_.record_observed_removal({bucket, key}, op, victim);
+  }
+}
+
+void VnodeHistory::erase_collection(NodeNumber at, const std::string& key, BucketId bucket) {
+  const std::vector<std::string> observed = harness_.members(at, key, bucket);
+  const bool with_context = chooser_.below(3) == 0;
+  VnodeHarness::TokenPtr seen = with_context ? harness_.causal_token(at, key, bucket) : nullptr;
+  record_.erase({bucket, key}, record_.now());
+  const OpId op = harness_.erase(at, key, bucket, std::move(seen));
+  for (const std::string& member : observed)
+    record_.record_observed_removal({bucket, key}, op, member);
+}
+
+// Adds to a set whose elements are each added once. On any owner that has the renewing addition,
+// the elements that the set held when it expired must be gone permanently.
+void VnodeHistory::renew(NodeNumber at) {
+  harness_.disk(at).fail_reads = 0;
+  harness_.settle(at);
+  const BucketId bucket = VnodeHarness::kTtlSet;
+  const std::string element = "e" + std::to_string(++serial_);
+  std::set<std::string> purged = purged_[at];
+  if (harness_.is_expired(at, "u", bucket)) {
+    for (const std::string& gone : harness_.live_elements(at, "u", bucket)) purged.insert(gone);
+  }
+  if (chooser_.below(2) == 0) harness_.drop_packets_from(at, 0);
+  const OpId op = harness_.add(at, "u", {element}, bucket);
+  harness_.settle(at);
+  if (purged.empty() || !harness_.acknowledged(op)) return;
+  purged_[at] = purged;
+  ++stats_.renewals;
+  record_.record_renewal(element, {purged.begin(), purged.end()});
+}
+
+// Elements that were live before the sweep and are not afterwards were purged by this owner.
+void VnodeHistory::purge(NodeNumber at) {
+  harness_.settle(at);
+  const BucketId bucket = VnodeHarness::kTtlSet;
+  const bool expired = harness_.is_expired(at, "u", bucket);
+  const std::vector<std::string> before = harness_.live_elements(at, "u", bucket);
+  harness_.sweep(at);
+  harness_.settle(at);
+  if (!expired) return;
+  const std::vector<std::string> after = harness_.live_elements(at, "u", bucket);
+  const std::set<std::string> left(after.begin(), after.end());
+  for (const std::string& element : before) {
+    if (!left.contains(element)) purged_[at].insert(element);
+  }
+}
+
+// The end of a random history: all faults stop, time advances and the owners synchronize.
+// Afterwards there must be no divergence, uncollected garbage, lost write or resurrected data.
+
+namespace {
+
+constexpr int kRounds = 100;  // with some knobs, a scan advances by one record per page
+
+}  // namespace
+
+std::string VnodeHistory::heal() {
+  // Once all messages are delivered, only the owner itself can retry work that a failed read
+  // aborted.
+  if (chooser_.below(4) == 0) harness_.quiesce(1);
+  for (NodeNumber node = 1; node <= kOwners; ++node) {
+    harness_.disk(node).async_reads = false;
+    harness_.disk(node).fail_reads = 0;
+    harness_.apply_configuration(node);
+    harness_.settle(node);
+  }
+  harness_.align_clocks();
+  for (int pass = 0; pass < (saved_.empty() ? 1 : 2); ++pass) {
+    deliver_all_saved();
+    const std::string error = converge();
+    if (!error.empty()) return error;
+  }
+  if (chooser_.below(4) == 0) {
+    mutate_after_convergence();
+    const std::string error = converge();
+    if (!error.empty()) return error;
+  }
+  // The converged state must be stable.
+  harness_.quiesce(1);
+  harness_.sweep_all();
+  return check_final_state();
+}
+
+std::string VnodeHistory::converge() {
+  harness_.advance(2 * VnodeHarness::kTtlMs + 200'000);
+  std::string error;
+  for (int round = 0; round < kRounds; ++round) {
+    harness_.quiesce(3);
+    harness_.sweep_all();
+    error = check_final_state();
+    if (error.empty()) break;
+  }
+  return error;
+}
+
+// Converged owners must also handle later mutations identically.
+void VnodeHistory::mutate_after_convergence() {
+  for (uint64_t left = 2 + chooser_.below(4); left > 0; --left) {
+    const NodeNumber at = any_node();
+    mutate(at);
+    harness_.settle(at);
+  }
+  while (!harness_.packets.empty()) {
+    const size_t index = chooser_.below(harness_.packets.size());
+    const NodeNumber to = harness_.packets[index].to;
+    harness_.disk(to).fail_reads = uint32_t(chooser_.below(2));
+    harness_.deliver(index);
+    harness_.settle(to);
+    harness_.disk(to).fail_reads = 0;
+  }
+}
+
+// Delivers the saved messages, including those sent before convergence. The responses are dropped;
+// later rounds retransmit their contents.
+void VnodeHistory::deliver_all_saved() {
+  for (const VnodeHarness::Packet& packet : saved_) harness_.packets.push_back(packet);
+  for (size_t left = harness_.packets.size(); left > 0; --left) {
+    const NodeNumber to = harness_.packets[0].to;
+    harness_.deliver(0);
+    if (chooser_.below(3) == 0) harness_.settle(to);
+  }
+  harness_.drop_packets();
+  for (NodeNumber node = 1; node <= kOwners; ++node) harness_.settle(node);
+}
+
+std::string VnodeHistory::check_final_state() {
+  std::string error = harness_.divergence();
+  for (NodeNumber node = 1; node <= kOwners && !error.empty(); ++node) {
+    const size_t left = harness_.vnode(node).unstripped_entries();
+    if (left != 0) {
+      error += "; node " + std::to_string(node) + " has " + std::to_string(left) +
+               " entries with an unstripped context";
+    }
+    if (!harness_.vnode(node).synced())
+      error += "; node " + std::to_string(node) + " is not synced";
+  }
+  if (error.empty()) error = find_garbage();
+  if (!error.empty()) return error;
+  const bool no_disk_loss = !profile_.loses_disks();
+  const auto acknowledged = [&](OpId op) { return harness_.acknowledged(op); };
+  for (const char* key : {"q", "r"}) {
+    const std::optional<std::string> value = harness_.value(1, key);
+    error = record_.check_register({kDefaultLww, key}, value ? &*value : nullptr, no_disk_loss,
+                                   acknowledged);
+    if (!error.empty()) return error;
+  }
+  std::vector<HistoryChecker::Key> sets{{kDefaultSet, "s"}, {kDefaultSet, "w"}};
+  for (const BucketId bucket : buckets_) sets.emplace_back(bucket, "b");
+  for (const HistoryChecker::Key& set : sets) {
+    const std::vector<std::string> members = harness_.members(1, set.second, set.first);
+    error = record_.check_set(set, {members.begin(), members.end()}, no_disk_loss, acknowledged);
+    if (!error.empty()) return error;
+  }
+  if (!no_disk_loss) return {};
+  error =
+      record_.check_counter({kDefaultCounter, "c"}, harness_.counter_value(1, "c"), acknowledged);
+  if (!error.empty()) return error;
+  return record_.check_bit_counter({kDefaultCounter, "d"}, harness_.counter_value(1, "d"),
+                                   acknowledged);
+}
+
+// Describes state that should have been garbage-collected, or returns an empty string.
+std::string VnodeHistory::find_garbage() {
+  for (NodeNumber node = 1; node <= kOwners; ++node) {
+    const std::string prefix = "node " + std::to_string(node) + ": ";
+    if (!harness_.vnode(node).fenced()) return prefix + "not fenced";
+    if (!harness_.vnode(node).synced()) return prefix + "not synced";
+    if (harness_.vnode(node).unstripped_entries() != 0) return prefix + "unstripped contexts";
+    if (harness_.logged_dots(node) != 0) return prefix + "dot log is not empty";
+    for (const BucketId bucket :
+         {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
+      if (harness_.entries_of(node, bucket) != 0)
+        return prefix + "expired entries in bucket " + std::to_string(bucket);
+    }
+    for (const BucketId bucket : dropped_) {
+      if (harness_.entries_of(node, bucket) != 0) return prefix + "entries of a dropped bucket";
+    }
+    size_t values = 0;
+    for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
+    if (harness_.entries_of(node, kDefaultLww) != values) return prefix + "tombstones remain";
+    size_t elements = 0;
+    for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
+    if (harness_.entries_of(node, kDefaultSet) != elements)
+      return prefix + "entries without an element";
+  }
+  return {};
 }
 
 }  // namespace vordb::sim

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/vnode/testing/vnode_lab.h"
-#include "sim/histories/peer_mutations.h"
+#include "core/vnode/testing/vnode_harness.h"
+#include "sim/histories/peer_message_fuzzer.h"
 #include "sim/random/chooser.h"
-#include "sim/replay/history_record.h"
+#include "sim/replay/history_checker.h"
 
 namespace vordb::sim {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/cluster/configuration.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/stored_vnode.h"

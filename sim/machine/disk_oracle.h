@@ -20,7 +20,7 @@
 #include "core/vnode/state/stored_vnode.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/sim_disk_image.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

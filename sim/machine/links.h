@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "sim/machine/trace.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::sim {

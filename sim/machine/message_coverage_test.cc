@@ -11,7 +11,7 @@
 
 #include "core/shard/shard.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_lab.h"
+#include "sim/histories/cluster_harness.h"
 #include "sim/scenario/scenario_file_test.h"
 #include "sim/world/world.h"
 

@@ -28,7 +28,7 @@
 #include "sim/machine/sim_network.h"
 #include "sim/machine/sim_random.h"
 #include "sim/machine/sim_telemetry.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/fault_kinds.h"
 
 namespace vordb::sim {

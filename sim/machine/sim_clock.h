@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "core/env/clock.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -8,7 +8,7 @@
 
 #include "core/env/disk.h"
 #include "sim/machine/sim_disk_image.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

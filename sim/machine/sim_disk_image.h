@@ -41,7 +41,7 @@
 #include "core/env/disk.h"
 #include "sim/machine/sim_disk_faults.h"
 #include "sim/machine/sim_records.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::sim {

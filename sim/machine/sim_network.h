@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "core/api/delivery.h"
+#include "core/api/addressing.h"
 #include "core/env/network.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -7,7 +7,7 @@
 
 #include "core/env/telemetry.h"
 #include "sim/machine/trace.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/decision.h"
 
 namespace vordb::sim {

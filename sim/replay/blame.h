@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "sim/checkers/findings.h"
-#include "sim/replay/record.h"
+#include "sim/replay/recording.h"
 #include "sim/scenario/scenario.h"
 
 namespace vordb::sim {

@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "sim/replay/checkpoints.h"
-#include "sim/replay/record.h"
-#include "sim/replay/story.h"
+#include "sim/replay/recording.h"
+#include "sim/replay/timeline.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/world.h"
 

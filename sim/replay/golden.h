@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "sim/replay/record.h"
+#include "sim/replay/recording.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/run_result.h"
 

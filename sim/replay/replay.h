@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "sim/replay/record.h"
+#include "sim/replay/recording.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/world.h"
 

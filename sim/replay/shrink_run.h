@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/replay/record.h"
+#include "sim/replay/recording.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/run_result.h"
 

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "sim/checkers/promise_text.h"
+#include "sim/checkers/property_description.h"
 
 namespace vordb::sim::signature_test {
 

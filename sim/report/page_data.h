@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "sim/replay/blame.h"
-#include "sim/replay/story.h"
+#include "sim/replay/timeline.h"
 
 namespace vordb::sim {
 

@@ -9,9 +9,9 @@
 #include <sstream>
 #include <string>
 
-#include "sim/replay/record.h"
+#include "sim/replay/recording.h"
 #include "sim/replay/replay.h"
-#include "sim/report/hand_made_story_test.h"
+#include "sim/report/hand_made_timeline_test.h"
 #include "sim/report/page.h"
 #include "sim/scenario/scenario_file_test.h"
 

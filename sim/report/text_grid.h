@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "sim/replay/story.h"
+#include "sim/replay/timeline.h"
 
 namespace vordb::sim {
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "sim/report/hand_made_story_test.h"
+#include "sim/report/hand_made_timeline_test.h"
 
 namespace vordb::sim::text_grid_test {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "core/cluster/configuration.h"
-#include "core/cluster/founding.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/membership/bootstrap.h"
 
 namespace vordb::sim {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "sim/scenario/scenario.h"
 
 namespace vordb::sim::scenario_schema_test {

@@ -402,4 +402,188 @@ void SimClient::trace_call(const Call& call, const std::string& status) {
                           (call.context.empty() ? "" : ", with context"));
 }
 
+// Pipelining: a second call is sent on the same connection before the response to the first.
+//
+// If the calls conflict, a node executes the second only after it has responded to the first. They
+// conflict if they use the same key and one is a mutation, or if one operates on the other's
+// bucket. The oracles then treat the second call as beginning at the first response, so any earlier
+// read or effect is a violation. The client handles the responses in the order of the calls.
+
+namespace {
+
+constexpr uint64_t kSoonUs = 1;
+
+bool is_bucket_operation(Operation operation) {
+  return changes_bucket_table(operation) || operation == Operation::kGetBucket;
+}
+
+bool waits_for(const Call& first, const Call& call, bool single_node) {
+  if (first.operation == Operation::kPing || call.operation == Operation::kPing) return false;
+  if (first.operation == Operation::kListBuckets || call.operation == Operation::kListBuckets)
+    return changes_bucket_table(first.operation) || changes_bucket_table(call.operation);
+  if (first.bucket != call.bucket) return false;
+  if (is_bucket_operation(first.operation) || is_bucket_operation(call.operation)) return true;
+  if (call.operation == Operation::kListKeys) return first.is_mutation();
+  if (first.key != call.key) return false;
+  // A single node executes two mutations in order, but acknowledges them together.
+  if (first.is_mutation() && call.is_mutation()) return !single_node;
+  return first.is_mutation() || call.is_mutation();
+}
+
+}  // namespace
+
+void SimClient::send_pipelined() {
+  // The pipelined call would have to wait for all pages of the listing.
+  if (current_->operation == Operation::kListKeys) return;
+  PipelinedCall pipelined;
+  pipelined.call = workload_->next_after(*current_, pipelined_calls_);
+  Call& call = pipelined.call;
+  add_request_options(call, pipelined_calls_);
+  call.id = host_->next_call_id();
+  call.client = index_;
+  call.node = current_->node;
+  call.attempts = 1;
+  ++stats_->pipelined;
+  pipelined.request_id = request_id_ + 1;
+  pipelined.begun = !waits_for(*current_, call, host_->nodes() == 1);
+  if (pipelined.begun) {
+    report_begin(call, host_->step());
+  } else {
+    ++stats_->ordered;
+  }
+  if (host_->is_tracing()) trace_call(call, "pipelined");
+  host_->send_request(index_, call.node, call.user,
+                      encode_call(catalogue_, call, pipelined.request_id));
+  pipelined_ = std::move(pipelined);
+}
+
+bool SimClient::needs_immediate_delivery(std::string_view bytes) const {
+  if (!pipelined_.has_value() || !waiting_) return false;
+  const std::optional<DecodedResponse> response = decode_client_response(bytes);
+  return response.has_value() && response->request_id == request_id_;
+}
+
+// Makes the pipelined call current, after the previous call has ended.
+void SimClient::promote_pipelined() {
+  PipelinedCall pipelined = *std::exchange(pipelined_, std::nullopt);
+  request_id_ = pipelined.request_id;
+  waiting_ = true;
+  listed_.clear();
+  if (!pipelined.begun) {
+    // The call cannot read or write anything before the next event.
+    report_begin(pipelined.call, host_->step() + 1);
+    sent_at_us_ = host_->now_us();
+  }
+  current_ = std::move(pipelined.call);
+  early_response_ = std::move(pipelined.early_response);
+  if (early_response_.has_value()) host_->schedule_wakeup(index_, kSoonUs);
+}
+
+// The connection was closed. A call that was waiting for the previous response never began.
+void SimClient::drop_pipelined() {
+  if (!pipelined_.has_value()) return;
+  const PipelinedCall pipelined = *std::exchange(pipelined_, std::nullopt);
+  request_id_ = pipelined.request_id;
+  if (pipelined.begun && pipelined.call.is_mutation()) give_up(pipelined.call);
+}
+
+// The client's random choices: the target node and the optional fields of a call.
+
+namespace {
+constexpr size_t kContextsKept = 8;
+}
+
+// Always true in a normal run. An edited recording can skip a call here and still keep the timing
+// of the next one.
+bool SimClient::should_issue_call() {
+  if (calls_.yes(Decision::kSendsRequest)) return true;
+  if (calls_.chance(Decision::kIdlesLong, 0)) {
+    const uint64_t until_us = calls_.below(Decision::kIdleTime, kIdleUsMax);
+    host_->schedule_wakeup(index_, std::max(until_us, host_->now_us()) - host_->now_us());
+  } else {
+    schedule_next_call();
+  }
+  return false;
+}
+
+bool SimClient::is_sticky() const {
+  // Scripted calls must complete, so the client does not wait for an unavailable node.
+  if (mode_ == Mode::kScript) return false;
+  return uint64_t{index_} * 1'000'000 < uint64_t{plan_.sticky_per_million} * plan_.clients;
+}
+
+void SimClient::choose_node(Call& call) {
+  if (call.pinned) return;
+  if (!node_chosen_) {
+    node_ = index_ % host_->nodes();
+    node_chosen_ = true;
+  } else if (host_->nodes() > 1 && !is_sticky() &&
+             choices_.chance(Decision::kSwitchesNode, plan_.switch_per_million)) {
+    switch_node();
+  }
+  call.node = node_;
+}
+
+void SimClient::switch_node() {
+  if (host_->nodes() == 1) return;
+  const uint32_t next = uint32_t(choices_.below(Decision::kNode, host_->nodes()));
+  stats_->switches += next != node_;
+  node_ = next;
+}
+
+// Adds a user to the call, and possibly an idempotency key and a saved causal token.
+void SimClient::add_request_options(Call& call, const Choices& choices) {
+  call.user = host_->pick_user(choices);
+  const bool on_key = row_of(call.operation).is_key_op;
+  const bool churns = catalogue_.bucket(call.bucket).churns;
+  // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated
+  // one.
+  if (call.is_mutation() && on_key && !churns && call.w == 0 &&
+      choices.chance(Decision::kHasToken, plan_.token_per_million))
+    call.request_token =
+        "t" + std::to_string(choices.bits(Decision::kToken)) + "-" + std::to_string(index_);
+  const bool hostile = index_ < plan_.hostile;
+  if (hostile && !call.request_token.empty())
+    call.request_token = colliding_keys_.next(call) + "-" + std::to_string(index_);
+  if (hostile && on_key && !contexts_.empty() && choices.chance(Decision::kForges, 500'000)) {
+    call.context = forge_context(contexts_.back().context, choices);
+    call.forged = true;
+    return;
+  }
+  if (!on_key || churns || !choices.chance(Decision::kGivesContext, plan_.context_per_million))
+    return;
+  // A counter reset with a context has special semantics, which the oracles do not model.
+  if (call.operation == Operation::kDelete) return;
+  for (const SavedContext& saved : contexts_) {
+    if (saved.bucket != call.bucket || saved.key != call.key) continue;
+    call.context = saved.context;
+    call.context_origin = saved.origin;
+    call.context_of_whole_key = saved.whole_key;
+    call.context_elements = saved.elements;
+    call.guarantee = saved.guarantee;
+    ++stats_->contexts_sent;
+    return;
+  }
+}
+
+void SimClient::save_context(const Call& call, const ClientReply& reply) {
+  if (reply.context.empty()) return;
+  std::erase_if(contexts_, [&](const SavedContext& s) {
+    return s.bucket == call.bucket && s.key == call.key &&
+           choices_.chance(Decision::kForgetsContext, 500'000);
+  });
+  if (contexts_.size() >= kContextsKept) contexts_.erase(contexts_.begin());
+  const bool whole_key = !call.is_mutation() && call.operation != Operation::kSetContains &&
+                         call.limit == 0 && !call.after;
+  std::shared_ptr<std::vector<uint32_t>> elements;
+  if (whole_key && call.operation == Operation::kSetMembers) {
+    elements = std::make_shared<std::vector<uint32_t>>();
+    for (const std::string& item : reply.items) {
+      if (const auto element = Catalogue::element_index(item)) elements->push_back(*element);
+    }
+  }
+  contexts_.push_back({call.bucket, call.key, reply.context, call.span, whole_key,
+                       std::move(elements), oracles_->guarantee_of(call, reply)});
+}
+
 }  // namespace vordb::sim

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "sim/checkers/call.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 #include "sim/workload/client_wire.h"
 #include "sim/workload/hostile.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/api/messages.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "sim/random/chooser.h"
 #include "sim/workload/workload.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "sim/machine/node.h"
 
 namespace vordb::sim {

@@ -16,9 +16,9 @@
 
 #include "sim/machine/event_queue.h"
 #include "sim/machine/node.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/fault_kinds.h"
-#include "sim/random/fault_pace.h"
+#include "sim/random/fault_rate.h"
 #include "sim/world/network_faults.h"
 
 namespace vordb::sim {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "sim/machine/links.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/fault_kinds.h"
 
 namespace vordb::sim {

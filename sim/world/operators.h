@@ -13,7 +13,7 @@
 
 #include "sim/checkers/findings.h"
 #include "sim/machine/node.h"
-#include "sim/random/bound.h"
+#include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 #include "sim/random/fault_kinds.h"
 #include "sim/scenario/scenario.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "core/cluster/chain.h"
-#include "core/cluster/quorum.h"
-#include "core/cluster/ring.h"
+#include "core/cluster/config/quorum.h"
+#include "core/cluster/config/ring.h"
+#include "core/cluster/consensus/paxos.h"
 #include "core/env/knobs.h"
 
 namespace vordb::sim {

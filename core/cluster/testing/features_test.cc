@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/cluster/testing/membership_lab_test.h"
+#include "core/cluster/testing/membership_harness_test.h"
 
 namespace features_test {
 

@@ -1,6 +1,6 @@
 // Multi-node membership tests: joins, leaves, removals and bucket changes with faulty links and
 // disks.
-#include "core/cluster/testing/membership_lab_test.h"
+#include "core/cluster/testing/membership_harness_test.h"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // Tests of user changes in a cluster of several members.
 #include <doctest/doctest.h>
 
-#include "core/cluster/testing/membership_lab_test.h"
-#include "core/cluster/testing/user_change_test.h"
+#include "core/cluster/testing/membership_harness_test.h"
+#include "core/cluster/testing/user_change_builder_test.h"
 
 namespace vordb::cluster::membership_users_test {
 namespace {

@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
-#include "core/cluster/configuration.h"
-#include "core/cluster/testing/user_change_test.h"
-#include "core/shard/testing/shard_lab.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/testing/user_change_builder_test.h"
+#include "core/shard/testing/shard_harness.h"
 
 namespace vordb::sim::shard_access_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "core/shard/testing/shard_lab.h"
+#include "core/shard/testing/shard_harness.h"
 
 namespace shard_bounds_test {
 

@@ -1,7 +1,7 @@
 // Single-node tests for bucket management, expiry, and requests that cross shards.
 #include <doctest/doctest.h>
 
-#include "core/shard/testing/shard_lab.h"
+#include "core/shard/testing/shard_harness.h"
 
 namespace shard_buckets_test {
 

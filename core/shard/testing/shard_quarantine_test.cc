@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "core/cluster/configuration.h"
-#include "core/shard/testing/shard_lab.h"
+#include "core/cluster/config/configuration.h"
+#include "core/shard/testing/shard_harness.h"
 #include "core/storage/hlc_upper_bounds.h"
 #include "core/wire/testing/full_form.h"
 #include "proto/peer.pb.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "core/shard/testing/shard_lab.h"
+#include "core/shard/testing/shard_harness.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/stored_vnode.h"
 

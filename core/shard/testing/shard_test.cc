@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/shard/testing/shard_lab.h"
+#include "core/shard/testing/shard_harness.h"
 
 namespace shard_test {
 

@@ -3,8 +3,8 @@
 // context covers the data that its client read, regardless of restarts.
 #include <doctest/doctest.h>
 
-#include "core/cluster/configuration.h"
-#include "core/shard/testing/shard_lab.h"
+#include "core/cluster/config/configuration.h"
+#include "core/shard/testing/shard_harness.h"
 #include "core/storage/causal_token.h"
 
 namespace shard_time_test {

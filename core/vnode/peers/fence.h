@@ -6,7 +6,7 @@
 #include <map>
 
 #include "core/base/fields.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/crdt/dot.h"
 
 namespace vordb::vnode {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/base/fields.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/vnode/peers/fence.h"
 #include "core/vnode/peers/peer_view.h"
 #include "core/vnode/peers/roles.h"

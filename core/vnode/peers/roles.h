@@ -7,7 +7,7 @@
 
 #include "core/base/fields.h"
 #include "core/base/ids.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 
 namespace vordb::vnode {
 

@@ -23,7 +23,7 @@
 #include "absl/status/status.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/crdt/key_state.h"
 #include "core/crdt/version_vector.h"
 #include "core/crdt/vnode_clock.h"

@@ -16,7 +16,7 @@
 #include "core/crdt/key_state.h"
 #include "core/crdt/vnode_clock.h"
 #include "core/env/batch.h"
-#include "core/storage/answers.h"
+#include "core/storage/stored_result.h"
 #include "core/vnode/state/durable_cut.h"
 #include "core/vnode/state/tasks.h"
 

@@ -17,7 +17,7 @@
 #include "core/crdt/dot.h"
 #include "core/crdt/version_vector.h"
 #include "core/env/batch.h"
-#include "core/storage/answers.h"
+#include "core/storage/stored_result.h"
 
 namespace vordb::pb {
 class DotRecord;

@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
-#include "core/cluster/configuration.h"
+#include "core/cluster/config/configuration.h"
 #include "core/crdt/key_state.h"
 #include "core/env/disk.h"
 #include "core/storage/record_keys.h"

@@ -1,6 +1,6 @@
 #include "core/vnode/state/tasks.h"
 
-#include "core/cluster/ring.h"
+#include "core/cluster/config/ring.h"
 
 namespace vordb::vnode {
 

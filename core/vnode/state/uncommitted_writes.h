@@ -15,7 +15,7 @@
 #include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/crdt/key_state.h"
-#include "core/storage/answers.h"
+#include "core/storage/stored_result.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/own_clock_row.h"
 

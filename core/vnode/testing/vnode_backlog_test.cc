@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::sim::vnode_backlog_test {

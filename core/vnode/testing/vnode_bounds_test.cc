@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vnode_bounds_test {

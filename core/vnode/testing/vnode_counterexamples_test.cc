@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "core/env/knobs.h"
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vnode_counterexamples_test {

@@ -2,7 +2,7 @@
 // entry.
 #include <doctest/doctest.h>
 
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 
 namespace vnode_late_reset_test {
 

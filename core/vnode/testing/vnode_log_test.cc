@@ -4,7 +4,7 @@
 #include <string>
 
 #include "core/storage/record_keys.h"
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vnode_log_test {

@@ -8,7 +8,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::sim {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/storage/codec.h"
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vnode_peer_bytes_test {

@@ -1,7 +1,7 @@
 // Tests the number of disk reads that a client read causes.
 #include <doctest/doctest.h>
 
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/vnode_harness.h"
 
 namespace vnode_reads_test {
 

@@ -5,8 +5,8 @@
 #include "core/env/knobs.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
-#include "core/vnode/testing/falsify_test.h"
-#include "core/vnode/testing/vnode_lab.h"
+#include "core/vnode/testing/corrupt_register_test.h"
+#include "core/vnode/testing/vnode_harness.h"
 #include "proto/peer.pb.h"
 
 namespace vnode_scrub_test {

@@ -15,7 +15,7 @@
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/progress.h"
-#include "server/sim/common/record_file.h"
+#include "server/sim/common/recording_file.h"
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/common/subprocess.h"
 #include "server/sim/common/write_file.h"

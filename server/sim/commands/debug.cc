@@ -15,7 +15,7 @@
 #include "server/sim/commands/debug_session.h"
 #include "server/sim/common/output.h"
 #include "server/sim/common/process.h"
-#include "server/sim/common/record_file.h"
+#include "server/sim/common/recording_file.h"
 
 namespace vordb::server {
 

@@ -14,8 +14,8 @@
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/common/write_file.h"
-#include "server/sim/evidence/explore_processes.h"
-#include "sim/explore/retracing.h"
+#include "server/sim/evidence/parallel_search.h"
+#include "sim/explore/counterexample_replay.h"
 
 namespace vordb::server {
 

@@ -14,13 +14,13 @@
 #include "server/sim/common/output.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
-#include "server/sim/common/record_file.h"
+#include "server/sim/common/recording_file.h"
 #include "server/sim/common/write_file.h"
 #include "sim/export/mermaid.h"
 #include "sim/export/perfetto.h"
 #include "sim/export/shiviz.h"
 #include "sim/export/sqlite.h"
-#include "sim/replay/story.h"
+#include "sim/replay/timeline.h"
 
 namespace vordb::server {
 

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "server/process_tests/process_harness.h"
-#include "sim/replay/record.h"
+#include "sim/replay/recording.h"
 
 namespace vordb::server::export_process_test {
 namespace {

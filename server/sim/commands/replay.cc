@@ -11,10 +11,10 @@
 #include "server/sim/common/arguments.h"
 #include "server/sim/common/output.h"
 #include "server/sim/common/process.h"
-#include "server/sim/common/record_file.h"
+#include "server/sim/common/recording_file.h"
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/runs/run_report.h"
-#include "sim/explore/retracing.h"
+#include "sim/explore/counterexample_replay.h"
 #include "sim/replay/replay.h"
 
 namespace vordb::server {

@@ -14,7 +14,7 @@
 #include "server/sim/common/output.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
-#include "server/sim/common/record_file.h"
+#include "server/sim/common/recording_file.h"
 #include "server/sim/common/write_file.h"
 #include "sim/report/page.h"
 #include "sim/report/page_data.h"

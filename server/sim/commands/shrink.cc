@@ -12,10 +12,10 @@
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/progress.h"
-#include "server/sim/common/record_file.h"
+#include "server/sim/common/recording_file.h"
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/runs/shrinking.h"
-#include "server/sim/runs/story_text.h"
+#include "server/sim/runs/timeline_text.h"
 #include "sim/replay/replay.h"
 #include "sim/replay/shrink.h"
 

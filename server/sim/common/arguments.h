@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/sim/common/command_line.h"
-#include "sim/replay/story.h"
+#include "sim/replay/timeline.h"
 #include "sim/scenario/scenario.h"
 
 namespace vordb::server {

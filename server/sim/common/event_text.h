@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "sim/replay/story.h"
+#include "sim/replay/timeline.h"
 
 namespace vordb::server {
 

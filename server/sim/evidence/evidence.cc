@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "server/sim/runs/messages.h"
+#include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
-#include "sim/checkers/promise_text.h"
+#include "sim/checkers/property_description.h"
 
 namespace vordb::server {
 

@@ -9,8 +9,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "server/sim/evidence/assurance.h"
 #include "server/sim/evidence/mutant_report.h"
-#include "server/sim/evidence/strengths.h"
 #include "server/sim/runs/swarm_report.h"
 
 namespace vordb::server {

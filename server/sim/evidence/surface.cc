@@ -21,7 +21,7 @@
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
 #include "server/common/settings.h"
-#include "sim/random/knob_reach.h"
+#include "sim/random/knob_randomization.h"
 
 namespace vordb::server {
 

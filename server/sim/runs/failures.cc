@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "server/sim/common/arguments.h"
 #include "server/sim/runs/run_report.h"
-#include "sim/checkers/promise_text.h"
+#include "sim/checkers/property_description.h"
 #include "sim/replay/printable.h"
 #include "sim/replay/signature.h"
 

@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "server/sim/runs/figures_json.h"
-#include "server/sim/runs/messages.h"
+#include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
-#include "sim/checkers/promise_text.h"
+#include "server/sim/runs/stats_json.h"
+#include "sim/checkers/property_description.h"
 #include "sim/replay/signature.h"
 
 namespace vordb::server {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "server/sim/common/exit_code.h"
-#include "server/sim/runs/messages.h"
+#include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
 #include "sim/random/site_faults.h"
 

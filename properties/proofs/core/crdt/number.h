@@ -2,7 +2,7 @@
 // same type names as symbolic numbers.
 #pragma once
 
-#include "properties/proofs/unknown.h"
+#include "properties/proofs/symbolic.h"
 
 namespace vordb {
 using Number = proofs::Symbolic<64>;

@@ -1,0 +1,43 @@
+#include "core/cluster/access/authorization.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+
+namespace vordb {
+
+bool has_right(const Configuration& configuration, UserId user, Right right,
+               std::string_view bucket) {
+  if (user == kAdminUser || right == Right::kNone) return true;
+  const User* known = configuration.user(user);
+  if (!known) return false;
+  return std::any_of(known->grants.begin(), known->grants.end(), [&](const Grant& grant) {
+    return grant.allows(Right::kAdmin) ||
+           (grant.allows(right) && (!is_bucket_scoped(right) || grant.covers(bucket)));
+  });
+}
+
+bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket) {
+  for (const Right right : {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor}) {
+    if (has_right(configuration, user, right, bucket)) return true;
+  }
+  return false;
+}
+
+ClientError forbidden_error(Right right, std::string_view bucket) {
+  Grant missing{bit_of(right), ""};
+  // The hint gets pasted into a shell, where a name such as "x admin" or "*" would grant more.
+  const bool is_plain = std::all_of(bucket.begin(), bucket.end(), [](char c) {
+    return absl::ascii_isalnum(uint8_t(c)) || c == '_' || c == '-' || c == '.';
+  });
+  if (is_bucket_scoped(right)) missing.pattern = bucket.empty() || !is_plain ? "BUCKET" : bucket;
+  return {ErrorCode::kForbidden, Outcome::kRejected,
+          absl::StrCat("the user lacks the right ", to_string(right),
+                       is_bucket_scoped(right) ? " on this bucket" : ""),
+          absl::StrCat("an administrator can grant it with: vordb-cli user grant NAME ",
+                       to_string(missing))};
+}
+
+}  // namespace vordb

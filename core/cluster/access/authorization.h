@@ -1,0 +1,24 @@
+// Authorization checks against the users and grants in a configuration (C31). Buckets are matched
+// by name, so the result does not reveal whether a bucket exists.
+#pragma once
+
+#include <string_view>
+
+#include "core/api/client_api.h"
+#include "core/api/users.h"
+#include "core/cluster/config/configuration.h"
+
+namespace vordb {
+
+// A user that is not in the configuration has only Right::kNone.
+bool has_right(const Configuration& configuration, UserId user, Right right,
+               std::string_view bucket = {});
+
+// Whether the user may see the bucket's existence and settings. Requires any right on the bucket,
+// or Right::kMonitor.
+bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket);
+
+// Returns a kForbidden error that names the missing right and the command that grants it.
+ClientError forbidden_error(Right right, std::string_view bucket = {});
+
+}  // namespace vordb

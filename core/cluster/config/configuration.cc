@@ -1,0 +1,524 @@
+#include "core/cluster/config/configuration.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/base/host_port.h"
+#include "core/base/utf8.h"
+#include "core/cluster/config/partition_moves.h"
+#include "proto/storage.pb.h"
+
+namespace vordb {
+
+namespace {
+
+// Keeps deadlines from overflowing.
+constexpr uint64_t kTtlSecondsMax = 100ull * 365 * 24 * 3600;
+
+}  // namespace
+
+Configuration successor(const Configuration& current) {
+  Configuration next = current;
+  next.epoch = current.epoch + 1;
+  next.previous_checksum = checksum(current);
+  return next;
+}
+
+std::vector<const Member*> staying_members(const Configuration& configuration) {
+  std::vector<const Member*> staying;
+  for (const Member& m : configuration.members) {
+    if (m.status != MemberStatus::kLeaving && m.status != MemberStatus::kRemoved)
+      staying.push_back(&m);
+  }
+  return staying;
+}
+
+Features features_to_enable(const Configuration& configuration) {
+  const std::vector<const Member*> staying = staying_members(configuration);
+  if (staying.empty()) return {};
+  Features common = missing_features(staying.front()->features, configuration.enabled_features);
+  for (const Member* m : staying) {
+    std::erase_if(common, [&](const std::string& name) { return !has_feature(m->features, name); });
+  }
+  return common;
+}
+
+const char* to_string(MemberStatus status) {
+  switch (status) {
+    case MemberStatus::kJoining:
+      return "joining";
+    case MemberStatus::kUp:
+      return "up";
+    case MemberStatus::kLeaving:
+      return "leaving";
+    case MemberStatus::kDown:
+      return "down";
+    case MemberStatus::kRemoved:
+      return "removed";
+  }
+  return "";
+}
+
+const Bucket* Configuration::bucket(BucketId id) const {
+  const auto at = buckets.find(id);
+  return at == buckets.end() ? nullptr : &at->second;
+}
+
+const Bucket* Configuration::bucket(std::string_view name) const {
+  const auto at = bucket_names.find(name);
+  return at == bucket_names.end() ? nullptr : bucket(at->second);
+}
+
+const User* Configuration::user(UserId id) const {
+  const auto at = std::partition_point(users.begin(), users.end(),
+                                       [id](const User& candidate) { return candidate.id < id; });
+  return at != users.end() && at->id == id ? &*at : nullptr;
+}
+
+const User* Configuration::user(std::string_view name) const {
+  for (const User& candidate : users) {
+    if (candidate.name == name) return &candidate;
+  }
+  return nullptr;
+}
+
+const Member* Configuration::member(NodeNumber node) const {
+  for (const Member& m : members) {
+    if (m.node == node) return &m;
+  }
+  return nullptr;
+}
+
+bool Configuration::is_member(NodeNumber node) const {
+  const Member* found = member(node);
+  return found && found->status != MemberStatus::kRemoved;
+}
+
+bool Configuration::has_other_members(NodeNumber node) const {
+  return std::any_of(members.begin(), members.end(), [&](const Member& member) {
+    return member.node != node && member.status != MemberStatus::kRemoved;
+  });
+}
+
+namespace {
+std::span<const NodeNumber> first_n(const std::vector<NodeNumber>& nodes, uint8_t n) {
+  return std::span<const NodeNumber>(nodes).first(std::min<size_t>(n, nodes.size()));
+}
+}  // namespace
+
+std::span<const NodeNumber> Configuration::owners(PlacementId placement) const {
+  if (placement.partition >= partitions.size()) return {};
+  return first_n(partition(placement).owners, placement.n);
+}
+
+std::span<const NodeNumber> Configuration::next_owners(PlacementId placement) const {
+  if (placement.partition >= partitions.size()) return {};
+  return first_n(partition(placement).next, placement.n);
+}
+
+NodeNumber Configuration::idempotency_owner(PlacementId placement) const {
+  for (const NodeNumber node : owners(placement)) {
+    if (is_member(node)) return node;
+  }
+  return 0;
+}
+
+bool Configuration::has_applied(uint64_t operation) const {
+  return std::find(recent_operations.begin(), recent_operations.end(), operation) !=
+         recent_operations.end();
+}
+
+uint64_t Configuration::cluster_hash() const {
+  return cluster_id.empty() ? 0 : XXH3_64bits(cluster_id.data(), cluster_id.size());
+}
+
+void Configuration::add_bucket(Bucket bucket) {
+  uint64_t& since = replication_since[bucket.config.replication_n - 1];
+  if (since == 0) since = epoch;
+  bucket_names[bucket.config.name] = bucket.id;
+  buckets[bucket.id] = std::move(bucket);
+}
+
+Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
+                                    std::vector<Member> members, const BucketConfig& defaults) {
+  Configuration initial;
+  initial.epoch = kFirstEpoch;
+  initial.cluster_id = std::move(cluster_id);
+  initial.ring_size = ring_size;
+  for (Member& m : members) {
+    m.admitted = kFirstEpoch;
+    m.status = MemberStatus::kUp;
+  }
+  initial.last_node = members.back().node;
+  initial.members = std::move(members);
+  initial.enabled_features = features_to_enable(initial);
+  for (const BucketTypeRow& row : kBucketTypes) {
+    BucketConfig config = defaults;
+    config.type = row.type;
+    config.name = row.default_bucket;
+    initial.add_bucket(Bucket{default_bucket(row.type), std::move(config)});
+  }
+  const cluster::OwnerLists owners =
+      cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(initial),
+                             cluster::replication_in_use(initial));
+  for (const std::vector<NodeNumber>& list : owners) {
+    initial.partitions.push_back(Partition{kFirstEpoch, 0, list, {}, {}});
+  }
+  return initial;
+}
+
+absl::Status check_bucket_config(const BucketConfig& config) {
+  if (config.name.empty() || config.name.size() > kBucketNameBytesMax) {
+    return absl::InvalidArgumentError("bucket name must be 1 to 64 bytes");
+  }
+  if (!is_utf8(config.name)) return absl::InvalidArgumentError("bucket name must be valid UTF-8");
+  if (config.ttl_seconds > kTtlSecondsMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("ttl_seconds must be at most ", kTtlSecondsMax, " (100 years)"));
+  }
+  if (config.replication_n < 1 || config.replication_n > kReplicationMax) {
+    return absl::InvalidArgumentError("replication_n must be between 1 and 9");
+  }
+  const auto check_quorum = [&](const char* name, uint8_t quorum) {
+    if (quorum >= 1 && quorum <= config.replication_n) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat(
+        name, " must be between 1 and replication_n, which is ", int(config.replication_n)));
+  };
+  if (absl::Status w = check_quorum("write_quorum", config.write_quorum); !w.ok()) return w;
+  return check_quorum("read_quorum", config.read_quorum);
+}
+
+absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config) {
+  if (absl::Status valid = check_bucket_config(config); !valid.ok()) return valid;
+  if (current.bucket(std::string_view(config.name))) {
+    return absl::AlreadyExistsError("a bucket with this name already exists");
+  }
+  Configuration next = successor(current);
+  next.add_bucket(Bucket{next.epoch, std::move(config)});
+  const size_t before = cluster::replication_in_use(current);
+  if (cluster::replication_in_use(next) > before) cluster::extend_owner_lists(next, before);
+  return next;
+}
+
+absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name) {
+  const Bucket* bucket = current.bucket(name);
+  if (!bucket) return absl::NotFoundError("bucket not found");
+  if (is_default_bucket(bucket->id)) {
+    return absl::PermissionDeniedError("the default buckets cannot be deleted");
+  }
+  Configuration next = successor(current);
+  next.bucket_names.erase(std::string(name));
+  next.buckets.erase(bucket->id);
+  return next;
+}
+
+uint64_t checksum(const Configuration& configuration) {
+  pb::Configuration message;
+  to_pb(configuration, &message);
+  const std::string bytes = message.SerializeAsString();
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+// Validation of configurations.
+
+namespace {
+
+absl::Status check_members(const Configuration& configuration) {
+  NodeNumber previous = 0;
+  for (const Member& m : configuration.members) {
+    if (m.node <= previous || m.node > configuration.last_node) {
+      return absl::DataLossError("invalid configuration: member numbers are out of order or range");
+    }
+    previous = m.node;
+    if (m.admitted < kFirstEpoch || m.admitted > configuration.epoch || m.node_id.empty()) {
+      return absl::DataLossError(
+          "invalid configuration: a member has an empty name or a bad epoch");
+    }
+    if (m.status == MemberStatus::kRemoved) continue;
+    for (const Member& other : configuration.members) {
+      const bool same_name = other.node != m.node && other.node_id == m.node_id;
+      if (same_name && other.status != MemberStatus::kRemoved) {
+        return absl::DataLossError("invalid configuration: duplicate member name");
+      }
+    }
+  }
+  if (previous == 0) return absl::DataLossError("invalid configuration: no members");
+  return absl::OkStatus();
+}
+
+bool is_ascending(const Features& features) {
+  return std::adjacent_find(features.begin(), features.end(), std::greater_equal<>()) ==
+         features.end();
+}
+
+absl::Status check_features(const Configuration& configuration) {
+  bool ordered = is_ascending(configuration.enabled_features);
+  for (const Member& m : configuration.members) ordered = ordered && is_ascending(m.features);
+  if (!ordered) return absl::DataLossError("invalid configuration: features are not sorted");
+  for (const Member* m : staying_members(configuration)) {
+    if (missing_features(configuration.enabled_features, m->features).empty()) continue;
+    return absl::DataLossError("invalid configuration: a member lacks an enabled feature");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status check_users(const Configuration& configuration) {
+  if (!configuration.users.empty() && !has_feature(configuration.enabled_features, kUsers))
+    return absl::DataLossError("invalid configuration: users exist, but the feature is disabled");
+  UserId previous = kFirstEpoch;
+  std::set<std::string_view> names;
+  for (const User& user : configuration.users) {
+    if (user.id <= previous || user.id > configuration.epoch)
+      return absl::DataLossError("invalid configuration: user IDs are out of order or range");
+    previous = user.id;
+    if (!names.insert(user.name).second)
+      return absl::DataLossError("invalid configuration: duplicate user name");
+    if (absl::Status valid = check_user(user); !valid.ok())
+      return absl::DataLossError(absl::StrCat("invalid user in configuration: ", valid.message()));
+  }
+  return absl::OkStatus();
+}
+
+// Whether `nodes` are at most kReplicationMax distinct, known members.
+bool is_valid_owner_list(const Configuration& configuration, const std::vector<NodeNumber>& nodes) {
+  if (nodes.size() > kReplicationMax) return false;
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (!configuration.member(nodes[i])) return false;
+    if (std::find(nodes.begin(), nodes.begin() + ptrdiff_t(i), nodes[i]) !=
+        nodes.begin() + ptrdiff_t(i))
+      return false;
+  }
+  return true;
+}
+
+bool is_valid_partition(const Configuration& configuration, const Partition& partition) {
+  if (partition.pv < kFirstEpoch || partition.pv > configuration.epoch) return false;
+  if (partition.move > partition.pv) return false;
+  if (partition.idempotency_owner_since > configuration.epoch) return false;
+  if ((partition.move == 0) != partition.next.empty()) return false;
+  if (partition.owners.empty() || !is_valid_owner_list(configuration, partition.owners))
+    return false;
+  if (!is_valid_owner_list(configuration, partition.next)) return false;
+  const std::vector<NodeNumber>& draining = partition.draining;
+  for (const NodeNumber node : draining) {
+    if (!configuration.is_member(node)) return false;
+  }
+  return std::adjacent_find(draining.begin(), draining.end(), std::greater_equal<>()) ==
+         draining.end();
+}
+
+}  // namespace
+
+absl::Status check_user_name(std::string_view name) {
+  if (!is_node_id(name))
+    return absl::InvalidArgumentError("user name must be 1 to 64 letters, digits, '.', '_' or '-'");
+  if (name == kAdminName)
+    return absl::InvalidArgumentError(
+        "the user admin is built in; its secret is a file on each node");
+  return absl::OkStatus();
+}
+
+absl::Status check_user(const User& user) {
+  if (absl::Status name = check_user_name(user.name); !name.ok()) return name;
+  const std::vector<std::string>& hashes = user.secret_hashes;
+  if (user.name == kAnonymousName) {
+    if (!hashes.empty())
+      return absl::InvalidArgumentError("the user anonymous cannot have a secret");
+  } else if (hashes.empty() || hashes.size() > 2 || hashes.front().size() != kSecretHashBytes ||
+             hashes.back().size() != kSecretHashBytes) {
+    return absl::InvalidArgumentError("a user needs a secret, given as its 32-byte SHA-256 hash");
+  }
+  if (user.grants.size() > kGrantsMax)
+    return absl::InvalidArgumentError(
+        "a user can have at most 32 grants; combine some with a prefix pattern");
+  for (size_t i = 0; i < user.grants.size(); ++i) {
+    if (absl::Status valid = check_grant(user.grants[i]); !valid.ok()) return valid;
+    if (i > 0 && user.grants[i - 1].pattern >= user.grants[i].pattern)
+      return absl::InvalidArgumentError("a user's grants must be sorted by pattern");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status check_configuration(const Configuration& configuration) {
+  const uint32_t ring_size = configuration.ring_size;
+  if (configuration.epoch < kFirstEpoch || ring_size == 0 || ring_size > 65536) {
+    return absl::DataLossError("invalid configuration: epoch or ring size is out of range");
+  }
+  if (configuration.cluster_id.empty()) {
+    return absl::DataLossError("invalid configuration: empty cluster ID");
+  }
+  if (absl::Status members = check_members(configuration); !members.ok()) return members;
+  if (absl::Status features = check_features(configuration); !features.ok()) return features;
+  if (absl::Status users = check_users(configuration); !users.ok()) return users;
+  if (configuration.partitions.size() != ring_size) {
+    return absl::DataLossError("invalid configuration: partition count differs from ring size");
+  }
+  for (const Partition& partition : configuration.partitions) {
+    if (is_valid_partition(configuration, partition)) continue;
+    return absl::DataLossError("invalid configuration: malformed partition");
+  }
+  if (configuration.bucket_names.size() != configuration.buckets.size()) {
+    return absl::DataLossError("invalid configuration: duplicate bucket name");
+  }
+  for (const auto& [id, bucket] : configuration.buckets) {
+    if (configuration.replication_since[bucket.config.replication_n - 1] == 0) {
+      return absl::DataLossError(
+          "invalid configuration: a bucket's replication_n is not marked as in use");
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Conversion to and from the canonical protobuf form. Decoding validates the configuration, because
+// it comes from a disk or a peer.
+
+void to_pb(const User& from, pb::UserRecord* to) {
+  to->set_id(from.id);
+  to->set_name(from.name);
+  to->mutable_secret_hashes()->Assign(from.secret_hashes.begin(), from.secret_hashes.end());
+  for (const Grant& grant : from.grants) {
+    pb::GrantRecord* out = to->add_grants();
+    out->set_pattern(grant.pattern);
+    out->set_rights(grant.rights);
+  }
+}
+
+void to_pb(const Configuration& from, pb::Configuration* to) {
+  to->set_epoch(from.epoch);
+  to->set_cluster_id(from.cluster_id);
+  to->set_previous_checksum(from.previous_checksum);
+  to->set_ring_size(from.ring_size);
+  for (const Member& m : from.members) {
+    pb::MemberRecord* out = to->add_members();
+    out->set_node(m.node);
+    out->set_node_id(m.node_id);
+    out->set_address(m.address);
+    out->set_zone(m.zone);
+    out->set_status(uint32_t(m.status));
+    out->set_admitted(m.admitted);
+    out->set_nonce(m.nonce);
+    out->set_disk_id(m.disk_id);
+    out->mutable_features()->Assign(m.features.begin(), m.features.end());
+  }
+  to->set_last_node(from.last_node);
+  to->set_removed_epoch(from.removed_epoch);
+  for (const Partition& p : from.partitions) {
+    pb::PartitionRecord* out = to->add_partitions();
+    out->set_pv(p.pv);
+    out->set_move(p.move);
+    out->mutable_owners()->Assign(p.owners.begin(), p.owners.end());
+    out->mutable_next()->Assign(p.next.begin(), p.next.end());
+    out->mutable_draining()->Assign(p.draining.begin(), p.draining.end());
+    out->set_idempotency_owner_since(p.idempotency_owner_since);
+  }
+  to->mutable_replication_since()->Assign(from.replication_since.begin(),
+                                          from.replication_since.end());
+  for (const auto& [id, bucket] : from.buckets) {
+    pb::BucketRecord* out = to->add_buckets();
+    out->set_id(id);
+    pb::BucketConfig* config = out->mutable_config();
+    config->set_name(bucket.config.name);
+    config->set_type(to_string(bucket.config.type));
+    config->set_ttl_seconds(int64_t(bucket.config.ttl_seconds));
+    config->set_replication_n(bucket.config.replication_n);
+    config->set_write_quorum(bucket.config.write_quorum);
+    config->set_read_quorum(bucket.config.read_quorum);
+  }
+  to->mutable_recent_operations()->Assign(from.recent_operations.begin(),
+                                          from.recent_operations.end());
+  to->mutable_enabled_features()->Assign(from.enabled_features.begin(),
+                                         from.enabled_features.end());
+  for (const User& user : from.users) to_pb(user, to->add_users());
+}
+
+namespace {
+
+absl::StatusOr<Bucket> bucket_from_pb(const pb::BucketRecord& from) {
+  Bucket bucket;
+  bucket.id = from.id();
+  BucketConfig& config = bucket.config;
+  config.name = from.config().name();
+  const BucketTypeRow* type = find_bucket_type(from.config().type());
+  if (!type) return absl::DataLossError("invalid configuration: unknown bucket type");
+  config.type = type->type;
+  config.ttl_seconds = uint64_t(from.config().ttl_seconds());
+  config.replication_n = uint8_t(from.config().replication_n());
+  config.write_quorum = uint8_t(from.config().write_quorum());
+  config.read_quorum = uint8_t(from.config().read_quorum());
+  if (absl::Status valid = check_bucket_config(config); !valid.ok()) {
+    return absl::DataLossError(absl::StrCat("invalid bucket in configuration: ", valid.message()));
+  }
+  return bucket;
+}
+
+User user_from_pb(const pb::UserRecord& from) {
+  User user{from.id(), from.name(), {}, {}};
+  user.secret_hashes.assign(from.secret_hashes().begin(), from.secret_hashes().end());
+  for (const pb::GrantRecord& g : from.grants()) user.grants.push_back({g.rights(), g.pattern()});
+  return user;
+}
+
+void members_from_pb(const pb::Configuration& from, Configuration* to) {
+  to->last_node = from.last_node();
+  to->removed_epoch = from.removed_epoch();
+  for (const pb::MemberRecord& m : from.members()) {
+    to->members.push_back(Member{m.node(), m.node_id(), m.address(), m.zone(),
+                                 MemberStatus(m.status()), m.admitted(), m.nonce(), m.disk_id(),
+                                 Features(m.features().begin(), m.features().end())});
+  }
+  to->enabled_features.assign(from.enabled_features().begin(), from.enabled_features().end());
+}
+
+void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
+  to->partitions.reserve(size_t(from.partitions_size()));
+  for (const pb::PartitionRecord& p : from.partitions()) {
+    Partition partition;
+    partition.pv = p.pv();
+    partition.move = p.move();
+    partition.owners.assign(p.owners().begin(), p.owners().end());
+    partition.next.assign(p.next().begin(), p.next().end());
+    partition.draining.assign(p.draining().begin(), p.draining().end());
+    partition.idempotency_owner_since = p.idempotency_owner_since();
+    to->partitions.push_back(std::move(partition));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
+  Configuration to;
+  to.epoch = from.epoch();
+  to.cluster_id = from.cluster_id();
+  to.previous_checksum = from.previous_checksum();
+  to.ring_size = from.ring_size();
+  for (const pb::MemberRecord& m : from.members()) {
+    if (m.status() > uint32_t(MemberStatus::kRemoved)) {
+      return absl::DataLossError("invalid configuration: unknown member status");
+    }
+  }
+  members_from_pb(from, &to);
+  partitions_from_pb(from, &to);
+  for (const pb::BucketRecord& b : from.buckets()) {
+    absl::StatusOr<Bucket> bucket = bucket_from_pb(b);
+    if (!bucket.ok()) return bucket.status();
+    to.add_bucket(*std::move(bucket));
+  }
+  for (const pb::UserRecord& user : from.users()) to.users.push_back(user_from_pb(user));
+  to.recent_operations.assign(from.recent_operations().begin(), from.recent_operations().end());
+  if (from.replication_since_size() != kReplicationMax) {
+    return absl::DataLossError("invalid configuration: replication_since has the wrong length");
+  }
+  for (int n = 0; n < kReplicationMax; ++n) {
+    to.replication_since[size_t(n)] = from.replication_since(n);
+  }
+  if (absl::Status status = check_configuration(to); !status.ok()) return status;
+  return to;
+}
+
+}  // namespace vordb

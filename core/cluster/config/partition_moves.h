@@ -1,0 +1,51 @@
+// Functions that change partition ownership in a configuration: they begin, retarget, cancel and
+// complete moves (C17 to C20). A move is identified by the epoch at which it began.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
+
+namespace vordb::cluster {
+
+// Returns the members that may own partitions: those that are up or down.
+std::vector<RingMember> ring_members(const Configuration& configuration);
+
+// The largest replication_n ever used. A partition has this many owners if there are enough
+// members.
+size_t replication_in_use(const Configuration& configuration);
+
+// Returns the owners that each partition will have once its current move, if any, completes.
+OwnerLists target_owners(const Configuration& configuration);
+
+// Begins a move to `target`, retargets the current move, or cancels it if `target` already owns the
+// partition.
+void move_partition(Configuration& next, uint16_t partition, std::vector<NodeNumber> target);
+
+// Moves every partition to the owners that assign_owners() selects among the current members. Moves
+// that already have this target continue, and a partition does not move if none of its placements
+// changes owners.
+void rebalance(Configuration& next);
+
+// Extends the owner lists after a bucket has raised the largest replication_n above `before`. The
+// new positions hold no data, so nothing moves. Lists shorter than `before` are left unchanged
+// until their move completes, because their missing positions already have data.
+void extend_owner_lists(Configuration& next, size_t before);
+
+// Promotes the pending owners to owners. Former owners start draining.
+void cut_over(Configuration& next, uint16_t partition);
+
+// Stops waiting for handoffs from a member whose disk is lost.
+void stop_draining(Configuration& next, NodeNumber node);
+
+// Whether the node is an owner, pending owner or draining owner of any partition.
+bool has_role_in_ring(const Configuration& configuration, NodeNumber node);
+
+// Returns the `silent` members that have a role in a moving or draining partition.
+std::vector<NodeNumber> blocking_members(const Configuration& configuration,
+                                         const std::vector<NodeNumber>& silent);
+
+}  // namespace vordb::cluster

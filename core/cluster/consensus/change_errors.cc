@@ -1,0 +1,26 @@
+#include "core/cluster/consensus/change_errors.h"
+
+#include <string>
+
+namespace vordb::cluster {
+
+ClientError to_client_error(const absl::Status& status, ConfigOperation::Kind kind) {
+  const bool is_bucket_operation =
+      kind == ConfigOperation::Kind::kCreateBucket || kind == ConfigOperation::Kind::kDeleteBucket;
+  ErrorCode code = ErrorCode::kBadRequest;
+  if (absl::IsAlreadyExists(status)) code = ErrorCode::kBucketExists;
+  if (absl::IsNotFound(status) && is_bucket_operation) code = ErrorCode::kBucketNotFound;
+  if (absl::IsPermissionDenied(status)) code = ErrorCode::kForbidden;
+  if (absl::IsFailedPrecondition(status)) code = ErrorCode::kConflict;
+  if (absl::IsUnavailable(status)) code = ErrorCode::kUnavailable;
+  return ClientError{code, Outcome::kRejected, std::string(status.message()), ""};
+}
+
+ClientError timeout_error(bool never_proposed) {
+  return ClientError{ErrorCode::kUnavailable,
+                     never_proposed ? Outcome::kRejected : Outcome::kUnknown,
+                     "timed out waiting for a majority of the members",
+                     "configuration changes need a reachable majority of the members"};
+}
+
+}  // namespace vordb::cluster

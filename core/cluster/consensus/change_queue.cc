@@ -1,0 +1,211 @@
+#include "core/cluster/consensus/change_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/cluster/consensus/change_errors.h"
+
+namespace vordb::cluster {
+
+namespace {
+
+constexpr uint64_t kOperatorTimeoutUs = 25'000'000;
+constexpr uint64_t kLeaveTimeoutUs = 20 * kOperatorTimeoutUs;
+
+// How long a change may wait to be chosen.
+uint64_t change_timeout_us(Requester::Kind requester) {
+  switch (requester) {
+    case Requester::Kind::kInternal:
+      return 10'000'000;
+    case Requester::Kind::kClient:
+      return 8'000'000;
+    case Requester::Kind::kOperator:
+      return kOperatorTimeoutUs;
+    case Requester::Kind::kJoiner:
+      break;
+  }
+  return 12'000'000;
+}
+
+template <typename Waiting>
+void reject_all(Waiting& waiting, const ClientError& error, ChangeEffects& effects) {
+  for (const auto& waiter : std::exchange(waiting, {})) {
+    effects.responses.push_back({waiter.requester, error});
+  }
+}
+
+}  // namespace
+
+void ChangeQueue::add(ConfigOperation operation, Requester requester, uint64_t now_us) {
+  const uint64_t deadline_us = now_us + change_timeout_us(requester.kind);
+  queue_.push_back({std::move(operation), std::move(requester), deadline_us, 0});
+}
+
+void ChangeQueue::wait_for(uint64_t epoch, Requester requester) {
+  decided_.push_back({std::move(requester), std::nullopt, epoch, 0});
+}
+
+ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us) {
+  ChangeEffects effects;
+  Change& first = queue_.front();
+  if (current.has_applied(first.operation.id)) {
+    finish_first(absl::OkStatus(), current.epoch, now_us, effects);
+    return effects;
+  }
+  if (first.proposed_epoch != 0 && first.proposed_epoch + kRecentOperations <= current.epoch) {
+    // The operation may have been chosen and since dropped from recent_operations.
+    effects.responses.push_back({std::move(first.requester), timeout_error(false)});
+    queue_.pop_front();
+    return effects;
+  }
+  absl::StatusOr<Configuration> next = apply(first.operation, current);
+  if (!next.ok()) {
+    finish_first(next.status(), current.epoch, now_us, effects);
+    return effects;
+  }
+  if (first.proposed_epoch == 0) first.proposed_epoch = next->epoch;
+  effects.successor = std::make_shared<const Configuration>(*std::move(next));
+  return effects;
+}
+
+ChangeEffects ChangeQueue::on_installed(const Configuration& current, uint64_t now_us) {
+  ChangeEffects effects;
+  if (!queue_.empty() && current.has_applied(queue_.front().operation.id))
+    finish_first(absl::OkStatus(), current.epoch, now_us, effects);
+  return effects;
+}
+
+// A membership change that is already in effect counts as a success. A rejection is valid only for
+// the configuration that caused it, so, like a success, it is sent once no shard uses an older one.
+// No later request can then observe the earlier state.
+void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint64_t now_us,
+                               ChangeEffects& effects) {
+  const Change change = std::move(queue_.front());
+  queue_.pop_front();
+  const ConfigOperation::Kind kind = change.operation.kind;
+  if (kind == ConfigOperation::Kind::kLeaveForRebuild) effects.rebuild_approved = status.ok();
+  const bool already_applied =
+      kind != ConfigOperation::Kind::kCreateBucket && absl::IsAlreadyExists(status);
+  Decided decided{change.requester, std::nullopt, epoch, 0};
+  if (!status.ok() && !already_applied) {
+    if (change.requester.kind == Requester::Kind::kInternal)
+      effects.rejection = std::string(status.message());
+    decided.rejection = to_client_error(status, kind);
+  }
+  if (change.requester.kind == Requester::Kind::kJoiner)
+    return effects.responses.push_back({change.requester, decided.rejection});
+  const bool by_operator = change.requester.kind == Requester::Kind::kOperator;
+  if (kind == ConfigOperation::Kind::kLeave && by_operator && !decided.rejection)
+    decided.leaving_node = change.operation.node;
+  decided_.push_back(std::move(decided));
+  respond_to_decided(now_us, effects);
+}
+
+uint64_t ChangeQueue::min_shard_epoch() const {
+  return *std::min_element(shard_epochs_.begin(), shard_epochs_.end());
+}
+
+ChangeEffects ChangeQueue::on_shard_epoch(uint16_t shard, uint64_t epoch, uint64_t now_us) {
+  VORDB_ASSERT(shard < shard_epochs_.size(), "shard index out of range");
+  shard_epochs_[shard] = epoch;
+  ChangeEffects effects;
+  respond_to_decided(now_us, effects);
+  return effects;
+}
+
+void ChangeQueue::respond_to_decided(uint64_t now_us, ChangeEffects& effects) {
+  const uint64_t epoch = min_shard_epoch();
+  for (const Decided& decided : decided_) {
+    if (decided.epoch > epoch) continue;
+    if (decided.leaving_node != 0) {
+      pending_leaves_.push_back(
+          {decided.leaving_node, decided.requester, now_us + kLeaveTimeoutUs});
+    } else {
+      effects.responses.push_back({decided.requester, decided.rejection});
+    }
+  }
+  std::erase_if(decided_, [&](const Decided& decided) { return decided.epoch <= epoch; });
+}
+
+ChangeEffects ChangeQueue::expire(uint64_t now_us) {
+  const auto is_expired = [&](const auto& waiting) { return now_us >= waiting.deadline_us; };
+  ChangeEffects effects;
+  effects.abandon_proposal = !queue_.empty() && is_expired(queue_.front());
+  for (const Change& change : queue_) {
+    if (is_expired(change))
+      effects.responses.push_back({change.requester, timeout_error(change.proposed_epoch == 0)});
+  }
+  std::erase_if(queue_, is_expired);
+  for (const PendingLeave& leave : pending_leaves_) {
+    if (is_expired(leave)) effects.responses.push_back({leave.requester, timeout_error(false)});
+  }
+  std::erase_if(pending_leaves_, is_expired);
+  return effects;
+}
+
+ChangeEffects ChangeQueue::reject_queued(const ClientError& error) {
+  ChangeEffects effects;
+  reject_all(queue_, error, effects);
+  return effects;
+}
+
+ChangeEffects ChangeQueue::abort_all() {
+  const std::string reason = "the node has rejoined as a new member";
+  const ClientError unknown{ErrorCode::kNotReady, Outcome::kUnknown, reason, ""};
+  ChangeEffects effects;
+  reject_all(queue_, unknown, effects);
+  reject_all(decided_, unknown, effects);
+  reject_all(pending_leaves_, {ErrorCode::kConflict, Outcome::kRejected, reason, ""}, effects);
+  return effects;
+}
+
+ChangeEffects ChangeQueue::finish_leaves(const Configuration& current) {
+  ChangeEffects effects;
+  if (min_shard_epoch() < current.epoch) return effects;
+  const auto has_left = [&](const PendingLeave& leave) { return !current.is_member(leave.node); };
+  for (const PendingLeave& leave : pending_leaves_) {
+    if (has_left(leave)) effects.responses.push_back({leave.requester, std::nullopt});
+  }
+  std::erase_if(pending_leaves_, has_left);
+  return effects;
+}
+
+ChangeEffects ChangeQueue::reject_leaves(const ClientError& error) {
+  ChangeEffects effects;
+  reject_all(pending_leaves_, error, effects);
+  return effects;
+}
+
+bool ChangeQueue::has_internal(ConfigOperation::Kind kind, NodeNumber node) const {
+  return std::any_of(queue_.begin(), queue_.end(), [&](const Change& change) {
+    return change.operation.kind == kind && change.operation.node == node &&
+           change.requester.kind == Requester::Kind::kInternal;
+  });
+}
+
+bool ChangeQueue::is_admitting(uint64_t nonce) const {
+  return std::any_of(queue_.begin(), queue_.end(), [&](const Change& change) {
+    return change.requester.kind == Requester::Kind::kJoiner && change.requester.request == nonce;
+  });
+}
+
+bool ChangeQueue::has_clients() const {
+  const auto is_client = [](const auto& waiting) {
+    return waiting.requester.kind == Requester::Kind::kClient;
+  };
+  return std::any_of(queue_.begin(), queue_.end(), is_client) ||
+         std::any_of(decided_.begin(), decided_.end(), is_client);
+}
+
+void ChangeQueue::check() const {
+  VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed_epoch == 0,
+               "more than one change is being proposed");
+  VORDB_ASSERT(decided_.empty() || decided_.front().epoch > min_shard_epoch(),
+               "a change that all shards use has no response");
+  VORDB_ASSERT(pending_leaves_.empty() ||
+                   pending_leaves_.front().requester.kind == Requester::Kind::kOperator,
+               "a pending leave was not requested by an operator");
+}
+
+}  // namespace vordb::cluster

@@ -1,0 +1,120 @@
+// The queue of configuration changes that this member proposes, on request or on its own
+// initiative. Changes are proposed one at a time (C7). The requester gets a response once every
+// local shard uses the resulting configuration. A leave request completes only when the member has
+// handed off all its data and a majority has stored its removal (C9).
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/api/client_api.h"
+#include "core/base/fields.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/config_operations.h"
+
+namespace vordb::cluster {
+
+struct Requester {
+  enum class Kind : uint8_t { kInternal, kClient, kOperator, kJoiner };
+  Kind kind = Kind::kInternal;
+  uint64_t request = 0;      // client op ID, operator request ID or joiner nonce
+  uint16_t shard = 0;        // kClient only
+  std::string address = {};  // kJoiner only
+  VORDB_FIELDS(Requester, kind, request, shard, address)
+};
+
+struct ChangeEffects {
+  struct Response {
+    Requester to;
+    std::optional<ClientError> error;
+  };
+  std::vector<Response> responses;  // to be sent in this order
+  std::string rejection;            // why an internal change was rejected
+  // Set when a kLeaveForRebuild operation is decided: whether it succeeded.
+  std::optional<bool> rebuild_approved;
+  std::shared_ptr<const Configuration> successor;  // to be proposed
+  bool abandon_proposal = false;                   // the current proposal has timed out
+};
+
+class ChangeQueue {
+ public:
+  // `epoch`: the epoch that all shards use initially.
+  ChangeQueue(uint16_t shards, uint64_t epoch) : shard_epochs_(shards, epoch) {}
+
+  // `operation.id` must already be set.
+  void add(ConfigOperation operation, Requester requester, uint64_t now_us);
+  // Responds to the requester once `epoch` is in use. For forced changes, which bypass Paxos.
+  void wait_for(uint64_t epoch, Requester requester);
+
+  // Whether a change is waiting to be proposed or chosen.
+  bool has_next() const { return !queue_.empty(); }
+  // Applies the first change to `current`. Either completes the change or returns a successor to
+  // propose. Requires has_next().
+  ChangeEffects advance(const Configuration& current, uint64_t now_us);
+  // Called when `current` is durable. Completes the first change if `current` includes it.
+  ChangeEffects on_installed(const Configuration& current, uint64_t now_us);
+  // Records that a shard now uses the configuration of `epoch`.
+  ChangeEffects on_shard_epoch(uint16_t shard, uint64_t epoch, uint64_t now_us);
+  uint64_t min_shard_epoch() const;
+
+  // Fails the requests that are past their deadline. The outcome of a change that was already
+  // proposed is unknown, because it may still be chosen.
+  ChangeEffects expire(uint64_t now_us);
+  // Rejects all changes that have not been decided.
+  ChangeEffects reject_queued(const ClientError& error);
+  // Fails all requests after the node has rejoined as a new member.
+  ChangeEffects abort_all();
+
+  // Whether an operator is waiting for a member to finish leaving.
+  bool has_pending_leaves() const { return !pending_leaves_.empty(); }
+  // Completes the leaves of members that `current` has removed. A majority of the acceptors must
+  // have stored `current`.
+  ChangeEffects finish_leaves(const Configuration& current);
+  ChangeEffects reject_leaves(const ClientError& error);
+
+  // Whether this node has queued such a change on its own initiative.
+  bool has_internal(ConfigOperation::Kind kind, NodeNumber node) const;
+  bool is_admitting(uint64_t nonce) const;
+  bool is_empty() const { return queue_.empty() && decided_.empty(); }
+  bool has_clients() const;
+
+  void check() const;
+
+ private:
+  struct Change {
+    ConfigOperation operation;
+    Requester requester;
+    uint64_t deadline_us = 0;
+    uint64_t proposed_epoch = 0;  // first epoch that it was proposed for; 0: none
+    VORDB_FIELDS(Change, operation, requester, deadline_us, proposed_epoch)
+  };
+  struct Decided {
+    Requester requester;
+    std::optional<ClientError> rejection;
+    uint64_t epoch = 0;           // must be in use before the response
+    NodeNumber leaving_node = 0;  // member that starts leaving; 0: none
+    VORDB_FIELDS(Decided, requester, rejection, epoch, leaving_node)
+  };
+  struct PendingLeave {
+    NodeNumber node = 0;
+    Requester requester;
+    uint64_t deadline_us = 0;
+    VORDB_FIELDS(PendingLeave, node, requester, deadline_us)
+  };
+
+  void finish_first(const absl::Status& status, uint64_t epoch, uint64_t now_us,
+                    ChangeEffects& effects);
+  void respond_to_decided(uint64_t now_us, ChangeEffects& effects);
+
+  std::deque<Change> queue_;  // only the first is being proposed
+  std::vector<Decided> decided_;
+  std::vector<PendingLeave> pending_leaves_;
+  std::vector<uint64_t> shard_epochs_;  // by shard
+  VORDB_FIELDS(ChangeQueue, queue_, decided_, pending_leaves_, shard_epochs_)
+};
+
+}  // namespace vordb::cluster

@@ -1,0 +1,462 @@
+#include "core/cluster/consensus/config_operations.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/cluster/access/user_changes.h"
+#include "core/cluster/config/partition_moves.h"
+#include "core/cluster/config/quorum.h"
+
+namespace vordb::cluster {
+
+namespace {
+
+using Result = absl::StatusOr<Configuration>;
+
+Member* find(Configuration& configuration, NodeNumber node) {
+  for (Member& m : configuration.members) {
+    if (m.node == node) return &m;
+  }
+  return nullptr;
+}
+
+absl::Status unknown_member() { return absl::NotFoundError("no such member"); }
+absl::Status already_removed() {
+  return absl::AlreadyExistsError("the member has already been removed");
+}
+
+Result admit(const Joiner& joiner, const Configuration& current) {
+  if (joiner.ring_size != current.ring_size) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the cluster's ring_size is ", current.ring_size, ", not ", joiner.ring_size));
+  }
+  if (joiner.node_id.empty() || joiner.address.empty()) {
+    return absl::InvalidArgumentError("a joining node needs a name and an address");
+  }
+  // For a known disk, a retry is a no-op, and a removed disk cannot return.
+  for (const Member& m : current.members) {
+    if (m.nonce != joiner.nonce || m.node_id != joiner.node_id) continue;
+    if (m.status != MemberStatus::kRemoved) {
+      return absl::AlreadyExistsError("this disk has already been admitted");
+    }
+    return absl::FailedPreconditionError("this disk was removed from the cluster");
+  }
+  if (current.last_node >= kNodesMax) {
+    return absl::FailedPreconditionError("the cluster has run out of member numbers");
+  }
+  if (const Features missing = missing_features(current.enabled_features, joiner.features);
+      !missing.empty()) {
+    return absl::FailedPreconditionError(missing_features_message(missing));
+  }
+  // If the member with this name was admitted after the request was sent, the request may come from
+  // the disk that it replaced.
+  const Member* previous = member_by_id(current, joiner.node_id);
+  if (previous && previous->node != joiner.replaces)
+    return absl::UnavailableError("another disk with this node name was admitted concurrently");
+  Configuration next = successor(current);
+  // The node has a new disk, so its previous disk is considered lost.
+  if (previous) remove_member(next, previous->node);
+  Member member;
+  member.node = ++next.last_node;
+  member.node_id = joiner.node_id;
+  member.address = joiner.address;
+  member.zone = joiner.zone;
+  member.status = MemberStatus::kJoining;
+  member.admitted = next.epoch;
+  member.nonce = joiner.nonce;
+  member.features = joiner.features;
+  next.members.push_back(std::move(member));
+  return next;
+}
+
+Result confirm(NodeNumber node, uint64_t nonce, const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member || member->nonce != nonce) return unknown_member();
+  if (member->status == MemberStatus::kRemoved) {
+    return absl::FailedPreconditionError("the node was removed before its join completed");
+  }
+  if (member->status != MemberStatus::kJoining) {
+    return absl::AlreadyExistsError("the node has already confirmed its join");
+  }
+  Configuration next = successor(current);
+  find(next, node)->status = MemberStatus::kUp;
+  rebalance(next);
+  return next;
+}
+
+size_t count_other_ring_members(const Configuration& configuration, NodeNumber node) {
+  size_t count = 0;
+  for (const auto& member : ring_members(configuration)) count += member.node != node;
+  return count;
+}
+
+Result leave(NodeNumber node, const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member) return unknown_member();
+  if (member->status == MemberStatus::kRemoved) return already_removed();
+  if (member->status == MemberStatus::kLeaving) {
+    return absl::AlreadyExistsError("the member is already leaving");
+  }
+  if (count_other_ring_members(current, node) == 0) {
+    return absl::FailedPreconditionError("the last member cannot leave");
+  }
+  Configuration next = successor(current);
+  find(next, node)->status = MemberStatus::kLeaving;
+  rebalance(next);
+  return next;
+}
+
+// Two members that leave at the same time could leave a partition with a single owner.
+Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration& current) {
+  for (const Member& m : current.members) {
+    const bool stays = m.status == MemberStatus::kUp || m.status == MemberStatus::kRemoved;
+    if (m.node == node || stays || (!exclusive && m.status != MemberStatus::kDown)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(m.node_id, " is ", to_string(m.status), "; the rebuild must wait"));
+  }
+  for (const Partition& p : current.partitions) {
+    if (p.move != 0 || (exclusive && !p.draining.empty()))
+      return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
+  }
+  return leave(node, current);
+}
+
+Result finish_leave(NodeNumber node, const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member) return unknown_member();
+  if (member->status == MemberStatus::kRemoved) return already_removed();
+  if (member->status != MemberStatus::kLeaving) {
+    return absl::FailedPreconditionError("the member is not leaving");
+  }
+  if (has_role_in_ring(current, node)) {
+    return absl::FailedPreconditionError("the member has not finished its handoff");
+  }
+  Configuration next = successor(current);
+  remove_member(next, node);
+  return next;
+}
+
+Result set_status(NodeNumber node, MemberStatus from, MemberStatus to,
+                  const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member) return unknown_member();
+  if (member->status == to) {
+    return absl::AlreadyExistsError(absl::StrCat("the member is already ", to_string(to)));
+  }
+  if (member->status != from) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the member is ", to_string(member->status), ", not ", to_string(from)));
+  }
+  Configuration next = successor(current);
+  find(next, node)->status = to;
+  return next;
+}
+
+// Whether any placement has too few remaining owners to hold all acknowledged writes (C25).
+bool loses_data(const Configuration& next) {
+  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+    const bool used = std::any_of(
+        next.buckets.begin(), next.buckets.end(),
+        [&](const auto& candidate) { return candidate.second.config.replication_n == n; });
+    if (!used) continue;
+    for (uint32_t p = 0; p < next.ring_size; ++p) {
+      const PlacementId id{n, uint16_t(p)};
+      if (handoff_quorum(next, id) < full_handoff_quorum(next, id)) return true;
+    }
+  }
+  return false;
+}
+
+Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
+              const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member) return unknown_member();
+  if (member->status == MemberStatus::kRemoved) return already_removed();
+  const size_t others = count_other_ring_members(current, node);
+  if (others == 0) return absl::FailedPreconditionError("the last member cannot be removed");
+  size_t width = 0;
+  for (const Partition& p : current.partitions) width = std::max(width, p.owners.size());
+  if (to_be_replaced && others < width) {
+    return absl::FailedPreconditionError(
+        "no other member can take its place; add a member first, or use remove instead");
+  }
+  Configuration next = successor(current);
+  remove_member(next, node);
+  if (!accept_loss && loses_data(next)) {
+    return absl::FailedPreconditionError(
+        "acknowledged writes may be lost because too few of their owners would remain; set "
+        "accept_loss to proceed");
+  }
+  rebalance(next);
+  return next;
+}
+
+Result progress(const ConfigOperation& operation, const Configuration& current) {
+  Configuration next = successor(current);
+  bool changed = false;
+  for (const CompletedMove& completed : operation.completed) {
+    if (completed.partition >= next.ring_size || completed.move == 0) continue;
+    if (next.partitions[completed.partition].move != completed.move) continue;
+    cut_over(next, completed.partition);
+    changed = true;
+  }
+  for (const Drained& drained : operation.drained) {
+    if (drained.partition >= next.ring_size) continue;
+    Partition& partition = next.partitions[drained.partition];
+    // The report predates the partition's version, so there may be more data to hand off.
+    if (partition.pv > drained.epoch) continue;
+    changed |= std::erase(partition.draining, drained.node) > 0;
+  }
+  if (!changed)
+    return absl::AlreadyExistsError("the reported progress is already applied or obsolete");
+  return next;
+}
+
+// Members that have swapped addresses report them one at a time, so duplicate addresses are
+// allowed.
+Result set_location(const ConfigOperation& operation, const Configuration& current) {
+  const Member* member = current.member(operation.node);
+  if (!member || member->status == MemberStatus::kRemoved) return unknown_member();
+  if (member->address == operation.address && member->zone == operation.zone)
+    return absl::AlreadyExistsError("the address and zone are unchanged");
+  Configuration next = successor(current);
+  Member& moved = *find(next, operation.node);
+  moved.address = operation.address;
+  moved.zone = operation.zone;
+  return next;
+}
+
+Result set_features(NodeNumber node, const Features& features, const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member || member->status == MemberStatus::kRemoved) return unknown_member();
+  if (member->features == features) return absl::AlreadyExistsError("the features are unchanged");
+  const Features missing = missing_features(current.enabled_features, features);
+  if (!missing.empty() && member->status != MemberStatus::kLeaving) {
+    return absl::FailedPreconditionError(missing_features_message(missing));
+  }
+  Configuration next = successor(current);
+  find(next, node)->features = features;
+  return next;
+}
+
+Result enable_features(const Features& features, const Configuration& current) {
+  const Features disabled = missing_features(features, current.enabled_features);
+  if (disabled.empty()) return absl::AlreadyExistsError("the features are already enabled");
+  for (const Member* m : staying_members(current)) {
+    const Features missing = missing_features(disabled, m->features);
+    if (missing.empty()) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(m->node_id, " does not support the feature ", missing[0]));
+  }
+  Configuration next = successor(current);
+  next.enabled_features.insert(next.enabled_features.end(), disabled.begin(), disabled.end());
+  std::sort(next.enabled_features.begin(), next.enabled_features.end());
+  return next;
+}
+
+Result dispatch_operation(const ConfigOperation& operation, const Configuration& current) {
+  using Kind = ConfigOperation::Kind;
+  switch (operation.kind) {
+    case Kind::kCreateBucket:
+      return create_bucket(current, operation.bucket);
+    case Kind::kDeleteBucket:
+      return delete_bucket(current, operation.bucket.name);
+    case Kind::kAdmit:
+      return admit(operation.joiner, current);
+    case Kind::kConfirm:
+      return confirm(operation.node, operation.nonce, current);
+    case Kind::kLeave:
+      return leave(operation.node, current);
+    case Kind::kLeaveForRebuild:
+      return begin_rebuild_leave(operation.node, operation.exclusive, current);
+    case Kind::kFinishLeave:
+      return finish_leave(operation.node, current);
+    case Kind::kDown:
+      return set_status(operation.node, MemberStatus::kUp, MemberStatus::kDown, current);
+    case Kind::kUp:
+      return set_status(operation.node, MemberStatus::kDown, MemberStatus::kUp, current);
+    case Kind::kRemove:
+      return remove(operation.node, operation.accept_loss, false, current);
+    case Kind::kReplace:
+      return remove(operation.node, operation.accept_loss, true, current);
+    case Kind::kProgress:
+      return progress(operation, current);
+    case Kind::kSetLocation:
+      return set_location(operation, current);
+    case Kind::kSetFeatures:
+      return set_features(operation.node, operation.features, current);
+    case Kind::kEnableFeatures:
+      return enable_features(operation.features, current);
+    case Kind::kUser:
+      return change_user(current, operation.user);
+  }
+  return absl::InvalidArgumentError("unknown operation");
+}
+
+// A new idempotency owner also changes the partition version, so nodes that disagree on the
+// idempotency owner also disagree on the version (D17).
+void update_idempotency_owners(const Configuration& current, Configuration& next) {
+  for (uint32_t p = 0; p < next.ring_size; ++p) {
+    const PlacementId widest{kReplicationMax, uint16_t(p)};
+    if (current.idempotency_owner(widest) == next.idempotency_owner(widest)) continue;
+    next.partitions[p].idempotency_owner_since = next.partitions[p].pv = next.epoch;
+  }
+}
+
+}  // namespace
+
+void remove_member(Configuration& next, NodeNumber node) {
+  find(next, node)->status = MemberStatus::kRemoved;
+  next.removed_epoch = next.epoch;
+  stop_draining(next, node);
+}
+
+absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
+                                    const Configuration& current) {
+  Result next = dispatch_operation(operation, current);
+  if (!next.ok()) return next;
+  update_idempotency_owners(current, *next);
+  std::vector<uint64_t>& recent = next->recent_operations;
+  recent.push_back(operation.id);
+  if (recent.size() > kRecentOperations) recent.erase(recent.begin());
+  return next;
+}
+
+Configuration force_single_member(const Configuration& current, NodeNumber node,
+                                  std::string cluster_id) {
+  Configuration next = successor(current);
+  next.epoch = current.epoch + kForcedEpochs;
+  next.cluster_id = std::move(cluster_id);
+  for (const Member& m : current.members) {
+    if (m.node != node && m.status != MemberStatus::kRemoved) remove_member(next, m.node);
+  }
+  find(next, node)->status = MemberStatus::kUp;
+  for (Partition& p : next.partitions) {
+    p.owners = {node};
+    p.next.clear();
+    p.draining.clear();
+    p.move = 0;
+    p.pv = next.epoch;
+  }
+  update_idempotency_owners(current, next);
+  return next;
+}
+
+const Member* member_by_id(const Configuration& configuration, std::string_view node_id) {
+  for (const Member& m : configuration.members) {
+    if (m.node_id == node_id && m.status != MemberStatus::kRemoved) return &m;
+  }
+  return nullptr;
+}
+
+absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration,
+                                              PlannedChange change, std::string_view node_id,
+                                              std::string_view zone) {
+  const Member* member = member_by_id(configuration, node_id);
+  if (change != PlannedChange::kJoin && !member) return unknown_member();
+  ConfigOperation operation;
+  Configuration current = configuration;
+  if (change == PlannedChange::kJoin) {
+    ConfigOperation admission;
+    admission.kind = ConfigOperation::Kind::kAdmit;
+    admission.joiner = {std::string(node_id),     "planned:1", std::string(zone),
+                        configuration.ring_size,  0,           configuration.enabled_features,
+                        member ? member->node : 0};
+    Result admitted = apply(admission, configuration);
+    if (!admitted.ok()) return admitted.status();
+    current = *std::move(admitted);
+    operation.kind = ConfigOperation::Kind::kConfirm;
+    operation.node = current.last_node;
+  } else {
+    operation.kind = change == PlannedChange::kLeave ? ConfigOperation::Kind::kLeave
+                                                     : ConfigOperation::Kind::kRemove;
+    operation.node = member->node;
+    operation.accept_loss = true;
+  }
+  Result next = apply(operation, current);
+  if (!next.ok()) return next.status();
+  const OwnerLists from = target_owners(configuration);
+  const OwnerLists to = target_owners(*next);
+  std::vector<PlannedMove> moves;
+  for (size_t p = 0; p < from.size(); ++p) {
+    if (from[p] != to[p]) moves.push_back({uint16_t(p), from[p], to[p]});
+  }
+  return moves;
+}
+
+// Quorums for partition moves, over all buckets of a placement (C18, C20). A majority is always
+// required, even for buckets whose read and write quorums do not overlap. A bucket with overlapping
+// quorums may need more.
+
+namespace {
+
+struct Quorums {
+  size_t lowest = 0;  // lowest W or R of any bucket
+  size_t lowest_read = 0;
+  size_t highest_write = 0;
+};
+
+Quorums quorums_of(const Configuration& configuration, PlacementId placement) {
+  const size_t majority = smallest_majority(placement.n);
+  Quorums quorums{majority, majority, majority};
+  for (const auto& [id, bucket] : configuration.buckets) {
+    const size_t w = bucket.config.write_quorum;
+    const size_t r = bucket.config.read_quorum;
+    if (bucket.config.replication_n != placement.n || !quorums_overlap(w, r, placement.n)) continue;
+    quorums.lowest = std::min({quorums.lowest, w, r});
+    quorums.lowest_read = std::min(quorums.lowest_read, r);
+    quorums.highest_write = std::max(quorums.highest_write, w);
+  }
+  return quorums;
+}
+
+}  // namespace
+
+size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement) {
+  const size_t owners = configuration.owners(placement).size();
+  const size_t needed = min_to_overlap(quorums_of(configuration, placement).lowest, owners);
+  return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));
+}
+
+size_t handoff_quorum(const Configuration& configuration, PlacementId placement) {
+  const auto owners = configuration.owners(placement);
+  const auto remaining = std::count_if(
+      owners.begin(), owners.end(), [&](NodeNumber node) { return configuration.is_member(node); });
+  return std::min(full_handoff_quorum(configuration, placement), size_t(remaining));
+}
+
+size_t cutover_quorum(const Configuration& configuration, PlacementId placement) {
+  const size_t owners = configuration.next_owners(placement).size();
+  const Quorums quorums = quorums_of(configuration, placement);
+  const size_t needed =
+      std::max(quorums.highest_write, min_to_overlap(quorums.lowest_read, owners));
+  return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));
+}
+
+bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
+                        const IsCaughtUp& is_caught_up) {
+  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+    if (configuration.replication_since[n - 1] == 0) continue;
+    const PlacementId placement{n, partition};
+    size_t remaining = 0, caught_up = 0;
+    NodeNumber last = 0;
+    for (const NodeNumber node : configuration.next_owners(placement)) {
+      if (!configuration.is_member(node)) continue;
+      ++remaining;
+      last = node;
+      caught_up += is_caught_up(node, placement);
+    }
+    // A sole remaining owner has no other replica to catch up from.
+    const auto owners = configuration.owners(placement);
+    const bool is_sole_owner = remaining == 1 &&
+                               configuration.partition(placement).draining.empty() &&
+                               std::all_of(owners.begin(), owners.end(), [&](NodeNumber node) {
+                                 return node == last || !configuration.is_member(node);
+                               });
+    if (!is_sole_owner && caught_up < cutover_quorum(configuration, placement)) return false;
+  }
+  return true;
+}
+
+}  // namespace vordb::cluster

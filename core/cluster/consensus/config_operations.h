@@ -1,0 +1,132 @@
+// Configuration operations: pure functions from one configuration to the next. Members propose
+// operations rather than results (C7). If a competing operation is chosen first, the loser is
+// reapplied to the new configuration, where its precondition may no longer hold.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "core/base/fields.h"
+#include "core/cluster/config/configuration.h"
+
+namespace vordb::cluster {
+
+// The number of current owners whose data a pending owner must hold to be caught up: q of C18, over
+// all buckets of the placement. It is capped at the number of owners that have not been removed,
+// which matters after an operator has accepted data loss.
+size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
+// The same number without the cap.
+size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement);
+
+// The number of pending owners that must be caught up before the cutover (C20).
+size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
+// Whether every placement of the partition that is in use has a cutover quorum.
+using IsCaughtUp = std::function<bool(NodeNumber node, PlacementId placement)>;
+bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
+                        const IsCaughtUp& is_caught_up);
+
+struct Joiner {
+  std::string node_id;
+  std::string address;
+  std::string zone;
+  uint32_t ring_size = 0;
+  uint64_t nonce = 0;  // identifies the disk
+  Features features;
+  NodeNumber replaces = 0;  // the lost member with the same name; 0: none
+  VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaces)
+};
+
+// A move that has a cutover quorum.
+struct CompletedMove {
+  uint16_t partition = 0;
+  uint64_t move = 0;
+  bool operator==(const CompletedMove&) const = default;
+  VORDB_FIELDS(CompletedMove, partition, move)
+};
+
+// As of `epoch`, `node` has handed off and deleted its data of the partition.
+struct Drained {
+  NodeNumber node = 0;
+  uint16_t partition = 0;
+  uint64_t epoch = 0;
+  bool operator==(const Drained&) const = default;
+  VORDB_FIELDS(Drained, node, partition, epoch)
+};
+
+struct ConfigOperation {
+  // The comment on each kind lists the fields that it uses.
+  enum class Kind : uint8_t {
+    kCreateBucket,     // bucket
+    kDeleteBucket,     // bucket.name
+    kAdmit,            // joiner: adds a member without partitions or a vote
+    kConfirm,          // node, nonce: the joiner has stored its admission and takes partitions
+    kLeave,            // node: starts handing off its partitions
+    kLeaveForRebuild,  // node, exclusive: like kLeave, but rejected while partitions move
+    kFinishLeave,      // node: removes it after its handoff
+    kDown,             // node: marks it as down
+    kUp,               // node: marks it as up again
+    kRemove,           // node, accept_loss: its disk is lost
+    kReplace,          // like kRemove, but requires a member that can take its place
+    kProgress,         // completed, drained: cutovers and finished handoffs
+    kSetLocation,      // node, address, zone
+    kSetFeatures,      // node, features: those that its binary supports
+    kEnableFeatures,   // features: all staying members must support them
+    kUser,             // user
+  };
+  Kind kind = Kind::kProgress;
+  uint64_t id = 0;  // random; the same for all attempts
+  BucketConfig bucket;
+  Joiner joiner;
+  NodeNumber node = 0;
+  uint64_t nonce = 0;
+  bool accept_loss = false;
+  bool exclusive = false;  // fail if another member is joining or leaving
+  std::string address;
+  std::string zone;
+  Features features;
+  std::vector<CompletedMove> completed;
+  std::vector<Drained> drained;
+  UserChange user;
+  VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, exclusive,
+               address, zone, features, completed, drained, user)
+};
+
+// Returns the next configuration, or:
+// - AlreadyExists: the operation is already in effect, or the bucket name is taken.
+// - NotFound: the member, bucket or user is unknown.
+// - InvalidArgument, PermissionDenied, FailedPrecondition: the operation is not allowed.
+// - Unavailable: a retry may succeed.
+absl::StatusOr<Configuration> apply(const ConfigOperation& operation, const Configuration& current);
+
+// Marks the member as removed and stops waiting for its handoffs.
+void remove_member(Configuration& next, NodeNumber node);
+
+// The number of epochs that a forced change skips. The other members may have chosen epochs unknown
+// to this one, and bucket IDs, which are epochs, must not be reused (C26).
+inline constexpr uint64_t kForcedEpochs = 1 << 20;
+// Returns a configuration with a new cluster ID and `node` as the only member. Data that only the
+// other members hold is lost (C10). This is not part of apply(), because it bypasses consensus.
+Configuration force_single_member(const Configuration& current, NodeNumber node,
+                                  std::string cluster_id);
+
+// Returns the member with this node ID, ignoring removed members; null if there is none.
+const Member* member_by_id(const Configuration& configuration, std::string_view node_id);
+
+// plan() is a dry run: it returns the moves that a membership change would cause, or the error of
+// apply(). `zone` applies to kJoin only.
+struct PlannedMove {
+  uint16_t partition = 0;
+  std::vector<NodeNumber> from;
+  std::vector<NodeNumber> to;
+  VORDB_FIELDS(PlannedMove, partition, from, to)
+};
+enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove };
+absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration,
+                                              PlannedChange change, std::string_view node_id,
+                                              std::string_view zone);
+
+}  // namespace vordb::cluster

@@ -1,0 +1,216 @@
+#include "core/cluster/consensus/paxos.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/base/fingerprint.h"
+#include "core/cluster/config/quorum.h"
+#include "core/env/membership_knobs.h"
+
+namespace vordb::cluster {
+
+std::vector<NodeNumber> acceptors(const Configuration& configuration) {
+  std::vector<NodeNumber> nodes;
+  const Member* latest = nullptr;
+  for (const Member& m : configuration.members) {
+    if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kRemoved) continue;
+    nodes.push_back(m.node);
+    if (!latest || m.admitted > latest->admitted) latest = &m;
+  }
+  if (nodes.size() % 2 == 0 && latest) std::erase(nodes, latest->node);
+  return nodes;
+}
+
+Paxos::Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current,
+             Votes votes)
+    : self_(self), boot_(boot), votes_(std::move(votes)) {
+  Votes stored = votes_;
+  advance_to(std::move(current));
+  if (stored.epoch == epoch()) votes_ = std::move(stored);
+  highest_round_ = votes_.promised.round;
+}
+
+void Paxos::advance_to(std::shared_ptr<const Configuration> current) {
+  current_ = std::move(current);
+  acceptors_ = acceptors(*current_);
+  checksum_ = checksum(*current_);
+  proposal_ = {};
+  votes_ = {};
+  votes_.epoch = epoch();
+  highest_round_ = 0;
+}
+
+bool Paxos::is_acceptor(NodeNumber node) const {
+  return std::binary_search(acceptors_.begin(), acceptors_.end(), node);
+}
+
+bool Paxos::is_successor(const Configuration& value) const {
+  return value.epoch == epoch() && value.previous_checksum == checksum_ &&
+         value.cluster_id == current_->cluster_id && value.ring_size == current_->ring_size &&
+         value.member(self_) != nullptr;
+}
+
+// ---- Acceptor
+
+void Paxos::step(NodeNumber from, const pb::ClusterMessage& message, PaxosEffects& effects) {
+  using Body = pb::ClusterMessage::BodyCase;
+  switch (message.body_case()) {
+    case Body::kPrepare:
+      return on_prepare(message.prepare(), from, effects);
+    case Body::kPromise:
+      return on_promise(message.promise(), from, effects);
+    case Body::kAccept:
+      return on_accept(message.accept(), from, effects);
+    case Body::kAccepted:
+      return on_accepted(message.accepted(), from, effects);
+    default:
+      return;
+  }
+}
+
+void Paxos::on_prepare(const pb::Prepare& prepare, NodeNumber from, PaxosEffects& effects) {
+  if (prepare.epoch() != epoch() || !is_acceptor(self_)) return;
+  const Ballot ballot = from_pb(prepare.ballot());
+  highest_round_ = std::max(highest_round_, ballot.round);
+  if (ballot > votes_.promised) {
+    votes_.promised = ballot;
+    effects.votes_changed = true;
+  }
+  OutgoingMessage& outgoing = effects.responses.emplace_back();
+  outgoing.to = from;
+  pb::Promise* promise = outgoing.message.mutable_promise();
+  promise->set_epoch(epoch());
+  *promise->mutable_ballot() = prepare.ballot();
+  to_pb(votes_.promised, promise->mutable_promised());
+  if (!votes_.value || ballot < votes_.promised) return;
+  to_pb(votes_.accepted, promise->mutable_accepted());
+  to_pb(*votes_.value, promise->mutable_value());
+}
+
+void Paxos::on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& effects) {
+  if (accept.epoch() != epoch() || !is_acceptor(self_)) return;
+  const Ballot ballot = from_pb(accept.ballot());
+  highest_round_ = std::max(highest_round_, ballot.round);
+  if (ballot >= votes_.promised && ballot != votes_.accepted) {
+    absl::StatusOr<Configuration> value = vordb::from_pb(accept.value());
+    if (!value.ok() || !is_successor(*value)) return;
+    votes_.promised = votes_.accepted = ballot;
+    votes_.value = std::make_shared<const Configuration>(*std::move(value));
+    effects.votes_changed = true;
+  }
+  OutgoingMessage& outgoing = effects.responses.emplace_back();
+  outgoing.to = from;
+  pb::Accepted* out = outgoing.message.mutable_accepted();
+  out->set_epoch(epoch());
+  *out->mutable_ballot() = accept.ballot();
+  to_pb(votes_.promised, out->mutable_promised());
+}
+
+// ---- Proposer
+
+void Paxos::propose(std::shared_ptr<const Configuration> value, const Now& now,
+                    PaxosEffects& effects) {
+  VORDB_ASSERT(!is_proposing() && is_successor(*value),
+               "already proposing, or the value is not a successor of the current configuration");
+  // A sole acceptor decides by storing the value. Any value that it has accepted is already chosen.
+  if (acceptors_.size() == 1 && acceptors_[0] == self_) {
+    effects.chosen = votes_.value ? votes_.value : std::move(value);
+    return;
+  }
+  proposal_.own_value = std::move(value);
+  begin_ballot(now, effects);
+}
+
+void Paxos::begin_ballot(const Now& now, PaxosEffects& effects) {
+  proposal_.phase = Phase::kPreparing;
+  proposal_.value = nullptr;
+  proposal_.accepted = {};
+  proposal_.responded.clear();
+  proposal_.ballot = {++highest_round_, self_, boot_};
+  proposal_.started_us = now.us;
+  proposal_.retry_us = now.us + now.knobs.paxos_resend_us;
+  proposal_.timeout_us = now.knobs.paxos_timeout_us + now.random % now.knobs.paxos_timeout_us;
+  send(effects);
+}
+
+// Sends the current phase's request to the acceptors that have not responded.
+void Paxos::send(PaxosEffects& effects) {
+  for (const NodeNumber acceptor : acceptors_) {
+    if (proposal_.responded.contains(acceptor)) continue;
+    OutgoingMessage& outgoing = effects.requests.emplace_back();
+    outgoing.to = acceptor;
+    if (proposal_.phase == Phase::kPreparing) {
+      outgoing.message.mutable_prepare()->set_epoch(epoch());
+      to_pb(proposal_.ballot, outgoing.message.mutable_prepare()->mutable_ballot());
+    } else {
+      outgoing.message.mutable_accept()->set_epoch(epoch());
+      to_pb(proposal_.ballot, outgoing.message.mutable_accept()->mutable_ballot());
+      to_pb(*proposal_.value, outgoing.message.mutable_accept()->mutable_value());
+    }
+  }
+}
+
+void Paxos::on_rejection() {
+  proposal_.phase = Phase::kBackingOff;
+  proposal_.retry_us = 0;  // set by the next tick
+}
+
+void Paxos::on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects& effects) {
+  if (promise.epoch() != epoch() || !is_acceptor(from)) return;
+  const Ballot ballot = from_pb(promise.ballot());
+  const Ballot highest = from_pb(promise.promised());
+  // Further rejections may follow the first, and the next ballot must exceed all of them.
+  highest_round_ = std::max(highest_round_, highest.round);
+  if (proposal_.phase != Phase::kPreparing || ballot != proposal_.ballot) return;
+  if (highest > ballot) return on_rejection();
+  if (promise.has_value() && from_pb(promise.accepted()) > proposal_.accepted) {
+    absl::StatusOr<Configuration> value = vordb::from_pb(promise.value());
+    if (!value.ok() || !is_successor(*value)) return;
+    proposal_.accepted = from_pb(promise.accepted());
+    proposal_.value = std::make_shared<const Configuration>(*std::move(value));
+  }
+  proposal_.responded.insert(from);
+  if (!is_majority(proposal_.responded.size(), acceptors_.size())) return;
+  if (!proposal_.value) proposal_.value = proposal_.own_value;
+  proposal_.phase = Phase::kAccepting;
+  proposal_.responded.clear();
+  send(effects);
+}
+
+void Paxos::on_accepted(const pb::Accepted& accepted, NodeNumber from, PaxosEffects& effects) {
+  if (accepted.epoch() != epoch() || !is_acceptor(from)) return;
+  const Ballot ballot = from_pb(accepted.ballot());
+  const Ballot highest = from_pb(accepted.promised());
+  highest_round_ = std::max(highest_round_, highest.round);
+  if (proposal_.phase != Phase::kAccepting || ballot != proposal_.ballot) return;
+  if (highest > ballot) return on_rejection();
+  proposal_.responded.insert(from);
+  if (!is_majority(proposal_.responded.size(), acceptors_.size())) return;
+  effects.chosen = proposal_.value;
+  proposal_ = {};
+}
+
+void Paxos::tick(const Now& now, PaxosEffects& effects) {
+  switch (proposal_.phase) {
+    case Phase::kNone:
+      return;
+    case Phase::kBackingOff:
+      if (proposal_.retry_us == 0) {
+        proposal_.retry_us =
+            now.us + now.knobs.paxos_backoff_us + now.random % (now.knobs.paxos_backoff_us * 4);
+      } else if (now.us >= proposal_.retry_us) {
+        begin_ballot(now, effects);
+      }
+      return;
+    default:
+      if (now.us >= proposal_.started_us + proposal_.timeout_us) {
+        begin_ballot(now, effects);
+      } else if (now.us >= proposal_.retry_us) {
+        proposal_.retry_us = now.us + now.knobs.paxos_resend_us;
+        send(effects);
+      }
+  }
+}
+
+}  // namespace vordb::cluster

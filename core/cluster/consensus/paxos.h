@@ -1,0 +1,110 @@
+// Consensus on the configuration log. For each epoch, the acceptors of the current configuration
+// run single-decree Paxos (Lamport, 1998) to choose the next one (C1 to C7). Class Paxos implements
+// one node's acceptor and proposer as a pure state machine that returns the messages to send and
+// the state to persist.
+//
+// For safety, the caller must persist all earlier votes before it sends `responses`, and must
+// persist `chosen` before it uses it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/ballot.h"
+#include "proto/peer.pb.h"
+
+namespace vordb {
+struct MembershipKnobs;
+}
+
+namespace vordb::cluster {
+
+// Returns the members that vote on the next configuration, in ascending order: all that are neither
+// joining nor removed. If their number is even, the one admitted last is left out (C2).
+std::vector<NodeNumber> acceptors(const Configuration& configuration);
+
+struct OutgoingMessage {
+  NodeNumber to = 0;  // may be this node itself
+  pb::ClusterMessage message;
+  VORDB_FIELDS(OutgoingMessage, to, message)
+};
+
+struct PaxosEffects {
+  std::vector<OutgoingMessage> requests;        // may be sent immediately
+  std::vector<OutgoingMessage> responses;       // may be sent once votes() is durable
+  bool votes_changed = false;                   // votes() must be persisted
+  std::shared_ptr<const Configuration> chosen;  // must be persisted before use
+};
+
+class Paxos {
+ public:
+  // Inputs from the environment: monotonic time, a random number for jitter, and the knobs.
+  struct Now {
+    uint64_t us = 0;
+    uint64_t random = 0;
+    const MembershipKnobs& knobs;
+  };
+
+  Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, Votes votes);
+
+  // Proposes `value`, which must be a successor of the current configuration. A different value may
+  // be chosen instead.
+  void propose(std::shared_ptr<const Configuration> value, const Now& now, PaxosEffects& effects);
+  bool is_proposing() const { return proposal_.phase != Phase::kNone; }
+  // Stops proposing. Another proposer may still complete the proposal.
+  void abandon() { proposal_ = {}; }
+
+  // Handles a Paxos message from a member. Messages for other epochs are ignored.
+  void step(NodeNumber from, const pb::ClusterMessage& message, PaxosEffects& effects);
+  void tick(const Now& now, PaxosEffects& effects);
+
+  // Starts the instance for the successor of `current`, which must be durable.
+  void advance_to(std::shared_ptr<const Configuration> current);
+
+  uint64_t epoch() const { return current_->epoch + 1; }  // the epoch being decided
+  const Votes& votes() const { return votes_; }
+
+ private:
+  enum class Phase : uint8_t { kNone, kBackingOff, kPreparing, kAccepting };
+  struct Proposal {
+    Phase phase = Phase::kNone;
+    std::shared_ptr<const Configuration> own_value;  // this node's proposal
+    std::shared_ptr<const Configuration> value;      // the value of this ballot
+    Ballot ballot;
+    Ballot accepted;  // highest accepted ballot in any promise
+    std::set<NodeNumber> responded;
+    uint64_t started_us = 0;  // start of the ballot
+    uint64_t retry_us = 0;    // time of the next resend or ballot
+    uint64_t timeout_us = 0;
+    VORDB_FIELDS(Proposal, phase, own_value, value, ballot, accepted, responded, started_us,
+                 retry_us, timeout_us)
+  };
+
+  void on_prepare(const pb::Prepare& prepare, NodeNumber from, PaxosEffects& effects);
+  void on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& effects);
+  void on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects& effects);
+  void on_accepted(const pb::Accepted& accepted, NodeNumber from, PaxosEffects& effects);
+  void begin_ballot(const Now& now, PaxosEffects& effects);
+  void send(PaxosEffects& effects);
+  void on_rejection();
+  bool is_acceptor(NodeNumber node) const;
+  bool is_successor(const Configuration& value) const;
+
+  NodeNumber self_;
+  uint64_t boot_;
+  std::shared_ptr<const Configuration> current_;
+  std::vector<NodeNumber> acceptors_;
+  uint64_t checksum_ = 0;  // of current_
+  Votes votes_;
+  Proposal proposal_;
+  uint64_t highest_round_ = 0;  // highest round seen in this epoch
+  VORDB_FIELDS(Paxos, self_, boot_, current_, acceptors_, checksum_, votes_, proposal_,
+               highest_round_)
+};
+
+}  // namespace vordb::cluster

@@ -1,0 +1,142 @@
+// Clone detection: decides whether this start of the node may serve, or its disk is a stale clone,
+// such as a restored backup or a copy of a running machine (C24). The decision is based on the
+// other members' reports of which start of this node they accept (see StartTracker).
+//
+// A start serves once all other members accept it. Members that respond to no handshake within the
+// timeout are skipped, even if their heartbeats arrive. A start votes only after a majority of the
+// acceptors, including itself, has accepted it; with fewer, a disk and its clone could both vote.
+//
+// Before it serves, a start also waits for its wall clock to pass the stored HLC upper bound (D2).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/api/service.h"
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/membership/start_history.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::cluster {
+
+struct Timeouts {
+  uint64_t heartbeat_us = 0;
+  uint64_t silence_us = 0;  // without a message for this long, a member is silent
+  uint64_t wait_us = 0;     // longer than silence_us: after this, a member is no longer awaited
+};
+
+class CloneDetector {
+ public:
+  // `hlc_bound_ms`: an upper bound of all timestamps that the node issued before this start.
+  CloneDetector(const StartHistory& history, Service service, uint64_t hlc_bound_ms)
+      : history_(history),
+        service_(service),
+        has_majority_(!is_held(service)),
+        hlc_bound_ms_(hlc_bound_ms) {}
+
+  const StartHistory& history() const { return history_; }
+  Service service() const { return service_; }
+  bool is_serving() const { return !is_held(service_) && !has_no_vnodes(service_); }
+  // Whether a majority of the acceptors has accepted this start. It never reverts to false.
+  bool has_majority() const { return has_majority_; }
+  bool can_vote() const { return has_majority_ && is_serving(); }
+  // The members that must still accept this start before it serves.
+  const std::vector<NodeNumber>& awaited() const { return awaited_; }
+
+  void set_service(Service service) { service_ = service; }
+  // Makes this the last serving start. The caller must persist history().
+  void mark_serving() { history_.last_serving = history_.current; }
+
+  // The action that the caller must take.
+  enum class Action { kNone, kServe, kRejectRequests, kMarkClone };
+  struct Now {
+    uint64_t us = 0;
+    uint64_t wall_ms = 0;
+    uint64_t started_us = 0;
+    uint64_t clock_wait_ms_max = 0;
+    Timeouts timeouts;
+  };
+  // `address`: the node's current address.
+  Action evaluate(const Configuration& configuration, NodeNumber self, const std::string& address,
+                  const Now& now);
+
+  enum class Verdict {
+    kWait,              // for reachable members that have not accepted this start
+    kServeWithoutVote,  // no majority accepts it, and the other members are silent
+    kServe,
+    kClone,
+  };
+
+  // Must be called frequently. Returns true if the process was paused since the last call, or on
+  // the first call. Earlier acceptances are then void, and the caller must drop responses in
+  // flight.
+  bool detect_pause(uint64_t now_us, const Timeouts& timeouts);
+  // Waits for acceptance again, as if the node had just started.
+  void restart_wait(uint64_t now_us);
+
+  // Records a handshake response from the member, whichever start it accepts.
+  void record_response(NodeNumber node, uint64_t now_us) { peers_[node].responded_us = now_us; }
+  // Records a member's handshake. `nonce_sent_us`: when this node sent the nonce that it echoes;
+  // nullopt if it echoes none.
+  void record_handshake(NodeNumber from, NodeNumber self, const pb::Handshake& handshake,
+                        std::optional<uint64_t> nonce_sent_us, uint64_t now_us);
+  // A member's report on this node: the start that it accepts, and the last one that it saw
+  // serving.
+  struct PeerReport {
+    uint64_t accepted_id = 0;
+    StartPoint last_serving;
+    std::string serving_address;
+    uint64_t received_us = 0;
+    VORDB_FIELDS(PeerReport, accepted_id, last_serving, serving_address, received_us)
+  };
+  void record_report(NodeNumber node, PeerReport report);
+  // Records that the member accepted this start in response to a nonce sent at `nonce_sent_us`.
+  void record_acceptance(NodeNumber node, uint64_t nonce_sent_us);
+  bool is_accepted_by(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
+
+  // One conflicting report marks a waiting start as a clone. A serving start requires a majority.
+  Verdict verdict(const Configuration& configuration, NodeNumber self, uint64_t now_us,
+                  const Timeouts& timeouts) const;
+  // Returns the recent report with the latest start that this disk lacks; null if there is none.
+  const PeerReport* find_conflict(uint64_t now_us, const Timeouts& timeouts) const;
+
+  // Called periodically on a clone. Returns true if the disk is a backup that was restored in place
+  // of the original: all members that know the last serving start locate it at `address`, and it
+  // has not been seen for `timeouts.wait_us`.
+  bool is_restored_backup(const std::string& address, uint64_t now_us, const Timeouts& timeouts);
+  // Records a handshake from another process with this node's member number.
+  void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }
+
+ private:
+  enum class PeerStatus { kAccepts, kAwaited, kSilent };
+  PeerStatus status_of(const Member& member, uint64_t now_us, const Timeouts& timeouts) const;
+  std::vector<NodeNumber> find_awaited(const Configuration& configuration, NodeNumber self,
+                                       uint64_t now_us, const Timeouts& timeouts) const;
+  bool must_wait_for_clock(const Now& now) const;
+
+  struct Peer {
+    uint64_t responded_us = 0;
+    uint64_t accepted_us = 0;  // when the echoed nonce was sent
+    PeerReport report;
+    VORDB_FIELDS(Peer, responded_us, accepted_us, report)
+  };
+  StartHistory history_;
+  Service service_;
+  bool has_majority_;
+  uint64_t hlc_bound_ms_;
+  std::vector<NodeNumber> awaited_;
+  std::map<NodeNumber, Peer> peers_;
+  uint64_t wait_start_us_ = 0;
+  uint64_t last_run_us_ = 0;
+  uint64_t duplicate_seen_us_ = 0;
+  uint64_t restored_since_us_ = 0;  // first evidence of a restored backup; 0: none
+  VORDB_FIELDS(CloneDetector, history_, service_, has_majority_, hlc_bound_ms_, awaited_, peers_,
+               wait_start_us_, last_run_us_, duplicate_seen_us_, restored_since_us_)
+};
+
+}  // namespace vordb::cluster

@@ -1,0 +1,105 @@
+#include "core/cluster/membership/failure_detector.h"
+
+#include <algorithm>
+
+#include "core/base/assert.h"
+#include "core/base/sort_unique.h"
+#include "core/cluster/config/quorum.h"
+#include "core/cluster/consensus/paxos.h"
+
+namespace vordb::cluster {
+
+void FailureDetector::start(uint64_t now_us) {
+  if (started_us_ == 0) started_us_ = std::max<uint64_t>(now_us, 1);
+}
+
+void FailureDetector::reset(uint64_t now_us) {
+  const uint64_t due_us = due_us_;
+  *this = {};
+  start(now_us);
+  due_us_ = due_us;
+}
+
+bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const {
+  return started_us_ != 0 && now_us > started_us_ + timeouts.silence_us;
+}
+
+bool FailureDetector::is_due(uint64_t now_us, const Timeouts& timeouts) {
+  if (now_us < due_us_) return false;
+  due_us_ = now_us + timeouts.heartbeat_us;
+  return true;
+}
+
+void FailureDetector::record_message(NodeNumber from, uint64_t epoch, bool is_verified,
+                                     uint64_t now_us) {
+  Peer& peer = peers_[from];
+  if (is_verified) peer.last_message_us = now_us;
+  peer.epoch = std::max(peer.epoch, epoch);
+}
+
+bool FailureDetector::is_reachable(NodeNumber node, uint64_t now_us,
+                                   const Timeouts& timeouts) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.last_message_us != 0 &&
+         now_us <= peer->second.last_message_us + timeouts.silence_us;
+}
+
+bool FailureDetector::was_seen_recently(NodeNumber node, uint64_t now_us,
+                                        const Timeouts& timeouts) const {
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end()) return false;
+  const uint64_t last_us = std::max(peer->second.last_message_us, peer->second.rejected_start_us);
+  return last_us != 0 && now_us < last_us + timeouts.wait_us;
+}
+
+uint64_t FailureDetector::epoch_of(NodeNumber node) const {
+  const auto peer = peers_.find(node);
+  return peer == peers_.end() ? 0 : peer->second.epoch;
+}
+
+bool FailureDetector::is_stored_by_majority(const Configuration& current, NodeNumber self) const {
+  const std::vector<NodeNumber> voters = acceptors(current);
+  const auto stored = std::count_if(voters.begin(), voters.end(), [&](NodeNumber node) {
+    return node == self || epoch_of(node) >= current.epoch;
+  });
+  return is_majority(size_t(stored), voters.size());
+}
+
+bool FailureDetector::may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us) {
+  Peer& peer = peers_[to];
+  if (peer.last_update_us != 0 && now_us < peer.last_update_us + interval_us) return false;
+  peer.last_update_us = std::max<uint64_t>(now_us, 1);
+  return true;
+}
+
+bool FailureDetector::update_suspects(const Configuration& current, NodeNumber self,
+                                      const std::vector<NodeNumber>& silent) {
+  PeersSuspected health;
+  for (const Member& m : current.members) {
+    if (m.node == self || m.status == MemberStatus::kRemoved) continue;
+    const HealthReport& report = peers_[m.node].health;
+    const bool is_silent = contains(silent, m.node);
+    const bool drops_data = report.disk_stalled || report.quarantined;
+    const bool is_blocked = !is_silent && (drops_data || contains(report.silent, self));
+    if (is_blocked) health.blocked.push_back(m.node);
+    if (is_silent || is_blocked || m.status == MemberStatus::kDown) health.nodes.push_back(m.node);
+    if (!is_silent && report.slow) health.slow.push_back(m.node);
+    for (const NodeNumber other : report.silent)
+      health.broken_links.emplace_back(std::minmax(m.node, other));
+  }
+  std::erase_if(health.broken_links, [&](const PeersSuspected::Link& link) {
+    return health.is_suspected(link.first) || health.is_suspected(link.second);
+  });
+  sort_unique(health.broken_links);
+  if (health == suspected_) return false;
+  suspected_ = std::move(health);
+  return true;
+}
+
+void FailureDetector::check() const {
+  VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "heartbeats were scheduled before the start");
+  VORDB_ASSERT(std::is_sorted(suspected().begin(), suspected().end()),
+               "the suspected members are not sorted");
+}
+
+}  // namespace vordb::cluster

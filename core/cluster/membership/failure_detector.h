@@ -1,0 +1,98 @@
+// The heartbeat-based failure detector. For each other member it tracks the time of the last
+// message, the epoch in use and the reported health, and derives the set of suspected members.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/api/peer_health.h"
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/membership/clone_detector.h"
+
+namespace vordb::cluster {
+
+// The health that a member reports in each heartbeat (pb::Heartbeat).
+struct HealthReport {
+  bool disk_stalled = false;
+  bool slow = false;
+  std::vector<NodeNumber> silent = {};
+  bool quarantined = false;
+
+  bool operator==(const HealthReport&) const = default;
+  VORDB_FIELDS(HealthReport, disk_stalled, slow, silent, quarantined)
+};
+
+class FailureDetector {
+ public:
+  // Records the node's start time. Later calls have no effect.
+  void start(uint64_t now_us);
+  // Forgets all peers after the node has become a new member.
+  void reset(uint64_t now_us);
+  uint64_t started_us() const { return started_us_; }
+  // Whether live members have had enough time to send a message since this node started.
+  bool is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const;
+
+  // Whether heartbeats are due. If so, also schedules the next round.
+  bool is_due(uint64_t now_us, const Timeouts& timeouts);
+  // Makes the next heartbeats due immediately.
+  void make_due() { due_us_ = 0; }
+
+  // Records a message from a member that uses `epoch`. The message proves liveness only if
+  // `is_verified`: it is from the accepted start and addressed to this member (C24, C27).
+  void record_message(NodeNumber from, uint64_t epoch, bool is_verified, uint64_t now_us);
+  bool is_reachable(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
+  bool is_silent(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
+    return is_past_grace_period(now_us, timeouts) && !is_reachable(node, now_us, timeouts);
+  }
+  // Records a handshake from a start of the member that was rejected.
+  void record_rejected_start(NodeNumber node, uint64_t now_us) {
+    peers_[node].rejected_start_us = now_us;
+  }
+  // Whether any start of the member, accepted or not, was seen within `timeouts.wait_us`. A node
+  // that would replace the member must wait longer than a restart takes.
+  bool was_seen_recently(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
+  // The highest epoch that the member has reported; 0: none.
+  uint64_t epoch_of(NodeNumber node) const;
+  // Whether a majority of the acceptors of `current` have stored it (C9).
+  bool is_stored_by_majority(const Configuration& current, NodeNumber self) const;
+
+  // Limits configuration updates and requests for them to one per member and interval. A true
+  // result counts as a send.
+  bool may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us);
+
+  void record_health(NodeNumber from, HealthReport report) {
+    peers_[from].health = std::move(report);
+  }
+  // Recomputes peer_health() from the members' last reports and from the members that are silent
+  // towards this node. Returns true if it has changed.
+  bool update_suspects(const Configuration& current, NodeNumber self,
+                       const std::vector<NodeNumber>& silent);
+  const PeersSuspected& peer_health() const { return suspected_; }
+  const std::vector<NodeNumber>& suspected() const { return suspected_.nodes; }
+
+  void check() const;
+
+ private:
+  struct Peer {
+    uint64_t epoch = 0;  // highest reported
+    uint64_t last_message_us = 0;
+    uint64_t last_update_us = 0;     // last configuration update or request sent
+    uint64_t rejected_start_us = 0;  // last handshake from a rejected start
+    HealthReport health;
+    VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_start_us, health)
+  };
+
+  std::map<NodeNumber, Peer> peers_;
+  PeersSuspected suspected_;
+  uint64_t started_us_ = 0;
+  uint64_t due_us_ = 0;
+  VORDB_FIELDS(FailureDetector, peers_, suspected_, started_us_, due_us_)
+};
+
+}  // namespace vordb::cluster

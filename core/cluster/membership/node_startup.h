@@ -1,0 +1,59 @@
+// Node startup: loads and updates the persistent identity, configuration and Paxos votes before a
+// shard begins to serve.
+#pragma once
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "core/api/node_options.h"
+#include "core/api/service.h"
+#include "core/base/fields.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/ballot.h"
+#include "core/cluster/membership/bootstrap.h"
+#include "core/cluster/membership/start_history.h"
+#include "core/cluster/membership/start_tracker.h"
+#include "core/crdt/hlc.h"
+#include "core/env/batch.h"
+#include "core/env/env.h"
+#include "proto/storage.pb.h"
+
+namespace vordb {
+
+struct StartState {
+  // Has epoch 0 if the node is not in a cluster yet; `node` and `incarnation` are then 0 too.
+  std::shared_ptr<const Configuration> configuration;
+  NodeNumber node = 0;
+  uint64_t incarnation = 0;
+  cluster::StartHistory history;
+  cluster::StartTracker peer_starts;  // accepted starts of the other members
+  uint64_t nonce = 0;                 // identifies this disk in join requests
+  uint16_t column_families = 0;
+  Service service = Service::kFull;  // initial service level
+  Hlc hlc_upper_bound;               // above all timestamps issued before this start
+  bool corrupt = false;              // corruption was recorded: the node must rebuild
+  cluster::Votes votes;
+  cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
+  VORDB_FIELDS(StartState, configuration, node, incarnation, history, peer_starts, nonce,
+               column_families, service, hlc_upper_bound, corrupt, votes, bootstrap)
+};
+
+// Returns the node's identity record, with member number 0.
+pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t nonce);
+
+// The put_ functions add a record to `batch`.
+void put_node(const pb::NodeRecord& node, Batch* batch);
+// The current start is recorded as serving if it is also `history.last_serving`.
+void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& others,
+                Batch* batch);
+void put_configuration(const Configuration& configuration, Batch* batch);
+
+// Loads the state for one shard. On an empty disk, shard 0 creates a single-node cluster, unless
+// seed_nodes or initial_members is set. Shard 0 also increments the boot number durably, so it must
+// start before the other shards.
+//
+// Returns FailedPrecondition if initial_members is invalid, or if the disk belongs to another node,
+// ring size or version, and DataLoss if a record is corrupt. Disk errors are passed on.
+absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options, Env& env);
+
+}  // namespace vordb

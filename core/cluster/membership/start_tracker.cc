@@ -1,0 +1,99 @@
+#include "core/cluster/membership/start_tracker.h"
+
+#include <algorithm>
+
+namespace vordb::cluster {
+
+StartPoint from_pb(const pb::StartPoint& point) {
+  return {point.start_id(), point.boot(), point.position()};
+}
+
+void to_pb(const StartPoint& from, pb::StartPoint* to) {
+  to->set_start_id(from.id);
+  to->set_boot(from.boot);
+  to->set_position(from.position);
+}
+
+StartTracker::StartTracker(const pb::StartsRecord& record) {
+  for (const pb::KnownStart& known : record.members()) {
+    starts_[known.node()] = {known.start_id(), known.address(), from_pb(known.last_serving()),
+                             known.serving_address(), false};
+  }
+}
+
+void StartTracker::add_to(pb::StartsRecord& record) const {
+  for (const auto& [node, start] : starts_) {
+    pb::KnownStart* known = record.add_members();
+    known->set_node(node);
+    known->set_start_id(start.id);
+    known->set_address(start.address);
+    to_pb(start.last_serving, known->mutable_last_serving());
+    known->set_serving_address(start.serving_address);
+  }
+}
+
+const AcceptedStart* StartTracker::find(NodeNumber node) const {
+  const auto at = starts_.find(node);
+  return at == starts_.end() ? nullptr : &at->second;
+}
+
+std::map<NodeNumber, MemberEndpoint> StartTracker::endpoints() const {
+  std::map<NodeNumber, MemberEndpoint> endpoints;
+  for (const auto& [node, start] : starts_) endpoints[node] = {start.id, start.address};
+  return endpoints;
+}
+
+bool StartTracker::accepts(NodeNumber node, uint64_t start_id) const {
+  const AcceptedStart* accepted = find(node);
+  return start_id == 0 || !accepted || accepted->id == start_id;
+}
+
+StartTracker::Verdict StartTracker::consider(const Candidate& candidate) {
+  for (auto& [node, start] : starts_) {
+    if (start.address == candidate.address && start.id != candidate.history.current.id)
+      start.gone = true;
+  }
+  const auto [at, is_first] = starts_.try_emplace(candidate.node);
+  AcceptedStart& accepted = at->second;
+  const bool is_accepted = accepted.id == candidate.history.current.id;
+  if (!is_accepted && !is_first) {
+    const bool gone = accepted.gone || candidate.accepted_is_silent;
+    if (!gone || !descends_from(candidate.history, accepted.last_serving))
+      return Verdict::kRejected;
+  }
+  const bool changed = !is_accepted || accepted.address != candidate.address;
+  accepted.id = candidate.history.current.id;
+  accepted.address = candidate.address;
+  accepted.gone = false;
+  const bool newly_serving =
+      record_heartbeat(candidate.node, candidate.history.current, candidate.serving);
+  return changed || newly_serving ? Verdict::kUpdated : Verdict::kUnchanged;
+}
+
+bool StartTracker::record_heartbeat(NodeNumber node, const StartPoint& start, bool serving) {
+  const auto at = starts_.find(node);
+  if (!serving || at == starts_.end() || at->second.id != start.id) return false;
+  AcceptedStart& accepted = at->second;
+  const bool is_new = accepted.last_serving.id != start.id;
+  const uint64_t before = is_new ? 0 : accepted.last_serving.position;
+  accepted.last_serving = start;
+  accepted.last_serving.position = std::max(before, start.position);
+  accepted.serving_address = accepted.address;
+  return is_new;
+}
+
+bool StartTracker::record_clone(NodeNumber node, uint64_t start_id) {
+  const auto at = starts_.find(node);
+  if (at == starts_.end() || at->second.id != start_id) return false;
+  AcceptedStart& accepted = at->second;
+  if (accepted.last_serving.id == 0) {
+    starts_.erase(at);
+    return true;
+  }
+  accepted.id = accepted.last_serving.id;
+  accepted.address = accepted.serving_address;
+  accepted.gone = true;
+  return true;
+}
+
+}  // namespace vordb::cluster

@@ -1,0 +1,239 @@
+// Membership: handshakes. A node probes every candidate address of a missing member
+// (AddressProber). Each side uses the handshake to decide which start of the other to accept
+// (StartTracker) and whether it may serve itself (CloneDetector).
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/cluster/membership.h"
+#include "core/cluster/membership/node_startup.h"
+#include "core/env/membership_knobs.h"
+#include "core/env/vnode_knobs.h"
+
+namespace vordb::cluster {
+
+namespace {
+
+constexpr uint32_t kLastStep = 4;
+
+StartHistory history_of(const pb::Handshake& handshake) {
+  const pb::Heartbeat& heartbeat = handshake.heartbeat();
+  return {{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()},
+          from_pb(handshake.last_serving())};
+}
+
+}  // namespace
+
+Timeouts Membership::timeouts(const Turn& turn) const {
+  const uint64_t heartbeat_us = options_.heartbeat_us();
+  const uint64_t silence_us = turn.env.knobs.membership.silent_intervals * heartbeat_us;
+  return {heartbeat_us, silence_us,
+          silence_us + turn.env.knobs.membership.hold_intervals * heartbeat_us};
+}
+
+const std::string& Membership::address_of(const Member& member) const {
+  const AcceptedStart* accepted = starts_.find(member.node);
+  return accepted ? accepted->address : member.address;
+}
+
+bool Membership::is_missing(const Member& member, const Turn& turn) const {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const Timeouts limits = timeouts(turn);
+  if (!failure_detector_.is_reachable(member.node, now_us, limits)) return true;
+  const bool accepts = clone_detector_.is_accepted_by(member.node, now_us, limits);
+  return !starts_.find(member.node) || (!clone_detector_.has_majority() && !accepts);
+}
+
+void Membership::probe_missing(Turn& turn) {
+  std::set<std::string> addresses = prober_.hints();
+  std::set<std::string> reachable;
+  // The first message already reports the member's last known start, so that a stale disk is
+  // detected even if no response can get through.
+  std::map<std::string, NodeNumber> expected;
+  size_t members = 0, present = 1;
+  for (const Member& m : current_->members) {
+    if (m.status == MemberStatus::kRemoved) continue;
+    ++members;
+    addresses.insert(m.address);
+    addresses.insert(address_of(m));
+    if (m.node == self_) continue;
+    expected[address_of(m)] = m.node;
+    if (is_missing(m, turn)) continue;
+    ++present;
+    reachable.insert(address_of(m));
+  }
+  if (present == members) return prober_.clear_hints();
+  for (const std::string& address : addresses) {
+    if (address == options_.address || reachable.contains(address)) continue;
+    send_handshake({address, expected[address]}, turn);
+  }
+}
+
+void Membership::send_handshake(const HandshakeStep& next, Turn& turn) {
+  pb::ClusterMessage body;
+  pb::Handshake* handshake = body.mutable_handshake();
+  handshake->set_address(options_.address);
+  *handshake->mutable_heartbeat() = heartbeat(next.to, turn);
+  handshake->mutable_heartbeat()->set_serving(clone_detector_.is_serving());
+  to_pb(clone_detector_.history().last_serving, handshake->mutable_last_serving());
+  handshake->set_is_clone(has_no_vnodes(clone_detector_.service()));
+  handshake->set_step(next.step);
+  handshake->set_echo_nonce(next.echo_nonce);
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (next.step < kLastStep)
+    handshake->set_nonce(prober_.nonce_for(next.address, now_us, turn.env.random));
+  for (const Member& m : current_->members) {
+    if (m.node != self_ && failure_detector_.is_reachable(m.node, now_us, timeouts(turn)))
+      handshake->add_member_addresses(address_of(m));
+  }
+  // Report only durable records: otherwise this node could accept a different start after a crash.
+  const AcceptedStart* accepted = starts_.find(next.to);
+  if (accepted && !is_in_flight(PendingWrite::Kind::kStarts)) {
+    pb::KnownStart* known = handshake->mutable_receiver();
+    known->set_node(next.to);
+    known->set_start_id(accepted->id);
+    to_pb(accepted->last_serving, known->mutable_last_serving());
+    known->set_serving_address(accepted->serving_address);
+  }
+  send_to(next.address, std::move(body), turn);
+}
+
+// Drops responses that match no nonce of this node. Treating them as new requests would make two
+// nodes respond to each other indefinitely.
+void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
+  const pb::Handshake& handshake = message.cluster_message().handshake();
+  const NodeNumber from = message.from_node();
+  const StartHistory history = history_of(handshake);
+  if (history.current.id == clone_detector_.history().current.id) return;  // sent by this process
+  check_for_pause(turn);
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const std::optional<uint64_t> nonce_sent_us =
+      prober_.nonce_sent_us(handshake.address(), handshake.echo_nonce(), now_us);
+  if (handshake.step() > 1 && !nonce_sent_us) return;
+  const HandshakeStep next{handshake.address(), from, handshake.step() + 1, handshake.nonce()};
+  if (from == self_) return handle_duplicate(handshake, history, next, turn);
+  for (const std::string& address : handshake.member_addresses()) prober_.add_hint(address);
+  const bool is_known = current_->member(from) != nullptr;
+  if (is_known) clone_detector_.record_handshake(from, self_, handshake, nonce_sent_us, now_us);
+  if (!handshake.is_clone()) record_clock(from, handshake.heartbeat(), turn);
+  const bool changed =
+      is_known &&
+      (handshake.is_clone() ? starts_.record_clone(from, history.current.id)
+                            : nonce_sent_us && consider_start(from, handshake, history, turn));
+  if (changed) {
+    notify_shards(MemberEndpoints{starts_.endpoints()}, turn);
+    store_starts(next.step <= kLastStep ? std::optional(next) : std::nullopt, turn);
+  } else if (next.step <= kLastStep) {
+    send_handshake(next, turn);
+  }
+  if (is_known && message.epoch() < current_->epoch && may_send_update(from, turn))
+    send_to(handshake.address(), make_config_update(false), turn);
+  if (!is_held(clone_detector_.service()) && clocks_.verdict() != ClockMonitor::Verdict::kConfirmed)
+    check_clock(turn);
+  evaluate_start(turn);
+}
+
+// Called once the member's address is verified. Returns true if the accepted start has changed.
+bool Membership::consider_start(NodeNumber from, const pb::Handshake& handshake,
+                                const StartHistory& history, Turn& turn) {
+  const bool serving = handshake.heartbeat().serving();
+  const StartTracker::Verdict verdict =
+      starts_.consider({from, history, handshake.address(), serving, is_silent(from, turn)});
+  if (verdict == StartTracker::Verdict::kRejected)
+    failure_detector_.record_rejected_start(from, turn.env.clock.monotonic_us());
+  return verdict == StartTracker::Verdict::kUpdated;
+}
+
+// Handles a handshake from another process that claims to be this member.
+void Membership::handle_duplicate(const pb::Handshake& handshake, const StartHistory& history,
+                                  const HandshakeStep& next, Turn& turn) {
+  if (handshake.is_clone()) return;
+  // This write advances the disk position, so every existing clone of the disk becomes stale.
+  if (clone_detector_.is_serving() && next.step <= kLastStep) return store_starts(next, turn);
+  if (handshake.step() == 1 || !handshake.heartbeat().serving() ||
+      !is_held(clone_detector_.service()))
+    return;
+  prober_.add_hint(handshake.address());
+  clone_detector_.record_duplicate(turn.env.clock.monotonic_us());
+  if (!descends_from(clone_detector_.history(), history.current))
+    return mark_clone(handshake.address(), turn);
+  clone_detector_.restart_wait(turn.env.clock.monotonic_us());
+}
+
+// ---- Start validation
+
+void Membership::check_for_pause(Turn& turn) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  failure_detector_.start(now_us);
+  if (clone_detector_.detect_pause(now_us, timeouts(turn))) prober_.invalidate_nonces();
+}
+
+void Membership::evaluate_start(Turn& turn) {
+  if (join_) return;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const Timeouts limits = timeouts(turn);
+  const CloneDetector::Now now{now_us, turn.env.clock.wall_ms(), failure_detector_.started_us(),
+                               turn.env.knobs.vnode.hlc_bound_lead_ms, limits};
+  switch (clone_detector_.evaluate(*current_, self_, options_.address, now)) {
+    case CloneDetector::Action::kNone:
+      return;
+    case CloneDetector::Action::kServe:
+      return begin_serving(turn);
+    case CloneDetector::Action::kRejectRequests:
+      return change_service(Service::kUnconfirmed, turn);
+    case CloneDetector::Action::kMarkClone:
+      const CloneDetector::PeerReport* conflict = clone_detector_.find_conflict(now_us, limits);
+      return mark_clone(conflict ? conflict->serving_address : "", turn);
+  }
+}
+
+void Membership::begin_serving(Turn& turn) {
+  if (is_in_flight(PendingWrite::Kind::kServing)) return;
+  clone_detector_.mark_serving();
+  Batch batch;
+  put_starts(clone_detector_.history(), starts_, &batch);
+  store(std::move(batch), {.kind = PendingWrite::Kind::kServing}, turn);
+}
+
+// Other members must learn that this start is serving before they rely on its writes, so that they
+// can recognize an earlier clone of the disk as stale.
+void Membership::on_serving_durable(Turn& turn) {
+  if (!is_held(clone_detector_.service())) return;
+  check_clock(turn);
+  change_service(Service::kFull, turn);
+  failure_detector_.make_due();
+  send_heartbeats(turn);
+}
+
+void Membership::mark_clone(const std::string& other_address, Turn& turn) {
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      absl::StrCat("this disk is a stale clone: member ", options_.node_id, " has served at ",
+                   other_address.empty() ? "another address" : other_address,
+                   " since the two disks diverged, and those writes are missing here. This process "
+                   "will not serve requests or erase any data"));
+  paxos_->abandon();
+  change_service(Service::kClone, turn);
+}
+
+// ---- Persistence
+
+// For a batch that makes this disk a member. A new member serves immediately.
+void Membership::put_first_start(Batch* batch) {
+  clone_detector_.mark_serving();
+  put_starts(clone_detector_.history(), {}, batch);
+}
+
+void Membership::store_starts(std::optional<HandshakeStep> then, Turn& turn) {
+  Batch batch;
+  put_starts(clone_detector_.history(), starts_, &batch);
+  store(std::move(batch), {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(then)},
+        turn);
+}
+
+bool Membership::is_in_flight(PendingWrite::Kind kind) const {
+  return std::any_of(pending_.begin(), pending_.end(),
+                     [kind](const PendingWrite& pending) { return pending.kind == kind; });
+}
+
+}  // namespace vordb::cluster

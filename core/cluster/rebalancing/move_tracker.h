@@ -1,0 +1,91 @@
+// Tracks the progress of partition moves from the members' reports (C19, C22), and decides which
+// cutovers and completed handoffs to propose. Each report carries the sender's full state and is
+// repeated, so reports may be lost.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "core/api/messages.h"
+#include "core/base/fields.h"
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/config_operations.h"
+#include "core/env/membership_knobs.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::cluster {
+
+class MoveTracker {
+ public:
+  struct Now {
+    uint64_t us = 0;
+    const MembershipKnobs& knobs;
+  };
+
+  MoveTracker(NodeNumber self, uint16_t shards) : self_(self), reports_(shards) {}
+  // Discards all reports after the node has become a new member.
+  void reset(NodeNumber self);
+
+  // Records the latest report of a local shard.
+  void record_shard_report(ShardReport report);
+  // Whether any local vnode has detected corruption.
+  bool has_corruption() const;
+  // Records the latest report of another member.
+  void receive(NodeNumber from, const pb::MoveReport& report, uint32_t ring_size);
+
+  bool is_report_due(const Now& now) const;
+  // Builds and records this node's report; nullopt: there is nothing to report.
+  std::optional<pb::MoveReport> make_report(uint64_t now_us);
+  // The last time that this node's report changed or was empty.
+  uint64_t progress_seen_us() const { return progress_seen_us_; }
+
+  bool is_proposal_due(const Now& now) const;
+  // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
+  // Cutovers do not wait for `silent` members.
+  ConfigOperation propose(const Configuration& current, const std::vector<NodeNumber>& silent,
+                          const Now& now);
+
+  // Returns the silent members that have blocked moves for 30 s. Returns them at most once a
+  // minute, and an empty list otherwise.
+  std::vector<NodeNumber> blockers_to_report(const Configuration& current,
+                                             const std::vector<NodeNumber>& silent,
+                                             uint64_t now_us);
+
+  void check() const;
+
+ private:
+  // A member's latest report.
+  struct Progress {
+    uint64_t epoch = 0;                            // lowest epoch among its shards
+    std::vector<ShardReport::CaughtUp> caught_up;  // sorted by placement
+    std::vector<uint16_t> drained;
+    bool operator==(const Progress&) const = default;
+    VORDB_FIELDS(Progress, epoch, caught_up, drained)
+  };
+  struct ReadyMove {
+    uint64_t move = 0;
+    uint64_t since_us = 0;
+    VORDB_FIELDS(ReadyMove, move, since_us)
+  };
+
+  Progress own_progress() const;
+  bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
+  bool may_cut_over(const Configuration& current, uint16_t partition,
+                    const std::vector<NodeNumber>& silent, const Now& now);
+
+  NodeNumber self_;
+  std::vector<ShardReport> reports_;  // latest, by shard
+  std::map<NodeNumber, Progress> progress_;
+  std::map<uint16_t, ReadyMove> ready_;  // by partition: moves with a cutover quorum
+  uint64_t reported_us_ = 0;
+  uint64_t proposed_us_ = 0;
+  uint64_t progress_seen_us_ = 0;
+  uint64_t next_blocked_report_us_ = 0;  // next time to report blocking members
+  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_, reported_us_, proposed_us_,
+               progress_seen_us_, next_blocked_report_us_)
+};
+
+}  // namespace vordb::cluster

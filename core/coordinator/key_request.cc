@@ -1,0 +1,407 @@
+// Validates and dispatches single-key requests. A request that a local vnode can serve alone is
+// sent to it directly. Any other request gets a Work (work.h) and involves other replicas.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/base/big_endian.h"
+#include "core/base/prefetch.h"
+#include "core/base/sort_unique.h"
+#include "core/cluster/config/quorum.h"
+#include "core/cluster/config/ring.h"
+#include "core/coordinator/coordinator.h"
+#include "core/crdt/set.h"
+#include "core/env/coordinator_sites.h"
+#include "core/storage/causal_token.h"
+#include "core/vnode/state/key_cache.h"
+#include "core/vnode/state/tasks.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+// The bucket for a request that does not specify one: the default bucket of the operation's type.
+BucketId default_bucket(Operation operation) { return default_bucket(row_of(operation).type); }
+
+const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
+  return request.bucket.empty() ? turn.configuration.bucket(default_bucket(request.operation))
+                                : turn.configuration.bucket(std::string_view(request.bucket));
+}
+
+// Whether this node serves reads. If not, reject_if_unready() reports the reason.
+bool serves_reads(const Turn& turn) {
+  return turn.configuration.is_member(turn.node) &&
+         (turn.service == Service::kFull || turn.service == Service::kReadOnly);
+}
+
+bool is_set_update(Operation operation) {
+  return operation == Operation::kSetAdd || operation == Operation::kSetRemove;
+}
+
+// Whether every read quorum of the bucket overlaps every write quorum (W+R > N).
+bool is_strict(const Bucket& bucket) {
+  return quorums_overlap(bucket.config.write_quorum, bucket.config.read_quorum,
+                         bucket.config.replication_n);
+}
+
+// Whether this node is the only owner of the placement.
+bool is_sole_owner(PlacementId placement, const Turn& turn) {
+  const auto owners = turn.configuration.owners(placement);
+  return owners.size() == 1 && owners[0] == turn.node &&
+         turn.configuration.next_owners(placement).empty();
+}
+
+// Whether the local vnode alone forms a quorum of 1.
+bool is_owned_here(PlacementId placement, const Turn& turn) {
+  return turn.configuration.next_owners(placement).empty() &&
+         contains(turn.configuration.owners(placement), turn.node);
+}
+
+// Whether the mutation depends on the key's state and must read it from a quorum first (C16).
+bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
+  if (!is_strict(bucket)) return false;
+  if (bucket.config.type == BucketType::kLww || bucket.config.ttl_seconds != 0) return true;
+  switch (mutation.operation) {
+    case Operation::kSetRemove:
+      return !mutation.seen;
+    case Operation::kDelete:
+      return true;
+    default:
+      return false;
+  }
+}
+
+// Returns the read of the entries that a mutation acts on. Without subkeys, it reads the whole key.
+KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket) {
+  KeyRead read;
+  read.shard = mutation.shard;
+  read.placement = mutation.placement;
+  read.bucket = mutation.bucket;
+  read.key_hash = mutation.key_hash;
+  read.key = mutation.key;
+  read.now_ms = mutation.now_ms;
+  if (is_set_update(mutation.operation)) {
+    for (const std::string& element : mutation.elements) {
+      read.subkeys.push_back(crdt::element_subkey(element));
+    }
+    if (bucket.config.ttl_seconds != 0) read.subkeys.push_back(crdt::meta_subkey());
+    sort_unique(read.subkeys);
+  }
+  return read;
+}
+
+PlacementId placement_of(uint64_t key_hash, const Bucket& bucket, const Turn& turn) {
+  return {bucket.config.replication_n,
+          cluster::partition_of(key_hash, turn.configuration.ring_size)};
+}
+
+// Clients choose idempotency keys independently, so each user has its own in each bucket (D17).
+std::string scoped_request_token(const ClientRequest& request, BucketId bucket) {
+  std::string token;
+  append_big_endian(token, request.user);
+  append_big_endian(token, bucket);
+  return token + request.request_token;
+}
+
+// Returns the initial state for a mutation that involves other replicas.
+Work plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool read_first,
+                   const Turn& turn) {
+  Work work;
+  work.sets = OwnerSets::of(turn.configuration, mutation.placement);
+  work.w = w;
+  work.reads_first = read_first;
+  work.responses_needed = bucket.config.read_quorum;
+  work.read = read_for_mutation(mutation, bucket);
+  if (bucket.config.type != BucketType::kLww && mutation.operation == Operation::kDelete) {
+    // If nothing is left to delete, W owners must agree on that. W owners are read, because an
+    // owner that has removed an entry no longer knows its subkey.
+    work.responses_needed = std::max(work.responses_needed, bucket.config.write_quorum);
+  }
+  return work;
+}
+
+}  // namespace
+
+// Locks use the bucket's name rather than its ID, because the bucket may not exist yet.
+LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& turn) const {
+  if (request.connection == 0) return {};
+  std::string_view name = target_bucket_name(request);
+  if (name.empty() && row_of(request.operation).is_key_op) {
+    const Bucket* bucket = turn.configuration.bucket(default_bucket(request.operation));
+    if (bucket) name = bucket->config.name;
+  }
+  // In a single-node cluster without a recent rejection, mutate() sends every mutation directly to
+  // its vnode.
+  const bool in_order =
+      turn.configuration.members.size() == 1 && avoid_local_until_us_.empty() && !turn.disk_stalled;
+  return locks_of(request, name, in_order);
+}
+
+// Serves a read of a whole key from the cache, if the local vnode may serve it alone. Returns false
+// if the read must take the normal path. It takes no locks, because it completes within this call.
+bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
+  const bool reads_whole_key = row_of(request.operation).is_key_op && !mutates(request.operation) &&
+                               request.elements.empty() && request.limit == 0 && !request.after;
+  if (!reads_whole_key || !request.context.empty() || request.key.empty()) return false;
+  if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
+  if (locks_.locks() != 0 && !locks_.can_acquire(locks_for(request, turn))) return false;
+  const Bucket* bucket = bucket_of(request, turn);
+  if (!bucket) return false;
+  const Operation operation = row_of(bucket->config.type).read;
+  if (request.operation != Operation::kGet && request.operation != operation) return false;
+  const uint32_t r = request.r == 0 ? bucket->config.read_quorum : request.r;
+  CachedRead read;
+  read.bucket = bucket->id;
+  read.key = request.key;
+  read.key_hash = cluster::ring_hash(bucket->id, request.key);
+  read.placement = placement_of(read.key_hash, *bucket, turn);
+  const bool local_suffices = is_sole_owner(read.placement, turn) ||
+                              (!is_strict(*bucket) && is_owned_here(read.placement, turn));
+  if (r != 1 || !local_suffices || should_avoid_local(read.placement, turn)) return false;
+  read.pv = turn.configuration.partition(read.placement).pv;
+  const bool expires = bucket->config.ttl_seconds != 0;
+  if (expires) read.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+  std::optional<CachedKey> found = turn.vnodes.find_cached(read);
+  if (!found) return false;
+  if (expires) hlc_.observe(Hlc::from_ms(found->now_ms), turn.env.clock.now());
+  ClientReply reply =
+      to_reply(operation, *found->state, expires ? std::max(read.now_ms, found->now_ms) : 0);
+  reply.operation = operation;
+  reply.context = std::move(found->context);
+  respond(request.client, {}, std::move(reply), turn);
+  return true;
+}
+
+void Coordinator::access_key(Admitted&& request, Turn& turn) {
+  const Bucket* bucket = bucket_of(request, turn);
+  if (!bucket) {
+    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
+                  "create it with POST /buckets", turn);
+  }
+  if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
+  if (request.key.empty()) {
+    return reject(request, ErrorCode::kBadRequest, "the key is empty",
+                  "a key must have at least 1 byte", turn);
+  }
+  if (!check_type(request, *bucket, turn)) return;
+  if (mutates(request.operation)) {
+    mutate(std::move(request), *bucket, turn);
+  } else {
+    read(std::move(request), *bucket, turn);
+  }
+}
+
+bool Coordinator::check_type(const Admitted& request, const Bucket& bucket, Turn& turn) {
+  const BucketType type = bucket.config.type;
+  if (request.operation == Operation::kDelete || row_of(request.operation).type == type)
+    return true;
+  ClientReply reply = ClientReply::failed(
+      ClientError{ErrorCode::kTypeMismatch, Outcome::kRejected,
+                  absl::StrCat("the bucket has type ", to_string(type), " and does not support ",
+                               to_string(request.operation)),
+                  ""});
+  reply.error.expected = to_string(type);
+  reply.operation = request.operation;
+  respond(request.client, request.locks, std::move(reply), turn);
+  return false;
+}
+
+bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, PlacementId placement,
+                               Turn& turn) {
+  const bool is_write = mutates(request.operation);
+  const uint32_t requested = is_write ? request.w : request.r;
+  const uint8_t n = bucket.config.replication_n;
+  if (requested > n) {
+    reject(request, ErrorCode::kBadRequest,
+           absl::StrCat(is_write ? "w" : "r", " is too large: ", requested),
+           absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)),
+           turn);
+    return false;
+  }
+  const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
+  const uint32_t needed = requested == 0 ? bucket_quorum : requested;
+  if (needed == 1 && is_owned_here(placement, turn)) return true;
+  Work work;
+  work.sets = OwnerSets::of(turn.configuration, placement);
+  work.responses_needed = uint8_t(needed);
+  return check_replica_count(request, work, turn);
+}
+
+// Rejects a request that needs more replicas than the cluster can have: quorums are never lowered.
+// If there are enough members, a handoff will add the missing replicas, and the request waits.
+bool Coordinator::check_replica_count(const Admitted& request, const Work& work, Turn& turn) {
+  if (work.responses_needed <= work.sets.max_quorum()) return true;
+  const size_t members = staying_members(turn.configuration).size();
+  if (work.responses_needed <= members) return true;
+  reject(request, ErrorCode::kUnavailable,
+         absl::StrCat("the request needs ", int(work.responses_needed),
+                      " replicas, but the cluster has ", members),
+         "add nodes", turn);
+  return false;
+}
+
+Pending Coordinator::make_pending(const Admitted& request, const Bucket& bucket,
+                                  PlacementId placement, Turn& turn) const {
+  Pending pending;
+  pending.client = request.client;
+  pending.locks = request.locks;
+  pending.operation = request.operation;
+  pending.type = bucket.config.type;
+  pending.uncontended = pending_.size() <= ConcurrencyLimit::kMin + released_;
+  pending.placement = placement;
+  pending.pv = turn.configuration.partition(placement).pv;
+  const uint64_t timeout_ms = mutates(request.operation) ? turn.options.write_quorum_timeout_ms
+                                                         : turn.options.read_quorum_timeout_ms;
+  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_ms * 1000;
+  return pending;
+}
+
+// Sends a request that the local vnode serves alone.
+template <typename Request>
+void Coordinator::send_to_vnode(Request&& request, Pending&& pending, Turn& turn) {
+  request.op = pending_.insert(std::move(pending));
+  const ActorId to{ActorKind::kVnode, 0, request.placement};
+  turn.outbox.push_back(Envelope{to, std::forward<Request>(request)});
+}
+
+// Verifies and decodes the request's causal context, if any. Returns false if the request was
+// rejected.
+bool Coordinator::parse_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen,
+                                Turn& turn) {
+  if (request.context.empty()) return true;
+  absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
+  if (!token.ok()) {
+    reject(request, ErrorCode::kBadRequest, std::string(token.status().message()),
+           "send the context of a response unchanged, or read the key again without one", turn);
+    return false;
+  }
+  *seen = std::make_shared<const CausalToken>(*std::move(token));
+  return true;
+}
+
+// Returns false if the mutation was rejected.
+bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
+                                 const KeyMutation& mutation, Turn& turn) {
+  size_t bytes = 0;
+  for (const std::string& element : request.elements) bytes += element.size();
+  if (bytes > vnode::kDotBytesMax) {
+    reject(request, ErrorCode::kTooLarge,
+           "the elements of a request must not exceed 4 MiB in total",
+           "send them in several requests", turn);
+    return false;
+  }
+  if (is_set_update(request.operation) && request.elements.empty()) {
+    reject(request, ErrorCode::kBadRequest, "no element was given", "send 1 to 1,000 elements",
+           turn);
+    return false;
+  }
+  const bool is_removal =
+      request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
+  if (is_removal && mutation.seen && mutation.seen->placement != mutation.placement) {
+    reject(request, ErrorCode::kBadRequest, "the context belongs to a key in another partition",
+           "use the context from a response for the same key", turn);
+    return false;
+  }
+  return check_quorum(request, bucket, mutation.placement, turn);
+}
+
+void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
+  KeyMutation mutation;
+  if (!parse_context(request, &mutation.seen, turn)) return;
+  mutation.bucket = bucket.id;
+  mutation.key_hash = cluster::ring_hash(bucket.id, request.key);
+  mutation.placement = placement_of(mutation.key_hash, bucket, turn);
+  if (!check_mutation(request, bucket, mutation, turn)) return;
+  Pending pending = make_pending(request, bucket, mutation.placement, turn);
+  mutation.pv = pending.pv;
+  mutation.shard = shard_;
+  mutation.operation = request.operation;
+  mutation.key = std::move(request.key);
+  mutation.value = std::move(request.value);
+  mutation.elements = std::move(request.elements);
+  mutation.amount = request.amount;
+  if (!request.request_token.empty())
+    mutation.request_token = scoped_request_token(request, bucket.id);
+  if (bucket.config.ttl_seconds != 0) mutation.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+
+  const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
+  const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
+  const bool read_first = !sole && reads_first(mutation, bucket);
+  // A mutation with a context or an idempotency key may need another owner: one that has seen every
+  // dot of the context, or the one that is responsible for idempotency keys (D17).
+  const bool any_owner = sole || (!mutation.seen && mutation.request_token.empty());
+  if (w == 1 && !read_first && any_owner && is_owned_here(mutation.placement, turn) &&
+      !should_avoid_local(mutation.placement, turn)) {
+    mutation.timeout_ms = apply_timeout_ms(pending, turn);
+    send_to_vnode(std::move(mutation), std::move(pending), turn);
+    return;
+  }
+  Work work = plan_mutation(mutation, bucket, w, read_first, turn);
+  if (work.reads_first && !check_replica_count(request, work, turn)) return;
+  work.mutation = Box<KeyMutation>(std::move(mutation));
+  pending.work = Box<Work>(std::move(work));
+  begin_mutation(pending_.insert(std::move(pending)), turn);
+}
+
+void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
+  KeyRead read;
+  if (!parse_context(request, &read.seen, turn)) return;
+  if (read.seen) {
+    observe_token_time(*read.seen, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
+  }
+  if (request.operation == Operation::kSetContains && request.elements.size() != 1) {
+    return reject(request, ErrorCode::kBadRequest, "no element was given", "send exactly 1 element",
+                  turn);
+  }
+  read.bucket = bucket.id;
+  read.key_hash = cluster::ring_hash(bucket.id, request.key);
+  turn.cache.prefetch(read.key_hash);
+  read.placement = placement_of(read.key_hash, bucket, turn);
+  if (!check_quorum(request, bucket, read.placement, turn)) return;
+  Pending pending = make_pending(request, bucket, read.placement, turn);
+  // HLC timestamps never decrease, so an expired key cannot become visible again.
+  if (bucket.config.ttl_seconds != 0) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+  if (request.operation == Operation::kSetMembers) pending.limit = request.limit;
+  read.pv = pending.pv;
+  read.limit = pending.limit;
+  read.now_ms = pending.now_ms;
+  read.shard = shard_;
+  read.key = std::move(request.key);
+  if (request.operation == Operation::kSetContains) {
+    read.subkeys.push_back(crdt::element_subkey(request.elements[0]));
+  }
+  if (request.operation == Operation::kSetMembers) read.after = std::move(request.after);
+  const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
+  // A page may need a second read (probe_set).
+  if (r == 1 && is_sole_owner(read.placement, turn) && !read.after) {
+    send_to_vnode(std::move(read), std::move(pending), turn);
+    return;
+  }
+  Work work;
+  work.sets = OwnerSets::of(turn.configuration, read.placement);
+  // A request with an r below the bucket's R gets no consistency guarantee.
+  work.strict = is_strict(bucket) && r >= bucket.config.read_quorum;
+  work.w = work.strict ? bucket.config.write_quorum : 0;
+  work.responses_needed = std::max(r, work.w);
+  work.read = std::move(read);
+  if (!check_replica_count(request, work, turn)) return;
+  const bool single_replica = work.responses_needed == 1 && !work.strict;
+  work.read.single_replica = single_replica;
+  if (!single_replica) work.seen = std::move(work.read.seen);
+  pending.work = Box<Work>(std::move(work));
+  const OpId op = pending_.insert(std::move(pending));
+  if (single_replica) {
+    read_next_replica(op, turn);
+  } else {
+    begin_quorum_read(op, turn);
+  }
+}
+
+bool Coordinator::should_avoid_local(PlacementId placement, Turn& turn) const {
+  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAvoidsLocalReplica)) return true;
+  if (avoid_local_until_us_.empty()) return false;
+  const auto at = avoid_local_until_us_.find(placement);
+  return at != avoid_local_until_us_.end() && turn.env.clock.monotonic_us() < at->second;
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,173 @@
+// Lists the keys of a bucket in partition order, one page at a time. The cursor for the next page
+// consists of the partition as four hexadecimal digits, a colon, and the last key.
+//
+// Each partition is read from one owner, with failover to the next. In a multi-node cluster,
+// several partitions are queried concurrently.
+#include <algorithm>
+#include <utility>
+
+#include "core/cluster/config/ring.h"
+#include "core/coordinator/coordinator.h"
+#include "core/env/coordinator_knobs.h"
+#include "core/env/coordinator_sites.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+constexpr uint32_t kDefaultPage = 1000;
+constexpr uint32_t kMaxPage = 10000;
+
+std::string make_cursor(uint32_t partition, std::string_view key) {
+  static constexpr char kDigits[] = "0123456789abcdef";
+  std::string cursor;
+  for (int shift = 12; shift >= 0; shift -= 4) cursor.push_back(kDigits[partition >> shift & 0xf]);
+  cursor.push_back(':');
+  cursor.append(key);
+  return cursor;
+}
+
+bool parse_cursor(std::string_view cursor, uint32_t* partition, std::string* key) {
+  if (cursor.size() < 5 || cursor[4] != ':') return false;
+  *partition = 0;
+  for (const char c : cursor.substr(0, 4)) {
+    const bool digit = c >= '0' && c <= '9';
+    if (!digit && !(c >= 'a' && c <= 'f')) return false;
+    *partition = *partition * 16 + uint32_t(digit ? c - '0' : c - 'a' + 10);
+  }
+  *key = cursor.substr(5);
+  return true;
+}
+
+}  // namespace
+
+void Coordinator::list_keys(Admitted&& request, Turn& turn) {
+  const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
+  if (!bucket) {
+    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
+                  "create it with POST /buckets", turn);
+  }
+  Listing listing;
+  std::string after;
+  const std::string cursor = request.after.value_or("");  // a valid cursor is never empty
+  if (!cursor.empty() && (!parse_cursor(cursor, &listing.next_partition, &after) ||
+                          listing.next_partition >= turn.configuration.ring_size)) {
+    return reject(request, ErrorCode::kBadRequest, "`after` is not a valid page cursor",
+                  "pass the `next` value of the previous page unchanged", turn);
+  }
+  if (request.limit > kMaxPage) {
+    return reject(request, ErrorCode::kBadRequest, "`limit` is too large",
+                  "use a value from 1 to 10000", turn);
+  }
+  listing.bucket = bucket->id;
+  listing.replication_n = bucket->config.replication_n;
+  Pending pending;
+  pending.client = request.client;
+  pending.locks = request.locks;
+  pending.operation = Operation::kListKeys;
+  pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.read_quorum_timeout_ms * 1000;
+  pending.limit = request.limit == 0 ? kDefaultPage : request.limit;
+  pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+  pending.listing = Box<Listing>(std::move(listing));
+  request_next_parts(pending_.insert(std::move(pending)), std::move(after), turn);
+}
+
+// Queries further partitions, up to the concurrency limit. `after` applies to the first of them.
+void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
+  const bool one_by_one =
+      turn.configuration.members.size() == 1 || turn.env.buggify(CoordinatorSite::kListsOneByOne);
+  const size_t parallelism = one_by_one ? 1 : turn.env.knobs.coordinator.list_parallelism;
+  for (;;) {
+    Pending& pending = *pending_.find(op);
+    Listing& listing = *pending.listing;
+    if (listing.parts.size() >= parallelism ||
+        listing.next_partition >= turn.configuration.ring_size)
+      return;
+    ListingPart part;
+    part.listing = op;
+    part.after = std::exchange(after, {});
+    part.limit = pending.limit - uint32_t(listing.keys.size());
+    Pending child;
+    child.operation = Operation::kListKeys;
+    child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
+    child.now_ms = pending.now_ms;
+    child.part = Box<ListingPart>(std::move(part));
+    const OpId child_op = pending_.insert(std::move(child));
+    pending_.find(op)->listing->parts.push_back(child_op);
+    request_part(child_op, turn);
+  }
+}
+
+void Coordinator::request_part(OpId op, Turn& turn) {
+  const Pending& pending = *pending_.find(op);
+  ListingPart& part = *pending_.find(op)->part;
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  const bool self_last = should_avoid_local(pending.placement, turn);
+  NodeNumber to = choose_replica(sets, sets.owners, part.tried, self_last, turn);
+  if (to == 0) to = choose_replica(sets, sets.owners, part.tried = 0, self_last, turn);
+  part.next_us = turn.env.clock.monotonic_us();
+  if (!turn.env.buggify(CoordinatorSite::kListFailsOverEarly))
+    part.next_us += turn.env.knobs.coordinator.list_failover_us;
+  if (to == 0) return;  // no owner is left: the listing will time out
+  part.tried |= sets.bit(to);
+  KeyList list;
+  list.op = op;
+  list.shard = shard_;
+  list.placement = pending.placement;
+  list.bucket = pending_.find(part.listing)->listing->bucket;
+  list.after = part.after;
+  list.limit = part.limit;
+  list.now_ms = pending.now_ms;
+  turn.outbox.push_back(to_owner(to, std::move(list), turn));
+}
+
+void Coordinator::step(KeyListReply reply, Turn& turn) {
+  Pending* pending = pending_.find(reply.op);
+  if (!pending || !pending->part || pending->part->done) return;
+  ListingPart& part = *pending->part;
+  const OpId listing = part.listing;
+  if (reply.error) {
+    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
+    const bool all_tried = choose_replica(sets, sets.owners, part.tried, false, turn) == 0;
+    if (!all_tried) return request_part(reply.op, turn);
+    // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
+    if (reply.error->code == ErrorCode::kNotReady) return;
+    return end_listing(listing, ClientReply::failed(*std::move(reply.error)), turn);
+  }
+  part.done = true;
+  part.keys = std::move(reply.keys);
+  collect_parts(listing, turn);
+}
+
+// Consumes the completed parts, in partition order.
+void Coordinator::collect_parts(OpId op, Turn& turn) {
+  Pending& pending = *pending_.find(op);
+  Listing& listing = *pending.listing;
+  while (!listing.parts.empty() && pending_.find(listing.parts.front())->part->done) {
+    Pending child = pending_.take(listing.parts.front());
+    listing.parts.erase(listing.parts.begin());
+    for (std::string& key : child.part->keys) {
+      if (listing.keys.size() < pending.limit) listing.keys.push_back(std::move(key));
+    }
+    if (listing.keys.size() < pending.limit) continue;
+    ClientReply full;
+    full.next = make_cursor(child.placement.partition, listing.keys.back());
+    return end_listing(op, std::move(full), turn);
+  }
+  if (listing.parts.empty() && listing.next_partition >= turn.configuration.ring_size) {
+    return end_listing(op, ClientReply{}, turn);
+  }
+  request_next_parts(op, {}, turn);
+}
+
+void Coordinator::end_listing(OpId op, ClientReply reply, Turn& turn) {
+  Listing& listing = *pending_.find(op)->listing;
+  for (const OpId part : listing.parts) pending_.take(part);
+  if (reply.kind != ClientReply::Kind::kError) {
+    reply.kind = ClientReply::Kind::kKeys;
+    reply.items = std::move(listing.keys);
+  }
+  finish(op, std::move(reply), turn);
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,30 @@
+// Handoff: the steps by which a vnode joins or leaves the owners of its placement (C17 to C23). A
+// new vnode is activated once it has the fence, and then catches up for the move. A former owner
+// erases its data once the current owners have all of it.
+#pragma once
+
+#include "core/vnode/component.h"
+
+namespace vordb::vnode {
+
+class Handoff : Component {
+ public:
+  explicit Handoff(const Component& component) : Component(component) {}
+
+  // Activates an unfenced vnode if the peer's announcement allows it.
+  void try_activate(const PeerView& view);
+  // Re-evaluates the vnode's progress after an announcement, a commit or a tick.
+  void advance();
+
+ private:
+  void activate(Hlc at_least);
+  size_t count_covered_owners() const;
+  bool covers_complete_owner() const;
+  void update_results_since();
+  void fetch_snapshot();
+  bool is_handed_off() const;
+  void maybe_drop();
+  void erase_all(Batch& batch) const;
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,247 @@
+// Entries change only by merging a delta, so a write can never move the state down the CRDT
+// lattice.
+#include "core/vnode/mutation_applier.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/base/sort_unique.h"
+#include "core/crdt/counter.h"
+#include "core/crdt/merge.h"
+#include "core/crdt/register.h"
+#include "core/crdt/set.h"
+#include "core/storage/causal_token.h"
+#include "core/vnode/acknowledgements.h"
+#include "core/vnode/replies.h"
+#include "core/vnode/writes.h"
+
+namespace vordb::vnode {
+
+using crdt::Dot;
+using crdt::Entry;
+
+bool MutationApplier::apply(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  const Operation operation = std::get<MutateTask>(task.action).mutation.operation;
+  if (bucket.config.type == BucketType::kLww) return apply_register(task, bucket, hlc);
+  if (operation == Operation::kDelete) return apply_delete(task, hlc);
+  if (bucket.config.type == BucketType::kOrswot) return apply_set(task, bucket, hlc);
+  return apply_counter(task, bucket, hlc);
+}
+
+bool MutationApplier::apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  const Entry* found = task.load.state.find(crdt::kRegisterSubkey);
+  const Entry current = found ? *found : Entry{};
+  const bool deletes = m.operation == Operation::kDelete;
+  if (deletes && m.seen) {
+    // A client cannot delete a value that it has not seen.
+    for (const crdt::LiveDot& live : current.live) {
+      if (!m.seen->past.contains(live.dot)) {
+        Acknowledgements(*this).acknowledge_unchanged(task, hlc);
+        return true;
+      }
+    }
+  }
+  const Dot dot = Writes(*this).mint(task, hlc);
+  const uint64_t expires = bucket.config.ttl_seconds == 0 ? 0 : hlc.ms() + bucket.ttl_ms();
+  // This must come first: the stored result's fingerprint covers the value, which is moved below.
+  Acknowledgements(*this).acknowledge(task, dot, hlc);
+  const Entry delta = deletes ? crdt::register_delete(current, dot, hlc)
+                              : crdt::register_put(current, dot, hlc, std::move(m.value), expires);
+  std::vector<std::string> touched;
+  merge_delta(task, std::string(crdt::kRegisterSubkey), delta, touched);
+  Writes(*this).log_dot(task, dot, std::move(touched), false);
+  return true;
+}
+
+bool MutationApplier::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  const bool adds = m.operation == Operation::kSetAdd;
+  std::vector<std::string> subkeys, absent;
+  for (const std::string& element : m.elements) {
+    std::string subkey = crdt::element_subkey(element);
+    const Entry* current = task.load.state.find(subkey);
+    const bool changes = adds || (current && crdt::element_present(*current));
+    (changes ? subkeys : absent).push_back(std::move(subkey));
+  }
+  sort_unique(subkeys);
+  sort_unique(absent);
+  if (subkeys.empty()) {
+    Acknowledgements(*this).acknowledge_unchanged(task, hlc);
+    return true;
+  }
+  const Dot dot = Writes(*this).mint(task, hlc);
+  std::vector<std::string> touched;
+  for (std::string& subkey : subkeys) {
+    const Entry* found = task.load.state.find(subkey);
+    const Entry current = found ? *found : Entry{};
+    const Entry delta = adds     ? crdt::element_add(current, dot)
+                        : m.seen ? crdt::element_remove_seen(current, m.seen->past)
+                                 : crdt::element_remove(current);
+    merge_delta(task, std::move(subkey), delta, touched);
+  }
+  // The reply implies that these elements are absent, but only this owner may have removed them.
+  for (std::string& subkey : absent) touch_unchanged(task, std::move(subkey), touched);
+  // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
+  // It counts as a partial purge, and does not renew the deadline (D12).
+  const Entry* meta = task.load.state.find(crdt::meta_subkey());
+  const bool purge = !adds && meta && crdt::meta_expired(*meta, hlc.ms());
+  if (purge) {
+    touch_unchanged(task, crdt::meta_subkey(), touched);
+  } else {
+    renew_deadline(task, bucket, hlc, dot, touched);
+  }
+  Acknowledgements(*this).acknowledge(task, dot, hlc);
+  Writes(*this).log_dot(task, dot, std::move(touched), purge);
+  return true;
+}
+
+bool MutationApplier::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc) {
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  const bool increments = m.operation == Operation::kCounterIncrement;
+  const uint64_t p = increments ? m.amount : 0;
+  const uint64_t n = increments ? 0 : m.amount;
+  const std::string subkey = crdt::counter_subkey(vnode.self);
+  const Entry* found = task.load.state.find(subkey);
+  const Entry current = found ? *found : Entry{};
+  crdt::CounterSum sum;
+  for (const KeyEntry& e : task.load.state.entries) {
+    if (e.subkey != crdt::meta_subkey()) sum.add(*e.entry);
+  }
+  sum.add(p, n);
+  const crdt::Payload totals = current.live.empty() ? crdt::Payload{} : current.live.back().payload;
+  if (!sum.fits()) {
+    Acknowledgements(*this).reject(
+        m,
+        rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer", ""));
+    return true;
+  }
+  if (p > crdt::kCounterTotalMax - totals.p || n > crdt::kCounterTotalMax - totals.n) {
+    Acknowledgements(*this).reject(
+        m, rejected(ErrorCode::kOverflow,
+                    "the counter's total increments or decrements would exceed 2^96",
+                    "delete the counter or use another key"));
+    return true;
+  }
+  const Dot dot = Writes(*this).mint(task, hlc);
+  std::vector<std::string> touched;
+  merge_delta(task, subkey, crdt::counter_raise(current, dot, p, n), touched);
+  renew_deadline(task, bucket, hlc, dot, touched);
+  Acknowledgements(*this).acknowledge(task, dot, hlc);
+  Writes(*this).log_dot(task, dot, std::move(touched), false);
+  return true;
+}
+
+// Performs one step of deleting a set or counter. Returns false if another page must be read. The
+// coordinator counts only the owners that have the last step's dot. Each step therefore also
+// touches an entry of the previous step, so that the last dot's causal delta includes all steps
+// (D3).
+bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  const CausalToken* seen = mutate.mutation.seen.get();
+  std::vector<std::string> links;
+  if (!mutate.dots.empty()) links.push_back(*mutate.purge_after);
+  if (task.load.more) links.push_back(task.load.last);
+  const std::optional<Dot> dot = clear_entries(task, hlc, seen, !task.load.more, std::move(links));
+  if (task.load.more) {
+    mutate.purge_after = task.load.last;
+    return false;
+  }
+  if (!dot) Acknowledgements(*this).acknowledge_unchanged(task, hlc);
+  return true;
+}
+
+// Removes the loaded entries under one dot; if `seen` is set, only the entries that it covers. If
+// `is_final_step`, the dot also acknowledges the client's mutation. If there is nothing to remove,
+// no dot is assigned, unless earlier steps have dots and `linked` has entries that chain this step
+// to them. The deadline is kept but touched by the dot, so that no owner receives part of the key
+// without its deadline, or the removal of expired data after the deadline's renewal (D12).
+std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
+                                                  bool is_final_step,
+                                                  std::vector<std::string> linked) {
+  std::vector<std::pair<std::string, Entry>> deltas;
+  for (const KeyEntry& e : task.load.state.entries) {
+    crdt::EntryKind kind;
+    if (!crdt::parse_kind(e.subkey, &kind)) continue;
+    if (kind == crdt::EntryKind::kElement && crdt::element_present(*e.entry)) {
+      Entry delta =
+          seen ? crdt::element_remove_seen(*e.entry, seen->past) : crdt::element_remove(*e.entry);
+      if (!delta.context.empty()) deltas.emplace_back(e.subkey, std::move(delta));
+    } else if (kind == crdt::EntryKind::kCounter && crdt::counter_present(*e.entry)) {
+      // Totals are cumulative, so the part that the client saw cannot be separated from a newer
+      // total.
+      const bool unseen = seen && !seen->past.contains(e.entry->live.back().dot);
+      if (!unseen) deltas.emplace_back(e.subkey, crdt::counter_reset(*e.entry, hlc));
+    }
+  }
+  const bool links_steps = !linked.empty() && !std::get<MutateTask>(task.action).dots.empty();
+  if (deltas.empty() && !links_steps) return std::nullopt;
+  const Dot dot = Writes(*this).mint(task, hlc);
+  if (is_final_step) Acknowledgements(*this).acknowledge(task, dot, hlc);
+  std::vector<std::string> touched;
+  for (auto& [subkey, delta] : deltas) merge_delta(task, std::move(subkey), delta, touched);
+  bool purge = false;
+  const std::string deadline = crdt::meta_subkey();
+  if (const Entry* meta = task.load.state.find(deadline); meta && !vnode.sole_owner()) {
+    purge = crdt::meta_expired(*meta, hlc.ms());
+    linked.push_back(deadline);
+  }
+  for (std::string& subkey : linked) {
+    const bool changed = std::find(touched.begin(), touched.end(), subkey) != touched.end();
+    if (!changed) touch_unchanged(task, std::move(subkey), touched);
+  }
+  // A non-final step is indexed like a purge, so that a causal delta never omits it.
+  const bool continued = task.load.more && std::holds_alternative<MutateTask>(task.action);
+  Writes(*this).log_dot(task, dot, std::move(touched), purge || continued);
+  return dot;
+}
+
+// Removes the deadline of an otherwise empty key, under a new dot.
+void MutationApplier::drop_deadline(KeyTask& task, Hlc hlc) {
+  const std::string deadline = crdt::meta_subkey();
+  const Entry meta = *task.load.state.find(deadline);
+  const Dot dot = Writes(*this).mint(task, hlc);
+  std::vector<std::string> touched;
+  merge_delta(task, deadline, crdt::element_remove(meta), touched);
+  Writes(*this).log_dot(task, dot, std::move(touched), false);
+}
+
+void MutationApplier::renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const Dot& dot,
+                                     std::vector<std::string>& touched) {
+  if (bucket.config.ttl_seconds == 0) return;
+  const std::string subkey = crdt::meta_subkey();
+  const Entry* found = task.load.state.find(subkey);
+  const Entry current = found ? *found : Entry{};
+  merge_delta(task, subkey, crdt::meta_renew(current, dot, hlc.ms() + bucket.ttl_ms()), touched);
+}
+
+// Makes the dot touch an entry without changing it, so that every owner that receives the dot also
+// receives the entry's local state. The entry must be loaded.
+void MutationApplier::touch_unchanged(const KeyTask& task, std::string subkey,
+                                      std::vector<std::string>& touched) {
+  if (vnode.sole_owner()) return;
+  const Entry* found = task.load.state.find(subkey);
+  auto entry = std::make_shared<const Entry>(found ? *found : Entry{});
+  open_group().changes.push_back(
+      Change{task.bucket, task.hash, task.key, subkey, std::move(entry)});
+  touched.push_back(std::move(subkey));
+}
+
+// Merges `delta` into the entry. Both sides use an empty clock base: the vnode's clock already has
+// the delta's dot, so with the real base the merge would treat that dot as removed.
+void MutationApplier::merge_delta(KeyTask& task, std::string subkey, const Entry& delta,
+                                  std::vector<std::string>& touched) {
+  static const crdt::VersionVector kEmptyBase;
+  crdt::EntryKind kind;
+  VORDB_ASSERT(crdt::parse_kind(subkey, &kind), "locally built subkeys must be valid");
+  const Entry* before = task.load.state.find(subkey);
+  Entry after = before ? crdt::merge(kind, {*before, kEmptyBase}, {delta, kEmptyBase}) : delta;
+  if (!after.context.empty()) after.context.strip(vnode.clock.base());
+  SharedEntry written = Writes(*this).write_entry(task, subkey, before, std::move(after));
+  task.load.state.set(subkey, std::move(written));
+  touched.push_back(std::move(subkey));
+}
+
+}  // namespace vordb::vnode

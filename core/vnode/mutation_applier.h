@@ -1,0 +1,37 @@
+// Applies a client mutation to a loaded key: assigns a dot (mutation id), builds and merges the
+// CRDT delta, and schedules the reply.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/cluster/config/configuration.h"
+#include "core/vnode/component.h"
+#include "core/vnode/state/tasks.h"
+
+namespace vordb::vnode {
+
+class MutationApplier : Component {
+ public:
+  explicit MutationApplier(const Component& component) : Component(component) {}
+
+  // Applies one step of the mutation. Returns false if another page must be loaded first.
+  bool apply(KeyTask& task, const Bucket& bucket, Hlc hlc);
+  std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
+                                         bool is_final_step, std::vector<std::string> linked = {});
+  void drop_deadline(KeyTask& task, Hlc hlc);
+
+ private:
+  bool apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc);
+  bool apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc);
+  bool apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc);
+  bool apply_delete(KeyTask& task, Hlc hlc);
+  void renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const crdt::Dot& dot,
+                      std::vector<std::string>& touched);
+  void touch_unchanged(const KeyTask& task, std::string subkey, std::vector<std::string>& touched);
+  void merge_delta(KeyTask& task, std::string subkey, const crdt::Entry& delta,
+                   std::vector<std::string>& touched);
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,45 @@
+// Runs scrubs, which detect silent divergence by comparing hashes of this vnode's entries with
+// those of the other owners, range by range (state/scrub.h).
+#pragma once
+
+#include "core/vnode/component.h"
+#include "core/vnode/state/scrub.h"
+#include "core/vnode/state/tasks.h"
+
+namespace vordb::pb {
+class ScrubRequest;
+class ScrubResponse;
+}  // namespace vordb::pb
+
+namespace vordb::vnode {
+
+class Scrubber : Component {
+ public:
+  explicit Scrubber(const Component& component) : Component(component) {}
+
+  // Called every sync interval. Begins a scrub if one is due, and sends pending requests.
+  void tick();
+  // Begins a scrub now: with all other owners if `urgent`, otherwise only with those that have
+  // higher node numbers, so that each pair is compared once.
+  void begin(bool urgent);
+  void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
+  void receive(const pb::ScrubResponse& response, NodeNumber from);
+  void resume(ScrubTask task, ReadResult* completed);
+
+ private:
+  enum Verdict : uint32_t { kSame, kDifferent, kIncomparable };
+
+  bool can_scrub() const;
+  uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
+  void compare_range();
+  void check_suspicion();
+  void advance();
+  void abandon_peer();
+  std::optional<ReadRequest> next_read(const ScrubTask& task) const;
+  absl::Status consume(const ReadResult& result, ScrubTask& task);
+  absl::Status hash_entry(const Record& record, ScrubTask& task) const;
+  void finish(ScrubTask task);
+  void respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries);
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,655 @@
+#include "core/vnode/testing/vnode_harness.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/cluster/config/ring.h"
+#include "core/crdt/counter.h"
+#include "core/crdt/register.h"
+#include "core/crdt/set.h"
+#include "core/storage/causal_token.h"
+#include "core/storage/codec.h"
+#include "core/storage/hlc_upper_bounds.h"
+#include "core/storage/record_keys.h"
+#include "core/vnode/state/stored_vnode.h"
+#include "core/vnode/testing/vnode_harness_node.h"
+#include "proto/peer.pb.h"
+#include "proto/storage.pb.h"
+
+namespace vordb::sim {
+
+namespace {
+
+std::string to_text(const crdt::VnodeClock& clock) {
+  std::string text = "{";
+  for (const auto& r : clock.replicas()) {
+    text += " n" + std::to_string(r.id.node) + "." + std::to_string(r.id.incarnation) + "." +
+            std::to_string(r.id.generation >> 16) + ":" + std::to_string(r.base);
+    for (const auto& [first, last] : r.above) {
+      for (uint64_t counter = first; counter <= last; ++counter)
+        text += "+" + std::to_string(counter);
+    }
+  }
+  return text + " }";
+}
+
+// Formats the record key of an entry.
+std::string to_text(const std::string& record_key) {
+  vnode::EntryName name;
+  if (!vnode::parse_entry_name(std::string_view(record_key).substr(vnode::kTablePrefixBytes),
+                               &name))
+    return "an invalid entry name";
+  return "bucket " + std::to_string(name.bucket) + " key " + std::string(name.key) + " subkey " +
+         std::string(name.subkey);
+}
+
+vnode::StoredVnode stored(MemoryDisk& disk) {
+  const ReadResult found = disk.read_at_start(vnode::read_stored(kPlacement));
+  vnode::StoredVnode stored;
+  VORDB_ASSERT(vnode::decode_stored(kPlacement, found.records, &stored).ok(),
+               "corrupt vnode state record");
+  return stored;
+}
+
+}  // namespace
+
+VnodeHarness::VnodeHarness(NodeNumber nodes, size_t cache_bytes, const Knobs& knobs)
+    : knobs_(knobs), cache_bytes_(cache_bytes) {
+  options_.ring_size = 1;
+  options_.column_families = 1;
+  Member first;
+  first.node = 1;
+  first.node_id = "n1";
+  configuration_ = initial_configuration(std::string(16, 'c'), 1, {first}, BucketConfig{});
+  configuration_.epoch = kTtlCounter;
+  const BucketType types[] = {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter};
+  for (int i = 0; i < 3; ++i) {
+    BucketConfig config;
+    config.name = std::string("ttl") + char('0' + i);
+    config.type = types[i];
+    config.ttl_seconds = kTtlMs / 1000;
+    configuration_.add_bucket(Bucket{kTtlRegister + BucketId(i), config});
+  }
+  for (NodeNumber n = 2; n <= nodes; ++n) {
+    Member member;
+    member.node = n;
+    member.node_id = "n" + std::to_string(n);
+    member.admitted = kFirstEpoch;
+    configuration_.members.push_back(member);
+    configuration_.partitions[0].owners.push_back(n);
+  }
+  for (NodeNumber n = 1; n <= nodes; ++n) {
+    nodes_.push_back(std::make_unique<Node>(n, packets, knobs_));
+    nodes_.back()->configuration = configuration_;
+    start(*nodes_.back());
+  }
+}
+
+VnodeHarness::~VnodeHarness() = default;
+
+VnodeHarness::Node& VnodeHarness::at(NodeNumber node) { return *nodes_.at(node - 1); }
+vnode::Vnode& VnodeHarness::vnode(NodeNumber node) { return *at(node).vnode; }
+MemoryDisk& VnodeHarness::disk(NodeNumber node) { return at(node).disk; }
+
+void VnodeHarness::start(Node& node) {
+  ++node.boot;
+  node.cache = KeyCache(cache_bytes_);
+  node.outbox.clear();
+  node.unflushed.clear();
+  vnode::VnodeInit init;
+  init.node = node.number;
+  init.incarnation = node.incarnation;
+  init.generation = crdt::make_generation(node.boot, 0, node.random.next());
+  Hlc hlc_bound;
+  const ReadResult rows = node.disk.read_at_start(vnode::read_hlc_upper_bounds());
+  VORDB_ASSERT(vnode::decode_hlc_upper_bounds(rows.records, &hlc_bound).ok(),
+               "corrupt HLC upper bound record");
+  node.hlc_upper_bound = vnode::HlcUpperBound(hlc_bound);
+  init.hlc_floor = hlc_bound;
+  node.vnode.emplace(kPlacement, init, node.configuration);
+  node.fetches = 0;
+  node.metrics = {};
+  vnode::Turn turn = node.turn(options_);
+  if (const vnode::StoredVnode found = stored(node.disk); found.exists) {
+    VORDB_ASSERT(node.vnode->recover(found, turn).ok(), "vnode recovery failed");
+  }
+  // Erases the data of dropped buckets if a crash interrupted that.
+  node.vnode->configuration_changed(turn);
+}
+
+void VnodeHarness::collect_replies(Node& node) {
+  for (Envelope& envelope : node.outbox) {
+    if (auto* reply = std::get_if<KeyMutationReply>(&envelope.message)) {
+      if (!reply->error) acknowledged_[reply->op] = reply->timestamp_ms;
+    } else if (auto* ack = std::get_if<KeyAck>(&envelope.message)) {
+      if (!ack->rejected) replica_acks_.insert({ack->op, node.number});
+    } else if (auto* read = std::get_if<KeyReadReply>(&envelope.message)) {
+      responses_[read->op] = {read->error ? nullptr : read->state, read->context};
+    } else if (auto* list = std::get_if<KeyListReply>(&envelope.message)) {
+      listings_[list->op] = list->error ? std::nullopt : std::optional(std::move(list->keys));
+    }
+  }
+  node.outbox.clear();
+}
+
+void VnodeHarness::flush(NodeNumber node) {
+  at(node).unflushed.clear();
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.flush(turn); });
+}
+
+void VnodeHarness::make_one_durable(NodeNumber node) {
+  if (at(node).disk.pending() == 0) return;
+  step(node,
+       [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(at(node).disk.make_durable(), turn); });
+}
+
+void VnodeHarness::complete_reads(NodeNumber node) {
+  for (DiskEvent& event : at(node).disk.take_reads()) deliver_disk_event(node, std::move(event));
+}
+
+void VnodeHarness::deliver_disk_event(NodeNumber node, DiskEvent event) {
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(event), turn); });
+}
+
+void VnodeHarness::settle(NodeNumber node) {
+  Node& n = at(node);
+  for (;;) {
+    flush(node);
+    complete_reads(node);
+    if (n.disk.pending() == 0 && n.vnode->idle()) return;
+    while (n.disk.pending() > 0) make_one_durable(node);
+  }
+}
+
+void VnodeHarness::restart(NodeNumber node) {
+  at(node).disk.crash();
+  start(at(node));
+}
+
+void VnodeHarness::wipe(NodeNumber node, bool notify_others) {
+  at(node).disk.wipe();
+  // Model a new member replacing the lost one: the placement version changes, which invalidates
+  // earlier announcements.
+  Partition& partition = configuration_.partitions[0];
+  partition.pv = at(node).incarnation = ++configuration_.epoch;
+  if (partition.owners.front() == node) partition.idempotency_owner_since = partition.pv;
+  at(node).configuration = configuration_;
+  start(at(node));
+  if (!notify_others) return;
+  for (const auto& other : nodes_) {
+    if (other->number != node) apply_configuration(other->number);
+  }
+}
+
+void VnodeHarness::restore(NodeNumber node, const MemoryDisk::Records& backup) {
+  at(node).disk.wipe();
+  at(node).disk.records() = backup;
+  if (const vnode::StoredVnode found = stored(at(node).disk); found.exists) {
+    at(node).incarnation = found.record.self().incarnation();
+  }
+  start(at(node));
+  tick(node);
+  settle(node);
+  wipe(node);
+}
+
+BucketId VnodeHarness::create_bucket(BucketType type, uint64_t ttl_seconds, uint8_t quorum) {
+  const BucketId id = ++configuration_.epoch;
+  BucketConfig config;
+  config.name = "bucket" + std::to_string(id);
+  config.type = type;
+  config.ttl_seconds = ttl_seconds;
+  config.write_quorum = config.read_quorum = quorum;
+  configuration_.add_bucket(Bucket{id, config});
+  return id;
+}
+
+void VnodeHarness::drop_bucket(BucketId bucket) {
+  ++configuration_.epoch;
+  configuration_.bucket_names.erase(configuration_.buckets.at(bucket).config.name);
+  configuration_.buckets.erase(bucket);
+}
+
+void VnodeHarness::set_idempotency_owner(NodeNumber node) {
+  Partition& partition = configuration_.partitions[0];
+  std::erase(partition.owners, node);
+  partition.owners.insert(partition.owners.begin(), node);
+  partition.pv = partition.idempotency_owner_since = ++configuration_.epoch;
+}
+
+void VnodeHarness::start_draining(NodeNumber node) {
+  Partition& partition = configuration_.partitions[0];
+  std::erase(partition.owners, node);
+  partition.draining.push_back(node);
+  partition.pv = ++configuration_.epoch;
+}
+
+bool VnodeHarness::has_bucket(NodeNumber node, BucketId bucket) {
+  return at(node).configuration.bucket(bucket) != nullptr;
+}
+
+void VnodeHarness::apply_configuration(NodeNumber node) {
+  at(node).configuration = configuration_;
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.configuration_changed(turn); });
+}
+
+pb::PeerMessage parse_packet(const VnodeHarness::Packet& packet) {
+  pb::PeerMessage message;
+  VORDB_ASSERT(message.ParseFromString(packet.bytes), "packet does not parse");
+  return message;
+}
+
+void VnodeHarness::deliver(size_t index) {
+  const Packet packet = packets.at(index);
+  packets.erase(packets.begin() + std::ptrdiff_t(index));
+  const pb::PeerMessage message = parse_packet(packet);
+  step(packet.to, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(message, turn); });
+}
+
+void VnodeHarness::deliver_copy(size_t index) {
+  packets.push_back(packets.at(index));
+  deliver(index);
+}
+
+void VnodeHarness::drop_packets_to(NodeNumber node) {
+  std::erase_if(packets, [node](const Packet& packet) { return packet.to == node; });
+}
+
+void VnodeHarness::drop_data_to(NodeNumber node) {
+  std::erase_if(packets, [node](const Packet& packet) {
+    return packet.to == node && !parse_packet(packet).has_announcement();
+  });
+}
+
+void VnodeHarness::drop_packets_from(NodeNumber node, size_t kept) {
+  for (size_t i = packets.size(); i-- > 0;) {
+    if (packets[i].from != node) continue;
+    if (kept > 0) {
+      --kept;
+    } else {
+      packets.erase(packets.begin() + std::ptrdiff_t(i));
+    }
+  }
+}
+
+void VnodeHarness::deliver_all_except_to(NodeNumber isolated) {
+  for (drop_packets_to(isolated); !packets.empty(); drop_packets_to(isolated)) {
+    const NodeNumber to = packets[0].to;
+    deliver(0);
+    settle(to);
+  }
+}
+
+void VnodeHarness::deliver_filtered(const PacketFilter& filter) {
+  while (!packets.empty()) {
+    const NodeNumber to = packets[0].to;
+    if (!filter(packets[0], parse_packet(packets[0]))) {
+      packets.erase(packets.begin());
+      continue;
+    }
+    deliver(0);
+    settle(to);
+  }
+}
+
+void VnodeHarness::run_rounds(int rounds, const PacketFilter& filter) {
+  for (int round = 0; round < rounds; ++round) {
+    advance(1000);
+    for (const auto& node : nodes_) {
+      pulse(node->number);
+      tick(node->number);
+      settle(node->number);
+    }
+    deliver_filtered(filter);
+  }
+}
+
+void VnodeHarness::advance(uint64_t ms) {
+  for (auto& node : nodes_) {
+    node->clock.now_ms += ms;
+    node->clock.steady_ms += ms;
+    latest_ms_ = std::max(latest_ms_, node->clock.now_ms);
+  }
+}
+
+void VnodeHarness::skew(NodeNumber node, int64_t ms) {
+  at(node).clock.now_ms = uint64_t(int64_t(at(node).clock.now_ms) + ms);
+  latest_ms_ = std::max(latest_ms_, at(node).clock.now_ms);
+}
+
+void VnodeHarness::align_clocks() {
+  for (const auto& node : nodes_) {
+    latest_ms_ = std::max({latest_ms_, node->clock.now_ms, node->vnode->highest_hlc().ms() + 1});
+  }
+  for (const auto& node : nodes_) node->clock.now_ms = latest_ms_;
+}
+
+void VnodeHarness::tick(NodeNumber node) {
+  // There is no shard to send digests, so always send a full announcement.
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) {
+    v.tick(turn);
+    v.announce_to_all(turn);
+  });
+}
+
+void VnodeHarness::sweep(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.sweep(turn); });
+}
+
+void VnodeHarness::pulse(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.pulse(turn); });
+}
+
+void VnodeHarness::scrub(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.scrub(turn); });
+}
+
+void VnodeHarness::sweep_all() {
+  for (const auto& node : nodes_) {
+    sweep(node->number);
+    settle(node->number);
+  }
+}
+
+void VnodeHarness::quiesce(int rounds) {
+  for (int round = 0; round < rounds; ++round) {
+    advance(1000);
+    for (const auto& node : nodes_) {
+      pulse(node->number);
+      tick(node->number);
+      settle(node->number);
+      tick(node->number);
+      settle(node->number);
+    }
+    deliver_all();
+  }
+}
+
+size_t VnodeHarness::records(NodeNumber node, vnode::Table table) {
+  const std::string begin = vnode::table_begin(kPlacement, table);
+  const std::string end = vnode::table_end(kPlacement, table);
+  const auto& records = at(node).disk.records();
+  return size_t(std::distance(records.lower_bound({1, begin}), records.lower_bound({1, end})));
+}
+
+size_t VnodeHarness::entries(NodeNumber node) { return records(node, vnode::Table::kEntries); }
+size_t VnodeHarness::logged_dots(NodeNumber node) { return records(node, vnode::Table::kDots); }
+
+size_t VnodeHarness::entries_of(NodeNumber node, BucketId bucket) {
+  const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
+  const auto& records = at(node).disk.records();
+  return size_t(std::distance(records.lower_bound({1, begin + vnode::bucket_begin(bucket)}),
+                              records.lower_bound({1, begin + vnode::bucket_end(bucket)})));
+}
+
+bool VnodeHarness::is_retired_at(NodeNumber node, const crdt::ReplicaId& replica) {
+  return vnode::decode_status(stored(at(node).disk).record).fence.is_retired(replica);
+}
+
+const vnode::ScrubStats& VnodeHarness::scrub_stats(NodeNumber node) {
+  return at(node).metrics.scrub;
+}
+
+uint64_t VnodeHarness::snapshots_received(NodeNumber node) {
+  return at(node).metrics.replication.received_snapshots;
+}
+
+uint64_t VnodeHarness::violations(NodeNumber node) { return at(node).telemetry.violations; }
+
+std::string VnodeHarness::divergence() {
+  const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
+  const std::string end = vnode::table_end(kPlacement, vnode::Table::kEntries);
+  const MemoryDisk::Records& first = at(1).disk.records();
+  for (const auto& node : nodes_) {
+    const std::string label = "node " + std::to_string(node->number);
+    const crdt::VnodeClock& clock = node->vnode->durable_clock();
+    const crdt::VnodeClock& first_clock = nodes_[0]->vnode->durable_clock();
+    if (!(clock == first_clock)) {
+      return label + " has clock " + to_text(clock) + ", node 1 has " + to_text(first_clock);
+    }
+    const MemoryDisk::Records& other = node->disk.records();
+    const auto first_end = first.lower_bound({1, end});
+    const auto other_end = other.lower_bound({1, end});
+    const auto [expected, actual] = std::mismatch(first.lower_bound({1, begin}), first_end,
+                                                  other.lower_bound({1, begin}), other_end);
+    if (expected == first_end && actual == other_end) continue;
+    const bool actual_first =
+        expected == first_end || (actual != other_end && actual->first < expected->first);
+    return label + ": entries differ from node 1, first at " +
+           to_text(actual_first ? actual->first.second : expected->first.second);
+  }
+  return {};
+}
+
+// The client operations of VnodeHarness.
+
+OpId VnodeHarness::mutate(NodeNumber node, KeyMutation mutation) {
+  mutation.op = next_op_++;
+  mutation.pv = configuration_.partitions[0].pv;
+  mutation.wants_acks = true;
+  mutation.placement = kPlacement;
+  mutation.key_hash = cluster::ring_hash(mutation.bucket, mutation.key);
+  const OpId op = mutation.op;
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(mutation), turn); });
+  return op;
+}
+
+OpId VnodeHarness::put(NodeNumber node, const std::string& key, const std::string& value,
+                       BucketId bucket) {
+  KeyMutation m;
+  m.bucket = bucket;
+  m.operation = Operation::kPut;
+  m.key = key;
+  m.value = value;
+  return mutate(node, std::move(m));
+}
+
+OpId VnodeHarness::erase(NodeNumber node, const std::string& key, BucketId bucket,
+                         TokenPtr causal_token) {
+  KeyMutation m;
+  m.bucket = bucket;
+  m.operation = Operation::kDelete;
+  m.seen = std::move(causal_token);
+  m.key = key;
+  return mutate(node, std::move(m));
+}
+
+OpId VnodeHarness::add(NodeNumber node, const std::string& key, std::vector<std::string> elements,
+                       BucketId bucket) {
+  KeyMutation m;
+  m.bucket = bucket;
+  m.operation = Operation::kSetAdd;
+  m.key = key;
+  m.elements = std::move(elements);
+  return mutate(node, std::move(m));
+}
+
+OpId VnodeHarness::remove(NodeNumber node, const std::string& key,
+                          std::vector<std::string> elements, BucketId bucket,
+                          TokenPtr causal_token) {
+  KeyMutation m;
+  m.bucket = bucket;
+  m.operation = Operation::kSetRemove;
+  m.seen = std::move(causal_token);
+  m.key = key;
+  m.elements = std::move(elements);
+  return mutate(node, std::move(m));
+}
+
+OpId VnodeHarness::increment(NodeNumber node, const std::string& key, int64_t by, BucketId bucket) {
+  KeyMutation m;
+  m.bucket = bucket;
+  m.operation = by < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
+  m.key = key;
+  m.amount = uint64_t(by < 0 ? -by : by);
+  return mutate(node, std::move(m));
+}
+
+OpId VnodeHarness::increment_with_timeout(NodeNumber node, const std::string& key,
+                                          uint32_t timeout_ms) {
+  KeyMutation m;
+  m.bucket = kDefaultCounter;
+  m.operation = Operation::kCounterIncrement;
+  m.key = key;
+  m.amount = 1;
+  m.timeout_ms = timeout_ms;
+  return mutate(node, std::move(m));
+}
+
+OpId VnodeHarness::increment_idempotent(NodeNumber node, const std::string& key,
+                                        const std::string& token) {
+  KeyMutation m;
+  m.bucket = kDefaultCounter;
+  m.operation = Operation::kCounterIncrement;
+  m.key = key;
+  m.amount = 1;
+  m.request_token = token;
+  return mutate(node, std::move(m));
+}
+
+uint64_t VnodeHarness::acknowledged(OpId op) const {
+  const auto it = acknowledged_.find(op);
+  return it == acknowledged_.end() ? 0 : it->second;
+}
+
+OpId VnodeHarness::begin_read(NodeNumber node, const std::string& key, BucketId bucket) {
+  KeyRead read;
+  read.op = next_op_++;
+  read.pv = configuration_.partitions[0].pv;
+  read.placement = kPlacement;
+  read.bucket = bucket;
+  read.key = key;
+  read.key_hash = cluster::ring_hash(bucket, key);
+  const OpId op = read.op;
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(read), turn); });
+  return op;
+}
+
+// Reads the durable state synchronously, even if the disk is set to delay or fail reads.
+VnodeHarness::ReadResponse VnodeHarness::read(NodeNumber node, const std::string& key,
+                                              BucketId bucket) {
+  MemoryDisk& disk = at(node).disk;
+  const bool was_async = std::exchange(disk.async_reads, false);
+  const uint32_t fail = std::exchange(disk.fail_reads, 0);
+  const OpId op = begin_read(node, key, bucket);
+  disk.async_reads = was_async;
+  disk.fail_reads = fail;
+  ReadResponse response = std::move(responses_[op]);
+  responses_.erase(op);
+  return response;
+}
+
+std::optional<std::string> VnodeHarness::value(NodeNumber node, const std::string& key,
+                                               BucketId bucket) {
+  const auto state = read(node, key, bucket).state;
+  const crdt::Entry* entry = state ? state->find(crdt::kRegisterSubkey) : nullptr;
+  const crdt::Payload* payload =
+      entry ? crdt::register_read(*entry, at(node).clock.now_ms) : nullptr;
+  return payload ? std::optional(payload->value) : std::nullopt;
+}
+
+bool VnodeHarness::is_expired(NodeNumber node, const std::string& key, BucketId bucket) {
+  const auto state = read(node, key, bucket).state;
+  const crdt::Entry* meta = state ? state->find(crdt::meta_subkey()) : nullptr;
+  return meta && crdt::meta_expired(*meta, at(node).clock.now_ms);
+}
+
+std::vector<std::string> VnodeHarness::live_elements(NodeNumber node, const std::string& key,
+                                                     BucketId bucket) {
+  const auto state = read(node, key, bucket).state;
+  std::vector<std::string> found;
+  if (!state) return found;
+  for (const KeyEntry& e : state->entries) {
+    crdt::EntryKind kind;
+    crdt::parse_kind(e.subkey, &kind);
+    if (kind == crdt::EntryKind::kElement && crdt::element_present(*e.entry)) {
+      found.emplace_back(crdt::element_of(e.subkey));
+    }
+  }
+  return found;
+}
+
+std::vector<std::string> VnodeHarness::members(NodeNumber node, const std::string& key,
+                                               BucketId bucket) {
+  if (is_expired(node, key, bucket)) return {};
+  return live_elements(node, key, bucket);
+}
+
+int64_t VnodeHarness::counter_value(NodeNumber node, const std::string& key, BucketId bucket) {
+  const auto state = read(node, key, bucket).state;
+  crdt::CounterSum sum;
+  if (!state) return 0;
+  const crdt::Entry* meta = state->find(crdt::meta_subkey());
+  if (meta && crdt::meta_expired(*meta, at(node).clock.now_ms)) return 0;
+  for (const KeyEntry& e : state->entries) {
+    if (e.subkey != crdt::meta_subkey()) sum.add(*e.entry);
+  }
+  return sum.saturated();
+}
+
+std::optional<std::vector<std::string>> VnodeHarness::keys(NodeNumber node, BucketId bucket) {
+  KeyList list;
+  list.op = next_op_++;
+  list.placement = kPlacement;
+  list.bucket = bucket;
+  list.limit = UINT32_MAX;
+  list.now_ms = at(node).clock.now_ms;
+  const OpId op = list.op;
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(list), turn); });
+  return listings_.extract(op).mapped();
+}
+
+VnodeHarness::TokenPtr VnodeHarness::causal_token(NodeNumber node, const std::string& key,
+                                                  BucketId bucket) {
+  const ReadResponse response = read(node, key, bucket);
+  if (!response.state || response.context.empty()) return nullptr;
+  const auto decoded = decode_token(response.context);
+  VORDB_ASSERT(decoded.ok(), "read returned an invalid causal token");
+  return std::make_shared<const CausalToken>(*decoded);
+}
+
+// Read repair for VnodeHarness. The test code builds the message from the sender's records.
+
+void VnodeHarness::repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket) {
+  pb::PeerMessage message;
+  const PlacementId placement = vnode(from).id();
+  message.set_partition(placement.partition);
+  message.set_replication_n(placement.n);
+  message.set_from_node(from);
+  to_pb(vnode(from).self(), message.mutable_from_replica());
+  pb::Updates* updates = message.mutable_gossip();
+  to_pb(vnode(from).durable_clock().base(), updates->mutable_base());
+  updates->set_hlc(vnode(from).highest_hlc().word);
+  pb::KeyUpdate* update = updates->add_keys();
+  update->set_bucket_id(bucket);
+  update->set_key(key);
+  std::set<std::string> subkeys;
+  const std::string dots = vnode::table_begin(placement, vnode::Table::kDots);
+  for (const auto& [name, value] : disk(from).records()) {
+    pb::DotRecord record;
+    crdt::Dot dot;
+    if (name.second.substr(0, dots.size()) != dots) continue;
+    VORDB_ASSERT(decode_record(name.second, value, &record).ok(), "corrupt dot log record");
+    VORDB_ASSERT(vnode::parse_dot_name(name.second.substr(dots.size()), &dot),
+                 "invalid dot log key");
+    if (record.bucket_id() != bucket || record.key() != key) continue;
+    pb::LoggedDot* logged = update->add_dots();
+    to_pb(dot, logged->mutable_dot());
+    *logged->mutable_subkeys() = record.subkeys();
+    subkeys.insert(record.subkeys().begin(), record.subkeys().end());
+  }
+  const auto state = read(from, key, bucket).state;
+  if (!state) return;  // the sender has dropped the bucket or does not have it yet
+  for (const KeyEntry& e : state->entries) subkeys.insert(e.subkey);
+  for (const std::string& subkey : subkeys) {
+    const crdt::Entry* entry = state->find(subkey);
+    pb::KeyEntry* out = update->add_entries();
+    out->set_subkey(subkey);
+    to_pb(entry ? *entry : crdt::Entry{}, out->mutable_entry());
+  }
+  packets.push_back({from, to, message.SerializeAsString()});
+}
+
+}  // namespace vordb::sim

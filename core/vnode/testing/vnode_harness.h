@@ -1,0 +1,196 @@
+// A test harness for the replicas of one partition, with one vnode per node. The test controls when
+// batches become durable, which messages are delivered, dropped, duplicated or delayed, and which
+// nodes restart or lose their disk. Messages pass through the real encoder. It is used to test the
+// replication rules (D1 to D18 of docs/protocol.md) and the counterexamples to simpler rules.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/cluster/config/configuration.h"
+#include "core/storage/causal_token.h"
+#include "core/vnode/testing/memory_disk.h"
+#include "core/vnode/vnode.h"
+
+namespace vordb::sim {
+
+class VnodeHarness {
+ public:
+  // Predefined buckets with a TTL of kTtlMs.
+  static constexpr BucketId kTtlRegister = 20;
+  static constexpr BucketId kTtlSet = 21;
+  static constexpr BucketId kTtlCounter = 22;
+  static constexpr uint64_t kTtlMs = 60'000;
+
+  struct Packet {
+    NodeNumber from = 0;
+    NodeNumber to = 0;
+    std::string bytes;
+  };
+
+  // A causal token from an earlier read; null if the client sends none.
+  using TokenPtr = std::shared_ptr<const CausalToken>;
+
+  static constexpr size_t kCacheBytes = 1 << 20;
+
+  // Nodes are numbered from 1 to `nodes`. `knobs` must outlive the harness.
+  explicit VnodeHarness(NodeNumber nodes, size_t cache_bytes = kCacheBytes,
+                        const Knobs& knobs = kDefaultKnobs);
+  ~VnodeHarness();
+  VnodeHarness(const VnodeHarness&) = delete;
+  VnodeHarness& operator=(const VnodeHarness&) = delete;
+
+  // ---- clients. A mutation returns its operation ID and is acknowledged once it is durable.
+  OpId put(NodeNumber node, const std::string& key, const std::string& value,
+           BucketId bucket = kDefaultLww);
+  OpId erase(NodeNumber node, const std::string& key, BucketId bucket,
+             TokenPtr causal_token = nullptr);
+  OpId add(NodeNumber node, const std::string& key, std::vector<std::string> elements,
+           BucketId bucket = kDefaultSet);
+  OpId remove(NodeNumber node, const std::string& key, std::vector<std::string> elements,
+              BucketId bucket = kDefaultSet, TokenPtr causal_token = nullptr);
+  OpId increment(NodeNumber node, const std::string& key, int64_t by,
+                 BucketId bucket = kDefaultCounter);
+  // Adds 1, unless the mutation waits longer than `timeout_ms`.
+  OpId increment_with_timeout(NodeNumber node, const std::string& key, uint32_t timeout_ms);
+  // Adds 1 with the idempotency key `token`.
+  OpId increment_idempotent(NodeNumber node, const std::string& key, const std::string& token);
+  // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
+  uint64_t acknowledged(OpId op) const;
+  // Whether the replica on node `by` has acknowledged the mutation to the coordinator.
+  bool is_acked_by(OpId op, NodeNumber by) const { return replica_acks_.contains({op, by}); }
+
+  std::optional<std::string> value(NodeNumber node, const std::string& key,
+                                   BucketId bucket = kDefaultLww);
+  std::vector<std::string> members(NodeNumber node, const std::string& key,
+                                   BucketId bucket = kDefaultSet);
+  int64_t counter_value(NodeNumber node, const std::string& key, BucketId bucket = kDefaultCounter);
+  // The keys of a bucket; nullopt if the listing was rejected.
+  std::optional<std::vector<std::string>> keys(NodeNumber node, BucketId bucket = kDefaultLww);
+  // The causal token that a read of the key returns; null if the read was rejected.
+  TokenPtr causal_token(NodeNumber node, const std::string& key, BucketId bucket);
+  // The live elements on this node, regardless of whether the key has expired.
+  std::vector<std::string> live_elements(NodeNumber node, const std::string& key, BucketId bucket);
+  bool is_expired(NodeNumber node, const std::string& key, BucketId bucket);
+  // Starts a read that may have to wait for the disk. Its result is ignored.
+  OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
+
+  // ---- disk
+  // Ends the turn, then completes reads and commits until the vnode is idle.
+  void settle(NodeNumber node);
+  // Ends the turn. The resulting batch stays pending.
+  void flush(NodeNumber node);
+  // Makes the oldest pending batch durable, if there is one.
+  void make_one_durable(NodeNumber node);
+  // Completes the pending reads. Follow-up reads may be left pending.
+  void complete_reads(NodeNumber node);
+  // Passes one disk event to the node's vnode.
+  void deliver_disk_event(NodeNumber node, DiskEvent event);
+  MemoryDisk& disk(NodeNumber node);
+  // Crashes the process and restarts it from the durable state.
+  void restart(NodeNumber node);
+  // Restarts the node on an empty disk as a new incarnation. The node applies the configuration
+  // that admits it, and so do all others if `notify_others` is set.
+  void wipe(NodeNumber node, bool notify_others = true);
+  // Restores the disk from a backup. The node announces the stale state without receiving anything,
+  // and is then wiped, as if clone detection had found the stale disk (C23, C24).
+  void restore(NodeNumber node, const MemoryDisk::Records& backup);
+
+  // ---- configuration. A change takes effect on a node only after apply_configuration().
+  BucketId create_bucket(BucketType type, uint64_t ttl_seconds = 0, uint8_t quorum = 1);
+  void drop_bucket(BucketId bucket);
+  void set_idempotency_owner(NodeNumber node);  // see D17
+  // Removes the node from the owners, so that it only hands off its data.
+  void start_draining(NodeNumber node);
+  void apply_configuration(NodeNumber node);
+  bool has_bucket(NodeNumber node, BucketId bucket);
+
+  // ---- network
+  std::vector<Packet> packets;
+  void deliver(size_t index);       // delivers and removes the packet
+  void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
+  // Delivers until no packet is left, settling the receiver after each one.
+  void deliver_all() { deliver_all_except_to(0); }
+  void deliver_all_except_to(NodeNumber isolated);  // drops packets to that node
+  void drop_packets() { packets.clear(); }
+  void drop_packets_to(NodeNumber node);
+  void drop_data_to(NodeNumber node);  // keeps announcements
+  // Returns true for the packets to deliver.
+  using PacketFilter = std::function<bool(const Packet&, const pb::PeerMessage&)>;
+  // Like deliver_all(), but drops the packets that `filter` rejects.
+  void deliver_filtered(const PacketFilter& filter);
+  // In each round, advances time by 1 s, makes all nodes announce, and calls deliver_filtered().
+  void run_rounds(int rounds, const PacketFilter& filter);
+  // Drops all packets from the node except the newest `kept`.
+  void drop_packets_from(NodeNumber node, size_t kept);
+  // Queues a read repair of a key from `from` to `to`, with the sender's base and the causal delta
+  // (D3).
+  void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
+
+  // ---- time
+  void advance(uint64_t ms);               // all clocks
+  void skew(NodeNumber node, int64_t ms);  // one node's wall clock; not its monotonic clock
+  // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
+  void align_clocks();
+  void tick(NodeNumber node);
+  void sweep(NodeNumber node);
+  void pulse(NodeNumber node);
+  void scrub(NodeNumber node);
+  void sweep_all();  // sweeps and settles every node
+
+  // Runs `rounds` rounds of announcements, one second apart, and delivers and commits everything.
+  void quiesce(int rounds = 6);
+  // Describes the first difference between two owners' clocks or entries; empty if there is none.
+  std::string divergence();
+
+  vnode::Vnode& vnode(NodeNumber node);
+  size_t entries(NodeNumber node);
+  size_t logged_dots(NodeNumber node);
+  size_t entries_of(NodeNumber node, BucketId bucket);
+  // Whether the node's durable fence has retired this replica.
+  bool is_retired_at(NodeNumber node, const crdt::ReplicaId& replica);
+  // The number of snapshots that the vnode has received since its last start.
+  uint64_t snapshots_received(NodeNumber node);
+  const vnode::ScrubStats& scrub_stats(NodeNumber node);
+  // The number of peer messages that the node has rejected as invalid.
+  uint64_t violations(NodeNumber node);
+  NodeOptions& options() { return options_; }  // shared by all nodes
+
+ private:
+  struct Node;
+  Node& at(NodeNumber node);
+  template <typename Step>
+  void step(NodeNumber node, Step&& body);
+  OpId mutate(NodeNumber node, KeyMutation mutation);
+  struct ReadResponse {
+    std::shared_ptr<const KeyState> state;  // null if the read was rejected
+    std::string context;
+  };
+  ReadResponse read(NodeNumber node, const std::string& key, BucketId bucket);
+  void collect_replies(Node& node);
+  void start(Node& node);
+  size_t records(NodeNumber node, vnode::Table table);
+
+  Configuration configuration_;  // the latest; nodes may lag behind
+  NodeOptions options_;
+  const Knobs& knobs_;
+  size_t cache_bytes_;
+  std::vector<std::unique_ptr<Node>> nodes_;
+  std::map<OpId, uint64_t> acknowledged_;
+  std::set<std::pair<OpId, NodeNumber>> replica_acks_;
+  std::map<OpId, ReadResponse> responses_;
+  std::map<OpId, std::optional<std::vector<std::string>>> listings_;
+  OpId next_op_ = 1;
+  uint64_t latest_ms_ = 0;  // the highest wall time of any node
+};
+
+pb::PeerMessage parse_packet(const VnodeHarness::Packet& packet);
+
+}  // namespace vordb::sim

@@ -1,0 +1,105 @@
+// One node of a VnodeHarness: its vnode and a fake Env.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/vnode/testing/vnode_harness.h"
+#include "core/wire/testing/full_form.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::sim {
+
+// The placement of every vnode in the harness.
+inline constexpr PlacementId kPlacement{3, 0};
+
+class ManualClock : public Clock {
+ public:
+  uint64_t now_ms = 1'700'000'000'000;
+  uint64_t steady_ms = now_ms;  // unaffected by wall clock steps
+  uint64_t wall_ms() override { return now_ms; }
+  uint64_t monotonic_us() override { return steady_ms * 1000; }
+};
+
+class SequentialRandom : public Random {
+ public:
+  uint64_t next() override { return ++last_; }
+
+ private:
+  uint64_t last_ = 0;
+};
+
+class CountingTelemetry : public Telemetry {
+ public:
+  uint64_t violations = 0;
+  void received(ActorKind, uint8_t) override {}
+  void sent(ActorKind, uint8_t) override {}
+  void transition(ActorKind, uint8_t) override {}
+  void violated(std::string_view) override { ++violations; }
+  void log(LogLevel, std::string_view) override {}
+};
+
+class PacketNetwork : public Network {
+ public:
+  PacketNetwork(NodeNumber from, std::vector<VnodeHarness::Packet>& packets)
+      : from_(from), packets_(packets) {}
+  void send(NodeNumber to, const pb::PeerMessage& message) override {
+    packets_.push_back({from_, to, in_full_form(message).SerializeAsString()});
+  }
+  void send_to(std::string_view, const pb::PeerMessage&) override {
+    VORDB_ASSERT(false, "vnodes must not send to raw addresses");
+  }
+  void set_peers(const Peers&) override {}
+  void reply_to_operator(ClusterChangeReply&&) override {}
+  void send_local(Envelope&&) override { VORDB_ASSERT(false, "a harness node has only one shard"); }
+  void reply(ClientId, ClientReply&&) override {
+    VORDB_ASSERT(false, "the harness has no coordinator");
+  }
+
+ private:
+  NodeNumber from_;
+  std::vector<VnodeHarness::Packet>& packets_;
+};
+
+struct VnodeHarness::Node {
+  Node(NodeNumber node_number, std::vector<Packet>& packets, const Knobs& node_knobs)
+      : number(node_number), network(node_number, packets), knobs(node_knobs) {}
+
+  NodeNumber number;
+  ManualClock clock;
+  PacketNetwork network;
+  MemoryDisk disk;
+  SequentialRandom random;
+  CountingTelemetry telemetry;
+  const Knobs& knobs;
+  Env env{clock, network, disk, random, telemetry, knobs};
+  uint64_t boot = 0;
+  uint64_t incarnation = kFirstEpoch;
+  KeyCache cache{0};  // replaced in start()
+  std::vector<Envelope> outbox;
+  std::vector<PlacementId> unflushed;
+  vnode::HlcUpperBound hlc_upper_bound;
+  uint32_t fetches = 0;
+  vnode::BackgroundLimits background;
+  vnode::VnodeMetrics metrics;  // since the last start
+  Configuration configuration;  // the last one that this node applied
+  std::optional<vnode::Vnode> vnode;
+
+  vnode::Turn turn(const NodeOptions& options) {
+    return {env,       configuration,   options, cache,   0,         outbox,
+            unflushed, hlc_upper_bound, fetches, metrics, background};
+  }
+};
+
+template <typename Step>
+void VnodeHarness::step(NodeNumber number, Step&& body) {
+  Node& node = at(number);
+  vnode::Turn turn = node.turn(options_);
+  body(*node.vnode, turn);
+  collect_replies(node);
+}
+
+}  // namespace vordb::sim

@@ -1,0 +1,52 @@
+#include "server/sim/common/recording_file.h"
+
+#include <cerrno>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/common/read_bytes.h"
+#include "sim/explore/counterexample_replay.h"
+
+namespace vordb::server {
+
+namespace {
+constexpr size_t kRecordingBytesMax = size_t{1} << 30;
+}
+
+absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
+  const auto invalid = [&file](const auto&... parts) {
+    return absl::InvalidArgumentError(absl::StrCat(file, ": ", parts...));
+  };
+  std::string bytes;
+  const int failure = read_bytes(file, kRecordingBytesMax, &bytes);
+  if (failure == EISDIR) return invalid("is a directory, not a recording");
+  if (failure == EFBIG)
+    return invalid("exceeds the recording size limit of ", kRecordingBytesMax, " bytes");
+  if (failure != 0) return invalid("cannot be read");
+  absl::StatusOr<sim::Recording> recording = sim::read_recording(bytes);
+  if (!recording.ok()) return invalid(recording.status().message());
+  absl::StatusOr<std::optional<sim::explore::Exploration>> exploration =
+      sim::explore::exploration_of(*recording);
+  if (!exploration.ok()) return invalid(exploration.status().message());
+  if (*exploration) return RecordingFile{*std::move(recording), {}, *std::move(exploration)};
+  absl::StatusOr<sim::Scenario> scenario = sim::parse_scenario(recording->run.scenario);
+  if (!scenario.ok())
+    return invalid("the recorded scenario is no longer valid: ", scenario.status().message());
+  return RecordingFile{*std::move(recording), *std::move(scenario), std::nullopt};
+}
+
+absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command) {
+  absl::StatusOr<RecordingFile> loaded = load_recording(file);
+  if (!loaded.ok() || !loaded->exploration) return loaded;
+  return absl::InvalidArgumentError(absl::StrCat(
+      file, ": is a counterexample from `vordb-sim explore ",
+      std::string(loaded->exploration->name),
+      "`; replay, report and export support counterexamples, but ", command, " does not"));
+}
+
+sim::Timeline RecordingFile::timeline(const sim::TimelineBounds& bounds) const {
+  return exploration ? build_timeline(recording, *exploration, bounds)
+                     : build_timeline(recording, scenario, bounds);
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,29 @@
+// Loads the recording file given to a vordb-sim command.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "sim/explore/explorations.h"
+#include "sim/replay/recording.h"
+#include "sim/replay/timeline.h"
+#include "sim/scenario/scenario.h"
+
+namespace vordb::server {
+
+struct RecordingFile {
+  sim::Recording recording;
+  sim::Scenario scenario;  // parsed from the recording
+  // Set instead of `scenario` if the recording is a counterexample of the model checker.
+  std::optional<sim::explore::Exploration> exploration;
+
+  sim::Timeline timeline(const sim::TimelineBounds& bounds) const;
+};
+
+// Returns InvalidArgument, with the file name in the message, for any failure.
+absl::StatusOr<RecordingFile> load_recording(const std::string& file);
+// Like load_recording(), but rejects counterexamples, which `command` does not support.
+absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command);
+
+}  // namespace vordb::server

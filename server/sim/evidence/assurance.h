@@ -1,0 +1,41 @@
+// The assurance level of each property: proved for all values, model-checked within bounds, or
+// sampled by simulation.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "server/sim/evidence/parallel_search.h"
+#include "server/sim/runs/swarm_report.h"
+#include "sim/checkers/findings.h"
+#include "sim/explore/explorations.h"
+
+namespace vordb::server {
+
+struct SearchOutcome {
+  sim::explore::Exploration exploration;
+  ExploreResult result;
+};
+
+// The result of one verification method for one property.
+struct Assurance {
+  std::string property;
+  std::string method;  // "proofs", "model checking" or "simulation"
+  std::string level;
+  std::string shown_by;
+  bool violated = false;
+};
+
+// `laws` is the output of `vordb-proofs --json`. The result is ordered by property, then by method,
+// strongest first.
+std::vector<Assurance> assurances_of(const nlohmann::json& laws,
+                                     const std::vector<SearchOutcome>& searches,
+                                     const std::vector<SwarmReport>& swarms);
+
+// Formats a section of the verification report.
+std::string markdown_of(const std::vector<Assurance>& assurances);
+nlohmann::json json_of(const std::vector<Assurance>& assurances);
+
+}  // namespace vordb::server

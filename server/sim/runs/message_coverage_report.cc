@@ -1,0 +1,81 @@
+#include "server/sim/runs/message_coverage_report.h"
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "core/wire/message_names.h"
+
+namespace vordb::server {
+
+using Json = nlohmann::json;
+
+Json json_of(const sim::MessageCoverage& messages) {
+  Json json = Json::object();
+  for (size_t row = 0; row < kMessageRows; ++row) {
+    for (size_t state = 0; state < kReceiverStates; ++state) {
+      const uint64_t seen = messages.seen(row, ReceiverState(state));
+      if (seen > 0)
+        json[vordb::message_table()[row].name()][to_string(ReceiverState(state))] = seen;
+    }
+  }
+  return json;
+}
+
+void add_json(const Json& json, sim::MessageCoverage& messages) {
+  for (size_t row = 0; row < kMessageRows; ++row) {
+    const auto it = json.find(vordb::message_table()[row].name());
+    if (it == json.end()) continue;
+    for (size_t state = 0; state < kReceiverStates; ++state) {
+      messages.count(row, ReceiverState(state),
+                     it->value(to_string(ReceiverState(state)), uint64_t{0}));
+    }
+  }
+}
+
+namespace {
+
+// Lists the possible receiver states in which the message was never delivered.
+std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
+  std::vector<std::string> unseen;
+  for (size_t state = 0; state < kReceiverStates; ++state) {
+    const bool possible = vordb::message_table()[row].possible(ReceiverState(state));
+    if (possible && messages.seen(row, ReceiverState(state)) == 0)
+      unseen.push_back(to_string(ReceiverState(state)));
+  }
+  return absl::StrJoin(unseen, ", ");
+}
+
+}  // namespace
+
+std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages) {
+  std::vector<std::string> uncovered;
+  for (size_t row = 0; row < kMessageRows; ++row) {
+    const std::string unseen = unseen_of(messages, row);
+    if (!unseen.empty())
+      uncovered.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
+                                       " was never delivered in: ", unseen));
+  }
+  return uncovered;
+}
+
+void append_message_table(std::string& out, const sim::MessageCoverage& messages) {
+  absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
+                        "delivered", "states", "seen", "never seen in");
+  sim::MessageCoverage::Cells all;
+  for (size_t row = 0; row < kMessageRows; ++row) {
+    const MessageRow& entry = vordb::message_table()[row];
+    const sim::MessageCoverage::Cells cells = messages.cells(row);
+    absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),
+                          kActorNames[size_t(entry.from)], kActorNames[size_t(entry.to)],
+                          messages.seen(row), cells.possible, cells.seen, unseen_of(messages, row));
+    all.possible += cells.possible;
+    all.seen += cells.seen;
+  }
+  absl::StrAppend(&out, "message coverage: ", all.seen, " of ", all.possible,
+                  " possible receiver states\n");
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,88 @@
+#include "server/sim/runs/stats_json.h"
+
+#include <nlohmann/json.hpp>
+
+namespace vordb::server {
+
+nlohmann::json json_of(const sim::ClientStats& clients) {
+  nlohmann::json json = {{"calls", clients.calls},
+                         {"acknowledged", clients.acknowledged},
+                         {"reads", clients.reads},
+                         {"rejected", clients.rejected},
+                         {"unknown", clients.unknown},
+                         {"retries", clients.retries},
+                         {"abandoned", clients.abandoned},
+                         {"repeats", clients.repeats},
+                         {"pipelined", clients.pipelined},
+                         {"ordered", clients.ordered},
+                         {"contexts_given", clients.contexts_sent}};
+  for (int operation = 0; operation < kOperations; ++operation)
+    json["by_operation"][to_string(Operation(operation))] = clients.by_operation[size_t(operation)];
+  return json;
+}
+
+nlohmann::json json_of(const sim::Findings& findings) {
+  nlohmann::json json = nlohmann::json::object();
+  for (int property = 0; property < sim::kProperties; ++property) {
+    const sim::PropertyCount& count = findings.count(sim::Property(property));
+    json[to_string(sim::Property(property))] = {
+        {"evaluated", count.evaluated}, {"relevant", count.relevant}, {"violated", count.violated}};
+  }
+  return json;
+}
+
+nlohmann::json json_of(const sim::FaultRate& rate) {
+  nlohmann::json json = nlohmann::json::object();
+  for (const sim::FaultRateField& field : sim::kFaultRateFields)
+    json[field.name] = rate.*field.field;
+  return json;
+}
+
+nlohmann::json json_of_faults(const sim::RunResult& result) {
+  const sim::FaultStats& stats = result.faults;
+  nlohmann::json json = {{"crashes_on", stats.enabled[size_t(sim::FaultKind::kCrash)] ||
+                                            stats.enabled[size_t(sim::FaultKind::kPowerLoss)]},
+                         {"crashes", stats.crashes()}};
+  for (int kind = 0; kind < sim::kFaultKinds; ++kind)
+    json["kinds"][to_string(sim::FaultKind(kind))] = {
+        {"on", result.faults.enabled[size_t(kind)]},
+        {"hits", result.faults.hits[size_t(kind)]},
+        {"rate", json_of(result.faults.rates[size_t(kind)])}};
+  for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
+    json["crash_points"][to_string(sim::CrashPoint(crash_point))] = {
+        {"seen", result.faults.crash_points[size_t(crash_point)]},
+        {"hits", result.faults.crash_point_hits[size_t(crash_point)]}};
+  for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
+    const sim::DiskFaultCount& count = result.disk[sim::DiskFault(fault)];
+    json["disk"][to_string(sim::DiskFault(fault))] = {{"injected", count.injected},
+                                                      {"seen", count.seen}};
+  }
+  return json;
+}
+
+// Includes only the enabled fault points.
+nlohmann::json json_of(const sim::SiteStats& sites) {
+  nlohmann::json json = nlohmann::json::object();
+  for (size_t site = 0; site < sim::site_count(); ++site) {
+    const sim::SiteStats::Count& count = sites.sites[site];
+    if (count.enabled)
+      json[sim::site_name(site)] = {{"reached", count.reached}, {"fired", count.fired}};
+  }
+  return json;
+}
+
+nlohmann::json json_of(const sim::NetworkStats& network) {
+  nlohmann::json json = nlohmann::json::object();
+  for (const sim::NetworkField& field : sim::kNetworkFields)
+    json[field.name] = network.*field.field;
+  return json;
+}
+
+nlohmann::json json_of(const sim::OperatorStats& operators) {
+  return {{"requested", operators.requested},
+          {"done", operators.done},
+          {"rejected", operators.rejected},
+          {"unknown", operators.unknown}};
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,79 @@
+#include "sim/explore/config_log.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/cluster/config/partition_moves.h"
+#include "core/cluster/consensus/config_operations.h"
+
+namespace vordb::sim::explore {
+
+namespace {
+
+constexpr uint16_t kPartition = 0;
+
+}  // namespace
+
+bool ConfigLog::can_cut_over(const SmallCluster& cluster) const {
+  const uint64_t move = newest().partitions[kPartition].move;
+  const auto is_caught_up = [&](NodeNumber node, PlacementId placement) {
+    const auto report = cluster.reports().find(node - 1);
+    if (report == cluster.reports().end()) return false;
+    const auto& counted = report->second.caught_up();
+    return std::any_of(counted.begin(), counted.end(), [&](const pb::MoveReport::CaughtUp& c) {
+      return c.replication_n() == placement.n && c.partition() == placement.partition &&
+             c.move() == move;
+    });
+  };
+  return cluster::has_cutover_quorum(newest(), kPartition, is_caught_up);
+}
+
+std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
+                                                  const SmallCluster& cluster) const {
+  Configuration next = successor(newest());
+  const NodeNumber node = SmallCluster::number(entry.node);
+  switch (entry.kind) {
+    case ConfigEntry::Kind::kMove: {
+      std::vector<NodeNumber> owners;
+      for (const size_t owner : entry.owners) owners.push_back(SmallCluster::number(owner));
+      cluster::move_partition(next, kPartition, std::move(owners));
+      break;
+    }
+    case ConfigEntry::Kind::kCutOver:
+      if (!can_cut_over(cluster)) return std::nullopt;
+      cluster::cut_over(next, kPartition);
+      break;
+    case ConfigEntry::Kind::kLeave:
+      if (cluster::has_role_in_ring(next, node)) return std::nullopt;
+      cluster::remove_member(next, node);
+      break;
+    case ConfigEntry::Kind::kLost:
+      cluster::remove_member(next, node);
+      break;
+  }
+  return next;
+}
+
+std::optional<Configuration> ConfigLog::next_with_drained(const SmallCluster& cluster) const {
+  cluster::ConfigOperation operation;
+  operation.kind = cluster::ConfigOperation::Kind::kProgress;
+  for (const auto& [node, report] : cluster.reports()) {
+    if (report.drained().empty()) continue;
+    operation.drained.push_back({SmallCluster::number(node), kPartition, report.epoch()});
+  }
+  // Node 0 receives the move reports and sends none, so inspect it directly.
+  if (cluster.config_of(0).epoch == newest().epoch && cluster.draining_vnodes(0) == 0) {
+    operation.drained.push_back({SmallCluster::number(0), kPartition, newest().epoch});
+  }
+  absl::StatusOr<Configuration> next = cluster::apply(operation, newest());
+  if (!next.ok()) return std::nullopt;
+  return *std::move(next);
+}
+
+bool ConfigLog::try_append(std::optional<Configuration> next) {
+  if (!next) return false;
+  append(*std::move(next));
+  return true;
+}
+
+}  // namespace vordb::sim::explore

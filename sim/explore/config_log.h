@@ -1,0 +1,58 @@
+// A configuration log that the model checker controls in place of the nodes' Paxos. Entries are
+// appended in the order that the model lists them, each once the cluster's rules allow it. A node
+// learns of a new configuration only through an explicit step.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "core/base/cow.h"
+#include "core/cluster/config/configuration.h"
+#include "sim/explore/small_cluster.h"
+
+namespace vordb::sim::explore {
+
+struct ConfigEntry {
+  enum class Kind : uint8_t {
+    kMove,     // starts a move to `owners`; aborts the move if they are the current owners
+    kCutOver,  // completes the move once enough pending owners have caught up
+    kLeave,    // removes `node` after it has handed off all its data
+    kLost,     // removes `node`, whose disk is lost
+  };
+  Kind kind = Kind::kMove;
+  std::vector<size_t> owners;
+  size_t node = 0;
+
+  bool removes_node() const { return kind == Kind::kLeave || kind == Kind::kLost; }
+};
+
+class ConfigLog {
+ public:
+  explicit ConfigLog(const Configuration& first) : chosen_(std::vector{first}) {}
+
+  const Configuration& newest() const { return chosen_->back(); }
+  const Configuration& at(uint64_t epoch) const {
+    return (*chosen_)[epoch - chosen_->front().epoch];
+  }
+
+  void append(Configuration next) { chosen_.edit().push_back(std::move(next)); }
+  // Returns the configuration that results from `entry`, or nullopt if the entry is not yet
+  // enabled.
+  std::optional<Configuration> next_with(const ConfigEntry& entry,
+                                         const SmallCluster& cluster) const;
+  // Returns the configuration that records the handoffs completed by former owners, or nullopt if
+  // there are none.
+  std::optional<Configuration> next_with_drained(const SmallCluster& cluster) const;
+  // Returns false if `next` is nullopt.
+  bool try_append(std::optional<Configuration> next);
+
+ private:
+  bool can_cut_over(const SmallCluster& cluster) const;
+
+  Cow<std::vector<Configuration>> chosen_;  // consecutive epochs
+};
+
+}  // namespace vordb::sim::explore

@@ -1,0 +1,52 @@
+// Models for the model checker and for random walks: clusters of a few nodes with a single
+// partition, in which the interesting interactions between owners occur within a few steps. The
+// partition moves, owners are lost or leave, and clients write and read through nodes with current
+// and with stale configurations. Each model exposes the failure that some protocol rule prevents
+// (docs/architecture.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/cluster/config/quorum.h"
+#include "sim/explore/config_log.h"
+#include "sim/explore/operators.h"
+
+namespace vordb::sim::explore {
+
+struct Model {
+  std::string_view name;
+  size_t nodes = 6;
+  std::vector<size_t> owners;  // initial owners; must exclude node 0 if the partition moves
+  uint8_t n = 3;               // the bucket's replication factor and quorums
+  uint8_t w = 2;
+  uint8_t r = 2;
+  std::vector<ConfigEntry> entries;
+  std::vector<AdminCommand> commands;  // replaces `entries`: the members run Paxos
+  size_t writes = 8;
+  size_t reads = 12;
+  size_t restarts = 0;
+  bool canary = false;  // require strict reads even if the quorums do not overlap
+
+  // Whether reads must include all writes acknowledged before they started.
+  bool has_strict_reads() const { return canary || quorums_overlap(w, r, n); }
+};
+
+const std::vector<Model>& models();
+// Models in which several members concurrently receive conflicting admin commands.
+const std::vector<Model>& paxos_models();
+
+// Returns the element of `all` with the given name, which must exist.
+template <typename Any>
+const Any& find_by_name(const std::vector<Any>& all, std::string_view name) {
+  for (const Any& each : all) {
+    if (each.name == name) return each;
+  }
+  VORDB_ASSERT(false, "no model has this name");
+  return all.front();
+}
+
+}  // namespace vordb::sim::explore

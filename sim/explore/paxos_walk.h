@@ -1,0 +1,37 @@
+// A seeded random walk through one of paxos_models(). The seed decides when admin commands are
+// issued, which messages are delayed, when disk writes complete and which members crash.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "sim/explore/path_report.h"
+#include "sim/explore/system_state.h"
+#include "sim/random/chooser.h"
+
+namespace vordb::sim::explore {
+
+struct PaxosWalkResult : PathReport {
+  size_t succeeded = 0;  // admin commands that succeeded
+  size_t epochs = 0;     // distinct configuration epochs observed
+};
+
+class PaxosWalk {
+ public:
+  PaxosWalk(SystemState initial, uint64_t seed);
+  PaxosWalkResult run();
+
+ private:
+  void step();
+  void finish();
+  void take(Step::Kind kind, size_t node = 0, uint64_t arg = 0) {
+    state_.take({kind, node, arg}, result_);
+  }
+
+  SystemState state_;
+  Chooser chooser_;
+  PaxosWalkResult result_;
+  std::vector<uint32_t> link_speed_;  // per link: delivery probability in percent
+};
+
+}  // namespace vordb::sim::explore

@@ -1,0 +1,130 @@
+// The state of a model (cluster, configuration log and clients) and its transition relation. Random
+// walks and the model checker share these steps and their checks.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "sim/explore/clients.h"
+#include "sim/explore/config_log.h"
+#include "sim/explore/models.h"
+#include "sim/explore/operators.h"
+#include "sim/explore/path_report.h"
+#include "sim/explore/small_cluster.h"
+
+namespace vordb::sim::explore {
+
+// The time limit for committing all entries of a model and for the owners to converge. It is 40
+// seconds because a node may wait 30 seconds for a response from a peer (see VnodeKnobs).
+inline constexpr int kTicksToEnd = 800;
+// The time allowed for a change to propagate to all nodes.
+inline constexpr int kQuietTicks = 40;
+
+struct Step {
+  enum class Kind : uint8_t {
+    kDeliver,   // delivers a message
+    kLose,      // drops a message
+    kDelay,     // moves a message behind all other in-flight messages
+    kDurable,   // makes the oldest pending batch of `node` durable
+    kCrash,     // crashes and restarts `node` (see Crash)
+    kTick,      // advances time by one tick
+    kNotify,    // sends the configuration of an epoch to `node`
+    kEntry,     // commits the model's next configuration entry
+    kDrained,   // commits the handoffs that former owners have completed
+    kWrite,     // a client adds an element through `node`
+    kRead,      // a client reads the set through `node`
+    kAdmin,     // an operator sends the model's next admin command to `node`
+    kIsolate,   // isolates a group of nodes
+    kWithhold,  // withholds configuration updates from `node`
+    kHeal,      // ends kIsolate and kWithhold
+  };
+
+  Kind kind = Kind::kTick;
+  size_t node = 0;
+  // Depending on `kind`: a message index, an epoch, a bit mask of nodes, or Crash::encoded().
+  uint64_t arg = 0;
+};
+
+// The parameters of a kCrash step: how many pending batches become durable before the crash, and
+// whether in-flight messages to and from the node are lost.
+struct Crash {
+  size_t kept = 0;
+  bool loses_packets = false;
+
+  explicit Crash(uint64_t encoded) : kept(encoded >> 1), loses_packets((encoded & 1) != 0) {}
+  Crash(size_t batches, bool loses) : kept(batches), loses_packets(loses) {}
+  uint64_t encoded() const { return kept << 1 | uint64_t(loses_packets); }
+};
+
+const char* name_of(Step::Kind kind);
+inline constexpr size_t kStepKinds = size_t(Step::Kind::kHeal) + 1;
+
+class SystemState {
+ public:
+  // Builds the initial state, before the model's first entry or admin command. A model without
+  // admin commands starts with one bucket. `model` must outlive this object.
+  explicit SystemState(const Model& model);
+
+  const Model& model() const { return *model_; }
+  const SmallCluster& cluster() const { return cluster_; }
+  SmallCluster& cluster() { return cluster_; }
+  const ConfigLog& config_log() const { return config_log_; }
+  const Clients& clients() const { return clients_; }
+  const Operators& operators() const { return operators_; }
+  size_t crashes() const { return crashes_; }
+  bool is_isolated(size_t node) const { return (isolated_ >> node & 1) != 0; }
+  uint64_t isolated() const { return isolated_; }
+  // If true, the model issues admin commands and the ConfigLog is not used.
+  bool runs_paxos() const { return !model_->commands.empty(); }
+  size_t stale_node() const { return stale_node_; }
+  bool has_active_fault() const { return isolated_ != 0 || stale_node_ != 0; }
+
+  // Returns false, without changing the state, if the step is not enabled.
+  bool take(const Step& step, PathReport& report);
+  // The number of the model's entries committed so far, and whether any remain.
+  size_t entries() const { return entries_; }
+  bool has_entries() const { return entries_ < model_->entries.size(); }
+  // The next configuration step of the default schedule: committing an entry or notifying a node.
+  // Returns nullopt if none is enabled or the members run Paxos.
+  std::optional<Step> config_step() const;
+  // Whether all entries are committed and no move or handoff is in progress.
+  bool is_config_stable() const;
+  // Returns why this is not a terminal state, or an empty string if it is: the configuration is
+  // stable, all requests have completed and all owners hold identical data.
+  std::string nonterminal_reason() const;
+
+  // Sends the latest configuration to all nodes and runs one tick.
+  void run_tick(PathReport& report);
+  // Runs ticks and commits each entry once it is enabled, until the configuration is stable.
+  // Returns false if that takes more than kTicksToEnd.
+  bool run_until_stable();
+  // Describes a step before it is taken. Returns an empty string for steps that take() logs itself.
+  std::string describe(const Step& step) const;
+
+  // Checks a terminal state: every member returns all acknowledged or observed elements, and
+  // successful admin commands are still in effect. Advances time.
+  void check_final_state(PathReport& report);
+  // Adds one element and waits until it has reached all owners.
+  void add_first_element();
+
+ private:
+  void poll(PathReport& report);
+  bool commit_next_entry(PathReport& report);
+  bool notify(size_t node, uint64_t epoch, PathReport& report);
+  void notify_all();
+
+  const Model* model_;
+  SmallCluster cluster_;
+  ConfigLog config_log_;
+  Clients clients_;
+  Operators operators_;
+  size_t entries_ = 0;
+  size_t crashes_ = 0;
+  uint64_t isolated_ = 0;
+  size_t stale_node_ = 0;  // 0: none
+};
+
+}  // namespace vordb::sim::explore

@@ -1,0 +1,151 @@
+// An idempotency key identifies one request, regardless of which owner handles it. An owner that
+// takes over this role serves no request with such a key until it has the previous owner's results.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
+#include "core/vnode/testing/vnode_harness.h"
+#include "proto/peer.pb.h"
+#include "sim/histories/cluster_harness.h"
+
+namespace request_token_test {
+
+using namespace vordb;
+using vordb::sim::ClusterHarness;
+using Kind = ClientReply::Kind;
+
+namespace {
+
+constexpr int kKeys = 40;
+
+ClientRequest request_of(Operation operation, int key) {
+  ClientRequest request;
+  request.operation = operation;
+  request.key = "k" + std::to_string(key);
+  if (mutates(operation)) request.request_token = "token " + request.key;
+  request.elements = {"e"};
+  request.amount = 1;
+  return request;
+}
+
+PlacementId placement_of(BucketId bucket, int key, const Configuration& configuration) {
+  const uint64_t hash = cluster::ring_hash(bucket, "k" + std::to_string(key));
+  return {3, cluster::partition_of(hash, configuration.ring_size)};
+}
+
+// The first of three nodes executes requests with idempotency keys while its replication messages
+// are dropped. A fourth node then joins, which moves the role to other owners for some keys.
+struct Takeover {
+  Takeover(Operation operation, BucketId bucket) : request(operation) {
+    for (int i = 0; i < 3; ++i) harness.add_node();
+    harness.run_for(20'000);
+    const auto before = harness.shard(0).configuration();
+    REQUIRE(before->members.size() == 3);
+    harness.drop_data_from(0);
+    std::vector<int> here;
+    for (int key = 0; key < kKeys; ++key) {
+      if (before->idempotency_owner(placement_of(bucket, key, *before)) != harness.number(0))
+        continue;
+      const ClientReply* done = harness.execute(0, request_of(operation, key));
+      REQUIRE(done != nullptr);
+      REQUIRE(done->kind == Kind::kOk);
+      here.push_back(key);
+    }
+    harness.add_node();
+    harness.run_for(30'000);
+    const auto after = harness.shard(0).configuration();
+    REQUIRE(after->members.size() == 4);
+    for (const int key : here) {
+      if (after->idempotency_owner(placement_of(bucket, key, *after)) != harness.number(0))
+        keys.push_back(key);
+    }
+    REQUIRE(!keys.empty());
+  }
+
+  // Retries the original request, which another owner now handles.
+  const ClientReply* retry(int key) {
+    const ClientId client = harness.submit(1, request_of(request, key));
+    harness.run_for(12'000);
+    return harness.reply(client);
+  }
+
+  Operation request;
+  std::vector<int> keys;  // keys whose idempotent requests another owner now handles
+  ClusterHarness harness;
+};
+
+}  // namespace
+
+TEST_CASE("idempotency keys: a new owner serves retries only after it has the earlier results") {
+  Takeover takeover(Operation::kCounterIncrement, kDefaultCounter);
+  for (const int key : takeover.keys) {
+    const ClientReply* early = takeover.retry(key);
+    REQUIRE(early != nullptr);
+    CHECK(early->kind == Kind::kError);
+    CHECK(early->error.code == ErrorCode::kUnavailable);
+  }
+  takeover.harness.drop_filter = nullptr;
+  takeover.harness.run_for(10'000);
+  for (const int key : takeover.keys) {
+    const ClientReply* late = takeover.retry(key);
+    REQUIRE(late != nullptr);
+    CHECK(late->kind == Kind::kOk);
+    const ClientReply* value =
+        takeover.harness.execute(2, request_of(Operation::kCounterValue, key));
+    REQUIRE(value != nullptr);
+    CHECK(value->counter == 1);
+  }
+}
+
+// The original removal found nothing. Its retry must not remove an element that was added later.
+TEST_CASE("idempotency keys: a request without effect is still deduplicated after a takeover") {
+  Takeover takeover(Operation::kSetRemove, kDefaultSet);
+  takeover.harness.drop_filter = nullptr;
+  takeover.harness.run_for(10'000);
+  for (const int key : takeover.keys) {
+    ClientRequest add = request_of(Operation::kSetAdd, key);
+    add.request_token.clear();
+    REQUIRE(takeover.harness.execute(1, add) != nullptr);
+    const ClientReply* retried = takeover.retry(key);
+    REQUIRE(retried != nullptr);
+    CHECK(retried->kind == Kind::kOk);
+    const ClientReply* members =
+        takeover.harness.execute(2, request_of(Operation::kSetMembers, key));
+    REQUIRE(members != nullptr);
+    CHECK(members->items == std::vector<std::string>{"e"});
+  }
+}
+
+// Node 1 has executed the request, but its batch is not yet durable when node 2 takes over.
+TEST_CASE(
+    "idempotency keys: an owner replicates its last results before it completes the handoff") {
+  sim::VnodeHarness harness(3);
+  harness.quiesce();
+  harness.increment_idempotent(1, "c", "token");
+  harness.flush(1);
+  harness.set_idempotency_owner(2);
+  for (const NodeNumber node : {1, 2, 3}) {
+    harness.apply_configuration(node);
+    harness.pulse(node);
+    harness.tick(node);
+  }
+  while (!harness.packets.empty()) {
+    const NodeNumber to = harness.packets[0].to;
+    harness.deliver(0);
+    if (to != 1) harness.settle(to);
+  }
+  const OpId early = harness.increment_idempotent(2, "c", "token");
+  harness.settle(2);
+  CHECK_FALSE(harness.acknowledged(early));
+  harness.quiesce();
+  const OpId late = harness.increment_idempotent(2, "c", "token");
+  harness.settle(2);
+  CHECK(harness.acknowledged(late));
+  harness.quiesce();
+  for (const NodeNumber node : {1, 2, 3}) CHECK(harness.counter_value(node, "c") == 1);
+}
+
+}  // namespace request_token_test

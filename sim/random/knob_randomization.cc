@@ -1,0 +1,104 @@
+#include "sim/random/knob_randomization.h"
+
+#include <string>
+
+#include "core/env/knobs.h"
+
+namespace vordb::sim {
+
+namespace {
+
+constexpr uint32_t kRandomizePerMillion = 500'000;
+
+}  // namespace
+
+const std::vector<KnobRow>& knob_rows() {
+  static const std::vector<KnobRow> kRows = {
+      {"list_parallelism", &Knobs::list_parallelism, {1, 2}},
+      {"list_failover_us", &Knobs::list_failover_us, {50'000, 1'500'000}},
+      {"read_failover_us", &Knobs::read_failover_us, {20'000, 1'500'000}},
+      {"retry_rounds_max", &Knobs::retry_rounds_max, {1, 8}},
+      {"avoid_local_us", &Knobs::avoid_local_us, {1, 10'000'000}},
+      {"retry_us", &Knobs::retry_us, {60'000, 700'000}},
+      {"retry_max_us", &Knobs::retry_max_us, {250'000, 2'000'000}},
+      {"retries_per_tick", &Knobs::retries_per_tick, {4, 1000}},
+      {"queue_timeout_us", &Knobs::queue_timeout_us, {500'000, 2'000'000}},
+      {"digest_resend_intervals", &Knobs::digest_resend_intervals, {1, 20}},
+      {"report_ticks", &Knobs::report_ticks, {1, 30}},
+      {"report_check_ticks", &Knobs::report_check_ticks, {1, 7}},
+      {"config_update_us", &Knobs::config_update_us, {10'000, 600'000}},
+      {"silent_intervals", &Knobs::silent_intervals, {3, 12}},
+      {"hold_intervals", &Knobs::hold_intervals, {1, 10}},
+      {"join_retry_us", &Knobs::join_retry_us, {100'000, 1'500'000}},
+      {"join_empty_reports", &Knobs::join_empty_reports, {3, 6}},
+      {"move_report_us", &Knobs::move_report_us, {50'000, 1'500'000}},
+      {"move_propose_us", &Knobs::move_propose_us, {50'000, 2'000'000}},
+      {"move_failover_us", &Knobs::move_failover_us, {1'000'000, 8'000'000}},
+      {"rebuild_exclusive_us", &Knobs::rebuild_exclusive_us, {0, 40'000'000}},
+      {"move_laggards_us", &Knobs::move_laggards_us, {2'000'000, 20'000'000}},
+      {"paxos_resend_us", &Knobs::paxos_resend_us, {20'000, 600'000}},
+      {"paxos_timeout_us", &Knobs::paxos_timeout_us, {300'000, 3'000'000}},
+      {"paxos_backoff_us", &Knobs::paxos_backoff_us, {1'000, 500'000}},
+      {"hlc_bound_lead_ms", &Knobs::hlc_bound_lead_ms, {200, 2000}},
+      {"hlc_bound_lead_ahead_ms", &Knobs::hlc_bound_lead_ahead_ms, {50, 2000}},
+      {"own_clock_lead", &Knobs::own_clock_lead, {1, 9}},
+      {"strips_max", &Knobs::strips_max, {1, 10}},
+      {"body_bytes_max", &Knobs::body_bytes_max, {1, 2000}},
+      {"body_dots_max", &Knobs::body_dots_max, {1, 7}},
+      {"body_requested_max", &Knobs::body_requested_max, {1, 8}},
+      {"gossip_dots_max", &Knobs::gossip_dots_max, {1, 17}},
+      {"catch_up_timeout_intervals", &Knobs::catch_up_timeout_intervals, {1, 8}},
+      {"catch_up_threshold", &Knobs::catch_up_threshold, {1, 1000}},
+      {"entry_dots_max", &Knobs::entry_dots_max, {1, 2}},
+      {"catch_ups_max", &Knobs::catch_ups_max, {1, 2}},
+      {"fast_page_records", &Knobs::fast_page_records, {1, 5}},
+      {"fast_scans_max", &Knobs::fast_scans_max, {1, 100}},
+      {"push_entries_max", &Knobs::push_entries_max, {20, 200}},
+      {"fetches_max", &Knobs::fetches_max, {1, 2}},
+      {"fetch_retry_us", &Knobs::fetch_retry_us, {300'000, 6'000'000}},
+      {"fetch_attempts_max", &Knobs::fetch_attempts_max, {1, 20}},
+      {"fetch_scan_records", &Knobs::fetch_scan_records, {1, 10}},
+      {"part_records", &Knobs::part_records, {1, 9}},
+      {"part_bytes", &Knobs::part_bytes, {1, 3000}},
+      {"snapshot_idle_timeout_us", &Knobs::snapshot_idle_timeout_us, {3'000'000, 100'000'000}},
+      {"list_page_records", &Knobs::list_page_records, {1, 3}},
+      {"sweep_page_records", &Knobs::sweep_page_records, {1, 3}},
+      {"step_entries_max", &Knobs::step_entries_max, {2, 20}},
+      {"purge_steps_max", &Knobs::purge_steps_max, {1, 4}},
+      {"purge_stagger_ms", &Knobs::purge_stagger_ms, {1, 2000}},
+      {"early_acks_max", &Knobs::early_acks_max, {0, 1}},
+      {"scrub_records", &Knobs::scrub_records, {1, 10}},
+      {"scrub_timeout_us", &Knobs::scrub_timeout_us, {500'000, 10'000'000}},
+      {"scrub_recheck_timeout_us", &Knobs::scrub_recheck_timeout_us, {5'000'000, 40'000'000}},
+  };
+  return kRows;
+}
+
+const KnobRow* find_knob(std::string_view name) {
+  for (const KnobRow& row : knob_rows()) {
+    if (name == row.name) return &row;
+  }
+  return nullptr;
+}
+
+Knobs draw_knobs(const Choices& choices, uint32_t count_max) {
+  Knobs knobs;
+  for (uint32_t one = 0; one < count_max; ++one) {
+    if (!choices.chance(Decision::kKnobIsRandom, kRandomizePerMillion)) continue;
+    const KnobRow& row = knob_rows()[choices.below(Decision::kKnob, knob_rows().size())];
+    knobs.*row.value = row.extremes[choices.below(Decision::kKnobValue, row.extremes.size())];
+  }
+  return knobs;
+}
+
+std::string text_of(const Knobs& knobs) {
+  std::string text;
+  for (const KnobRow& row : knob_rows()) {
+    if (knobs.*row.value == kDefaultKnobs.*row.value) continue;
+    if (!text.empty()) text += ", ";
+    text += std::string(row.name) + "=" + std::to_string(knobs.*row.value);
+  }
+  return text;
+}
+
+}  // namespace vordb::sim

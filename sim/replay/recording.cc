@@ -1,0 +1,249 @@
+#include "sim/replay/recording.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "sim/replay/recording_frame.h"
+
+namespace vordb::sim {
+
+namespace {
+
+constexpr size_t kDecisionsInBlock = 1 << 15;
+
+void append_hash(std::string& out, const TraceHash& hash) {
+  append_number(out, hash.high);
+  append_number(out, hash.low);
+}
+
+TraceHash read_hash(ContentReader& reader) {
+  TraceHash hash;
+  hash.high = reader.number();
+  hash.low = reader.number();
+  return hash;
+}
+
+// Blocks store stream kinds and decisions as numbers. The name tables let a build with different
+// enum values read them.
+template <typename Kind>
+void append_names(std::string& out, size_t count) {
+  append_number(out, count);
+  for (size_t i = 0; i < count; ++i) append_text(out, to_string(Kind(i)));
+}
+
+class Reader {
+ public:
+  explicit Reader(std::string_view bytes) : frames_(bytes) {}
+
+  absl::Status read() {
+    if (absl::Status status = frames_.read_header(); !status.ok()) return status;
+    bool has_run_frame = false;
+    while (!frames_.at_end()) {
+      const absl::StatusOr<FrameReader::Frame> frame = frames_.next();
+      if (!frame.ok()) return frame.status();
+      if (recording_.end) return frames_.malformed("frame after the end frame");
+      if (has_run_frame == (frame->kind == FrameKind::kRun))
+        return frames_.malformed("frames are out of order");
+      has_run_frame = true;
+      if (absl::Status status = read_frame(*frame); !status.ok()) return status;
+    }
+    if (!has_run_frame) return absl::DataLossError("recording is truncated before its first frame");
+    recording_.script->complete = recording_.end.has_value();
+    if (recording_.end && recording_.end->draws != decisions_)
+      return frames_.malformed("decision count does not match the end frame");
+    return absl::OkStatus();
+  }
+
+  Recording take() { return std::move(recording_); }
+
+ private:
+  absl::Status read_frame(const FrameReader::Frame& frame) {
+    ContentReader reader(frame.content);
+    std::string error;
+    switch (frame.kind) {
+      case FrameKind::kRun:
+        error = read_run(reader);
+        break;
+      case FrameKind::kBlock:
+        error = read_block(reader);
+        break;
+      case FrameKind::kEnd:
+        error = read_end(reader);
+        break;
+      default:
+        error = "unknown frame kind";
+    }
+    if (error.empty() && !reader.done()) error = "wrong content length";
+    return error.empty() ? absl::OkStatus() : frames_.malformed(error);
+  }
+
+  std::string read_run(ContentReader& reader) {
+    recording_.run.scenario = reader.text();
+    recording_.run.seed = reader.number();
+    for (uint64_t count = reader.count(); count > 0; --count) {
+      const std::string name = reader.text();
+      const std::optional<StreamKind> kind = stream_kind_of(name);
+      if (!kind) return "unknown stream kind " + name;
+      kinds_.push_back(*kind);
+    }
+    for (uint64_t count = reader.count(); count > 0; --count) {
+      const std::string name = reader.text();
+      const std::optional<Decision> decision = decision_of(name);
+      if (!decision) return "unknown decision " + name;
+      names_.push_back(*decision);
+    }
+    return "";
+  }
+
+  // A block is stored by column, which compresses better than by row.
+  std::string read_block(ContentReader& reader) {
+    for (uint64_t count = reader.count(); count > 0; --count) {
+      const uint64_t kind = reader.number();
+      const uint64_t index = reader.number();
+      if (kind >= kinds_.size() || index > UINT32_MAX) return "invalid stream reference";
+      streams_.push_back({kinds_[kind], uint32_t(index)});
+    }
+    std::vector<Draw> drawn(std::min<uint64_t>(reader.count(), kDecisionsInBlock));
+    uint64_t event = reader.number();
+    for (Draw& draw : drawn) {
+      const uint64_t slot = reader.number();
+      if (slot >= streams_.size()) return "invalid stream reference";
+      draw.stream = streams_[slot];
+    }
+    for (Draw& draw : drawn) {
+      const uint64_t name = reader.number();
+      if (name >= names_.size()) return "invalid decision reference";
+      draw.decision = names_[name];
+    }
+    for (Draw& draw : drawn) draw.bound = reader.number();
+    for (Draw& draw : drawn) draw.value = reader.number();
+    for (Draw& draw : drawn) {
+      draw.event = event += reader.number();
+      draw.number = decisions_++;
+      if (draw.bound != 0 && draw.value >= draw.bound)
+        return "decision " + std::to_string(draw.number) + " is not below its bound";
+      recording_.script->streams[draw.stream].push_back(draw);
+    }
+    for (uint64_t count = reader.count(); count > 0; --count) {
+      RecordedMark mark;
+      mark.event = reader.number();
+      mark.hash = read_hash(reader);
+      recording_.marks.push_back(mark);
+    }
+    return "";
+  }
+
+  std::string read_end(ContentReader& reader) {
+    RecordedEnd end;
+    end.events = reader.number();
+    end.draws = reader.number();
+    end.hash = read_hash(reader);
+    const uint64_t outcome = reader.number();
+    if (outcome > uint64_t(RunOutcome::kUnderTested)) return "unknown outcome";
+    end.outcome = RunOutcome(outcome);
+    recording_.end = end;
+    return "";
+  }
+
+  FrameReader frames_;
+  Recording recording_;
+  std::vector<StreamKind> kinds_;  // indexed by their numbers in this recording
+  std::vector<Decision> names_;
+  std::vector<Stream> streams_;
+  uint64_t decisions_ = 0;
+};
+
+}  // namespace
+
+RecordingWriter::RecordingWriter(const RecordedRun& run, Out out) : out_(std::move(out)) {
+  std::string content;
+  append_text(content, run.scenario);
+  append_number(content, run.seed);
+  append_names<StreamKind>(content, kStreamKinds);
+  append_names<Decision>(content, kDecisions);
+  out_(recording_header() + pack_frame(FrameKind::kRun, content));
+}
+
+void RecordingWriter::on_draw(const Draw& drawn) {
+  drawn_.push_back(drawn);
+  if (drawn_.size() == kDecisionsInBlock) flush();
+}
+
+uint64_t RecordingWriter::slot_of(Stream stream, std::vector<Stream>& added) {
+  std::vector<uint32_t>& slots = slots_[size_t(stream.kind)];
+  if (stream.index >= slots.size()) slots.resize(stream.index + 1, 0);
+  if (slots[stream.index] == 0) {
+    slots[stream.index] = ++streams_;
+    added.push_back(stream);
+  }
+  return slots[stream.index] - 1;
+}
+
+void RecordingWriter::flush() {
+  if (drawn_.empty() && marks_.empty()) return;
+  std::vector<Stream> added;
+  std::string slots;
+  for (const Draw& drawn : drawn_) append_number(slots, slot_of(drawn.stream, added));
+  std::string content;
+  append_number(content, added.size());
+  for (const Stream stream : added) {
+    append_number(content, uint64_t(stream.kind));
+    append_number(content, stream.index);
+  }
+  append_number(content, drawn_.size());
+  uint64_t event = drawn_.empty() ? 0 : drawn_[0].event;
+  append_number(content, event);
+  content += slots;
+  for (const Draw& drawn : drawn_) append_number(content, uint64_t(drawn.decision));
+  for (const Draw& drawn : drawn_) append_number(content, drawn.bound);
+  for (const Draw& drawn : drawn_) append_number(content, drawn.value);
+  for (const Draw& drawn : drawn_)
+    append_number(content, drawn.event - std::exchange(event, drawn.event));
+  append_number(content, marks_.size());
+  for (const RecordedMark& mark : marks_) {
+    append_number(content, mark.event);
+    append_hash(content, mark.hash);
+  }
+  drawn_.clear();
+  marks_.clear();
+  out_(pack_frame(FrameKind::kBlock, content));
+}
+
+void RecordingWriter::finish(const RecordedEnd& end) {
+  flush();
+  std::string content;
+  append_number(content, end.events);
+  append_number(content, end.draws);
+  append_hash(content, end.hash);
+  append_number(content, uint64_t(end.outcome));
+  out_(pack_frame(FrameKind::kEnd, content));
+}
+
+absl::StatusOr<Recording> read_recording(std::string_view bytes) {
+  Reader reader(bytes);
+  if (absl::Status status = reader.read(); !status.ok()) return status;
+  return reader.take();
+}
+
+std::string write_recording(const Recording& recording) {
+  std::string bytes;
+  RecordingWriter writer(recording.run, [&bytes](std::string_view frame) { bytes += frame; });
+  std::vector<const Draw*> all;
+  for (const auto& [stream, drawn] : recording.script->streams) {
+    for (const Draw& draw : drawn) all.push_back(&draw);
+  }
+  std::sort(all.begin(), all.end(),
+            [](const Draw* draw, const Draw* other) { return draw->number < other->number; });
+  for (const Draw* draw : all) writer.on_draw(*draw);
+  for (const RecordedMark& mark : recording.marks) writer.mark(mark);
+  // The outcome of an edited run is unknown. The end frame only marks the decisions as complete.
+  writer.flush();
+  if (!recording.end) return bytes;
+  RecordedEnd end = *recording.end;
+  end.draws = all.size();
+  writer.finish(end);
+  return bytes;
+}
+
+}  // namespace vordb::sim

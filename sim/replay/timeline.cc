@@ -1,0 +1,180 @@
+#include "sim/replay/timeline.h"
+
+#include <algorithm>
+
+#include "proto/peer.pb.h"
+#include "sim/replay/recording.h"
+#include "sim/replay/replay.h"
+#include "sim/scenario/scenario.h"
+
+namespace vordb::sim {
+
+namespace {
+
+constexpr size_t kBodyMax = 400;
+
+TimelineMessage message_of(const PeerDelivery& delivery) {
+  TimelineMessage message;
+  message.from = delivery.from;
+  message.to = delivery.to;
+  message.result = delivery.result;
+  message.bytes = delivery.bytes.size();
+  message.name = name_of_message(delivery.bytes);
+  pb::PeerMessage parsed;
+  if (!parsed.ParseFromArray(delivery.bytes.data(), int(delivery.bytes.size()))) return message;
+  message.body = parsed.ShortDebugString();
+  if (message.body.size() > kBodyMax) message.body = message.body.substr(0, kBodyMax) + " ...";
+  return message;
+}
+
+}  // namespace
+
+Lane lane_of(const Event& event) {
+  switch (event.kind) {
+    case EventKind::kFault:
+    case EventKind::kCheck:
+    case EventKind::kOperator:
+    case EventKind::kOpenLoop:
+      return {};
+    default:
+      return {is_client_event(event.kind) ? Lane::Kind::kClient : Lane::Kind::kNode, event.actor};
+  }
+}
+
+void TimelineWriter::begin_at(uint64_t events, uint64_t now_us) {
+  number_ = events;
+  now_us_ = now_us;
+  in_bounds_ = false;
+}
+
+void TimelineWriter::on_event(const Event& event, uint64_t draws) {
+  ++number_;
+  now_us_ = event.time_us;
+  in_bounds_ = bounds_.from <= number_ && number_ <= bounds_.until;
+  if (!in_bounds_) return;
+  TimelineEvent entry;
+  entry.number = number_;
+  entry.cause = event.cause;
+  entry.time_us = event.time_us;
+  entry.draws = draws;
+  entry.digest = event.digest;
+  entry.lane = lane_of(event);
+  entry.start_id = event.start_id;
+  entry.shard = event.kind == EventKind::kReply ? 0 : event.shard;
+  entry.kind = event.kind;
+  entry.phase = phase_;
+  timeline_.events.push_back(std::move(entry));
+}
+
+void TimelineWriter::on_input(std::string_view text) {
+  if (in_bounds_) timeline_.events.back().input = text;
+}
+
+void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
+  if (!in_bounds_) return;
+  TimelineEvent& event = timeline_.events.back();
+  const bool is_arrival = event.kind == EventKind::kPeerMessage && event.arrived.empty() &&
+                          delivery.to == event.lane.index;
+  (is_arrival ? event.arrived : event.lost).push_back(message_of(delivery));
+  if (is_arrival) event.input = event.arrived[0].name;
+}
+
+void TimelineWriter::on_note(const EventSource& source, std::string_view text, uint64_t lasts_us) {
+  // The end time of a lasting fault is already known from its first note.
+  if (source.kind == EventSource::Kind::kFault && text != "over")
+    timeline_.faults.push_back(
+        {source.name, std::string(text), number_, now_us_, now_us_ + lasts_us});
+  if (source.kind == EventSource::Kind::kRun && std::string_view(source.name) == "phase")
+    enter_phase(text);
+  if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kStarts))
+    end_downtime(source.index);
+  if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kStops))
+    timeline_.downtimes.push_back({source.index, std::string(text), number_, now_us_});
+  if (number_ == 0) timeline_.initial_notes.push_back({source, std::string(text), {}});
+  if (in_bounds_) timeline_.events.back().notes.push_back({source, std::string(text), {}});
+}
+
+void TimelineWriter::on_state_change(const EventSource& source, std::string_view actor,
+                                     std::vector<StateChange> changes) {
+  if (!in_bounds_) return;
+  TimelineNote note{source, text_of(actor, changes), {}};
+  if (bounds_.values) note.changes = std::move(changes);
+  timeline_.events.back().notes.push_back(std::move(note));
+}
+
+void TimelineWriter::end_downtime(uint32_t node) {
+  for (TimelineDowntime& downtime : timeline_.downtimes) {
+    if (downtime.node == node && downtime.end_us == UINT64_MAX) downtime.end_us = now_us_;
+  }
+}
+
+void TimelineWriter::enter_phase(std::string_view phase) {
+  phase_ = phase;
+  if (phase != "settle" && phase != "recover") return;
+  // All faults end when these phases begin.
+  for (TimelineFault& fault : timeline_.faults) fault.end_us = std::min(fault.end_us, now_us_);
+}
+
+std::string Lane::name() const {
+  if (kind == Kind::kRun) return "run";
+  return (kind == Kind::kNode ? "n" : "c") + std::to_string(index);
+}
+
+const TimelineEvent* Timeline::find(uint64_t number) const {
+  if (events.empty() || number < events[0].number) return nullptr;
+  const uint64_t pos = number - events[0].number;
+  return pos < events.size() ? &events[pos] : nullptr;
+}
+
+Timeline build_timeline(const Recording& recording, const Scenario& scenario,
+                        const TimelineBounds& bounds) {
+  Timeline timeline;
+  timeline.scenario = scenario.name;
+  timeline.seed = recording.run.seed;
+  timeline.nodes = scenario.nodes.count + scenario.nodes.spare;
+  timeline.clients = scenario.workload.clients;
+  timeline.shards = scenario.node.shards;
+  for (uint32_t node = 0; node < timeline.nodes; ++node) timeline.downtimes.push_back({node});
+  TimelineWriter writer(timeline, bounds);
+  Replay replay(recording, scenario, nullptr, &writer);
+  bool more = true;
+  while (more && replay.world().events() < bounds.until) more = replay.advance();
+  timeline.complete = !more || (recording.end && recording.end->events == replay.world().events());
+  // Compare a partial run only with that part of the recording, and a complete run with its end
+  // too.
+  Replay::Verdict verdict = replay.verdict();
+  const RunResult result = replay.result();
+  if (timeline.complete) verdict = replay.verdict();
+  if (!verdict.same) timeline.divergence = verdict.text;
+  timeline.outcome = result.outcome;
+  timeline.violations = result.findings.violations();
+  return timeline;
+}
+
+TimelineClocks vector_clocks_of(const Timeline& timeline) {
+  TimelineClocks result;
+  for (uint32_t node = 0; node < timeline.nodes; ++node)
+    result.lanes.push_back({Lane::Kind::kNode, node});
+  for (uint32_t client = 0; client < timeline.clients; ++client)
+    result.lanes.push_back({Lane::Kind::kClient, client});
+  result.lanes.push_back({});
+  const size_t lanes = result.lanes.size();
+  std::vector<std::vector<uint32_t>> now(lanes, std::vector<uint32_t>(lanes, 0));
+  for (const TimelineEvent& event : timeline.events) {
+    const size_t lane = event.lane.kind == Lane::Kind::kNode     ? event.lane.index
+                        : event.lane.kind == Lane::Kind::kClient ? timeline.nodes + event.lane.index
+                                                                 : lanes - 1;
+    std::vector<uint32_t>& clock = now[lane];
+    if (const TimelineEvent* cause = timeline.find(event.cause)) {
+      const std::vector<uint32_t>& cause_clock =
+          result.clocks[size_t(cause - timeline.events.data())];
+      for (size_t i = 0; i < lanes; ++i) clock[i] = std::max(clock[i], cause_clock[i]);
+    }
+    ++clock[lane];
+    result.lane_of.push_back(lane);
+    result.clocks.push_back(clock);
+  }
+  return result;
+}
+
+}  // namespace vordb::sim

@@ -1,0 +1,23 @@
+// A short text summary of a run: client calls, faults, lost messages and violations. It is most
+// useful for a shrunk run; the summary of a long run omits lines.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "sim/replay/timeline.h"
+
+namespace vordb::sim {
+
+struct TimelineSummary {
+  std::vector<std::string> lines;  // in time order, without newlines
+  size_t omitted = 0;              // number of lines dropped because of the limit
+};
+
+// Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is
+// one line, at the time it was sent. Messages lost on the same link for the same reason share a
+// line. Successful calls and lost messages that no client request caused are omitted first.
+TimelineSummary summarize_timeline(const Timeline& timeline, size_t lines_max);
+
+}  // namespace vordb::sim
