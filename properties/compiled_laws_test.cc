@@ -37,7 +37,8 @@ TEST_CASE("compiled laws: the unmodified sources compile") {
     CHECK(compile(source, source, "#include", "#include") == "");
 }
 
-TEST_CASE("compiled laws: a source that violates a law does not compile") {
+TEST_CASE("compiled laws: a source that violates a law does not compile" *
+          doctest::test_suite("long")) {
   struct Case {
     const char* source;
     const char* header;

@@ -197,7 +197,8 @@ TEST_CASE("compiled rules: agree with the constraints on causal tokens") {
   check_all<pb::CausalToken>("client", "CausalToken", Constraints::Unknown::kAllow);
 }
 
-TEST_CASE("compiled rules: agree with the constraints on peer messages") {
+TEST_CASE("compiled rules: agree with the constraints on peer messages" *
+          doctest::test_suite("long")) {
   check_all<pb::PeerMessage>("peer", "", Constraints::Unknown::kReject);
 }
 

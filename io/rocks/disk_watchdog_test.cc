@@ -13,7 +13,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-TEST_CASE("disk watchdog: a commit times out only after flushes and compactions stop progressing") {
+TEST_CASE("disk watchdog: a commit times out only after flushes and compactions stop progressing" *
+          doctest::test_suite("long")) {
   std::promise<std::string> timeout;
   std::future<std::string> reason = timeout.get_future();
   DiskWatchdog watchdog(1000, [&](std::string_view text) { timeout.set_value(std::string(text)); });

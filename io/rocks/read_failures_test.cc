@@ -205,11 +205,13 @@ TEST_CASE("rocks: a scan is complete or fails, with corruption in any block") {
   check_every_block(Fault::kCorruption, kPermanent);
 }
 
-TEST_CASE("rocks: a scan is complete or fails, with EIO in any block") {
+TEST_CASE("rocks: a scan is complete or fails, with EIO in any block" *
+          doctest::test_suite("long")) {
   check_every_block(Fault::kIoError, kPermanent);
 }
 
-TEST_CASE("rocks: a scan is complete or fails, with a single failed read of any block") {
+TEST_CASE("rocks: a scan is complete or fails, with a single failed read of any block" *
+          doctest::test_suite("long")) {
   check_every_block(Fault::kIoError, 1);
   check_every_block(Fault::kCorruption, 1);
 }
@@ -231,7 +233,8 @@ TEST_CASE("rocks: a point read is correct or fails, with corruption or EIO in an
   CHECK(failures >= 40);
 }
 
-TEST_CASE("rocks: a compaction loses nothing, with corruption or EIO in any block") {
+TEST_CASE("rocks: a compaction loses nothing, with corruption or EIO in any block" *
+          doctest::test_suite("long")) {
   LayeredStore store(true);
   std::vector<std::string> tables;
   rocksdb::ColumnFamilyMetaData files;

@@ -186,7 +186,7 @@ TEST_CASE("the key balance counts each key once") {
   CHECK(one.stddev == 0);
 }
 
-TEST_CASE("all named runs measure a real node without an error") {
+TEST_CASE("all named runs measure a real node without an error" * doctest::test_suite("long")) {
   TempDir dir;
   NodeProcess node(dir.path() + "/data", {"--durability", "buffered", "--write_quorum_timeout_ms",
                                           std::to_string(5000 * kTimeoutScale)});
@@ -335,7 +335,8 @@ std::map<std::string, double> run_stats(Cluster& cluster, std::vector<std::strin
   return stats;
 }
 
-TEST_CASE("the cluster run reports its measurements, including catch-up") {
+TEST_CASE("the cluster run reports its measurements, including catch-up" *
+          doctest::test_suite("long")) {
   Cluster cluster(3);
   auto stats = run_stats(cluster, {"cluster", "--json", "--seconds", "0.5", "--away-writes", "500",
                                    "--away-pid", std::to_string(cluster.node(3).pid())});
@@ -346,7 +347,7 @@ TEST_CASE("the cluster run reports its measurements, including catch-up") {
   CHECK(stats["traffic ratio, catch-up to normal replication"] > 0.5);
 }
 
-TEST_CASE("the join run reports its measurements under load") {
+TEST_CASE("the join run reports its measurements under load" * doctest::test_suite("long")) {
   Cluster cluster(3);
   const NodeProcess& joiner = cluster.add_node();
   cluster.start(4);
@@ -387,7 +388,8 @@ TEST_CASE("bench: temporary nodes are removed, unless they fail") {
   CHECK_FALSE(std::filesystem::is_empty(dir.path()));
 }
 
-TEST_CASE("bench: a short soak loses no write over kills and pauses") {
+TEST_CASE("bench: a short soak loses no write over kills and pauses" *
+          doctest::test_suite("long")) {
   TempDir dir;
   const ProgramResult result =
       run_program("vordb-bench", {"soak", "--seconds", "1", "--cache-mb", "1"},

@@ -45,7 +45,8 @@ TEST_CASE("a node that listens on the wildcard address requires an advertised ad
 
 // Containers can get new addresses on restart. The configuration log cannot distribute them,
 // because no node can reach any other at its recorded address.
-TEST_CASE("three nodes that restart ten times with shuffled addresses lose no writes") {
+TEST_CASE("three nodes that restart ten times with shuffled addresses lose no writes" *
+          doctest::test_suite("long")) {
   std::vector<uint16_t> ports = {free_port(), free_port(), free_port(), free_port()};
   std::string seeds;
   for (const uint16_t port : ports)

@@ -129,7 +129,8 @@ TEST_CASE("three nodes: kill -9 of one node or all nodes under load loses no ack
     check_all(cluster, fmt::format("/kv/alone{}", number), R"("value":"v")");
 }
 
-TEST_CASE("three nodes: a paused node does not block the others and catches up when resumed") {
+TEST_CASE("three nodes: a paused node does not block the others and catches up when resumed" *
+          doctest::test_suite("long")) {
   Cluster cluster(3);
   cluster.node(3).signal(SIGSTOP);
   Ledger ledger;
@@ -200,7 +201,8 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
   }));
 }
 
-TEST_CASE("three nodes: a node restored from an old backup rejoins as a new member") {
+TEST_CASE("three nodes: a node restored from an old backup rejoins as a new member" *
+          doctest::test_suite("long")) {
   Cluster cluster(3);
   Ledger ledger;
   const auto write = [&](const std::string& keys) {
@@ -232,7 +234,8 @@ TEST_CASE("three nodes: a node restored from an old backup rejoins as a new memb
 }
 
 TEST_CASE(
-    "a node joins and the seed leaves under load, then each remaining node alone serves all data") {
+    "a node joins and the seed leaves under load, then each remaining node alone serves all data" *
+    doctest::test_suite("long")) {
   Cluster cluster(3, kSmallRing);
   LoadGenerator load(cluster, {2, 3}, "l");
   wait_for_writes(load, 300);
@@ -262,7 +265,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a concurrent join, leave and crash lose no writes") {
+TEST_CASE("a concurrent join, leave and crash lose no writes" * doctest::test_suite("long")) {
   Cluster cluster(4, kSmallRing);
   LoadGenerator load(cluster, {1, 4}, "l");
   wait_for_writes(load, 200);
@@ -320,7 +323,8 @@ TEST_CASE("invalid joins are rejected and have no effect") {
   require_ok(other, "DELETE", "/kv/k");
 }
 
-TEST_CASE("three nodes: the later write wins, even after a write through a newly restarted node") {
+TEST_CASE("three nodes: the later write wins, even after a write through a newly restarted node" *
+          doctest::test_suite("long")) {
   Cluster cluster(3, kShortPeerWait);
   const auto put = [&](size_t number) {
     const io::HttpClientResponse response =
@@ -365,7 +369,8 @@ TEST_CASE("a node with seeds reports joining and serves no requests until a seed
 }
 
 TEST_CASE(
-    "three nodes with the same initial_members bootstrap one cluster, and each accepts writes") {
+    "three nodes with the same initial_members bootstrap one cluster, and each accepts writes" *
+    doctest::test_suite("long")) {
   TempDir dir;
   std::vector<std::unique_ptr<NodeProcess>> nodes;
   std::string listed;

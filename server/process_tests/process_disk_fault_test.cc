@@ -191,11 +191,13 @@ class FaultTest {
   uint64_t truncated_bytes_ = 0;
 };
 
-TEST_CASE("disk faults: one node matches the model through I/O errors and power losses") {
+TEST_CASE("disk faults: one node matches the model through I/O errors and power losses" *
+          doctest::test_suite("long")) {
   FaultTest(1, "fsync").run(kFaults.size());
 }
 
-TEST_CASE("disk faults: one buffered node matches the model through I/O errors and crashes") {
+TEST_CASE("disk faults: one buffered node matches the model through I/O errors and crashes" *
+          doctest::test_suite("long")) {
   FaultTest(1, "buffered").run(kFaults.size() / 2);
 }
 

@@ -105,7 +105,8 @@ TEST_CASE("a full disk rejects writes with a clear error, keeps serving reads, a
   CHECK(node.wait(5000) == 0);
 }
 
-TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket is dropped") {
+TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket is dropped" *
+          doctest::test_suite("long")) {
   for (const bool drop : {false, true}) {
     CAPTURE(drop);
     SmallDisk disk(96);
@@ -244,7 +245,8 @@ TEST_CASE("a flipped byte in a table file is reported and never served") {
   CHECK(reported_to_a_client);
 }
 
-TEST_CASE("three nodes: a node with a corrupt table file is rebuilt from the other replicas") {
+TEST_CASE("three nodes: a node with a corrupt table file is rebuilt from the other replicas" *
+          doctest::test_suite("long")) {
   // Small caches force reads to go to the disk.
   Cluster cluster(3,
                   {"--column_families", "1", "--cache_size_mb", "0", "--block_cache_size_mb", "1"});

@@ -69,7 +69,8 @@ void corrupt_start_of_second_table(const std::string& data_dir) {
   io::flip_bit(table.db_path + table.name, 200, 0);
 }
 
-TEST_CASE("three nodes: a corrupt table on one and a disk replacement on another lose no key") {
+TEST_CASE("three nodes: a corrupt table on one and a disk replacement on another lose no key" *
+          doctest::test_suite("long")) {
   Cluster cluster(3, {"--ring_size", "2", "--column_families", "1", "--cache_size_mb", "0"});
   write_keys(cluster.node(1));
   cluster.node(1).signal(SIGTERM);

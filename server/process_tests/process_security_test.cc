@@ -43,7 +43,8 @@ bool is_fully_connected(Cluster& cluster, bool encrypted) {
 
 TEST_CASE(
     "security: a cluster enables security, rotates its secret and disables it again while "
-    "serving") {
+    "serving" *
+    doctest::test_suite("long")) {
   const std::vector<size_t> all = {1, 2, 3};
   Cluster cluster(3, {"--ring_size", "32"});
   const std::string dir = cluster.directory() + "/";

@@ -26,7 +26,8 @@ double pending_bytes(NodeProcess& node) {
   return std::stod(metrics.substr(metrics.find(name) + name.size()));
 }
 
-TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers") {
+TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers" *
+          doctest::test_suite("long")) {
   constexpr size_t kKeys = 80;
   const std::string value(20'000, 'x');
   Cluster cluster(5, {"--disk_stall_timeout_ms", "0"});
@@ -61,7 +62,8 @@ TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers
   CHECK_MESSAGE(poll_until(30'000, serves_all_keys), "from its own replicas");
 }
 
-TEST_CASE("stalled disk: the node exits after the timeout, not counting a pause") {
+TEST_CASE("stalled disk: the node exits after the timeout, not counting a pause" *
+          doctest::test_suite("long")) {
   const TempDir directory;
   NodeProcess node(directory.path() + "/data", {"--disk_stall_timeout_ms", "3000"});
   DiskFaultInjector disk(node);
@@ -80,7 +82,8 @@ TEST_CASE("stalled disk: the node exits after the timeout, not counting a pause"
   CHECK_MESSAGE(node.wait(30'000) == kDiskFailed, "the timeout also applies at startup");
 }
 
-TEST_CASE("stalled disk: writes are rejected, and SIGTERM ends the node") {
+TEST_CASE("stalled disk: writes are rejected, and SIGTERM ends the node" *
+          doctest::test_suite("long")) {
   const TempDir directory;
   NodeProcess node(directory.path() + "/data",
                    {"--disk_stall_timeout_ms", "0", "--durability", "buffered", "--shards", "1"});

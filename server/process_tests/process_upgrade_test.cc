@@ -44,7 +44,8 @@ std::string failed_start_log(NodeProcess& node) {
   return node.log();
 }
 
-TEST_CASE("a rolling upgrade of three nodes under load loses no acknowledged write") {
+TEST_CASE("a rolling upgrade of three nodes under load loses no acknowledged write" *
+          doctest::test_suite("long")) {
   auto old_version = std::make_unique<ScopedOldVersion>();
   Cluster cluster(3);
   old_version.reset();

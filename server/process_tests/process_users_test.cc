@@ -118,7 +118,8 @@ void check_listed(const CLI::App& command, const std::string& prefix) {
 
 }  // namespace
 
-TEST_CASE("users: each vordb-cli command requires exactly its listed right") {
+TEST_CASE("users: each vordb-cli command requires exactly its listed right" *
+          doctest::test_suite("long")) {
   CLI::App app;
   Cli cli{std::cin, std::cout, std::cerr};
   declare_commands(app, cli);
@@ -139,7 +140,8 @@ TEST_CASE("users: each vordb-cli command requires exactly its listed right") {
   }
 }
 
-TEST_CASE("users: a user is created, changed and deleted in a cluster with an unreachable node") {
+TEST_CASE("users: a user is created, changed and deleted in a cluster with an unreachable node" *
+          doctest::test_suite("long")) {
   AuthCluster auth(3, {"--ring_gossip_interval_ms", "1000"});
   auth.cluster.wait_until_stable({1, 2, 3});
   REQUIRE(auth.run("admin", "bucket create carts").exit_status == 0);

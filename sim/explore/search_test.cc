@@ -115,7 +115,8 @@ TEST_CASE("search: the state count of a write matches an independent abstract mo
   CHECK(count_abstract_states(0) == 18);
 }
 
-TEST_CASE("search: states with the same fingerprint have the same successors") {
+TEST_CASE("search: states with the same fingerprint have the same successors" *
+          doctest::test_suite("long")) {
   for (const std::string_view name : {"write-read", "write-crash", "two-writes-read", "grow"}) {
     CAPTURE(std::string(name));
     const Exploration all = exploration(name);

@@ -65,7 +65,8 @@ ClientReply::Kind execute(ClusterHarness& harness, size_t node, Operation operat
 
 }  // namespace
 
-TEST_CASE("many nodes: they converge and serve, and only heartbeats add to the idle traffic") {
+TEST_CASE("many nodes: they converge and serve, and only heartbeats add to the idle traffic" *
+          doctest::test_suite("long")) {
   ClusterHarness harness;
   const NodeOptions defaults;
   harness.options.ring_size = defaults.ring_size;

@@ -69,38 +69,45 @@ HistoryStats run_profile(const std::string& name) {
 
 TEST_CASE("histories of three owners: plain") { run_profile("plain"); }
 
-TEST_CASE("histories of three owners: wiped disks") {
+TEST_CASE("histories of three owners: wiped disks" * doctest::test_suite("long")) {
   const HistoryStats stats = run_profile("wipes");
   CHECK(stats.disks > kFixedSeeds);
   CHECK(stats.snapshots > kFixedSeeds / 2);
 }
 
-TEST_CASE("histories of three owners: disks restored from stale clones") {
+TEST_CASE("histories of three owners: disks restored from stale clones" *
+          doctest::test_suite("long")) {
   CHECK(run_profile("restores").disks > kFixedSeeds / 2);
 }
 
-TEST_CASE("histories of three owners: large clock skew") { run_profile("skews"); }
+TEST_CASE("histories of three owners: large clock skew" * doctest::test_suite("long")) {
+  run_profile("skews");
+}
 
-TEST_CASE("histories of three owners: a lagging owner") { run_profile("laggard"); }
+TEST_CASE("histories of three owners: a lagging owner" * doctest::test_suite("long")) {
+  run_profile("laggard");
+}
 
-TEST_CASE("histories of three owners: buckets are created and dropped") {
+TEST_CASE("histories of three owners: buckets are created and dropped" *
+          doctest::test_suite("long")) {
   CHECK(run_profile("drops").dropped_buckets > kFixedSeeds);
 }
 
-TEST_CASE("histories of three owners: buckets are created and dropped, with wiped disks") {
+TEST_CASE("histories of three owners: buckets are created and dropped, with wiped disks" *
+          doctest::test_suite("long")) {
   const HistoryStats stats = run_profile("drops_wipes");
   CHECK(stats.dropped_buckets > kFixedSeeds);
   CHECK(stats.disks > kFixedSeeds / 2);
 }
 
-TEST_CASE("histories of three owners: very late messages") {
+TEST_CASE("histories of three owners: very late messages" * doctest::test_suite("long")) {
   const HistoryStats stats = run_profile("late");
   CHECK(stats.late > kFixedSeeds);
   CHECK(stats.fuzzed > kFixedSeeds / 2);
   CHECK(stats.disks > kFixedSeeds / 4);
 }
 
-TEST_CASE("histories of three owners: purges and renewals") {
+TEST_CASE("histories of three owners: purges and renewals" * doctest::test_suite("long")) {
   CHECK(run_profile("purges").renewals > kFixedSeeds);
 }
 

@@ -83,7 +83,8 @@ const std::vector<Cell> kRequiredCells = {
     {"discovery_probe", S::kUp},
 };
 
-TEST_CASE("messages: a few runs cover the important receiver states") {
+TEST_CASE("messages: a few runs cover the important receiver states" *
+          doctest::test_suite("long")) {
   MessageCoverage all;
   for (const char* name : {"everything", "membership-churn", "bootstrap", "bootstrap-by-seeds"}) {
     const Scenario scenario = load_scenario(name, {{"/duration_ms", "4000"}});

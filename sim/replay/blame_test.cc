@@ -46,7 +46,7 @@ BlameOptions options_for(uint32_t forks) {
   return options;
 }
 
-TEST_CASE("blame: finds the decision that partitions the network") {
+TEST_CASE("blame: finds the decision that partitions the network" * doctest::test_suite("long")) {
   const Scenario scenario = one_way_partition();
   const Recording recording = failing_recording(scenario);
   const absl::StatusOr<Blame> blame = sim::blame(recording, scenario, options_for(8));
@@ -67,7 +67,8 @@ TEST_CASE("blame: finds the decision that partitions the network") {
                 text_of(*blame, blame->jumps[0]));
 }
 
-TEST_CASE("blame: returns a deterministic partial result when time runs out") {
+TEST_CASE("blame: returns a deterministic partial result when time runs out" *
+          doctest::test_suite("long")) {
   const Scenario scenario = one_way_partition();
   const Recording recording = failing_recording(scenario);
   BlameOptions options = options_for(8);

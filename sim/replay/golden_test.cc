@@ -44,7 +44,8 @@ TEST_CASE("golden scripts: every checked-in script produces its expected output"
   }
 }
 
-TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few decisions") {
+TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few decisions" *
+          doctest::test_suite("long")) {
   const Scenario scenario = load_scenario(
       "one-node-crashes", {{"/duration_ms", "40"},
                            {"/settle_ms", "0"},
@@ -95,7 +96,8 @@ TEST_CASE("golden scripts: an invalid script is rejected with its line number") 
   for (const char* line :
        {"1 client 5: asks maybe", "1 client 5: asks 3 of 3", "client 5: asks yes",
         "1 nobody 5: asks yes", "1 client 5: dances yes", "1 fault x: asks yes"})
-    CHECK(parse_error(prefix + "  " + line + "\ntimeline\n").starts_with("line 6: invalid decision"));
+    CHECK(
+        parse_error(prefix + "  " + line + "\ntimeline\n").starts_with("line 6: invalid decision"));
   CHECK(parse_error(prefix + "timeline\n  something\nelse\n") ==
         "line 8: expected a line of output, indented by two spaces");
   CHECK(read_golden(prefix + "  1 fault crash: fault_is_on yes\ntimeline\n  something\n").ok());

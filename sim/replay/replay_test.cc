@@ -105,7 +105,7 @@ TEST_CASE("replay: reproduces the recorded run") {
   }
 }
 
-TEST_CASE("replay: reproduces the recorded run for fresh seeds") {
+TEST_CASE("replay: reproduces the recorded run for fresh seeds" * doctest::test_suite("long")) {
   const uint64_t first = first_fresh_seed();
   for (uint64_t seed = first; seed < first + 3; ++seed) {
     check_replay("one-node-crashes", seed);

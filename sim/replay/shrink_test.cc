@@ -73,14 +73,15 @@ void check_faults_are_minimal(const Attempt& attempt, const ShrinkOptions& optio
 
 // The client timeout is shorter than a partition, so the failure needs one fault and one call.
 Scenario short_timeout_scenario() {
-  return load_scenario(
-      "partitions",
-      {{"/duration_ms", "2500"}, {"/clients/count", "6"}, {"/clients/response_deadline_ms", "700"}});
+  return load_scenario("partitions", {{"/duration_ms", "2500"},
+                                      {"/clients/count", "6"},
+                                      {"/clients/response_deadline_ms", "700"}});
 }
 
 }  // namespace
 
-TEST_CASE("shrink: a failing run becomes ten times smaller and still fails") {
+TEST_CASE("shrink: a failing run becomes ten times smaller and still fails" *
+          doctest::test_suite("long")) {
   constexpr Property kProperty = Property::kRespondsInTime;
   const Attempt first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
   const ShrinkSize before = size_of(first);
@@ -134,9 +135,10 @@ TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") 
 TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
   constexpr Property kProperty = Property::kRespondsInTime;
   // A round trip to another node exceeds this timeout.
-  const Attempt first = failing(
-      load_scenario("partitions", {{"/duration_ms", "4000"}, {"/clients/response_deadline_ms", "1"}}),
-      kProperty);
+  const Attempt first =
+      failing(load_scenario("partitions",
+                            {{"/duration_ms", "4000"}, {"/clients/response_deadline_ms", "1"}}),
+              kProperty);
   Shrinker shrinker(first, options_for(kProperty));
   CHECK(shrinker.try_smaller_scenarios(true));
   const Attempt& best = shrinker.best();
@@ -165,7 +167,8 @@ TEST_CASE("shrink: all calls on one key can be removed together") {
   CHECK_FALSE(calls_by_key(fewer).contains(key_id));
 }
 
-TEST_CASE("shrink: returns a valid, non-minimal result when time runs out") {
+TEST_CASE("shrink: returns a valid, non-minimal result when time runs out" *
+          doctest::test_suite("long")) {
   const Attempt first = failing(short_timeout_scenario(), Property::kRespondsInTime);
   ShrinkOptions options = options_for(Property::kRespondsInTime);
   uint64_t runs_max = 0;

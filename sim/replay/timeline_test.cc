@@ -81,7 +81,7 @@ TEST_CASE("timeline: messages have names, and lost messages have a reason") {
                                   }));
 }
 
-TEST_CASE("timeline: all faults end by the settle phase") {
+TEST_CASE("timeline: all faults end by the settle phase" * doctest::test_suite("long")) {
   uint64_t lasting = 0;
   for (const uint64_t seed : {4, 5, 6, 7}) {
     const RunWithTimeline run("everything", seed);

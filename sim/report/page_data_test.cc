@@ -177,7 +177,8 @@ TEST_CASE("report: a timeline with no events or too many is rejected") {
   CHECK(page_bounds({7, kPageEventsMax + 6}).until == kPageEventsMax + 6);
 }
 
-TEST_CASE("report: 10,000 events of a cluster under load take less than 5 MB") {
+TEST_CASE("report: 10,000 events of a cluster under load take less than 5 MB" *
+          doctest::test_suite("long")) {
   constexpr uint64_t kEvents = 10'000, kBytesMax = 5'000'000;
   const Scenario scenario = short_scenario("everything");
   uint64_t longest = 0;

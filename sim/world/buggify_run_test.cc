@@ -31,7 +31,8 @@ Scenario buggify_scenario(const std::string& name) {
 }  // namespace
 
 TEST_CASE(
-    "buggify: a cluster with randomized knobs and fault points loses nothing and replays exactly") {
+    "buggify: a cluster with randomized knobs and fault points loses nothing and replays exactly" *
+    doctest::test_suite("long")) {
   std::set<std::string> fired;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const Scenario scenario = buggify_scenario(seed % 2 == 0 ? "partitions" : "three-node-crashes");

@@ -67,7 +67,8 @@ void check_twice(const Subject& subject) {
   CHECK(std::unique(sorted.begin(), sorted.end()) == sorted.end());
 }
 
-TEST_CASE("determinism: seeds run twice in one process give the same hash") {
+TEST_CASE("determinism: seeds run twice in one process give the same hash" *
+          doctest::test_suite("long")) {
   check_twice(kOneNode);
 }
 
@@ -75,7 +76,7 @@ TEST_CASE("determinism: seeds of a cluster run twice in one process give the sam
   check_twice(kCluster);
 }
 
-TEST_CASE("determinism: writing a trace does not change the run") {
+TEST_CASE("determinism: writing a trace does not change the run" * doctest::test_suite("long")) {
   for (const Subject* subject : {&kOneNode, &kCluster}) {
     const Scenario scenario = load(*subject);
     for (const uint64_t seed : {1, 2, 3}) {
@@ -120,9 +121,15 @@ void check_gcc(const Subject& subject) {
                   seed["seed"].get<uint64_t>());
 }
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes for fresh seeds") { check_gcc(kOneNode); }
+TEST_CASE("determinism: g++ -O0 gives the same hashes for fresh seeds" *
+          doctest::test_suite("long")) {
+  check_gcc(kOneNode);
+}
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes for a cluster") { check_gcc(kCluster); }
+TEST_CASE("determinism: g++ -O0 gives the same hashes for a cluster" *
+          doctest::test_suite("long")) {
+  check_gcc(kCluster);
+}
 
 }  // namespace
 }  // namespace vordb::sim::determinism_test

@@ -78,13 +78,14 @@ void check_copies(const std::string& name, uint64_t seed) {
 
 }  // namespace
 
-TEST_CASE("world copy: a copy continues exactly like the original") {
+TEST_CASE("world copy: a copy continues exactly like the original" * doctest::test_suite("long")) {
   for (const char* name : {"one-node-crashes", "everything", "membership-churn"}) {
     for (uint64_t seed = 1; seed <= kSeeds; ++seed) check_copies(name, seed);
   }
 }
 
-TEST_CASE("world copy: a copy continues exactly like the original for fresh seeds") {
+TEST_CASE("world copy: a copy continues exactly like the original for fresh seeds" *
+          doctest::test_suite("long")) {
   const uint64_t first = first_fresh_seed();
   for (uint64_t seed = first; seed < first + 3; ++seed) {
     check_copies("one-node-crashes", seed);
@@ -92,7 +93,8 @@ TEST_CASE("world copy: a copy continues exactly like the original for fresh seed
   }
 }
 
-TEST_CASE("world copy: copying at every step does not change the run") {
+TEST_CASE("world copy: copying at every step does not change the run" *
+          doctest::test_suite("long")) {
   const Scenario scenario = short_scenario("everything");
   World reference(scenario, 7);
   const RunResult expected = reference.run();
@@ -112,7 +114,8 @@ TEST_CASE("world copy: copying at every step does not change the run") {
   CHECK(world->trace_hash() == expected.hash);
 }
 
-TEST_CASE("world copy: a reseeded copy diverges without affecting the original") {
+TEST_CASE("world copy: a reseeded copy diverges without affecting the original" *
+          doctest::test_suite("long")) {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const Scenario scenario = short_scenario("everything");
     World reference(scenario, seed);

@@ -32,13 +32,15 @@ TEST_CASE("explore: all interleavings of a write, a read and a crash satisfy the
     check_complete(name);
 }
 
-TEST_CASE("explore: ownership changes tolerate a deviation at any point") {
+TEST_CASE("explore: ownership changes tolerate a deviation at any point" *
+          doctest::test_suite("long")) {
   for (const char* const name : {"move", "move-one", "move-aborted", "shrink", "grow", "leave",
                                  "replace-wiped", "replace-dead"})
     check_complete(name);
 }
 
-TEST_CASE("explore: admin commands at any point tolerate one deviation") {
+TEST_CASE("explore: admin commands at any point tolerate one deviation" *
+          doctest::test_suite("long")) {
   for (const char* const name : {"create", "two-create", "two-join", "leave-and-create"})
     check_complete(name);
 }

@@ -110,7 +110,8 @@ TEST_CASE("output files: a closed pipe ends a command with SIGPIPE and no error 
   }
 }
 
-TEST_CASE("output files: failures are saved to distinct files for any scenario name") {
+TEST_CASE("output files: failures are saved to distinct files for any scenario name" *
+          doctest::test_suite("long")) {
   const WorkDir work;
   const std::string failing = kShort + "--set canary=true --seeds 1..300 --shrink-seconds 0 --json";
   const std::string long_prefix(250, 'a');

@@ -80,7 +80,7 @@ TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as
   CHECK(position["replay_is_same"] == true);
 }
 
-TEST_CASE("replay: reproduces a violation") {
+TEST_CASE("replay: reproduces a violation" * doctest::test_suite("long")) {
   // The canary fails about one run in 100.
   TempDir dir;
   const std::string file = dir.path() + "/run.rec";

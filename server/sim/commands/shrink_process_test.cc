@@ -44,7 +44,8 @@ Json json_of(const ProgramResult& result, int status) {
 
 }  // namespace
 
-TEST_CASE("shrink: produces a much smaller recording with the same violation") {
+TEST_CASE("shrink: produces a much smaller recording with the same violation" *
+          doctest::test_suite("long")) {
   TempDir dir;
   const std::string file = record(dir, kShortDeadline, 1);
   const std::string small = dir.path() + "/small.rec";

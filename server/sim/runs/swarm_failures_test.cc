@@ -93,7 +93,8 @@ TEST_CASE("swarm failures: the exit code is the most severe of all scenarios") {
   CHECK(json["swarms"][1]["runs"] == 2);
 }
 
-TEST_CASE("swarm failures: scenarios with the same name keep separate recordings") {
+TEST_CASE("swarm failures: scenarios with the same name keep separate recordings" *
+          doctest::test_suite("long")) {
   TempDir dir;
   const ProgramResult result =
       run_command(kSim + " swarm " + kScenarios + "one-node-crashes.json " + kScenarios +
@@ -128,7 +129,8 @@ TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED")
   check_under_tested(command + "--set faults.aimed_per_million=1", "aimed_crash never took effect");
 }
 
-TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one") {
+TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one" *
+          doctest::test_suite("long")) {
   TempDir dir;
   const std::string state = dir.path() + "/s.db", seeds = "--seeds 1..400 --keep '' ";
   const std::string whole = without_times(swarm(seeds).out);

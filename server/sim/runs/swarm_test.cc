@@ -46,7 +46,8 @@ void check_legacy_seed(const std::string& arguments,
                scenario);
 }
 
-TEST_CASE("swarm: regression seeds in which expired data reappeared") {
+TEST_CASE("swarm: regression seeds in which expired data reappeared" *
+          doctest::test_suite("long")) {
   for (const char* seed : {"2", "6", "9", "11", "25", "68"})
     check_legacy_seed(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
   check_legacy_seed("--set duration_ms=3000 --set node.shards=1 --seeds 15..15");
@@ -61,7 +62,7 @@ TEST_CASE("swarm: regression seeds in which the timestamp of a response was not 
 }
 
 // Each of these once reported a violation, caused by a bug in the node or in an oracle.
-TEST_CASE("swarm: single-node regression seeds") {
+TEST_CASE("swarm: single-node regression seeds" * doctest::test_suite("long")) {
   for (const char* seed :
        {"900182",   "900089",   "900163",   "900450",   "900606",   "900114",  "900280",
         "900582",   "900595",   "900662",   "900268",   "900484",   "900534",  "500054",
@@ -75,7 +76,8 @@ TEST_CASE("swarm: single-node regression seeds") {
     check_legacy_seed(std::string("--set duration_ms=3000 --seeds ") + seed + ".." + seed);
 }
 
-TEST_CASE("swarm: regression seeds with randomized knobs and fault points") {
+TEST_CASE("swarm: regression seeds with randomized knobs and fault points" *
+          doctest::test_suite("long")) {
   for (const char* seed : {"6200036", "6200084"})
     check_passes(std::string("--set duration_ms=4000 --seeds ") + seed + ".." + seed);
   // A counter was read while it was partially deleted.
@@ -117,13 +119,18 @@ void check_hundred(uint64_t from) {
                 result.out, result.err);
 }
 
-TEST_CASE("swarm: 100 fresh seeds of one node under crashes and disk faults") { check_hundred(0); }
+TEST_CASE("swarm: 100 fresh seeds of one node under crashes and disk faults" *
+          doctest::test_suite("long")) {
+  check_hundred(0);
+}
 
-TEST_CASE("swarm: 100 more fresh seeds of one node") { check_hundred(100); }
+TEST_CASE("swarm: 100 more fresh seeds of one node" * doctest::test_suite("long")) {
+  check_hundred(100);
+}
 
 // Each scenario gets a few seeds of its own, because equal seeds would select the same faults and
 // fault points. Full property coverage is left to the nightly run.
-TEST_CASE("swarm: fresh seeds of each cluster scenario pass") {
+TEST_CASE("swarm: fresh seeds of each cluster scenario pass" * doctest::test_suite("long")) {
   constexpr uint64_t kSeeds = 6;
   uint64_t from = 0;
   for (const char* scenario :
@@ -135,12 +142,14 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario pass") {
   }
 }
 
-TEST_CASE("swarm: fresh seeds recover from a hot key and from overload") {
+TEST_CASE("swarm: fresh seeds recover from a hot key and from overload" *
+          doctest::test_suite("long")) {
   for (const char* scenario : {"hot-key", "overload"})
     check_passes("--jobs 2" + fresh_seeds(0, 6), scenario);
 }
 
-TEST_CASE("run: the three chaos scenarios pass with full coverage at their default seeds") {
+TEST_CASE("run: the three chaos scenarios pass with full coverage at their default seeds" *
+          doctest::test_suite("long")) {
   for (const std::string scenario : {"kill", "partition-delay", "combined"}) {
     const ProgramResult result = run_command(std::string(VORDB_BIN_DIR) + "/vordb-sim run " +
                                              VORDB_SOURCE_DIR + "/scenarios/" + scenario + ".json");
