@@ -5,7 +5,7 @@
 
 #include "core/coordinator/testing/coordinator_harness.h"
 
-namespace merge_answers_test {
+namespace merge_responses_test {
 
 using namespace vordb;
 using namespace vordb::coordinator;
@@ -132,4 +132,4 @@ TEST_CASE("merged responses: counters keep the newest totals of each replica") {
   CHECK(holders(merged, subkey) == kA);
 }
 
-}  // namespace merge_answers_test
+}  // namespace merge_responses_test

@@ -4,7 +4,7 @@
 
 #include "core/coordinator/testing/coordinator_harness.h"
 
-namespace stray_answers_test {
+namespace stray_responses_test {
 
 using namespace vordb;
 using namespace vordb::coordinator;
@@ -49,4 +49,4 @@ TEST_CASE("coordinator: a peer's response to a local-only request is ignored") {
   CHECK(harness.succeeded(client));
 }
 
-}  // namespace stray_answers_test
+}  // namespace stray_responses_test

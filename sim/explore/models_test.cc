@@ -8,7 +8,7 @@
 #include "sim/explore/random_walk.h"
 #include "sim/replay/fresh_seed_test.h"
 
-namespace setups_test {
+namespace models_test {
 
 using namespace vordb;
 using namespace vordb::sim::explore;
@@ -95,4 +95,4 @@ TEST_CASE("model paxos-bucket: concurrent bucket and membership changes") {
   walk_paxos("paxos-bucket");
 }
 
-}  // namespace setups_test
+}  // namespace models_test

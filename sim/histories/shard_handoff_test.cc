@@ -13,7 +13,7 @@
 #include "proto/peer.pb.h"
 #include "sim/histories/cluster_harness.h"
 
-namespace shard_handover_test {
+namespace shard_handoff_test {
 
 using namespace vordb;
 using vordb::sim::ClusterHarness;
@@ -306,4 +306,4 @@ TEST_CASE("corruption: if writes need all owners, only an operator can discard u
   }
 }
 
-}  // namespace shard_handover_test
+}  // namespace shard_handoff_test

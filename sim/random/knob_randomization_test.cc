@@ -7,7 +7,7 @@
 
 #include "core/env/knobs.h"
 
-namespace knob_reach_test {
+namespace knob_randomization_test {
 
 using namespace vordb;
 using namespace vordb::sim;
@@ -52,4 +52,4 @@ TEST_CASE("knobs: no more than the limit are randomized, and a limit of 0 draws 
   CHECK(seen.size() == 2 * knob_rows().size());  // every value of every knob
 }
 
-}  // namespace knob_reach_test
+}  // namespace knob_randomization_test

@@ -12,7 +12,7 @@
 #include "sim/scenario/scenario_file_test.h"
 #include "sim/world/world.h"
 
-namespace odd_run_test {
+namespace buggify_run_test {
 
 using namespace vordb;
 using namespace vordb::sim;
@@ -77,4 +77,4 @@ TEST_CASE("disk oracle: a corrupt clock record is not reported as a missing dot"
     CHECK(World(scenario, seed).run().findings.count(Property::kVnodeClockMonotonic).violated == 0);
 }
 
-}  // namespace odd_run_test
+}  // namespace buggify_run_test

@@ -11,7 +11,7 @@
 
 #include "core/cluster/config/ring.h"
 
-namespace assign_test {
+namespace ring_assignment_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -216,4 +216,4 @@ TEST_CASE("ring assignment: handles too few members, odd ring sizes and unequal 
   check(small, {{1, ""}, {2, ""}, {3, ""}}, 2, {.loads = true, .positions = false});
 }
 
-}  // namespace assign_test
+}  // namespace ring_assignment_test

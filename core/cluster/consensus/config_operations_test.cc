@@ -9,7 +9,7 @@
 
 #include "core/cluster/config/partition_moves.h"
 
-namespace operations_test {
+namespace config_operations_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -369,4 +369,4 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
   }
 }
 
-}  // namespace operations_test
+}  // namespace config_operations_test

@@ -6,7 +6,7 @@
 #include "core/cluster/testing/membership_harness_test.h"
 #include "core/storage/hlc_upper_bounds.h"
 
-namespace moving_test {
+namespace address_change_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -198,4 +198,4 @@ TEST_CASE("membership: a start serves once its clock has passed the stored HLC u
   }
 }
 
-}  // namespace moving_test
+}  // namespace address_change_test

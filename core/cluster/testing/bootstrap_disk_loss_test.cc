@@ -4,7 +4,7 @@
 
 #include "core/cluster/testing/bootstrap_helpers_test.h"
 
-namespace founding_disk_test {
+namespace bootstrap_disk_loss_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -148,4 +148,4 @@ TEST_CASE("bootstrap: a delayed entry from a wiped leader does not split the clu
   CHECK(rejected > 0);
 }
 
-}  // namespace founding_disk_test
+}  // namespace bootstrap_disk_loss_test

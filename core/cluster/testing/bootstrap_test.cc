@@ -6,7 +6,7 @@
 
 #include "core/cluster/testing/bootstrap_helpers_test.h"
 
-namespace founding_test {
+namespace bootstrap_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -358,4 +358,4 @@ TEST_CASE("bootstrap: initial and joining members compare clocks before they ser
   check_detected(harness.add("n4", {0}));
 }
 
-}  // namespace founding_test
+}  // namespace bootstrap_test

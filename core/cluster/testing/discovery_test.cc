@@ -5,7 +5,7 @@
 
 #include "core/cluster/testing/bootstrap_helpers_test.h"
 
-namespace survey_test {
+namespace discovery_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -99,4 +99,4 @@ TEST_CASE("discovery: one cluster forms despite crashes, swapped addresses and l
   }
 }
 
-}  // namespace survey_test
+}  // namespace discovery_test

@@ -4,7 +4,7 @@
 
 #include "core/cluster/testing/membership_harness_test.h"
 
-namespace copies_test {
+namespace disk_clone_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -203,4 +203,4 @@ TEST_CASE(
   }
 }
 
-}  // namespace copies_test
+}  // namespace disk_clone_test

@@ -4,7 +4,7 @@
 
 #include "core/cluster/testing/membership_harness_test.h"
 
-namespace returning_test {
+namespace rejoin_test {
 
 using namespace vordb;
 using namespace vordb::cluster;
@@ -307,4 +307,4 @@ TEST_CASE(
   }
 }
 
-}  // namespace returning_test
+}  // namespace rejoin_test

@@ -4,7 +4,7 @@
 
 #include "core/vnode/testing/vnode_packets_test.h"
 
-namespace vnode_seen_test {
+namespace vnode_causal_token_test {
 
 using namespace vordb;
 using namespace vordb::sim;
@@ -60,4 +60,4 @@ TEST_CASE("a client can delete an element that it read before the addition's own
   for (const uint32_t node : kNodes) CHECK(harness.members(node, "s").empty());
 }
 
-}  // namespace vnode_seen_test
+}  // namespace vnode_causal_token_test

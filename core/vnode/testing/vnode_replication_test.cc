@@ -4,7 +4,7 @@
 
 #include "core/vnode/testing/vnode_harness.h"
 
-namespace vnode_lab_test {
+namespace vnode_replication_test {
 
 using vordb::kDefaultCounter;
 using vordb::kDefaultLww;
@@ -284,4 +284,4 @@ TEST_CASE("a read result from before a write is not cached after the write") {
   CHECK(harness.value(1, "k") == "new");
 }
 
-}  // namespace vnode_lab_test
+}  // namespace vnode_replication_test
