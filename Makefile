@@ -71,7 +71,7 @@ format: ## Format all sources in place
 	@scripts/lint.sh --format
 
 .PHONY: lint
-lint: deps compile_commands.json ## Check formatting and run clang-tidy; SINCE=<commit> limits the files
+lint: deps ## Check formatting and run clang-tidy; SINCE=<commit> limits the files
 	@scripts/install_deps.sh lint
 	@scripts/lint.sh "$(JOBS)" $(SINCE)
 

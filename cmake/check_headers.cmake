@@ -1,5 +1,5 @@
 # The target check_headers compiles each header on its own (twice, to test its #pragma once), so that no
-# header depends on earlier includes. It is not part of the default build; `make lint` builds it.
+# header depends on earlier includes. It is not part of the default build; the nightly step `headers` builds it.
 
 add_custom_target(check_headers)
 

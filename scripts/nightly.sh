@@ -7,9 +7,9 @@
 # Without STEP, all steps run in order, also after a failure, and a summary follows. Each step builds
 # what it needs, and every command has a time limit.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
-steps=(asan tsan fuzz disk headers lto proofs properties explore canary seeds histories many
+steps=(asan tsan fuzz disk headers analyze lto proofs properties explore canary seeds histories many
   mutants page compilers bench soak fresh)
 out=build/nightly
 
@@ -42,7 +42,7 @@ step_tsan() {
   setarch -R true 2>/dev/null && fixed=(setarch -R)
   build tsan vordb vordb-cli vordb-bench vordb-sim io_test server_test properties_test &&
     tests "${fixed[@]}" ctest --test-dir build/tsan -L '^(io|server|properties)$' \
-      -E 'swarm: .*(seeds|hundred)|chaos scenarios'
+      -E 'swarm: .*seeds|chaos scenarios|mutants: '
 }
 
 # Fuzzes each listener for FUZZ_SECONDS (default 60). The corpus and failing inputs persist across runs.
@@ -72,6 +72,8 @@ step_disk() {
 }
 
 step_headers() { build clang check_headers; }
+
+step_analyze() { scripts/install_deps.sh lint && limited 43200 scripts/lint.sh --analyze "$jobs"; }
 
 step_lto() { build release-lto vordb vordb-cli vordb-bench vordb-sim; }
 
