@@ -1,6 +1,9 @@
 // Writes protobuf messages that are written often, without an object of theirs in between. The
 // bytes are those that protobuf writes: fields in ascending order, without those that are 0 or
 // empty.
+//
+// protozero is not used because it moves each inner message once its length is known. With a stack
+// buffer, it added 5.2% to the instructions of a get and 3.3% to those of a put.
 #pragma once
 
 #include <bit>
