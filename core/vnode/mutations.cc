@@ -48,10 +48,14 @@ std::optional<ClientError> Mutations::admission_error(const KeyMutation& mutatio
 }
 
 void Mutations::begin(KeyMutation&& mutation) {
-  if (mutation.from != 0 && !vnode.requests.try_record(mutation.from, mutation.shard, mutation.op))
-    return;  // a network duplicate
+  // A duplicate is never applied or rejected, because the original may have had the other outcome.
+  // With an idempotency key, it may be the coordinator's retry after a lost reply (D17).
+  const bool duplicate =
+      mutation.from != 0 && !vnode.requests.try_record(mutation.from, mutation.shard, mutation.op);
+  if (duplicate && mutation.request_token.empty()) return;
   if (std::optional<ClientError> error = admission_error(mutation)) {
-    return Acknowledgements(*this).reject(mutation, *std::move(error));
+    if (!duplicate) Acknowledgements(*this).reject(mutation, *std::move(error));
+    return;
   }
   if (const CausalToken* seen = mutation.seen.get()) {
     observe_token_time(*seen, turn.env.clock.now(), turn.options.max_clock_drift_ms,
@@ -65,6 +69,7 @@ void Mutations::begin(KeyMutation&& mutation) {
   MutateTask& mutate = task.action.emplace<MutateTask>();
   if (mutation.timeout_ms != 0)
     mutate.deadline_us = turn.env.clock.monotonic_us() + uint64_t{mutation.timeout_ms} * 1000;
+  mutate.duplicate = duplicate;
   mutate.mutation = std::move(mutation);
   vnode.tasks.start(std::move(task));
 }
@@ -121,6 +126,11 @@ bool Mutations::apply(KeyTask& task) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  if (mutate.duplicate) {
+    const bool has_result =
+        bucket && !vnode.corrupt() && task.load.status.ok() && task.load.stored_result;
+    return !has_result || handle_retry(task);
+  }
   const auto reject = [&](ClientError error) {
     // Earlier steps of a deletion are not rolled back.
     if (m.operation == Operation::kDelete && !mutate.dots.empty())
@@ -163,8 +173,8 @@ bool Mutations::handle_retry(KeyTask& task) {
   if (stored.fingerprint != fingerprint_of(m)) {
     Acknowledgements(*this).reject(
         m, rejected(ErrorCode::kTokenReused,
-                    "the request token was already used for a different request",
-                    "use a new token for each request"));
+                    "the idempotency key was already used for a different request",
+                    "use a new idempotency key for each request"));
     return true;
   }
   Acknowledgements(*this).acknowledge_unchanged(task, stored.hlc);

@@ -34,7 +34,7 @@ ClientError replica_behind() {
 ClientError idempotency_not_ready() {
   return rejected(
       ErrorCode::kUnavailable,
-      "this owner cannot determine yet whether a previous owner handled this request token",
+      "this owner cannot determine yet whether a previous owner handled this idempotency key",
       "retry with the same token");
 }
 

@@ -11,7 +11,7 @@
 #include "proto/peer.pb.h"
 #include "sim/histories/cluster_harness.h"
 
-namespace request_token_test {
+namespace idempotency_key_test {
 
 using namespace vordb;
 using vordb::sim::ClusterHarness;
@@ -100,6 +100,28 @@ TEST_CASE("idempotency keys: a new owner serves retries only after it has the ea
   }
 }
 
+TEST_CASE("idempotency keys: the coordinator recovers a lost reply by resending the mutation") {
+  ClusterHarness harness;
+  for (int i = 0; i < 3; ++i) harness.add_node();
+  harness.run_for(20'000);
+  const auto configuration = harness.shard(0).configuration();
+  const NodeNumber owner =
+      configuration->idempotency_owner(placement_of(kDefaultCounter, 0, *configuration));
+  const size_t coordinator = owner == harness.number(0) ? 1 : 0;
+  int replies = 0;
+  harness.drop_filter = [&](const pb::PeerMessage& message) {
+    return message.has_mutate_reply() && ++replies == 1;
+  };
+  const ClientId client = harness.submit(coordinator, request_of(Operation::kCounterIncrement, 0));
+  harness.run_for(1'000);
+  CHECK(replies == 2);
+  REQUIRE(harness.reply(client) != nullptr);
+  CHECK(harness.reply(client)->kind == Kind::kOk);
+  const ClientReply* value = harness.execute(2, request_of(Operation::kCounterValue, 0));
+  REQUIRE(value != nullptr);
+  CHECK(value->counter == 1);
+}
+
 // The original removal found nothing. Its retry must not remove an element that was added later.
 TEST_CASE("idempotency keys: a request without effect is still deduplicated after a takeover") {
   Takeover takeover(Operation::kSetRemove, kDefaultSet);
@@ -148,4 +170,4 @@ TEST_CASE(
   for (const NodeNumber node : {1, 2, 3}) CHECK(harness.counter_value(node, "c") == 1);
 }
 
-}  // namespace request_token_test
+}  // namespace idempotency_key_test

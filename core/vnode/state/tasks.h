@@ -64,7 +64,9 @@ struct MutateTask {
   std::optional<std::string> purge_after;  // cleared up to this subkey
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
-  VORDB_FIELDS(MutateTask, mutation, dots, purging, purged, purge_after, purge_steps, deadline_us)
+  bool duplicate = false;             // never applied; only a stored result is sent again
+  VORDB_FIELDS(MutateTask, mutation, dots, purging, purged, purge_after, purge_steps, deadline_us,
+               duplicate)
 };
 
 // A coordinator waiting for data sent by one owner to become durable at another.
