@@ -1,6 +1,6 @@
-// Enforces the layering and determinism rules of docs/architecture.md. Each rule is first tested on
-// samples that violate it and then applied to the source tree. The built libraries and binaries are
-// checked too, because their symbols reveal dependencies that indirect includes hide.
+// Enforces the layering and determinism rules of docs/internals/architecture.md. Each rule is first
+// tested on samples that violate it and then applied to the source tree. The built libraries and
+// binaries are checked too, because their symbols reveal dependencies that indirect includes hide.
 
 #include <doctest/doctest.h>
 

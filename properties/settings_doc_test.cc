@@ -1,4 +1,4 @@
-// Checks that the generated page docs/scenario_settings.md is up to date.
+// Checks that the generated page docs/reference/scenario-settings.md is up to date.
 
 #include <doctest/doctest.h>
 
@@ -9,9 +9,9 @@
 
 namespace vordb::properties::settings_doc_test {
 
-TEST_CASE("docs/scenario_settings.md matches the page generated from the schema") {
-  CHECK_MESSAGE(read_checkout("docs/scenario_settings.md") == sim::settings_page(),
-                "run `vordb-sim settings > docs/scenario_settings.md`");
+TEST_CASE("docs/reference/scenario-settings.md matches the page generated from the schema") {
+  CHECK_MESSAGE(read_checkout("docs/reference/scenario-settings.md") == sim::settings_page(),
+                "run `vordb-sim settings > docs/reference/scenario-settings.md`");
 }
 
 }  // namespace vordb::properties::settings_doc_test

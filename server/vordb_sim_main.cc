@@ -19,7 +19,7 @@
 //   vordb-sim compat old.json new.json
 //
 // Exit status: 0 pass, 1 violation, 2 invalid arguments or a run that could not be executed,
-// 3 UNDER-TESTED (docs/simulation.md).
+// 3 UNDER-TESTED (docs/testing/simulation.md).
 
 #include "server/sim/commands/commands.h"
 

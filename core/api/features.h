@@ -1,7 +1,7 @@
 // Feature gates for rolling upgrades. A feature is a named capability that the first version of
 // VorDB lacks. A configuration log entry enables a feature once every member that is not leaving
 // supports it (C29). Until then, nothing that requires it is sent or stored. Features are never
-// disabled (docs/operations.md).
+// disabled (docs/operations/upgrade.md).
 #pragma once
 
 #include <string>

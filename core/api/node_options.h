@@ -10,7 +10,7 @@
 
 namespace vordb {
 
-// The operator's settings that node logic uses. See docs/configuration.md.
+// The operator's settings that node logic uses. See docs/reference/configuration.md.
 struct NodeOptions {
   std::string node_id = "node1";
   std::string address;  // host:port at which peers reach the node

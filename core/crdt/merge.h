@@ -1,7 +1,7 @@
 // The CRDT merge of two replicas of an entry, which is the only way replicated state changes. A dot
 // stays live if it is live on both sides, or if it is live on one side and the other has not seen
-// it. The merge is commutative, associative and idempotent. docs/protocol.md has an example, and
-// defines the numbered rules that comments cite (such as D6).
+// it. The merge is commutative, associative and idempotent. docs/internals/replication.md has an
+// example, and defines the numbered rules that comments cite (such as D6).
 #pragma once
 
 #include "core/crdt/entry.h"

@@ -1,6 +1,6 @@
 // A vnode (virtual node) is one node's replica of a placement: a partition of the buckets that
 // share a replication factor. It applies mutations, serves reads, replicates and collects garbage
-// according to rules D1 to D18 of docs/protocol.md.
+// according to rules D1 to D18 of docs/internals/replication.md.
 //
 // A vnode is a deterministic state machine with value semantics: it can be copied and
 // fingerprinted, and changes only in its step functions. It exposes only durable data (D1). Until a

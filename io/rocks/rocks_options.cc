@@ -81,7 +81,7 @@ rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
   // The memtables' data is also in the WAL, which is synced when the store closes.
   db.avoid_flush_during_shutdown = true;
   db.skip_stats_update_on_db_open = true;
-  // Concurrent flushes have several bugs before RocksDB 8.7 (docs/rocksdb.md).
+  // Concurrent flushes have several bugs before RocksDB 8.7 (docs/internals/storage.md).
   db.max_background_flushes = 1;
   db.max_background_compactions =
       int(thread_count(options.cpus / 2, options.max_open_files / 128, 1, 8));

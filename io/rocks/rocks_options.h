@@ -12,7 +12,7 @@ struct ColumnFamilyOptions;
 
 namespace vordb::io {
 
-// Whether the RocksDB in use is older than `major`.`minor`. See docs/rocksdb.md.
+// Whether the RocksDB in use is older than `major`.`minor`. See docs/internals/storage.md.
 constexpr bool rocksdb_older_than(int major, int minor) {
   return ROCKSDB_MAJOR < major || (ROCKSDB_MAJOR == major && ROCKSDB_MINOR < minor);
 }

@@ -1,5 +1,6 @@
 // Compacts data families that contain a lot of garbage. RocksDB compacts only in response to
-// writes, so by itself it keeps deleted data indefinitely. docs/rocksdb.md lists the rules.
+// writes, so by itself it keeps deleted data indefinitely. docs/internals/storage.md lists the
+// rules.
 //
 // There is no queue: one thread examines each family that has changed, and runs one compaction at a
 // time. Each rule weighs the garbage against the data to be rewritten, so steady deletions, such as

@@ -32,7 +32,7 @@ constexpr double kPreloadSecondsMax = 600;
 constexpr double kFaultIntervalSeconds = 120;
 
 constexpr uint64_t kSoakColumnFamilies = 16;  // with write buffers of 1 MiB
-constexpr uint64_t kBaseMemoryMb = 43;        // docs/performance.md, "Memory, and starts"
+constexpr uint64_t kBaseMemoryMb = 43;        // docs/internals/performance.md
 constexpr double kMemoryFactorMax = 1.25;
 constexpr double kThroughputShareMin = 0.8;
 
@@ -289,7 +289,7 @@ class Soak {
   }
 
   bool check_memory() const {
-    const uint64_t buffers_mb = 2 * kSoakColumnFamilies;  // as in docs/configuration.md
+    const uint64_t buffers_mb = 2 * kSoakColumnFamilies;  // as in docs/reference/configuration.md
     const double limit_mb =
         kMemoryFactorMax * double(options_.cache_mb + buffers_mb + kBaseMemoryMb);
     const double peak_mb = *std::max_element(peak_mb_.begin(), peak_mb_.end());

@@ -1,5 +1,5 @@
 // vordb-bench soak: three nodes under a Zipfian mix of all data types while nodes are killed and
-// paused. Checks data, memory and throughput; docs/performance.md has the criteria.
+// paused. Checks data, memory and throughput; docs/internals/performance.md has the criteria.
 #pragma once
 
 #include "absl/status/status.h"

@@ -1,5 +1,5 @@
 // vordb-bench report: the YCSB workloads and an overload sweep, as Markdown for
-// docs/performance.md.
+// docs/internals/performance.md.
 #pragma once
 
 #include "absl/status/status.h"

@@ -26,7 +26,7 @@ constexpr const char* kFooter =
     "Pass - as a value or element to read it from standard input.\n"
     "Exit status: 0 success, 1 not found (or contains is false), 2 invalid arguments,\n"
     "3 rejected (not applied), 4 unknown outcome (may have been applied), 5 connection failed.\n"
-    "See docs/cli.md for details.";
+    "See docs/reference/cli.md for details.";
 
 int report_connect_error(Cli& cli, const absl::Status& status) {
   if (absl::IsFailedPrecondition(status)) return tls_failed(cli, status);

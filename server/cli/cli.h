@@ -23,7 +23,7 @@ class Response;
 
 namespace vordb::server {
 
-// Exit statuses, documented in docs/cli.md.
+// Exit statuses, documented in docs/reference/cli.md.
 enum CliExit : int {
   kCliOk = 0,
   kCliNotFound = 1,     // not found, or `contains` is false

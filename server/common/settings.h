@@ -1,7 +1,8 @@
 // The settings of a node and the table that describes them.
 //
 // Each row has a setting's name, range, default and description. Parsing, validation, --help,
-// --print-config and docs/configuration.md are all derived from the table, so they cannot disagree.
+// --print-config and docs/reference/configuration.md are all derived from the table, so they cannot
+// disagree.
 #pragma once
 
 #include <cstdint>

@@ -409,7 +409,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   return config;
 }
 
-// Formats the settings for --print-config and docs/configuration.md.
+// Formats the settings for --print-config and docs/reference/configuration.md.
 
 std::string print_config(const Config& config) {
   std::string text;

@@ -52,7 +52,7 @@ Environment process_environment();
 // Formats the settings as a TOML file, with the origin of each value as a comment.
 std::string print_config(const Config& config);
 
-// Returns the settings tables of docs/configuration.md.
+// Returns the settings tables of docs/reference/configuration.md.
 std::string config_docs();
 
 }  // namespace vordb::server

@@ -310,11 +310,12 @@ TEST_CASE("--help lists every setting") {
   }
 }
 
-TEST_CASE("docs/configuration.md contains the generated settings tables") {
-  const std::string docs = io::read_file(std::string(VORDB_SOURCE_DIR) + "/docs/configuration.md");
-  CHECK_MESSAGE(
-      boost::algorithm::contains(docs, config_docs()),
-      "replace the tables in docs/configuration.md with the output of `vordb --print-config-docs`");
+TEST_CASE("docs/reference/configuration.md contains the generated settings tables") {
+  const std::string docs =
+      io::read_file(std::string(VORDB_SOURCE_DIR) + "/docs/reference/configuration.md");
+  CHECK_MESSAGE(boost::algorithm::contains(docs, config_docs()),
+                "replace the tables in docs/reference/configuration.md with the output of `vordb "
+                "--print-config-docs`");
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ Exposure check_exposure(const Settings& settings, AddressScope scope, bool exemp
   if (remedies.empty()) return exposure;
   exposure.message = fmt::format(
       "host = \"{}\" {} this node to other machines without full security: {}{}; see "
-      "docs/security.md",
+      "docs/operations/security.md",
       settings.host, exposure.rejected ? "would expose" : "exposes", fmt::join(remedies, ", "),
       exposure.rejected ? "; or set insecure = true to allow this" : "");
   return exposure;

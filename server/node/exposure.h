@@ -1,5 +1,5 @@
 // Prevents a node from being exposed to the network by accident: decides whether its security
-// settings are sufficient for its listen address (docs/security.md).
+// settings are sufficient for its listen address (docs/operations/security.md).
 #pragma once
 
 #include <cstdint>

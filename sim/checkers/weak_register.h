@@ -43,7 +43,6 @@ class WeakRegister {
   uint64_t timestamp_of(uint64_t call) const;
   // Whether a write has begun and was not rejected.
   bool ever_written() const { return unrejected_ > 0; }
-  bool deletes_open() const { return open_deletes_ > 0; }
   // Whether every delete certainly has an earlier timestamp.
   bool is_after_all_deletes(uint64_t timestamp_ms) const {
     return open_deletes_ == 0 && deleted_ms_ < timestamp_ms;

@@ -2,7 +2,7 @@
 // partition, in which the interesting interactions between owners occur within a few steps. The
 // partition moves, owners are lost or leave, and clients write and read through nodes with current
 // and with stale configurations. Each model exposes the failure that some protocol rule prevents
-// (docs/architecture.md).
+// (docs/internals/membership.md).
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
 // Exports a timeline as the contents of an SQLite database file, for ad hoc queries. The output is
-// deterministic. See kSchema in sqlite.cc for the tables and docs/simulation.md for a sample query.
+// deterministic. See kSchema in sqlite.cc for the tables and docs/testing/simulation.md for a
+// sample query.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // The recording of a simulation run: its scenario, seed, every random decision, and its outcome.
 // Replaying it with the same code reproduces the run byte for byte; an edited recording produces a
-// different run. See docs/simulation.md.
+// different run. See docs/testing/simulation.md.
 //
 // The file has a header with the format version, followed by zstd-compressed, checksummed frames:
 // one run frame, blocks of decisions, and one end frame. The recording of an interrupted run has no

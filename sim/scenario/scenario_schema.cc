@@ -77,7 +77,7 @@ std::string enum_error(const Json& names, const Json& value) {
   std::vector<std::string_view> known;
   for (const Json& name : names) known.push_back(name.get_ref<const std::string&>());
   return absl::StrCat(
-      "must be one of the names listed in docs/scenario_settings.md",
+      "must be one of the names listed in docs/reference/scenario-settings.md",
       value.is_string() ? suggestion_for(value.get_ref<const std::string&>(), known) : "");
 }
 

@@ -18,7 +18,8 @@ std::string_view schema_text();
 // as "/faults/crash_every_ms: must be an integer in [0, 1000000000]".
 absl::Status check_against_schema(const nlohmann::json& scenario);
 
-// Returns the contents of docs/scenario_settings.md, with one table per object of the schema.
+// Returns the contents of docs/reference/scenario-settings.md, with one table per object of the
+// schema.
 std::string settings_page();
 
 }  // namespace vordb::sim

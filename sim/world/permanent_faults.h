@@ -3,7 +3,7 @@
 // Faults that heal would hide an unbounded wait or a growing queue; the approach is that of
 // TigerBeetle's "Simulation Testing For Liveness" (2023).
 //
-// docs/fault_model.md lists the requests that may fail although their quorum is healthy.
+// docs/testing/fault-model.md lists the requests that may fail although their quorum is healthy.
 #pragma once
 
 #include <cstdint>

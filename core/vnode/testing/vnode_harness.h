@@ -1,7 +1,8 @@
 // A test harness for the replicas of one partition, with one vnode per node. The test controls when
 // batches become durable, which messages are delivered, dropped, duplicated or delayed, and which
 // nodes restart or lose their disk. Messages pass through the real encoder. It is used to test the
-// replication rules (D1 to D18 of docs/protocol.md) and the counterexamples to simpler rules.
+// replication rules (D1 to D18 of docs/internals/replication.md) and the counterexamples to simpler
+// rules.
 #pragma once
 
 #include <cstdint>

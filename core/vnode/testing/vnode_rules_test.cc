@@ -1,6 +1,6 @@
-// Tests for the rules of docs/protocol.md on timestamps, settling, retired generations, seals and
-// unstripped entries. Each history fails without its rule; the mutants remove the rules one at a
-// time.
+// Tests for the rules of docs/internals/replication.md on timestamps, settling, retired
+// generations, seals and unstripped entries. Each history fails without its rule; the mutants
+// remove the rules one at a time.
 #include <doctest/doctest.h>
 
 #include <string>

@@ -66,9 +66,9 @@ std::vector<std::string> query_rows(const std::string& file, const std::string& 
   return rows;
 }
 
-// Returns the first indented SELECT statement in docs/simulation.md.
+// Returns the first indented SELECT statement in docs/testing/simulation.md.
 std::string documented_query() {
-  std::istringstream doc(read_file(std::string(VORDB_SOURCE_DIR) + "/docs/simulation.md"));
+  std::istringstream doc(read_file(std::string(VORDB_SOURCE_DIR) + "/docs/testing/simulation.md"));
   std::string query;
   for (std::string line; std::getline(doc, line);) {
     if (line.find("    SELECT") != 0 && query.empty()) continue;

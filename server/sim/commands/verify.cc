@@ -27,7 +27,7 @@ constexpr size_t kLawsBytesMax = 1 << 20;
 constexpr uint64_t kExploreMemoryMb = 4096;
 
 struct VerifyArguments {
-  std::string out = "docs/evidence.md";
+  std::string out = "docs/testing/report.md";
   std::string source = ".";
   std::string seeds = "20";
   std::string jobs = "2";
@@ -154,7 +154,7 @@ void add_verify(CommandLine& line) {
       [arguments] { return verify(*arguments); });
   command.option("-o,--out", arguments->out,
                  "Write the report to this .md file, and a .json version next to it (default: "
-                 "docs/evidence.md)");
+                 "docs/testing/report.md)");
   command.option("--source", arguments->source, "Use this source tree (default: .)");
   command.option("--seeds", arguments->seeds,
                  "Run this many seeds per scenario, derived from the commit hash (default: 20)");
