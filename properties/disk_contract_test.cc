@@ -162,7 +162,7 @@ TEST_CASE("disk: an empty batch produces an event") {
   });
 }
 
-TEST_CASE("disk: a range read returns [begin, end) in byte order") {
+TEST_CASE("disk: a range read returns the half-open range in byte order") {
   for_each_disk([](DiskFixture& fixture) {
     using namespace std::string_literals;
     const std::vector<Record> records = {{"", "e"},   {"\0"s, "0"},  {"a", "1"},    {"a\0"s, "2"},

@@ -205,7 +205,7 @@ void HttpConnection::on_parse_error(error_code error) {
   }
   if (error == http::error::bad_version)
     return reject_and_close(
-        http_error(505, "bad_request", "only HTTP/1.0 and HTTP/1.1 are supported"));
+        http_error(505, "bad_request", "the supported HTTP versions are 1.0 and 1.1"));
   reject_and_close(http_error(400, "bad_request", "malformed HTTP request"));
 }
 

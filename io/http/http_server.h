@@ -1,5 +1,5 @@
 // A shard's HTTP/1.1 server for data operations, buckets, administration, health checks and
-// metrics. The API is documented in docs/.
+// metrics. See docs/reference/http-api.md.
 //
 // Guarantees. The requests of a connection take effect, and receive responses, in order. Ambiguous
 // input is rejected (io/http/http_head.h), and no input can crash the process. Slow or stuck

@@ -24,8 +24,8 @@ Scenario one_way_partition() {
                          {"/duration_ms", "2000"},
                          {"/clients/response_deadline_ms", "700"},
                          {"/faults/swarm", "false"}};
-  for (const char* fault : {"loss", "doubling", "delay", "reset", "reordering", "split", "isolate",
-                            "bridge", "ring", "clog"})
+  for (const char* fault : {"loss", "duplication", "delay", "reset", "reordering", "split",
+                            "isolate", "bridge", "ring", "clog"})
     overrides.emplace_back("/faults/" + std::string(fault) + "_every_ms", "0");
   return load_scenario("partitions", overrides);
 }

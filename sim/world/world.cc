@@ -903,8 +903,7 @@ void World::check_scrubs() {
 // be either.
 void World::check_canary() {
   findings_.record_check(Property::kCanary, true);
-  if (canary_fails_)
-    findings_.record_violation(Property::kCanary, "canary: this run fails on purpose");
+  if (canary_fails_) findings_.record_violation(Property::kCanary, "this run fails on purpose");
 }
 
 RunResult World::result() {

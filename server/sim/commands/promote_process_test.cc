@@ -30,7 +30,7 @@ TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expec
   CHECK(promoted.out.find("result PASS\n") != std::string::npos);
   const std::string text = read_file(script);
   CHECK(text.starts_with("VorDB golden script 1\n# a put and a get\nscenario\n  {"));
-  CHECK(text.ends_with("  ends PASS\n"));
+  CHECK(text.ends_with("  result PASS\n"));
 
   ProgramResult rewritten = run_command(kSim + "promote --rewrite " + script);
   CHECK(rewritten.exit_status == 0);

@@ -22,7 +22,7 @@ namespace {
 using CheckKind = MutantCheck::Kind;
 
 constexpr size_t kPatchBytesMax = 1 << 20;
-constexpr const char* kHistoriesFilter = "*long run configured by the environment";
+constexpr const char* kHistoriesFilter = "histories of three owners: long run *";
 
 template <typename... Parts>
 absl::Status malformed(const Parts&... parts) {

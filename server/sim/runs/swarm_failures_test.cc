@@ -51,7 +51,7 @@ TEST_CASE("swarm failures: each signature has one report, whose commands reprodu
   std::smatch block;
   const std::regex pattern(
       "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  expected:  Tests failure reporting: .*\n"
-      "  observed:  this run is one of those.*\n  timeline:\n(    .*\n)+"
+      "  observed:  this run fails on purpose.*\n  timeline:\n(    .*\n)+"
       "  replay:    (vordb-sim run .*)\n             vordb-sim replay '.*small.rec' --verbose\n  "
       "signature: (canary-[0-9a-f]{8})\n");
   REQUIRE_MESSAGE(std::regex_search(result.out, block, pattern), result.out, result.err);

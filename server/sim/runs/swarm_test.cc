@@ -162,7 +162,7 @@ TEST_CASE("swarm: the canary fails about one run in 100 and is reported") {
       "--set duration_ms=20 --set settle_ms=0 --set clients.count=1 --jobs 2 --seeds 1..300";
   const ProgramResult with = swarm(arguments + " --set canary=true", "one-node-crashes");
   CHECK(with.exit_status == kViolation);
-  const size_t reported = count_of(with.out, ": VIOLATION: canary: this run is one of those");
+  const size_t reported = count_of(with.out, ": VIOLATION: canary: this run fails on purpose");
   CHECK_MESSAGE((1 <= reported && reported <= 12), with.out);
   const ProgramResult without = swarm(arguments, "one-node-crashes");
   CHECK_MESSAGE(without.exit_status != kViolation, without.out);
