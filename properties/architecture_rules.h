@@ -17,7 +17,7 @@ struct SourceFile {
   std::vector<std::string> lines;
 };
 
-// Messages in the compiler's format: "core/x.h:12: description".
+// Messages in the compiler's format: "FILE:LINE: description".
 using Violations = std::vector<std::string>;
 
 // Checks the layering of includes, and that non-test files in core, sim and properties include no
@@ -31,7 +31,7 @@ Violations name_violations(const SourceFile& file);
 // Finds symbols in the output of `nm -C library` that access the system without using core/env.
 Violations symbol_violations(const std::string& library, std::istream& nm_output);
 
-// Returns the target of an #include or .proto import ("core/x.h", "thread"), or an empty string for
+// Returns the target of an #include or .proto import (such as "thread"), or an empty string for
 // any other line.
 std::string include_target(std::string_view line);
 

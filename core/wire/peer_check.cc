@@ -50,7 +50,8 @@ absl::Status check_join_reply(const pb::JoinReply& reply) {
 }
 
 absl::Status check_handshake(const pb::Handshake& handshake) {
-  if (!parse_address(handshake.address())) return field_error("Handshake.address", "must be host:port");
+  if (!parse_address(handshake.address()))
+    return field_error("Handshake.address", "must be host:port");
   const auto& addresses = handshake.member_addresses();
   if (!std::all_of(addresses.begin(), addresses.end(),
                    [](const std::string& address) { return parse_address(address).has_value(); }))

@@ -126,7 +126,25 @@ absl::StatusOr<Scenario> parse_scenario(
 }
 
 const std::vector<std::string>& registered_scenarios() {
-  static const std::vector<std::string> names = {"address-changes", "bootstrap", "bootstrap-by-seeds", "buckets", "clocks-and-disks", "combined", "everything", "hot-key", "kill", "membership-churn", "one-node-crashes", "overload", "partition-delay", "partitions", "permanent-faults", "rolling-upgrade", "three-node-crashes", "ttl-and-deletes", "users"};
+  static const std::vector<std::string> names = {"address-changes",
+                                                 "bootstrap",
+                                                 "bootstrap-by-seeds",
+                                                 "buckets",
+                                                 "clocks-and-disks",
+                                                 "combined",
+                                                 "everything",
+                                                 "hot-key",
+                                                 "kill",
+                                                 "membership-churn",
+                                                 "one-node-crashes",
+                                                 "overload",
+                                                 "partition-delay",
+                                                 "partitions",
+                                                 "permanent-faults",
+                                                 "rolling-upgrade",
+                                                 "three-node-crashes",
+                                                 "ttl-and-deletes",
+                                                 "users"};
   return names;
 }
 

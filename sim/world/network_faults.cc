@@ -107,8 +107,8 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
       const size_t receivers = size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1));
       for (size_t i = 1; i <= receivers; ++i)
         links_->cut(cut.cause, present[0], present[i], cut.held_until_us);
-      return "n" + std::to_string(present[0]) + " loses outbound links: " + std::to_string(receivers) +
-             held;
+      return "n" + std::to_string(present[0]) +
+             " loses outbound links: " + std::to_string(receivers) + held;
     }
     case FaultKind::kBridge: {
       if (present.size() < 3) return "";
