@@ -211,7 +211,8 @@ void Membership::mark_clone(const std::string& other_address, Turn& turn) {
       absl::StrCat("this disk is a stale clone: member ", options_.node_id, " has served at ",
                    other_address.empty() ? "another address" : other_address,
                    " since the two disks diverged, and those writes are missing here. This process "
-                   "will not serve requests or erase any data"));
+                   "will not serve requests. If the disk is a backup that was restored at the "
+                   "member's own address, the node will erase it and rejoin the cluster"));
   paxos_->abandon();
   change_service(Service::kClone, turn);
 }

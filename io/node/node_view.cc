@@ -146,7 +146,7 @@ std::string NodeView::not_serving_reason(const std::string& state,
            "the remedy";
   if (state == "copy")
     return "the data directory is a clone or an outdated copy of one that has been in use since; "
-           "its data is kept";
+           "see the node's log";
   if (state == "left") {
     return cluster::member_by_id(configuration, options_.node_id)
                ? "this node was replaced by another with the same node_id; its data is kept"

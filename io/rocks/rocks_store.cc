@@ -182,7 +182,7 @@ absl::Status RocksStore::check_database() {
     return absl::DataLossError(absl::StrCat(text,
                                             ". Restore the missing or corrupt file. In a cluster, "
                                             "replace this node (vordb-cli cluster replace) "
-                                            "and start it with --fresh_start. To continue without "
+                                            "and start it with --fresh-start. To continue without "
                                             "the lost writes, start once with --accept-log-loss"));
   }
   if (!discarded.ok() && !absl::IsDataLoss(discarded.status())) return discarded.status();
