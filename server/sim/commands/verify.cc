@@ -105,7 +105,7 @@ int verify(const VerifyArguments& arguments) {
   }
   if (!load_scenarios(arguments, evidence.reports)) return kExitUsage;
   evidence.commit = commit_of(arguments.source, arguments.source + "/build");
-  evidence.command = absl::StrCat("vordb-sim verify --seeds ", seeds);
+  evidence.command = absl::StrCat("vordb-sim verify --seeds ", seeds, " --states ", limits.states);
   for (const std::string& set : arguments.sets) absl::StrAppend(&evidence.command, " --set ", set);
   limits.jobs = jobs;
   evidence.laws = prove_laws(arguments.source + "/build");

@@ -110,7 +110,7 @@ std::vector<Assurance> assurances_of(const Json& laws, const std::vector<SearchO
 std::string markdown_of(const std::vector<Assurance>& assurances) {
   std::string out =
       "\n## Assurance levels\n\n"
-      "Each property is checked by up to three methods ([verification.md](verification.md)). "
+      "Each property is checked by up to three methods ([overview](overview.md)). "
       "*Proved*: it holds for all values of timestamps, counters and totals, up to the number of "
       "mutations in parentheses. *Complete*: no reachable state of the listed models violates it "
       "(see `vordb-sim explore --list`). *Sampled*: no simulated run violated it. No method proves "

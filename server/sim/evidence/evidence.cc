@@ -109,7 +109,7 @@ void add_properties(std::string& out, const Evidence& evidence, const EvidenceTo
 
 void add_faults(std::string& out, const Evidence& evidence, const EvidenceTotals& totals) {
   out +=
-      "\n## Faults\n\nThe faults are described in [fault_model.md](fault_model.md).\n\n"
+      "\n## Faults\n\nThe faults are described in the [fault model](fault-model.md).\n\n"
       "| fault | hits | scenarios |\n|---|---:|---|\n";
   for (size_t i = 0; i < totals.hits.size(); ++i)
     absl::StrAppend(
@@ -222,7 +222,7 @@ std::string markdown_of(const Evidence& evidence) {
   add_faults(out, evidence, totals);
   add_mutant_results(out, evidence.mutants);
   out +=
-      "\n## Coverage gaps\n\n[fault_model.md](fault_model.md) lists the faults that the simulator "
+      "\n## Coverage gaps\n\nThe [fault model](fault-model.md) lists the faults that the simulator "
       "does not model. The following cases are modeled but were not covered by these runs:\n\n";
   const std::vector<std::string> gaps = coverage_gaps_of(evidence);
   for (const std::string& gap : gaps) absl::StrAppend(&out, "- ", gap, "\n");
