@@ -32,6 +32,7 @@ namespace vordb::crdt {
 inline uint64_t printable(unsigned __int128 total) { return uint64_t(total); }
 
 // RapidCheck's hook for printing an entry in a counterexample.
+// NOLINTNEXTLINE(readability-identifier-naming): RapidCheck requires this name
 inline void showValue(const Entry& entry, std::ostream& out) {
   out << "{";
   for (const LiveDot& l : entry.live) {

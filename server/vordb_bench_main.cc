@@ -33,23 +33,8 @@ struct Arguments {
   bool json = false;
 };
 
-void declare_options(CLI::App& app, Arguments& arguments) {
+void declare_load_options(CLI::App& app, Arguments& arguments) {
   LoadSpec& spec = arguments.options.spec;
-  std::string runs = "Select one or more runs:";
-  std::vector<std::string> names = {"all"};
-  for (const BenchRun& run : bench_runs()) {
-    runs += fmt::format("\n  {}: {}", run.name, run.description);
-    names.emplace_back(run.name);
-  }
-  runs += "\n  all: crdt, sets, sizes and balance\n";
-  app.add_option("run", arguments.runs, runs)->check(CLI::IsMember(names))->type_name("");
-  app.add_option("--protocol", arguments.protocol,
-                 "Use tcp, http or both; redis benchmarks a Redis server instead")
-      ->check(CLI::IsMember({"tcp", "http", "both", "redis"}))
-      ->capture_default_str();
-  declare_connection_options(app, arguments.connection);
-  app.add_option("--redis-port", spec.redis_port, "Connect to Redis on this port")
-      ->capture_default_str();
   app.add_option("--clients", spec.clients, "Open this many connections")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();
@@ -114,6 +99,9 @@ void declare_options(CLI::App& app, Arguments& arguments) {
                  "Set the number of partitions for the run balance; 0 = query the node")
       ->check(CLI::Range(0, 4096))
       ->capture_default_str();
+}
+
+void declare_cluster_options(CLI::App& app, Arguments& arguments) {
   const auto node = [](const char* option, const std::string& text) {
     const absl::StatusOr<BenchNode> parsed = parse_bench_node(text);
     if (!parsed.ok()) throw CLI::ValidationError(option, std::string(parsed.status().message()));
@@ -159,6 +147,26 @@ void declare_options(CLI::App& app, Arguments& arguments) {
                  "Set each node's caches in the run soak, in MiB; it preloads ten times as much")
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
+}
+
+void declare_options(CLI::App& app, Arguments& arguments) {
+  std::string runs = "Select one or more runs:";
+  std::vector<std::string> names = {"all"};
+  for (const BenchRun& run : bench_runs()) {
+    runs += fmt::format("\n  {}: {}", run.name, run.description);
+    names.emplace_back(run.name);
+  }
+  runs += "\n  all: crdt, sets, sizes and balance\n";
+  app.add_option("run", arguments.runs, runs)->check(CLI::IsMember(names))->type_name("");
+  app.add_option("--protocol", arguments.protocol,
+                 "Use tcp, http or both; redis benchmarks a Redis server instead")
+      ->check(CLI::IsMember({"tcp", "http", "both", "redis"}))
+      ->capture_default_str();
+  declare_connection_options(app, arguments.connection);
+  app.add_option("--redis-port", arguments.options.spec.redis_port, "Connect to Redis on this port")
+      ->capture_default_str();
+  declare_load_options(app, arguments);
+  declare_cluster_options(app, arguments);
   app.add_flag("--json", arguments.json, "Print one JSON object per line instead of tables");
   app.set_version_flag("--version", std::string("vordb-bench ") + version());
   require_decimal(app);

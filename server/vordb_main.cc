@@ -172,7 +172,7 @@ void reload_settings(const std::vector<std::string>& arguments, Settings* runnin
   std::vector<std::string> needs_restart;
   for (const Setting& setting : settings_table()) {
     if (toml_value(*running, setting) != toml_value(config.settings, setting))
-      needs_restart.push_back(setting.name);
+      needs_restart.emplace_back(setting.name);
   }
   log.warn("SIGHUP: settings reloaded, log_level is {}{}", running->log_level,
            needs_restart.empty()

@@ -19,7 +19,7 @@ class Box {
     return box;
   }
   Box(const Box& other) : value_(other.value_ ? std::make_unique<T>(*other.value_) : nullptr) {}
-  Box(Box&&) = default;
+  Box(Box&&) noexcept = default;
   Box& operator=(Box other) {
     value_ = std::move(other.value_);
     return *this;

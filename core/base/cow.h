@@ -19,6 +19,7 @@ class Cow {
   Cow(const Cow& other) : shared_(other.shared_) { add_ref(); }
   // A moved-from Cow may only be assigned to or destroyed.
   Cow(Cow&& other) noexcept : shared_(std::exchange(other.shared_, nullptr)) {}
+  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): copy-and-swap is safe
   Cow& operator=(const Cow& other) {
     Cow copy(other);
     std::swap(shared_, copy.shared_);

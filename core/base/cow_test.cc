@@ -70,6 +70,7 @@ TEST_CASE("the last owner of a Cow edits it in place") {
   Counted::copies = 0;
   Cow<Counted> a(Counted(1));
   {
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the test needs a second owner
     const Cow<Counted> b = a;
     CHECK(b.shares(a));
   }

@@ -20,19 +20,46 @@ namespace vordb {
 
 // Appends `value` to `out`, and stops once `out` has about `max` bytes.
 template <typename T>
+void describe(const T& value, size_t max, std::string& out);
+
+namespace fields {
+
+// `each(next)` must call next() before each item, to print the separator.
+template <typename Each>
+void append_list(std::string& out, const char* brackets, const Each& each) {
+  out += brackets[0];
+  bool first = true;
+  each([&] {
+    if (!std::exchange(first, false)) out += ", ";
+  });
+  out += brackets[1];
+}
+
+// Sorts the elements by their text, because the iteration order is nondeterministic.
+template <typename T>
+void describe_unordered(const T& value, size_t max, std::string& out) {
+  std::vector<std::string> elements;
+  for (const auto& element : value) {
+    elements.emplace_back();
+    describe(element, max, elements.back());
+  }
+  std::sort(elements.begin(), elements.end());
+  append_list(out, "[]", [&](const auto& next) {
+    for (const std::string& element : elements) {
+      if (out.size() >= max) return;
+      next();
+      out += element;
+    }
+  });
+}
+
+}  // namespace fields
+
+template <typename T>
 void describe(const T& value, size_t max, std::string& out) {
   if (out.size() >= max) return;
-  // `each(next)` must call next() before each item, to print the separator.
-  const auto list = [&](const char* brackets, const auto& each) {
-    out += brackets[0];
-    bool first = true;
-    each([&] {
-      if (!std::exchange(first, false)) out += ", ";
-    });
-    out += brackets[1];
-  };
   if constexpr (HasFields<T>) {
-    list("{}", [&](const auto& next) {
+    fields::append_list(out, "{}", [&](const auto& next) {
       const auto append_item = [&](const char* name, const auto& field) {
         if (out.size() >= max) return;
         next();
@@ -43,7 +70,7 @@ void describe(const T& value, size_t max, std::string& out) {
       };
       for_each_field(append_item, value);
     });
-  } else if constexpr (fields::is_cow<T>) {
+  } else if constexpr (fields::kIsCow<T>) {
     describe(*value, max, out);
   } else if constexpr (std::is_enum_v<T>) {
     absl::StrAppend(&out, uint64_t(value));
@@ -62,24 +89,12 @@ void describe(const T& value, size_t max, std::string& out) {
     absl::StrAppend(&out, "{", value.ShortDebugString(), "}");
   } else if constexpr (fields::Status<T>) {
     out += value.ToString();
-  } else if constexpr (fields::is_variant<T>) {
+  } else if constexpr (fields::kIsVariant<T>) {
     std::visit([&](const auto& alternative) { describe(alternative, max, out); }, value);
   } else if constexpr (fields::Unordered<T>) {
-    std::vector<std::string> elements;
-    for (const auto& element : value) {
-      elements.emplace_back();
-      describe(element, max, elements.back());
-    }
-    std::sort(elements.begin(), elements.end());
-    list("[]", [&](const auto& next) {
-      for (const std::string& element : elements) {
-        if (out.size() >= max) return;
-        next();
-        out += element;
-      }
-    });
+    fields::describe_unordered(value, max, out);
   } else if constexpr (fields::Range<T>) {
-    list("[]", [&](const auto& next) {
+    fields::append_list(out, "[]", [&](const auto& next) {
       for (const auto& element : value) {
         if (out.size() >= max) return;
         next();
@@ -87,7 +102,7 @@ void describe(const T& value, size_t max, std::string& out) {
       }
     });
   } else if constexpr (fields::Tuple<T>) {
-    list("()", [&](const auto& next) {
+    fields::append_list(out, "()", [&](const auto& next) {
       const auto append_item = [&](const auto& element) {
         next();
         describe(element, max, out);

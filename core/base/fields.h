@@ -68,7 +68,7 @@ struct FieldAccess {
     constexpr void operator()(const char*, Member) const {}
   };
   template <typename T>
-  static constexpr bool has_table = requires {
+  static constexpr bool kHasTable = requires {
     T::vordb_fields(Ignore{});
   };
 
@@ -103,7 +103,7 @@ struct FieldAccess {
 };
 
 template <typename T>
-concept HasFields = FieldAccess::has_table<T>;
+concept HasFields = FieldAccess::kHasTable<T>;
 
 // Calls visit(const char* name, const Value& field...) for each field, passing that field of every
 // argument. All arguments must have the same type.
@@ -147,13 +147,13 @@ concept SelfHashing = requires(const T& t, Fingerprint& f) {
   t.add_to(f);
 };
 template <typename T>
-inline constexpr bool is_cow = false;
+inline constexpr bool kIsCow = false;
 template <typename T>
-inline constexpr bool is_cow<Cow<T>> = true;
+inline constexpr bool kIsCow<Cow<T>> = true;
 template <typename T>
-inline constexpr bool is_variant = false;
+inline constexpr bool kIsVariant = false;
 template <typename... T>
-inline constexpr bool is_variant<std::variant<T...>> = true;
+inline constexpr bool kIsVariant<std::variant<T...>> = true;
 template <typename T>
 concept Tuple = requires {
   std::tuple_size<T>::value;
@@ -172,7 +172,7 @@ void add_fields(const T& value, Fingerprint& fingerprint) {
     value.add_to(fingerprint);
   } else if constexpr (HasFields<T>) {
     for_each_field([&](const char*, const auto& field) { add_fields(field, fingerprint); }, value);
-  } else if constexpr (fields::is_cow<T>) {
+  } else if constexpr (fields::kIsCow<T>) {
     const auto [high, low] =
         value.digest([](const auto& inner) { return digest_of_fields(inner); });
     fingerprint.add(high);
@@ -192,7 +192,7 @@ void add_fields(const T& value, Fingerprint& fingerprint) {
   } else if constexpr (fields::Status<T>) {
     fingerprint.add(value.raw_code());
     fingerprint.add(std::string_view(value.message().data(), value.message().size()));
-  } else if constexpr (fields::is_variant<T>) {
+  } else if constexpr (fields::kIsVariant<T>) {
     fingerprint.add(value.index());
     std::visit([&](const auto& inner) { add_fields(inner, fingerprint); }, value);
   } else if constexpr (fields::Unordered<T>) {
@@ -234,17 +234,18 @@ bool same_fields(const T& a, const T& b) {
     for_each_field(
         [&](const char*, const auto& x, const auto& y) { same = same && same_fields(x, y); }, a, b);
     return same;
-  } else if constexpr (fields::is_cow<T>) {
+  } else if constexpr (fields::kIsCow<T>) {
     return a.shares(b) || same_fields(*a, *b);
   } else if constexpr (fields::Message<T>) {
     return a.SerializeAsString() == b.SerializeAsString();
-  } else if constexpr (fields::is_variant<T>) {
+  } else if constexpr (fields::kIsVariant<T>) {
     return a.index() == b.index() &&
            std::visit(
                [&](const auto& inner) {
                  return same_fields(inner, std::get<std::decay_t<decltype(inner)>>(b));
                },
                a);
+    // NOLINTNEXTLINE(bugprone-branch-clone): strings must be matched before other ranges
   } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
     return a == b;
   } else if constexpr (fields::Unordered<T>) {

@@ -72,7 +72,7 @@ Part part(const std::string& name) { return {name, std::make_shared<const std::s
 
 std::vector<std::string> differences(const Whole& a, const Whole& b) {
   std::vector<std::string> names;
-  for_each_difference(a, b, [&](const char* name, size_t) { names.push_back(name); });
+  for_each_difference(a, b, [&](const char* name, size_t) { names.emplace_back(name); });
   return names;
 }
 

@@ -95,6 +95,7 @@ void Membership::report_blocked_moves(Turn& turn) {
       *current_, failure_detector_.suspected(), turn.env.clock.monotonic_us());
   if (silent.empty()) return;
   std::vector<std::string> names;
+  names.reserve(silent.size());
   for (const NodeNumber node : silent) names.push_back(current_->member(node)->node_id);
   const std::string problem =
       "partition moves are blocked by unreachable members: " + absl::StrJoin(names, ", ");

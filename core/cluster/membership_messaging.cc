@@ -158,9 +158,10 @@ ReceiverState Membership::receiver_state() const {
 
 // A sender that addresses a previous member at this address does not know where this node is. It is
 // treated as missing, which triggers a handshake.
-void Membership::record_message(const Addressing& by, NodeNumber from, uint64_t epoch, Turn& turn) {
+void Membership::record_message(const Addressing& addressing, NodeNumber from, uint64_t epoch,
+                                Turn& turn) {
   if (current_->epoch == 0 || from == self_ || !current_->member(from)) return;
-  const bool is_verified = by.to == self_ && starts_.accepts(from, by.start_id);
+  const bool is_verified = addressing.to == self_ && starts_.accepts(from, addressing.start_id);
   failure_detector_.record_message(from, epoch, is_verified, turn.env.clock.monotonic_us());
   if (epoch > current_->epoch) {
     if (!installing_ && may_send_update(from, turn)) send(from, make_config_update(true), turn);
@@ -185,11 +186,11 @@ pb::ClusterMessage Membership::make_config_update(bool is_request) const {
   return body;
 }
 
-void Membership::receive_config_update(const pb::ConfigurationUpdate& body, uint64_t epoch,
+void Membership::receive_config_update(const pb::ConfigurationUpdate& update, uint64_t epoch,
                                        NodeNumber from, Turn& turn) {
-  if (body.is_request() && epoch < current_->epoch) send(from, make_config_update(false), turn);
-  if (!body.has_configuration() || body.configuration().epoch() <= current_->epoch) return;
-  absl::StatusOr<Configuration> received = vordb::from_pb(body.configuration());
+  if (update.is_request() && epoch < current_->epoch) send(from, make_config_update(false), turn);
+  if (!update.has_configuration() || update.configuration().epoch() <= current_->epoch) return;
+  absl::StatusOr<Configuration> received = vordb::from_pb(update.configuration());
   if (!received.ok() || received->cluster_id != current_->cluster_id || !received->member(self_) ||
       received->ring_size != current_->ring_size) {
     turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed configuration update");

@@ -24,7 +24,7 @@ struct Harness : CoordinatorHarness {
     return submit(std::move(put));
   }
   KeyMutation complete_next() {
-    const KeyMutation mutation = take<KeyMutation>(1);
+    KeyMutation mutation = take<KeyMutation>(1);
     deliver(mutation_reply(mutation, 1));
     return mutation;
   }

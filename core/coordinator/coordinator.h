@@ -181,10 +181,10 @@ class Coordinator {
   static void add_read_response(Work& work, OwnerMask from, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
   void merge_reads(OpId op, Turn& turn);
-  void complete_read(OpId op, MergedResponses merged, Turn& turn);
+  void complete_read(OpId op, const MergedResponses& merged, Turn& turn);
   bool probe_set(OpId op, ClientReply& reply, Turn& turn);
   void read_repair(const Pending& pending, const MergedResponses& merged, Turn& turn);
-  void prepare_mutation(OpId op, MergedResponses merged, Turn& turn);
+  void prepare_mutation(OpId op, const MergedResponses& merged, Turn& turn);
 
   // ---- write.cc
   NodeNumber choose_mutator(const Pending& pending, Turn& turn) const;

@@ -31,14 +31,15 @@ OwnerMask holders(const MergedResponses& merged, const std::string& subkey) {
 }
 
 const std::string kX = crdt::element_subkey("x");
-const crdt::Dot d1 = Harness::dot(1, 1), d2 = Harness::dot(2, 1);
+const crdt::Dot kDot1 = Harness::dot(1, 1), kDot2 = Harness::dot(2, 1);
 
 }  // namespace
 
 TEST_CASE("merged responses: the newer register wins, and its owner is the holder") {
-  const OwnerResponse responses[] = {make_response(kA, Harness::value("old", d1, 10), {d1}),
-                                     make_response(kB, Harness::value("new", d2, 20), {d1, d2}),
-                                     make_response(kC, nullptr, {})};
+  const OwnerResponse responses[] = {
+      make_response(kA, Harness::value("old", kDot1, 10), {kDot1}),
+      make_response(kB, Harness::value("new", kDot2, 20), {kDot1, kDot2}),
+      make_response(kC, nullptr, {})};
   const MergedResponses merged = merge_responses(responses, {}, false);
   const crdt::Entry* entry = merged.state->find("");
   REQUIRE(entry);
@@ -48,17 +49,17 @@ TEST_CASE("merged responses: the newer register wins, and its owner is the holde
 }
 
 TEST_CASE("merged responses: a missing entry is interpreted with its owner's clock base") {
-  const auto x = Harness::members({{"x", d1}});
+  const auto x = Harness::members({{"x", kDot1}});
   SUBCASE("seen and removed") {
-    const OwnerResponse responses[] = {make_response(kA, x, {d1}),
-                                       make_response(kB, nullptr, {d1, d2})};
+    const OwnerResponse responses[] = {make_response(kA, x, {kDot1}),
+                                       make_response(kB, nullptr, {kDot1, kDot2})};
     const MergedResponses merged = merge_responses(responses, {}, false);
     CHECK_FALSE((merged.state->find(kX) && !merged.state->find(kX)->live.empty()));
     CHECK(holders(merged, kX) == kB);
   }
   SUBCASE("never seen") {
-    const OwnerResponse responses[] = {make_response(kA, x, {d1}),
-                                       make_response(kB, nullptr, {d2})};
+    const OwnerResponse responses[] = {make_response(kA, x, {kDot1}),
+                                       make_response(kB, nullptr, {kDot2})};
     const MergedResponses merged = merge_responses(responses, {}, false);
     REQUIRE(merged.state->find(kX));
     CHECK(merged.state->find(kX)->live.size() == 1);
@@ -69,55 +70,57 @@ TEST_CASE("merged responses: a missing entry is interpreted with its owner's clo
 // B has the same live dots as the result, but has not seen the dot that C has removed. After
 // merging B's entry, A would have both dots.
 TEST_CASE("merged responses: a holder must have seen every removed dot") {
-  const OwnerResponse responses[] = {make_response(kA, Harness::members({{"x", d1}}), {d1}),
-                                     make_response(kB, Harness::members({{"x", d2}}), {d2}),
-                                     make_response(kC, Harness::members({{"x", d2}}), {d1, d2})};
+  const OwnerResponse responses[] = {
+      make_response(kA, Harness::members({{"x", kDot1}}), {kDot1}),
+      make_response(kB, Harness::members({{"x", kDot2}}), {kDot2}),
+      make_response(kC, Harness::members({{"x", kDot2}}), {kDot1, kDot2})};
   const MergedResponses merged = merge_responses(responses, {}, false);
   REQUIRE(merged.state->find(kX));
   REQUIRE(merged.state->find(kX)->live.size() == 1);
-  CHECK(merged.state->find(kX)->live[0].dot == d2);
+  CHECK(merged.state->find(kX)->live[0].dot == kDot2);
   CHECK(holders(merged, kX) == kC);
 }
 
 TEST_CASE("merged responses: equal entries are held by all, regardless of contexts and clocks") {
-  const OwnerResponse responses[] = {make_response(kA, Harness::members({{"x", d1}}), {d1}),
-                                     make_response(kB, Harness::members({{"x", d1}}), {d1, d2})};
+  const OwnerResponse responses[] = {
+      make_response(kA, Harness::members({{"x", kDot1}}), {kDot1}),
+      make_response(kB, Harness::members({{"x", kDot1}}), {kDot1, kDot2})};
   CHECK(holders(merge_responses(responses, {}, false), kX) == (kA | kB));
 }
 
 TEST_CASE("merged responses: a requested entry is listed even if it is absent") {
   const std::string requested[] = {kX};
-  const OwnerResponse responses[] = {make_response(kA, nullptr, {d1}),
+  const OwnerResponse responses[] = {make_response(kA, nullptr, {kDot1}),
                                      make_response(kB, nullptr, {})};
   CHECK(holders(merge_responses(responses, requested, false), kX) == (kA | kB));
   // One owner may have seen a removal that the other has not.
   CHECK(holders(merge_responses(responses, requested, true), kX) == kA);
-  const OwnerResponse concurrent[] = {make_response(kA, nullptr, {d1}),
-                                      make_response(kB, nullptr, {d2})};
+  const OwnerResponse concurrent[] = {make_response(kA, nullptr, {kDot1}),
+                                      make_response(kB, nullptr, {kDot2})};
   CHECK(holders(merge_responses(concurrent, requested, true), kX) == 0);
 }
 
 TEST_CASE("merged responses: pages are compared up to the end of the shortest") {
-  const auto abc = Harness::members({{"a", d1}, {"b", d1}, {"c", d1}});
-  const auto acd = Harness::members({{"a", d1}, {"c", d1}, {"d", d1}});
-  const OwnerResponse responses[] = {make_response(kA, abc, {d1}, true),
-                                     make_response(kB, acd, {d1}, true)};
+  const auto abc = Harness::members({{"a", kDot1}, {"b", kDot1}, {"c", kDot1}});
+  const auto acd = Harness::members({{"a", kDot1}, {"c", kDot1}, {"d", kDot1}});
+  const OwnerResponse responses[] = {make_response(kA, abc, {kDot1}, true),
+                                     make_response(kB, acd, {kDot1}, true)};
   const MergedResponses merged = merge_responses(responses, {}, false);
   CHECK(merged.more);
   CHECK(merged.last == crdt::element_subkey("c"));
   CHECK(merged.entries.size() == 3);  // a, b and c; d is beyond the first page
   CHECK(holders(merged, crdt::element_subkey("b")) == kB);  // removed there
-  const OwnerResponse whole[] = {make_response(kA, abc, {d1}), make_response(kB, acd, {d1})};
+  const OwnerResponse whole[] = {make_response(kA, abc, {kDot1}), make_response(kB, acd, {kDot1})};
   CHECK(merge_responses(whole, {}, false).entries.size() == 4);
   CHECK_FALSE(merge_responses(whole, {}, false).more);
   // A final page does not limit the comparison.
-  const OwnerResponse last[] = {make_response(kA, abc, {d1}, true),
-                                make_response(kB, Harness::members({}), {d1})};
+  const OwnerResponse last[] = {make_response(kA, abc, {kDot1}, true),
+                                make_response(kB, Harness::members({}), {kDot1})};
   CHECK(merge_responses(last, {}, false).more);
 }
 
 TEST_CASE("merged responses: counters keep the newest totals of each replica") {
-  const std::string subkey = crdt::counter_subkey(d1.replica);
+  const std::string subkey = crdt::counter_subkey(kDot1.replica);
   const auto counter = [&](uint64_t counter, uint64_t p) {
     crdt::Entry entry;
     entry.live.push_back({Harness::dot(1, counter), {.counter_epoch = 1, .p = p}});

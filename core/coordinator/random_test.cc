@@ -135,7 +135,7 @@ class RandomRegister {
   void acknowledge(NodeNumber node, NodeNumber source, OpId op, uint64_t pv) {
     KeyAck ack = harness_.ack(op, node, source);
     ack.rejected = owner(node).pv != pv;
-    replies_.push_back(ack);
+    replies_.emplace_back(ack);
   }
   void transfer(NodeNumber from, NodeNumber to, OpId op) {
     if (from == to) return acknowledge(to, from, op, owner(from).pv);
@@ -151,7 +151,7 @@ class RandomRegister {
     KeyMutationReply reply = harness_.mutation_reply(m, node, last_dot_);
     reply.timestamp_ms = value.ms;
     reply.moved = at.pv != m.pv;
-    replies_.push_back(reply);
+    replies_.emplace_back(reply);
     for (NodeNumber other = 1; other <= kNodes; ++other) {
       if (other != node) transfer(node, other, reply.moved ? 0 : m.op);
     }
@@ -162,7 +162,7 @@ class RandomRegister {
     auto state = v.dot.counter == 0 ? nullptr : Harness::value("", v.dot, v.ms);
     KeyReadReply reply = harness_.read_reply(r, node, std::move(state));
     reply.moved = at.pv != r.pv;
-    replies_.push_back(reply);
+    replies_.emplace_back(reply);
   }
   void handle(NodeNumber node, KeyPush& push) {
     Owner& at = owner(node);

@@ -189,15 +189,15 @@ void Coordinator::merge_reads(OpId op, Turn& turn) {
   std::vector<std::string> requested = work.read.subkeys;
   if (pending.type == BucketType::kLww) requested = {std::string(crdt::kRegisterSubkey)};
   const bool exact = work.strict && pending.operation == Operation::kSetContains;
-  MergedResponses merged = merge_responses(work.responses, requested, exact);
+  const MergedResponses merged = merge_responses(work.responses, requested, exact);
   if (work.mutation) {
-    prepare_mutation(op, std::move(merged), turn);
+    prepare_mutation(op, merged, turn);
   } else {
-    complete_read(op, std::move(merged), turn);
+    complete_read(op, merged, turn);
   }
 }
 
-void Coordinator::complete_read(OpId op, MergedResponses merged, Turn& turn) {
+void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Work& work = *pending.work;
   // One owner's clock is ahead, and the key has expired by that clock. A quorum must learn this
@@ -210,7 +210,7 @@ void Coordinator::complete_read(OpId op, MergedResponses merged, Turn& turn) {
                         merged.more, merged.last);
   work.reply.context = encode_token(work.merged_token);
   OwnerMask holders = work.responded;
-  for (MergedResponses::EntryHolders& entry : merged.entries) {
+  for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (!work.strict || work.sets.has_quorum(entry.holders, work.w)) continue;
     holders &= entry.holders;
     work.subkeys.push_back(entry.subkey);
@@ -292,7 +292,7 @@ void Coordinator::read_repair(const Pending& pending, const MergedResponses& mer
 
 // Sends the merged result of the quorum read to the owner that will execute the mutation, unless
 // that owner already holds it.
-void Coordinator::prepare_mutation(OpId op, MergedResponses merged, Turn& turn) {
+void Coordinator::prepare_mutation(OpId op, const MergedResponses& merged, Turn& turn) {
   Pending& pending = *pending_.find(op);
   Work& work = *pending.work;
   const crdt::Entry* meta = merged.state->find(crdt::meta_subkey());

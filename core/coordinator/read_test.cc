@@ -11,7 +11,7 @@ using namespace vordb::coordinator;
 namespace {
 
 using Harness = CoordinatorHarness;
-const crdt::Dot d1 = Harness::dot(1, 1), d2 = Harness::dot(2, 1), d3 = Harness::dot(3, 1);
+const crdt::Dot kDot1 = Harness::dot(1, 1), kDot2 = Harness::dot(2, 1), kDot3 = Harness::dot(3, 1);
 
 }  // namespace
 
@@ -19,7 +19,7 @@ TEST_CASE("coordinator: an R=1 read goes to one owner, preferably the local one"
   Harness harness({2, 1, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 1,1");
   CHECK(harness.count<KeyRead>() == 1);
-  harness.respond_to_read(1, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
   CHECK(harness.reply(client).value == "v");
   CHECK(harness.waiting() == 0);
 }
@@ -31,23 +31,23 @@ TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
   CHECK(first.single_replica);
   SUBCASE("when the first does not respond") {
     harness.advance(350);
-    harness.respond_to_read(3, Harness::value("v", d1, 5));
+    harness.respond_to_read(3, Harness::value("v", kDot1, 5));
   }
   SUBCASE("when the first rejects it") {
     KeyReadReply rejected = harness.read_reply(first, 2);
     rejected.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected, "", ""};
     harness.deliver(rejected);
-    harness.respond_to_read(3, Harness::value("v", d1, 5));
+    harness.respond_to_read(3, Harness::value("v", kDot1, 5));
   }
   SUBCASE("when the first has another placement version") {
     KeyReadReply moved = harness.read_reply(first, 2);
     moved.moved = true;
     harness.deliver(moved);
-    harness.respond_to_read(3, Harness::value("v", d1, 5));
+    harness.respond_to_read(3, Harness::value("v", kDot1, 5));
   }
   SUBCASE("and accepts a late response from the first") {
     harness.advance(350);
-    harness.deliver(harness.read_reply(first, 2, Harness::value("v", d1, 5)));
+    harness.deliver(harness.read_reply(first, 2, Harness::value("v", kDot1, 5)));
   }
   CHECK(harness.reply(client).value == "v");
 }
@@ -56,16 +56,16 @@ TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 1,1");
   KeyReadReply stale =
-      harness.read_reply(harness.take<KeyRead>(1), 1, Harness::value("local", d1, 5), {d1});
+      harness.read_reply(harness.take<KeyRead>(1), 1, Harness::value("local", kDot1, 5), {kDot1});
   stale.stale = true;
   std::string expected = "local";
   SUBCASE("a current replica has a newer value") {
     harness.deliver(stale);
-    harness.respond_to_read(2, Harness::value(expected = "newer", d2, 6), {d2});
+    harness.respond_to_read(2, Harness::value(expected = "newer", kDot2, 6), {kDot2});
   }
   SUBCASE("the stale replica's own write has not arrived there yet") {
     harness.deliver(stale);
-    harness.respond_to_read(2, Harness::value("older", d2, 4), {d2});
+    harness.respond_to_read(2, Harness::value("older", kDot2, 4), {kDot2});
   }
   SUBCASE("the other replica does not respond") {
     harness.deliver(stale);
@@ -93,9 +93,9 @@ TEST_CASE("coordinator: a quorum read completes at once if W responses agree") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
   CHECK(harness.count<KeyRead>() == 3);
-  harness.respond_to_read(1, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
   CHECK_FALSE(harness.has_reply(client));
-  harness.respond_to_read(3, Harness::value("v", d1, 5), {d1, d2});
+  harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "v");
   CHECK(harness.count<KeyPush>() == 0);
 }
@@ -103,8 +103,8 @@ TEST_CASE("coordinator: a quorum read completes at once if W responses agree") {
 TEST_CASE("coordinator: differing responses are written back before the reply") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("old", d1, 5), {d1});
-  harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
+  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
   CHECK_FALSE(harness.has_reply(client));
   const KeyPush push = harness.take<KeyPush>(2);  // the one that holds the merged value
   CHECK(harness.count<KeyPush>() == 0);
@@ -120,8 +120,8 @@ TEST_CASE("coordinator: a write-back counts W in both sets while the placement m
   Harness harness({1, 2, 3});
   harness.change_owners({1, 2, 3}, {4, 5, 6});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("new", d1, 9), {d1});
-  harness.respond_to_read(2, Harness::value("new", d1, 9), {d1});
+  harness.respond_to_read(1, Harness::value("new", kDot1, 9), {kDot1});
+  harness.respond_to_read(2, Harness::value("new", kDot1, 9), {kDot1});
   CHECK(harness.count<KeyPush>() == 0);  // no pending owner has responded yet
   harness.respond_to_read(4);
   harness.respond_to_read(5);
@@ -137,8 +137,8 @@ TEST_CASE("coordinator: a write-back counts W in both sets while the placement m
 TEST_CASE("coordinator: if no owner holds the merged state, every responder pushes its own") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kSetMembers, "orswot 2,2");
-  harness.respond_to_read(1, Harness::members({{"x", d1}}), {d1});
-  harness.respond_to_read(2, Harness::members({{"x", d2}}), {d2});
+  harness.respond_to_read(1, Harness::members({{"x", kDot1}}), {kDot1});
+  harness.respond_to_read(2, Harness::members({{"x", kDot2}}), {kDot2});
   CHECK_FALSE(harness.has_reply(client));
   const KeyPush one = harness.take<KeyPush>(1);
   const KeyPush two = harness.take<KeyPush>(2);
@@ -155,9 +155,9 @@ TEST_CASE("coordinator: if no owner holds the merged state, every responder push
 TEST_CASE("coordinator: a read with W=3, R=1 completes once three owners hold the result") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 3,1");
-  harness.respond_to_read(1, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
   CHECK_FALSE(harness.has_reply(client));
-  harness.respond_to_read(2, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
   harness.respond_to_read(3);
   CHECK_FALSE(harness.has_reply(client));
   harness.ack_push(1, {3});
@@ -167,16 +167,16 @@ TEST_CASE("coordinator: a read with W=3, R=1 completes once three owners hold th
 TEST_CASE("coordinator: a lost push is retried, and the read is periodically repeated") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("old", d1, 5), {d1});
-  harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
+  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
   harness.drop_all();
   harness.advance(300);
   CHECK(harness.count<KeyPush>(2) == 1);
   harness.drop_all();
   harness.advance(600);
   CHECK(harness.count<KeyRead>() == 3);
-  harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
-  harness.respond_to_read(3, Harness::value("new", d2, 9), {d1, d2});
+  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(3, Harness::value("new", kDot2, 9), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "new");
 }
 
@@ -184,27 +184,27 @@ TEST_CASE("coordinator: responses under another version are dropped, and the rea
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
   const KeyRead late = harness.take<KeyRead>(2);
-  harness.respond_to_read(1, Harness::value("old", d1, 5), {d1});
+  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
   KeyReadReply moved =
-      harness.read_reply(harness.take<KeyRead>(3), 3, Harness::value("old", d1, 5), {d1});
+      harness.read_reply(harness.take<KeyRead>(3), 3, Harness::value("old", kDot1, 5), {kDot1});
   moved.moved = true;
   harness.deliver(moved);
   CHECK_FALSE(harness.has_reply(client));
   harness.drop_all();
   harness.change_owners({1, 2, 4});
-  harness.deliver(harness.read_reply(late, 2, Harness::value("old", d1, 5), {d1}));
+  harness.deliver(harness.read_reply(late, 2, Harness::value("old", kDot1, 5), {kDot1}));
   CHECK_FALSE(harness.has_reply(client));
   CHECK(harness.count<KeyRead>() == 3);
-  harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
-  harness.respond_to_read(4, Harness::value("new", d2, 9), {d1, d2});
+  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(4, Harness::value("new", kDot2, 9), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "new");
 }
 
 TEST_CASE("coordinator: a version change during a write-back restarts the read") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("old", d1, 5), {d1});
-  harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
+  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
   const KeyPush push = harness.take<KeyPush>(2);
   harness.change_owners({1, 2, 4});
   harness.deliver(harness.ack(push.op, 1, 2));
@@ -216,9 +216,9 @@ TEST_CASE("coordinator: a quorum must learn the time at which a key was seen to 
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kSetMembers, "orswot 2,2 ttl");
   const uint64_t deadline_ms = harness.wall_ms() + 500;
-  const auto set = Harness::members({{"x", d1}}, deadline_ms);
+  const auto set = Harness::members({{"x", kDot1}}, deadline_ms);
   const auto respond_at = [&](NodeNumber node, uint64_t now_ms) {
-    KeyReadReply reply = harness.read_reply(harness.take<KeyRead>(node), node, set, {d1});
+    KeyReadReply reply = harness.read_reply(harness.take<KeyRead>(node), node, set, {kDot1});
     reply.now_ms = now_ms;
     harness.deliver(reply);
   };
@@ -228,7 +228,7 @@ TEST_CASE("coordinator: a quorum must learn the time at which a key was seen to 
   CHECK_FALSE(harness.has_reply(client));
   const KeyRead again = harness.take<KeyRead>(1);
   CHECK(again.now_ms > deadline_ms);
-  harness.deliver(harness.read_reply(again, 1, set, {d1}));
+  harness.deliver(harness.read_reply(again, 1, set, {kDot1}));
   respond_at(3, again.now_ms);
   CHECK(harness.reply(client).kind == ClientReply::Kind::kNotFound);
 }
@@ -238,8 +238,8 @@ TEST_CASE("coordinator: an R>1 read with W+R <= N replies at once and repairs in
   ClientRequest get = harness.request(Operation::kGet, "lww 1,1");
   get.r = 2;
   const ClientId client = harness.submit(get);
-  harness.respond_to_read(1, Harness::value("old", d1, 5), {d1});
-  harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
+  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "new");
   const KeyPush push = harness.take<KeyPush>(2);
   CHECK(push.targets == std::vector<NodeNumber>{1});
@@ -253,7 +253,7 @@ TEST_CASE("coordinator: an r below the bucket's R reads fewer owners, without a 
   get.r = 1;
   const ClientId client = harness.submit(get);
   CHECK(harness.count<KeyRead>() == 1);
-  harness.respond_to_read(1, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
   CHECK(harness.succeeded(client));
 }
 
@@ -261,20 +261,20 @@ TEST_CASE(
     "coordinator: a quorum read's token covers all responses, and a later read waits for it") {
   Harness harness({1, 2, 3});
   ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("v", d1, 5), {d1, d2});
-  harness.respond_to_read(2, Harness::value("v", d1, 5), {d1, d3});
+  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1, kDot3});
   const absl::StatusOr<CausalToken> seen =
       verify_token(harness.cluster_id(), harness.reply(client).context);
   REQUIRE(seen.ok());
-  for (const crdt::Dot& dot : {d1, d2, d3}) CHECK(seen->past.contains(dot));
+  for (const crdt::Dot& dot : {kDot1, kDot2, kDot3}) CHECK(seen->past.contains(dot));
   ClientRequest get = harness.request(Operation::kGet, "lww 2,2");
   get.context = harness.reply(client).context;
   harness.drop_all();
   client = harness.submit(get);
-  harness.respond_to_read(1, Harness::value("v", d1, 5), {d1, d2});
-  harness.respond_to_read(2, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
   CHECK_FALSE(harness.has_reply(client));
-  harness.respond_to_read(3, Harness::value("v", d1, 5), {d1, d3});
+  harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1, kDot3});
   CHECK(harness.succeeded(client));
 }
 
@@ -285,9 +285,10 @@ TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
   const ClientId client = harness.submit(page);
   const KeyRead one = harness.take<KeyRead>(1);
   CHECK(one.limit == 2);
-  KeyReadReply first = harness.read_reply(one, 1, Harness::members({{"a", d1}, {"c", d1}}), {d1});
+  KeyReadReply first =
+      harness.read_reply(one, 1, Harness::members({{"a", kDot1}, {"c", kDot1}}), {kDot1});
   KeyReadReply second = harness.read_reply(harness.take<KeyRead>(2), 2,
-                                           Harness::members({{"a", d1}, {"d", d1}}), {d1});
+                                           Harness::members({{"a", kDot1}, {"d", kDot1}}), {kDot1});
   first.more = second.more = true;
   harness.deliver(first);
   harness.deliver(second);
@@ -300,21 +301,21 @@ TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
 }
 
 // A second read from the beginning determines whether the set exists.
-void check_page_past_end(const std::string& bucket, std::vector<NodeNumber> replicas) {
+void check_page_past_end(const std::string& bucket, const std::vector<NodeNumber>& replicas) {
   CAPTURE(bucket);
   Harness harness({1, 2, 3});
   ClientRequest page = harness.request(Operation::kSetMembers, bucket);
   page.after = "z";
   for (const bool exists : {true, false}) {
     const ClientId client = harness.submit(page);
-    for (const NodeNumber node : replicas) harness.respond_to_read(node, nullptr, {d1});
+    for (const NodeNumber node : replicas) harness.respond_to_read(node, nullptr, {kDot1});
     CHECK_FALSE(harness.has_reply(client));
     for (const NodeNumber node : replicas) {
       const KeyRead again = harness.take<KeyRead>(node);
       CHECK_FALSE(again.after);
       CHECK(again.limit > 0);
-      harness.deliver(
-          harness.read_reply(again, node, exists ? Harness::members({{"a", d1}}) : nullptr, {d1}));
+      harness.deliver(harness.read_reply(
+          again, node, exists ? Harness::members({{"a", kDot1}}) : nullptr, {kDot1}));
     }
     CHECK(harness.reply(client).items.empty());
     CHECK_FALSE(harness.reply(client).next);

@@ -13,7 +13,7 @@ using namespace vordb::coordinator;
 namespace {
 
 using Harness = CoordinatorHarness;
-const crdt::Dot d1 = Harness::dot(1, 1), d2 = Harness::dot(2, 1);
+const crdt::Dot kDot1 = Harness::dot(1, 1), kDot2 = Harness::dot(2, 1);
 const std::string kX = crdt::element_subkey("x");
 
 void check_reads_quorum_first(Operation operation) {
@@ -21,18 +21,18 @@ void check_reads_quorum_first(Operation operation) {
   const ClientId client = harness.submit(operation, "lww 2,2");
   CHECK(harness.count<KeyMutation>() == 0);
   SUBCASE("the executing owner has the quorum's state") {
-    harness.respond_to_read(1, Harness::value("v", d1, 5), {d1});
-    harness.respond_to_read(2, Harness::value("v", d1, 5), {d1});
+    harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
     CHECK(harness.count<KeyPush>() == 0);
   }
   SUBCASE("the executing owner has a newer state") {
-    harness.respond_to_read(1, Harness::value("new", d2, 9), {d1, d2});
-    harness.respond_to_read(2, Harness::value("v", d1, 5), {d1});
+    harness.respond_to_read(1, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+    harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
     CHECK(harness.count<KeyPush>() == 0);
   }
   SUBCASE("the executing owner is repaired first") {
-    harness.respond_to_read(1, Harness::value("v", d1, 5), {d1});
-    harness.respond_to_read(2, Harness::value("new", d2, 9), {d1, d2});
+    harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
     CHECK(harness.count<KeyMutation>() == 0);
     const KeyPush push = harness.take<KeyPush>(2);
     CHECK(push.targets == std::vector<NodeNumber>{1});
@@ -45,8 +45,8 @@ void check_reads_quorum_first(Operation operation) {
     harness.deliver(harness.ack(push.op, 3, 2));
   }
   SUBCASE("the executing owner is not in the read quorum") {
-    harness.respond_to_read(2, Harness::value("v", d1, 5), {d1});
-    harness.respond_to_read(3, Harness::value("v", d1, 5), {d1});
+    harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1});
     harness.ack_push(2, {1});
   }
   const KeyMutation m = harness.take<KeyMutation>(1);
@@ -58,8 +58,8 @@ void check_reads_quorum_first(Operation operation) {
 
 // Nodes 2 and 3 respond with the same value.
 void respond_from_others(Harness& harness) {
-  harness.respond_to_read(2, Harness::value("v", d1, 5), {d1});
-  harness.respond_to_read(3, Harness::value("v", d1, 5), {d1});
+  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1});
 }
 
 void check_second_mutates(Harness& harness, ClientId client) {
@@ -112,7 +112,7 @@ TEST_CASE("coordinator: only state-dependent mutations with W+R > N read first")
 TEST_CASE("coordinator: an addition to an expired key first reads all entries to purge") {
   Harness harness({1, 2, 3});
   harness.submit(Operation::kSetAdd, "orswot 2,2 ttl");
-  const auto expired = Harness::members({{"y", d1}}, harness.wall_ms() - 10);
+  const auto expired = Harness::members({{"y", kDot1}}, harness.wall_ms() - 10);
   const auto meta_only = Harness::members({}, harness.wall_ms() - 10);
   CHECK_FALSE(harness.take<KeyRead>(3).subkeys.empty());
   harness.respond_to_read(1, meta_only, {Harness::dot(1, 99)});
@@ -130,7 +130,7 @@ TEST_CASE("coordinator: an addition to an expired key first reads all entries to
 TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed state") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kSetRemove, "orswot 2,2");
-  harness.respond_to_read(1, nullptr, {d1});
+  harness.respond_to_read(1, nullptr, {kDot1});
   harness.respond_to_read(2, nullptr, {});
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1, 0));
@@ -161,8 +161,8 @@ TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed s
 TEST_CASE("coordinator: deleting a set writes back every entry that an owner reported") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kDelete, "orswot 2,2");
-  harness.respond_to_read(1, nullptr, {d1, d2});
-  harness.respond_to_read(2, Harness::members({{"x", d1}}), {d1});
+  harness.respond_to_read(1, nullptr, {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::members({{"x", kDot1}}), {kDot1});
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1, 0));
   CHECK_FALSE(harness.has_reply(client));
@@ -174,10 +174,10 @@ TEST_CASE("coordinator: deleting a set writes back every entry that an owner rep
 TEST_CASE("coordinator: deleting a set reads at least W owners") {
   Harness harness({1, 2, 3});
   harness.submit(Operation::kDelete, "orswot 3,1");
-  harness.respond_to_read(1, nullptr, {d1, d2});
-  harness.respond_to_read(2, nullptr, {d1, d2});
+  harness.respond_to_read(1, nullptr, {kDot1, kDot2});
+  harness.respond_to_read(2, nullptr, {kDot1, kDot2});
   CHECK(harness.count<KeyMutation>() == 0);
-  harness.respond_to_read(3, Harness::members({{"x", d1}}), {d1});
+  harness.respond_to_read(3, Harness::members({{"x", kDot1}}), {kDot1});
   CHECK(harness.count<KeyMutation>(1) == 1);
 }
 

@@ -21,10 +21,12 @@ enum class MembershipSite : uint8_t;
 struct Site {
   enum class Kind : uint8_t { kVnode, kShard, kCoordinator, kMembership };
 
+  // NOLINTBEGIN(google-explicit-constructor): callers pass the enum of their own actor
   constexpr Site(VnodeSite site) : kind(Kind::kVnode), index(uint8_t(site)) {}
   constexpr Site(ShardSite site) : kind(Kind::kShard), index(uint8_t(site)) {}
   constexpr Site(CoordinatorSite site) : kind(Kind::kCoordinator), index(uint8_t(site)) {}
   constexpr Site(MembershipSite site) : kind(Kind::kMembership), index(uint8_t(site)) {}
+  // NOLINTEND(google-explicit-constructor)
   bool operator==(const Site&) const = default;
 
   Kind kind;

@@ -14,6 +14,7 @@ extern const Knobs kDefaultKnobs;  // the production values
 
 struct Tuning {
   // `knobs` must outlive this object.
+  // NOLINTNEXTLINE(google-explicit-constructor): an Env is initialized directly with Knobs
   Tuning(const Knobs& knobs = kDefaultKnobs);
 
   const CoordinatorKnobs& coordinator;

@@ -98,9 +98,9 @@ std::vector<std::string> boundary_strings(const FieldDescriptor* field) {
   for (const size_t bound :
        {options.GetExtension(pb::min_bytes), options.GetExtension(pb::max_bytes)}) {
     if (bound == 0) continue;
-    texts.push_back(std::string(bound - 1, 'a'));
-    texts.push_back(std::string(bound, 'a'));
-    texts.push_back(std::string(bound + 1, 'a'));
+    texts.emplace_back(bound - 1, 'a');
+    texts.emplace_back(bound, 'a');
+    texts.emplace_back(bound + 1, 'a');
   }
   return texts;
 }
@@ -109,24 +109,24 @@ std::vector<Change> changes_of_list(const FieldDescriptor* field, int size) {
   std::vector<Change> changes;
   if (size == 0) return changes;
   if (size > 1) {
-    changes.push_back(
+    changes.emplace_back(
         [=](AnyMessage* part) { part->GetReflection()->SwapElements(part, field, 0, size - 1); });
   }
   if (field->message_type() != nullptr) {
-    changes.push_back([=](AnyMessage* part) {
+    changes.emplace_back([=](AnyMessage* part) {
       const std::string last =
           part->GetReflection()->GetRepeatedMessage(*part, field, size - 1).SerializeAsString();
       part->GetReflection()->AddMessage(part, field)->ParseFromString(last);
     });
   } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
     for (const std::string& text : boundary_strings(field)) {
-      changes.push_back([=](AnyMessage* part) {
+      changes.emplace_back([=](AnyMessage* part) {
         part->GetReflection()->SetRepeatedString(part, field, 0, text);
       });
     }
     const uint32_t max_items = field->options().GetExtension(pb::max_items);
     for (const int items : {int(max_items), int(max_items) + 1}) {
-      changes.push_back([=](AnyMessage* part) {
+      changes.emplace_back([=](AnyMessage* part) {
         for (int i = size; i < items; ++i) part->GetReflection()->AddString(part, field, "a");
       });
     }
@@ -137,28 +137,28 @@ std::vector<Change> changes_of_list(const FieldDescriptor* field, int size) {
 std::vector<Change> changes_of(const AnyMessage& part) {
   const Reflection& reflection = *part.GetReflection();
   std::vector<Change> changes;
-  changes.push_back([](AnyMessage* changed) {
+  changes.emplace_back([](AnyMessage* changed) {
     changed->GetReflection()->MutableUnknownFields(changed)->AddVarint(12345, 1);
   });
   for (int i = 0; i < part.GetDescriptor()->field_count(); ++i) {
     const FieldDescriptor* field = part.GetDescriptor()->field(i);
-    changes.push_back(
+    changes.emplace_back(
         [=](AnyMessage* changed) { changed->GetReflection()->ClearField(changed, field); });
     if (field->is_repeated()) {
       for (Change& change : changes_of_list(field, reflection.FieldSize(part, field)))
         changes.push_back(std::move(change));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
       for (const std::string& text : boundary_strings(field)) {
-        changes.push_back([=](AnyMessage* changed) {
+        changes.emplace_back([=](AnyMessage* changed) {
           changed->GetReflection()->SetString(changed, field, text);
         });
       }
     } else if (field->message_type() != nullptr) {
-      changes.push_back(
+      changes.emplace_back(
           [=](AnyMessage* changed) { changed->GetReflection()->MutableMessage(changed, field); });
     } else {
       for (const uint64_t number : boundary_numbers(field))
-        changes.push_back([=](AnyMessage* changed) { set_number(changed, field, number); });
+        changes.emplace_back([=](AnyMessage* changed) { set_number(changed, field, number); });
     }
   }
   return changes;

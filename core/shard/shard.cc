@@ -45,6 +45,7 @@ bool pauses_replication(const DiskBacklog& backlog) {
 }  // namespace
 
 // The context of one call from the driver: the shard's state and the Env for that call.
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
 struct Shard::Call final : LocalVnodes {
   Call(Impl& shard, Env& call_env) : s(shard), env(call_env) {}
 
@@ -190,7 +191,7 @@ struct Shard::Call final : LocalVnodes {
       return;
     }
     env.telemetry.received(to.kind, uint8_t(kTagMessages + message.index()));
-    std::visit([&](auto&& body) { handle(to, std::move(body)); }, std::move(message));
+    std::visit([&](auto& body) { handle(to, std::move(body)); }, message);
   }
 
   void handle(ActorId to, KeyMutation&& m) { step_vnode(to.placement, std::move(m)); }
@@ -200,10 +201,10 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, KeyMutationReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, KeyReadReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, KeyListReply&& m) { step_coordinator(std::move(m)); }
-  void handle(ActorId, KeyAck&& m) { step_coordinator(std::move(m)); }
+  void handle(ActorId, const KeyAck& m) { step_coordinator(m); }
   void handle(ActorId, BucketChangeReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, BucketChange&& m) { step_membership(std::move(m)); }
-  void handle(ActorId, ConfigurationInUse&& m) { step_membership(std::move(m)); }
+  void handle(ActorId, const ConfigurationInUse& m) { step_membership(m); }
   void handle(ActorId, ShardReport&& m) { step_membership(std::move(m)); }
   void handle(ActorId, PeersSuspected&& m) { s.peers = std::move(m); }
   void handle(ActorId, MemberEndpoints&& m) {
@@ -386,7 +387,7 @@ absl::Status Shard::start(Env& env) {
   s.vnodes.reset(s.started);
   Call call(s, env);
   vnode::Turn turn = call.vnode_turn();
-  const absl::Status recovered = s.vnodes.recover(s.started.hlc_upper_bound, turn);
+  absl::Status recovered = s.vnodes.recover(s.started.hlc_upper_bound, turn);
   if (!recovered.ok()) return recovered;
   end_turn(env);
   return absl::OkStatus();

@@ -110,6 +110,7 @@ class Shard {
 
  private:
   struct Impl;
+  // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
   struct Call;
   std::unique_ptr<Impl> impl_;
 };

@@ -45,11 +45,11 @@ absl::Status VnodeSet::recover(Hlc hlc_bound, vnode::Turn& turn) {
     vnode::StoredVnode stored;
     PlacementId next_id = id;
     do {
-      const absl::Status status = stored.add_record(id, found.records[i]);
+      absl::Status status = stored.add_record(id, found.records[i]);
       if (!status.ok()) return status;
     } while (++i < found.records.size() && vnode::parse_vnode_key(found.records[i].key, &next_id) &&
              next_id == id);
-    const absl::Status recovered = recover_vnode(id, stored, turn);
+    absl::Status recovered = recover_vnode(id, stored, turn);
     if (!recovered.ok()) return recovered;
   }
   add_owned(turn);
@@ -64,7 +64,7 @@ absl::Status VnodeSet::recover_vnode(PlacementId id, const vnode::StoredVnode& s
     return absl::OkStatus();
   }
   vnode::Vnode& vnode = add(id, turn);
-  const absl::Status recovered = vnode.recover(stored, turn);
+  absl::Status recovered = vnode.recover(stored, turn);
   if (recovered.ok()) vnode.configuration_changed(turn);
   return recovered;
 }

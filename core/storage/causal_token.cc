@@ -51,9 +51,9 @@ std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
   return std::string(out.written());
 }
 
-std::string encode_token(const CausalToken& from) {
-  const auto& replicas = from.past.clock().replicas();
-  const auto& full_below = from.past.full_below();
+std::string encode_token(const CausalToken& token) {
+  const auto& replicas = token.past.clock().replicas();
+  const auto& full_below = token.past.full_below();
   // Distribute the range budget over the replicas in order. Each keeps its newest ranges.
   absl::InlinedVector<size_t, 8> dots;
   size_t left = kTokenDotsMax;
@@ -69,7 +69,7 @@ std::string encode_token(const CausalToken& from) {
     out.message(4,
                 [&] { write_clock(replicas[i].id, replicas[i].base, above.last(dots[i]), out); });
   }
-  write_placement(from.placement, from.hlc, out);
+  write_placement(token.placement, token.hlc, out);
   return std::string(out.written());
 }
 

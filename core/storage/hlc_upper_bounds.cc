@@ -28,7 +28,7 @@ ReadRequest read_hlc_upper_bounds() {
 absl::Status decode_hlc_upper_bounds(const std::vector<Record>& records, Hlc* highest) {
   for (const Record& row : records) {
     pb::HlcUpperBoundRecord record;
-    const absl::Status status = decode_record(row.key, row.value, &record);
+    absl::Status status = decode_record(row.key, row.value, &record);
     if (!status.ok()) return status;
     *highest = std::max(*highest, Hlc{record.hlc()});
   }

@@ -119,8 +119,8 @@ void Acknowledgements::send_ack(const AckWaiter& waiter, bool rejected) {
   ack.source = waiter.source;
   ack.rejected = rejected;
   if (turn.env.buggify(VnodeSite::kAcksTwice))
-    turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, KeyAck(ack)));
-  turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, std::move(ack)));
+    turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, ack));
+  turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, ack));
 }
 
 }  // namespace vordb::vnode

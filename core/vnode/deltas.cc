@@ -50,6 +50,16 @@ void sort_by(std::vector<const T*>& all, Order order) {
                    [order](const T* a, const T* b) { return order(a) < order(b); });
 }
 
+// `changes` must be sorted by entry_id_of().
+const Entry& entry_at(const std::vector<const Change*>& changes, const EntryId& id) {
+  const auto at = std::lower_bound(
+      changes.begin(), changes.end(), id,
+      [](const Change* change, const EntryId& wanted) { return entry_id_of(change) < wanted; });
+  VORDB_ASSERT(at != changes.end() && entry_id_of(*at) == id,
+               "every touched entry must be in the batch");
+  return *(*at)->entry;
+}
+
 // Returns the subkeys that the mutations touched, sorted and unique.
 std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
   std::vector<std::string_view> touched;
@@ -80,14 +90,6 @@ void Deltas::send_group(const CommitGroup& group) {
   std::vector<const Change*> changes;
   for (const Change& change : group.changes) changes.push_back(&change);
   sort_by(changes, entry_id_of);
-  const auto entry_at = [&](const EntryId& id) -> const Entry& {
-    const auto at = std::lower_bound(
-        changes.begin(), changes.end(), id,
-        [](const Change* change, const EntryId& wanted) { return entry_id_of(change) < wanted; });
-    VORDB_ASSERT(at != changes.end() && entry_id_of(*at) == id,
-                 "every touched entry must be in the batch");
-    return *(*at)->entry;
-  };
 
   const BodyLimits limits = BodyLimits::of(turn.env.knobs.vnode);
   const uint64_t receivers = vnode.roles.receivers.size();
@@ -125,7 +127,7 @@ void Deltas::send_group(const CommitGroup& group) {
       if (const auto origin = origin_of(*delta)) add_origin(*origin, key);
     }
     for (const std::string_view subkey : touched_by(of_key)) {
-      add_entry(subkey, entry_at({name.first, name.second, subkey}), key);
+      add_entry(subkey, entry_at(changes, {name.first, name.second, subkey}), key);
     }
     turn.metrics.replication.delta_keys += receivers;
     const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);

@@ -111,7 +111,7 @@ void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
     vnode.tasks.park(task);
     return;
   }
-  process_page(task, *std::move(result));
+  process_page(task, *result);
 }
 
 void GarbageCollector::end_scan(ScanTask::Kind kind) {
@@ -119,7 +119,7 @@ void GarbageCollector::end_scan(ScanTask::Kind kind) {
   if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
 }
 
-void GarbageCollector::process_page(const ScanTask& task, ReadResult result) {
+void GarbageCollector::process_page(const ScanTask& task, const ReadResult& result) {
   check_corruption(result.status);
   if (!result.status.ok() || vnode.is_erased()) return end_scan(task.kind);
   vnode.scans.advance(task.kind, result);

@@ -25,7 +25,7 @@ class GarbageCollector : Component {
   // Reads the next page of each scan that is behind, if the shard's limit allows it.
   void continue_fast_scans();
   // Processes one page of a scan.
-  void process_page(const ScanTask& task, ReadResult result);
+  void process_page(const ScanTask& task, const ReadResult& result);
   // plan() lists the reads that a SweepTask needs. Once they are loaded, sweep() deletes or purges
   // the entry, and returns false if another page must be loaded.
   void plan(KeyTask& task);

@@ -118,7 +118,7 @@ void Mutations::plan(KeyTask& task) {
       // A blind put leaves the due-index row of an old deadline or tombstone behind. The garbage
       // collector deletes that row.
       if (vnode.allows_blind_writes() && bucket->config.ttl_seconds == 0 && !m.seen) return;
-      load.points.push_back(std::string(crdt::kRegisterSubkey));
+      load.points.emplace_back(crdt::kRegisterSubkey);
   }
 }
 

@@ -134,7 +134,7 @@ void Reads::resume(ReadTask task, ReadResult* completed) {
     std::optional<ReadResult> result = next_result(task, completed, request);
     if (!result) return;
     const bool points = task.reading_meta || !task.read.subkeys.empty();
-    if (!points || !result->status.ok()) return finish(task, *std::move(result));
+    if (!points || !result->status.ok()) return finish(task, *result);
     absl::Status status;
     if (!result->records.empty()) {
       SharedEntry entry = decode(result->records[0], &status);
@@ -149,7 +149,7 @@ void Reads::resume(ReadTask task, ReadResult* completed) {
   }
 }
 
-void Reads::finish(ReadTask& task, ReadResult result) {
+void Reads::finish(ReadTask& task, const ReadResult& result) {
   auto state = std::make_shared<KeyState>(std::move(task.found));
   absl::Status status = result.status;
   check_corruption(status);

@@ -34,7 +34,7 @@ class Reads : Component {
   void observe_time(uint64_t now_ms);
   void deliver(Envelope reply, uint64_t pv, bool exposes_expiry);
   ReadRequest next_read(const ReadTask& task) const;
-  void finish(ReadTask& task, ReadResult result);
+  void finish(ReadTask& task, const ReadResult& result);
   // The clock base that accompanies the entries of a reply; empty if there is no other replica.
   crdt::VersionVector durable_base() const;
   // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.

@@ -54,7 +54,7 @@ absl::Status Recovery::recover_unstripped() {
     if (found.records.empty())
       return absl::DataLossError("an entry in the unstripped index is missing");
     Entry entry;
-    const absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
+    absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
     if (!decoded.ok()) return decoded;
     vnode.unstripped.update(name, entry.context);
   }

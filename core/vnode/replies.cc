@@ -79,7 +79,7 @@ void reject_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& 
   ack.op = push.op;
   ack.source = self;
   ack.rejected = true;
-  outbox.push_back(to_coordinator(self, push, std::move(ack)));
+  outbox.push_back(to_coordinator(self, push, ack));
 }
 
 }  // namespace vordb::vnode

@@ -174,7 +174,7 @@ absl::Status Scrubber::consume(const ReadResult& result, ScrubTask& task) {
   if (!result.status.ok()) return result.status;
   if (!task.clock_known) {
     StoredVnode stored;
-    const absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
+    absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
     if (!decoded.ok()) return decoded;
     task.clock_known = true;
     task.clock = digest_of_fields(stored.clock);

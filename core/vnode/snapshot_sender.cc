@@ -105,7 +105,7 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
 
 absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& result) {
   StoredVnode stored;
-  const absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
+  absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
   if (!stored.exists) return absl::DataLossError("vnode state record is missing");
   vnode.snapshot_sessions.set_clock(
@@ -148,7 +148,7 @@ absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::Sna
   for (const Record& row : records) {
     Dot dot;
     pb::DotRecord record;
-    const absl::Status opened = decode_record(row.key, row.value, &record);
+    absl::Status opened = decode_record(row.key, row.value, &record);
     if (!opened.ok()) return opened;
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) {
       return absl::DataLossError("corrupt dot log record: invalid key");
@@ -170,7 +170,7 @@ absl::Status SnapshotSender::add_results(const std::vector<Record>& records,
   for (const Record& record : records) {
     pb::KeyedResult* result = part->add_results();
     result->set_token(record.key.substr(kTablePrefixBytes));
-    const absl::Status opened = decode_record(record.key, record.value, result->mutable_result());
+    absl::Status opened = decode_record(record.key, record.value, result->mutable_result());
     if (!opened.ok()) return opened;
   }
   return absl::OkStatus();

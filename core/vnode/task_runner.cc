@@ -27,7 +27,7 @@ void TaskRunner::run_started() {
 }
 
 void TaskRunner::resume(Task task, ReadResult result) {
-  const auto dispatch = [&](auto&& parked) {
+  const auto dispatch = [&](auto& parked) {
     using Kind = std::decay_t<decltype(parked)>;
     if constexpr (std::is_same_v<Kind, KeyTask> || std::is_same_v<Kind, CollectTask>) {
       run(parked, &result);
@@ -36,7 +36,7 @@ void TaskRunner::resume(Task task, ReadResult result) {
     } else if constexpr (std::is_same_v<Kind, ListTask>) {
       Reads(*this).resume_listing(std::move(parked), &result);
     } else if constexpr (std::is_same_v<Kind, ScanTask>) {
-      GarbageCollector(*this).process_page(parked, std::move(result));
+      GarbageCollector(*this).process_page(parked, result);
     } else if constexpr (std::is_same_v<Kind, SnapshotSendTask>) {
       SnapshotSender(*this).resume(std::move(parked), &result);
     } else if constexpr (std::is_same_v<Kind, SnapshotScanTask>) {
@@ -46,7 +46,7 @@ void TaskRunner::resume(Task task, ReadResult result) {
       Scrubber(*this).resume(std::move(parked), &result);
     }
   };
-  std::visit(dispatch, std::move(task));
+  std::visit(dispatch, task);
 }
 
 // When the task ends, the tasks queued for its key run until one has to wait.

@@ -91,13 +91,12 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
   } else if (message.has_scrub_response()) {
     Scrubber(component).receive(message.scrub_response(), from.node);
   } else if (!state_.status.fenced ||
-             !(state_.roles.serves() || (fetching() && message.has_snapshot_part()))) {
+             !(state_.roles.serves() || (fetching() && message.has_snapshot_part())) ||
+             turn.env.disk.free_space() == FreeSpace::kCritical) {
     // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
     // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
-    return;
-  } else if (turn.env.disk.free_space() == FreeSpace::kCritical) {
-    // Gossip resends the data. With more free space than this, a replica accepts everything:
-    // otherwise the stable time would stall, and no owner could delete data to free space.
+    // Unless free space is critical, a replica accepts everything: otherwise the stable time would
+    // stall, and no owner could delete data to free space.
     return;
   } else if (message.has_delta()) {
     Merges(component).receive(message.delta(), from, message.pv());

@@ -333,7 +333,7 @@ TEST_CASE("client codec: an oversized response becomes an error that suggests li
   reply.kind = ClientReply::Kind::kMembers;
   reply.items = {std::string(900, 'x')};
   CHECK(encode(codec, reply).set_members().members_size() == 1);
-  reply.items.push_back(std::string(100, 'y'));
+  reply.items.emplace_back(100, 'y');
   CHECK(encode(codec, reply).error().code() == "TOO_LARGE");
   CHECK(encode(codec, reply).error().hint().find("limit") != std::string::npos);
 }

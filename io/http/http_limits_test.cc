@@ -58,8 +58,7 @@ TEST_CASE("http limits: ambiguous framing is rejected, and later input is not ex
                               "Bad Header: x\r\n",
                               ": x\r\n",
                               "no colon\r\n",
-                              "X: a\x01"
-                              "b\r\n"}) {
+                              "X: a\001b\r\n"}) {
     CAPTURE(headers);
     const std::string head = "PUT /kv/k HTTP/1.1\r\n" + std::string(headers) + "\r\n";
     CHECK(status_before_close(fixture, head) == 400);

@@ -43,7 +43,7 @@ HttpResponse to_http(const NodeStatus& status) {
 HttpResponse readiness_response(const NodeStatus& status) {
   OrderedJson body = {{"ready", status.serving}, {"status", status.state}, {"alone", status.alone}};
   if (!status.serving) body["reason"] = status.reason;
-  return json_response(status.serving ? 200 : 503, std::move(body));
+  return json_response(status.serving ? 200 : 503, body);
 }
 
 HttpResponse to_http(const MembersInfo& info) {

@@ -66,7 +66,7 @@ TEST_CASE("http reply: arbitrary bytes in keys and values produce valid JSON") {
   CHECK(body_of(to_http(echo_of(Operation::kGet), reply))["value"] == reply.value);
   CHECK(body_of(to_http(echo_of(Operation::kGet), reply))["key"] == "k\"\x01");
   CHECK(!body_of(to_http(echo_of(Operation::kGet), reply)).contains("value_base64"));
-  reply.value = "ok\xff\x00";
+  reply.value = "ok\xff";
   const auto body = body_of(to_http(echo_of(Operation::kGet), reply));
   CHECK(body["value"] == "ok\xef\xbf\xbd");
   CHECK(body["value_base64"] == "b2v/");

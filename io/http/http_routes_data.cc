@@ -180,7 +180,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
 
 // The last step of every data route: validates `message` against the schema and returns the
 // ClientRequest or an error response.
-HttpRoute finish_data_route(HttpEcho echo, Problem problem, pb::Request* message,
+HttpRoute finish_data_route(HttpEcho echo, const Problem& problem, pb::Request* message,
                             ClientCodec& codec) {
   HttpRoute routed;
   routed.counted = true;
@@ -303,7 +303,7 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
     problem = with_body(target.operation, message,
                         [&](auto* body) { return fill(target, request, parameters, body); });
   }
-  return finish_data_route(std::move(echo), std::move(problem), message, codec);
+  return finish_data_route(std::move(echo), problem, message, codec);
 }
 
 HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec) {
@@ -313,7 +313,7 @@ HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec) {
   if (problem.empty()) problem = check_parameters(request.target, {});
   if (problem.empty()) problem = check_no_idempotency_key(request);
   HttpEcho echo{Operation::kCreateBucket, false, {}, config->name()};
-  return finish_data_route(std::move(echo), std::move(problem), message, codec);
+  return finish_data_route(std::move(echo), problem, message, codec);
 }
 
 }  // namespace vordb::io

@@ -94,7 +94,7 @@ void MetricsCollector::visit_next(std::shared_ptr<Visit> visit) const {
 }
 
 void MetricsCollector::scrape(std::function<void(std::string)> done) const {
-  gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
+  gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
     done(render_metrics(samples, node_()));
   });
 }

@@ -32,6 +32,7 @@ std::string name_of(const Configuration& configuration, NodeNumber node) {
 std::vector<std::string> names_of(const Configuration& configuration,
                                   const std::vector<NodeNumber>& nodes) {
   std::vector<std::string> names;
+  names.reserve(nodes.size());
   for (const NodeNumber node : nodes) names.push_back(name_of(configuration, node));
   return names;
 }
@@ -262,7 +263,7 @@ void NodeView::handoff(AdminCallback<HandoffInfo> done) {
 }
 
 void NodeView::repair(AdminCallback<RepairInfo> done) {
-  collector_->gather([done = std::move(done)](std::vector<ShardSample> samples) {
+  collector_->gather([done = std::move(done)](const std::vector<ShardSample>& samples) {
     done({repair_stats(sum_of(samples))});
   });
 }

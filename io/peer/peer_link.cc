@@ -317,13 +317,13 @@ void PeerLink::write() {
       queue_.pop_front();
     }
     header_ = batch_header(to, writing_);
-    buffers.push_back(boost::asio::buffer(header_));
+    buffers.emplace_back(boost::asio::buffer(header_));
     for (const std::string& chunk : writing_) buffers.push_back(boost::asio::buffer(chunk));
     last_used_us_ = steady_us();
   }
   if (std::exchange(ping_due_, false)) {
     ping_ = empty_batch();
-    buffers.push_back(boost::asio::buffer(ping_));
+    buffers.emplace_back(boost::asio::buffer(ping_));
   }
   write_active_ = true;
   boost::asio::async_write(

@@ -263,7 +263,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     }
   }
 
-  void respond(std::string bytes) {
+  void respond(const std::string& bytes) {
     out_ += bytes;
     if (!write_active_) write();
   }
@@ -304,7 +304,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
 
 void PeerReceiver::Impl::schedule_sweep(std::shared_ptr<Impl> self) {
   sweep.expires_after(std::chrono::milliseconds(kPeerSweepMs));
-  sweep.async_wait([self](error_code error) {
+  sweep.async_wait([self = std::move(self)](error_code error) {
     if (error || self->stopped) return;
     const uint64_t now_us = steady_us();
     const auto all = self->connections;

@@ -74,7 +74,7 @@ struct PeerCounters {
 class PeerShared {
  public:
   PeerShared(PeerOptions peer_options, std::string node_id, std::shared_ptr<spdlog::logger> log)
-      : options(peer_options), logger(std::move(log)) {
+      : options(std::move(peer_options)), logger(std::move(log)) {
     identity_.node_id = std::move(node_id);
   }
 

@@ -65,7 +65,7 @@ class Device {
 
   void commit(Batch batch) {
     std::promise<void> durable;
-    RocksDisk disk(*store, [&](std::vector<DiskEvent>) { durable.set_value(); });
+    RocksDisk disk(*store, [&](const std::vector<DiskEvent>&) { durable.set_value(); });
     disk.commit({}, 1, std::move(batch));
     disk.end_turn();
     durable.get_future().wait();

@@ -22,7 +22,7 @@ rocksdb::Status read_point(rocksdb::DB& db, const rocksdb::ReadOptions& options,
                            rocksdb::ColumnFamilyHandle* family, const ReadRequest& request,
                            ReadResult& result) {
   rocksdb::PinnableSlice value;
-  const rocksdb::Status status = db.Get(options, family, slice(request.begin), &value);
+  rocksdb::Status status = db.Get(options, family, slice(request.begin), &value);
   if (status.IsNotFound()) return rocksdb::Status::OK();
   // Older versions report a table that is not open as an empty value (upstream pull request 12443).
   if (rocksdb_older_than(9, 1) && options.read_tier == rocksdb::kBlockCacheTier && status.ok() &&

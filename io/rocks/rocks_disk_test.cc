@@ -108,7 +108,7 @@ TEST_CASE("rocks: a first open that was interrupted is finished by the next") {
     db->DestroyColumnFamilyHandle(family);
   }
   const auto store = open_store(small_store(temp.path(), 3));
-  RocksDisk disk(*store, [](std::vector<DiskEvent>) {});
+  RocksDisk disk(*store, [](const std::vector<DiskEvent>&) {});
   CHECK(disk.commit_at_start(put(3, "k", "v")).ok());
   CHECK(disk.read_at_start(point(3, "k")).records.size() == 1);
 }
@@ -168,7 +168,7 @@ TEST_CASE("rocks: commits queued during a write form one group, with one deliver
   bool released = false;
   std::vector<size_t> sizes;
   // The first delivery blocks the commit thread until ten more turns are queued.
-  RocksDisk disk(*store, [&](std::vector<DiskEvent> events) {
+  RocksDisk disk(*store, [&](const std::vector<DiskEvent>& events) {
     std::unique_lock lock(mutex);
     sizes.push_back(events.size());
     in_delivery = true;
@@ -206,7 +206,7 @@ TEST_CASE("rocks: shards commit and read concurrently") {
   TempDir temp;
   const auto store = open_store(small_store(temp.path(), 2));
   constexpr OpId kCommits = 300;
-  const auto shard = [&store](std::string name) {
+  const auto shard = [&store](const std::string& name) {
     Inbox inbox;
     RocksDisk disk(*store, inbox.deliver());
     for (OpId op = 1; op <= kCommits; ++op) {
@@ -229,7 +229,7 @@ TEST_CASE("rocks: shards commit and read concurrently") {
   std::thread two(shard, "two");
   one.join();
   two.join();
-  RocksDisk disk(*store, [](std::vector<DiskEvent>) {});
+  RocksDisk disk(*store, [](const std::vector<DiskEvent>&) {});
   ReadRequest all = point(1, "");
   all.end = "\xff";
   all.limit_records = UINT32_MAX;
@@ -330,7 +330,7 @@ TEST_CASE("rocks: a destroyed disk receives no events, but its commits are writt
     const auto store = open_store(small_store(temp.path(), 1));
     std::atomic<bool> destroyed = false;
     std::atomic<bool> late_delivery = false;
-    auto disk = std::make_unique<RocksDisk>(*store, [&](std::vector<DiskEvent>) {
+    auto disk = std::make_unique<RocksDisk>(*store, [&](const std::vector<DiskEvent>&) {
       if (destroyed) late_delivery = true;
     });
     for (OpId op = 1; op <= 50; ++op) {
@@ -348,7 +348,7 @@ TEST_CASE("rocks: a destroyed disk receives no events, but its commits are writt
     CHECK_FALSE(late_delivery);
   }
   const auto store = open_store(small_store(temp.path(), 1));
-  RocksDisk disk(*store, [](std::vector<DiskEvent>) {});
+  RocksDisk disk(*store, [](const std::vector<DiskEvent>&) {});
   CHECK(disk.read_at_start(point(1, "50")).records.size() == 1);
 }
 

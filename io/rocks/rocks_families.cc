@@ -84,10 +84,11 @@ bool RocksFamilies::is_complete() const {
 }
 
 rocksdb::Status RocksFamilies::create_missing() {
-  for (Family family = 0; family < size(); ++family) {
+  for (size_t index = 0; index < size(); ++index) {
+    const auto family = Family(index);
     if (handles_[family]) continue;
     Handle* created = nullptr;
-    const rocksdb::Status status = db_.CreateColumnFamily(*options_, family_name(family), &created);
+    rocksdb::Status status = db_.CreateColumnFamily(*options_, family_name(family), &created);
     if (!status.ok()) return status;
     handles_[family] = created;
   }
@@ -122,8 +123,9 @@ bool RocksFamilies::was_recreating() const {
 bool RocksFamilies::has_corruption() {
   if (!listener_->detected()) return false;
   if (listener_->mark_handled()) return true;
-  for (Family family = kMetaFamily + 1; family < size(); ++family)
-    db_.SetOptions(at(family), {{"disable_auto_compactions", "true"}}).PermitUncheckedError();
+  for (size_t index = kMetaFamily + 1; index < size(); ++index)
+    db_.SetOptions(at(Family(index)), {{"disable_auto_compactions", "true"}})
+        .PermitUncheckedError();
   return true;
 }
 

@@ -23,7 +23,7 @@ constexpr Family kCorrupt = 1, kIntact = 2;
 
 void commit(RocksStore& store, Batch batch) {
   std::promise<void> durable;
-  RocksDisk disk(store, [&](std::vector<DiskEvent>) { durable.set_value(); });
+  RocksDisk disk(store, [&](const std::vector<DiskEvent>&) { durable.set_value(); });
   disk.commit({}, 1, std::move(batch));
   disk.end_turn();
   durable.get_future().wait();
@@ -38,7 +38,7 @@ void fill(RocksStore& store, Family family) {
 }
 
 size_t records(RocksStore& store, Family family) {
-  RocksDisk disk(store, [](std::vector<DiskEvent>) {});
+  RocksDisk disk(store, [](const std::vector<DiskEvent>&) {});
   ReadRequest all{family, std::string(Batch::kFamilyBegin), std::string(Batch::kFamilyEnd)};
   all.limit_records = UINT32_MAX;
   const ReadResult result = disk.read_at_start(all);

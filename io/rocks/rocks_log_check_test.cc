@@ -37,7 +37,7 @@ class CrashedStore {
     const auto opened = RocksStore::open(options, nullptr);
     REQUIRE_MESSAGE(opened.ok(), opened.status());
     RocksStore& store = **opened;
-    RocksDisk disk(store, [](std::vector<DiskEvent>) {});
+    RocksDisk disk(store, [](const std::vector<DiskEvent>&) {});
     std::unique_ptr<rocksdb::LogFile> log;
     for (int n = 0; n < puts; ++n) {
       Batch batch;
@@ -79,7 +79,7 @@ class CrashedStore {
     options.log = [&](std::string_view text) { logged += std::string(text) + "\n"; };
     const auto opened = RocksStore::open(options, nullptr);
     REQUIRE_MESSAGE(opened.ok(), opened.status());
-    RocksDisk disk(**opened, [](std::vector<DiskEvent>) {});
+    RocksDisk disk(**opened, [](const std::vector<DiskEvent>&) {});
     for (int n = 0; n < int(ends.size()); ++n) {
       ReadRequest request;
       request.begin = key(n);
@@ -232,7 +232,7 @@ TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   {
     const auto store = RocksStore::open(small_store(temp.path()), nullptr);
     REQUIRE(store.ok());
-    RocksDisk disk(**store, [](std::vector<DiskEvent>) {});
+    RocksDisk disk(**store, [](const std::vector<DiskEvent>&) {});
     Batch batch;
     batch.put(0, "k", "v");
     REQUIRE(disk.commit_at_start(batch).ok());
@@ -256,7 +256,7 @@ TEST_CASE("log check: the mark follows the writes of a running store in both dur
     options.buffered = buffered;
     const auto store = RocksStore::open(options, nullptr);
     REQUIRE(store.ok());
-    RocksDisk disk(**store, [](std::vector<DiskEvent>) {});
+    RocksDisk disk(**store, [](const std::vector<DiskEvent>&) {});
     for (int round = 0; round < 2; ++round) {
       const uint64_t before = read_log_mark(temp.path())->bytes;
       Batch batch;
@@ -280,7 +280,7 @@ struct TwoLogs {
     const auto opened = RocksStore::open(small_store(temp.path() + "/live"), nullptr);
     REQUIRE(opened.ok());
     RocksStore& store = **opened;
-    RocksDisk disk(store, [](std::vector<DiskEvent>) {});
+    RocksDisk disk(store, [](const std::vector<DiskEvent>&) {});
     for (int n = 0; n < 4; ++n) {
       Batch batch;
       batch.put(0, key(n), "v");

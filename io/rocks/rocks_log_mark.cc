@@ -59,7 +59,7 @@ absl::Status failure(const std::string& path) {
 absl::Status sync_path(const std::string& path, int flags) {
   const int fd = ::open(path.c_str(), flags | O_CLOEXEC);
   if (fd < 0) return failure(path);
-  const absl::Status status = ::fsync(fd) == 0 ? absl::OkStatus() : failure(path);
+  absl::Status status = ::fsync(fd) == 0 ? absl::OkStatus() : failure(path);
   ::close(fd);
   return status;
 }

@@ -160,7 +160,7 @@ absl::Status RocksStore::open_database() {
   const rocksdb::Status listed =
       rocksdb::DB::ListColumnFamilies(database_options(options_), options_.directory, &names);
   if (!listed.ok()) return open_error(listed);
-  return open_families(std::move(names));
+  return open_families(names);
 }
 
 // Returns the result of check_logs() for the WAL files that the store still needs.
@@ -198,6 +198,7 @@ absl::Status RocksStore::check_database() {
 absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   const rocksdb::ColumnFamilyOptions family = family_options(options_);
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  descriptors.reserve(names.size());
   for (const std::string& name : names) descriptors.emplace_back(name, family);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;

@@ -98,7 +98,8 @@ void SpaceReclaimer::run() {
 void SpaceReclaimer::run_round() {
   const uint64_t interval_us = options_.interval_ms * 1000;
   bool reclaimed = false;
-  for (Family family = kMetaFamily + 1; family < states_.size(); ++family) {
+  for (size_t index = kMetaFamily + 1; index < states_.size(); ++index) {
+    const auto family = Family(index);
     // After corruption, compactions would fail until the node has erased its data.
     if (stop_ || families_.has_corruption()) return;
     FamilyState& state = states_[family];
@@ -164,12 +165,13 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
   options.exclusive_manual_compaction = false;
   options.allow_write_stall = low_space;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  const bool compact_ranges =
+      is_worthwhile(double(usage->deleted_range_bytes), usage->span_bytes, 5, low_space);
+  if (ranges_only && !compact_ranges) return Outcome::kNoGarbage;
   rocksdb::Status status;
-  if (is_worthwhile(double(usage->deleted_range_bytes), usage->span_bytes, 5, low_space)) {
+  if (compact_ranges) {
     const rocksdb::Slice begin(usage->span_begin), end(usage->span_end);
     status = db_.CompactRange(options, handle, &begin, &end);
-  } else if (ranges_only) {
-    return Outcome::kNoGarbage;
   } else if (is_worthwhile(double(usage->dead_blob_bytes), usage->total_bytes(), 33, low_space)) {
     options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
     options.blob_garbage_collection_age_cutoff = blob_age_cutoff(*usage, free_bytes);

@@ -22,7 +22,7 @@
 namespace vordb::io::testing {
 
 inline std::shared_ptr<PeerShared> peer_shared(const std::string& node_id, NodeNumber node,
-                                               PeerOptions options = {}) {
+                                               const PeerOptions& options = {}) {
   auto logger =
       std::make_shared<spdlog::logger>(node_id, std::make_shared<spdlog::sinks::null_sink_mt>());
   auto shared = std::make_shared<PeerShared>(options, node_id, std::move(logger));
@@ -44,7 +44,7 @@ class ReceivingSide {
     pb::PeerMessage message;
   };
 
-  explicit ReceivingSide(PeerOptions options = {}, uint16_t port_or_any = 0,
+  explicit ReceivingSide(const PeerOptions& options = {}, uint16_t port_or_any = 0,
                          const char* host = "127.0.0.1")
       : shared(peer_shared("node2", 2, options)) {
     receiver = std::make_unique<PeerReceiver>(
@@ -101,7 +101,7 @@ class ReceivingSide {
 // A sending node with member number 1.
 class SendingSide {
  public:
-  explicit SendingSide(PeerOptions options = {}) : shared(peer_shared("node1", 1, options)) {
+  explicit SendingSide(const PeerOptions& options = {}) : shared(peer_shared("node1", 1, options)) {
     links = std::make_unique<PeerLinks>(shared);
     links->attach({&thread.loop});
   }

@@ -13,7 +13,7 @@ struct Size {
 };
 
 std::string describe_bounds(EntryKind kind, const Size& size) {
-  const std::string mutations =
+  std::string mutations =
       std::to_string(size.mutations) + (size.mutations == 1 ? " mutation" : " mutations");
   if (kind == EntryKind::kCounter) return mutations;
   return std::to_string(size.replicas) + (size.replicas == 1 ? " replica" : " replicas") +

@@ -16,6 +16,7 @@ template <int kBits>
 class Symbolic {
  public:
   constexpr Symbolic() = default;
+  // NOLINTBEGIN(google-explicit-constructor): converts implicitly, like a built-in integer
   template <std::integral Integer>
   constexpr Symbolic(Integer value) : term_{Wide(value)} {}
   constexpr Symbolic(Wide value) : term_{value} {}
@@ -23,6 +24,7 @@ class Symbolic {
   template <int kFewerBits>
   requires(kFewerBits < kBits) constexpr Symbolic(const Symbolic<kFewerBits>& number)
       : term_(number.term()) {}
+  // NOLINTEND(google-explicit-constructor)
 
   constexpr const Term& term() const { return term_; }
 

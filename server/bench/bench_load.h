@@ -83,6 +83,6 @@ struct LoadResult {
 
 // Runs the load. Error responses are counted in the result. Fails with the errors of BenchClient if
 // a connection fails, and with DeadlineExceeded if a closed loop is missing responses at the end.
-absl::StatusOr<LoadResult> run_load(const LoadSpec& spec);
+absl::StatusOr<LoadResult> run_load(const LoadSpec& requested);
 
 }  // namespace vordb::server

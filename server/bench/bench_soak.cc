@@ -44,8 +44,9 @@ class SoakConnection {
   bool connect() {
     if (client_) return true;
     auto client = io::FrameClient::connect(node_.host, node_.tcp_port, kSoakTimeoutMs);
-    if (client.ok()) client_.emplace(*std::move(client));
-    return client.ok();
+    if (!client.ok()) return false;
+    client_.emplace(*std::move(client));
+    return true;
   }
 
   // Returns a response for each request; an error with an unknown outcome if the connection fails.

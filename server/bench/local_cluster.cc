@@ -92,6 +92,7 @@ absl::Status LocalCluster::launch(size_t index) {
                                         fmt::format("--cluster-port={}", cluster_ports_[index])};
   arguments.insert(arguments.end(), flags_.begin(), flags_.end());
   std::vector<char*> argv;
+  argv.reserve(arguments.size() + 1);
   for (std::string& argument : arguments) argv.push_back(argument.data());
   argv.push_back(nullptr);
   const pid_t pid = fork();

@@ -12,7 +12,7 @@
 
 #include "io/net/client_stream.h"
 
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming): declared by CLI11
 class App;
 }
 

@@ -117,8 +117,9 @@ bool fill_body(Cli& cli, const KeyArguments& arguments, Body* body) {
   if constexpr (requires { body->set_amount(0); }) body->set_amount(parse_amount(arguments.amount));
   const auto read = [&](const std::string& argument, std::string* out) {
     std::optional<std::string> text = argument_or_stdin(cli, argument);
-    if (text) *out = *std::move(text);
-    return text.has_value();
+    if (!text) return false;
+    *out = *std::move(text);
+    return true;
   };
   if constexpr (requires { body->set_value(""); })
     return read(arguments.value, body->mutable_value());

@@ -49,6 +49,7 @@ std::string TextTable::to_string() const {
   };
   append_row(titles_);
   std::vector<std::string> separator;
+  separator.reserve(widths.size());
   for (const size_t width : widths) separator.emplace_back(width, '-');
   append_row(separator);
   for (const auto& row : rows_) append_row(row);

@@ -2,7 +2,7 @@
 // default, CLI11 reads 010 as octal.
 #pragma once
 
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming): declared by CLI11
 class App;
 }
 

@@ -388,7 +388,7 @@ const Setting* find_setting(std::string_view name) {
 
 std::optional<std::string> closest_setting(std::string_view name) {
   std::vector<std::string_view> names;
-  for (const Setting& setting : kTable) names.push_back(setting.name);
+  for (const Setting& setting : kTable) names.emplace_back(setting.name);
   const std::string_view closest = closest_name(name, names);
   if (closest.empty()) return std::nullopt;
   return std::string(closest);

@@ -292,7 +292,7 @@ TEST_CASE("the output of --print-config loads as the same settings") {
                                               "a\"b\\\n\x01", "--seed_nodes", "a:7001,b@c",
                                               "--insecure",   "--shards",     "3"};
   std::vector<std::string> printing = arguments;
-  printing.push_back("--print-config");
+  printing.emplace_back("--print-config");
   const Config printed = load(printing);
   REQUIRE(printed.action == Config::Action::kPrint);
   const Config reloaded = load_text(printed.text);

@@ -99,6 +99,7 @@ TEST_CASE("absence: an acknowledged delete covers all of its batches") {
   StrictCluster cluster;
   for (const char* first : {"a", "b"}) {
     std::vector<std::string> elements;
+    elements.reserve(1000);
     for (int i = 0; i < 1000; ++i) elements.push_back(first + std::to_string(i));
     cluster.write(0, request_of(Operation::kSetAdd, elements));
   }

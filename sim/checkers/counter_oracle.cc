@@ -142,17 +142,17 @@ void CounterOracle::on_drop_indeterminate(const Call& call, Step end) {
   for (Key& key : keys_[call.bucket]) key.model.on_indeterminate(call.id, end);
 }
 
-bool CounterOracle::may_list(const Call& call, uint32_t index) const {
-  if (index >= keys_[call.bucket].size()) return false;
-  const Key& key = keys_[call.bucket][index];
+bool CounterOracle::may_list(const Call& call, uint32_t key_index) const {
+  if (key_index >= keys_[call.bucket].size()) return false;
+  const Key& key = keys_[call.bucket][key_index];
   if (ttl_ms(call) > 0 && key.deadline.is_certainly_expired(call.now) &&
       key.deadline.last_end() < call.span.begin)
     return false;
   return key.model.may_be_present(call.span);
 }
 
-bool CounterOracle::may_omit(const Call& call, uint32_t index) const {
-  const Key& key = keys_[call.bucket][index];
+bool CounterOracle::may_omit(const Call& call, uint32_t key_index) const {
+  const Key& key = keys_[call.bucket][key_index];
   return (ttl_ms(call) > 0 && key.deadline.may_have_expired(call.now)) ||
          key.model.may_be_absent(call.span);
 }

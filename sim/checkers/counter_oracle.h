@@ -24,8 +24,8 @@ class CounterOracle : public Oracle {
   void on_drop_begin(const Call& call) override;
   void on_drop_end(const Call& call, bool rejected) override;
   void on_drop_indeterminate(const Call& call, Step end) override;
-  bool may_list(const Call& call, uint32_t key) const override;
-  bool may_omit(const Call& call, uint32_t key) const override;
+  bool may_list(const Call& call, uint32_t key_index) const override;
+  bool may_omit(const Call& call, uint32_t key_index) const override;
 
  private:
   struct Key {

@@ -48,7 +48,7 @@ TEST_CASE("oracles: an expired set may reappear unless a later mutation was ackn
 // Models a call that took effect immediately, but whose node crashed, so that the client retries
 // with its idempotency key.
 Call begin_and_wait(History& h, Operation mutation, uint32_t bucket) {
-  const Call call = h.open(h.begin(mutation, bucket, 0));
+  Call call = h.open(h.begin(mutation, bucket, 0));
   h.now_ms_ += 5'000;
   return call;
 }

@@ -150,8 +150,8 @@ class Oracles {
   // `second`.
   void on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second);
 
-  // Checks a complete listing of a bucket. `keys` holds all its pages.
-  void on_listing(const Call& call, const std::vector<std::string>& keys);
+  // Checks a complete listing of a bucket. `names` holds the keys of all its pages.
+  void on_listing(const Call& call, const std::vector<std::string>& names);
 
   void on_crash(Step step);
 

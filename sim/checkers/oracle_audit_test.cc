@@ -231,7 +231,7 @@ TEST_CASE("cluster oracles: an error requires a matching fault in the cluster") 
 }
 
 TEST_CASE("cluster oracles: a listing may be stale, but is complete in the audit") {
-  const auto list = [](History& h, std::vector<std::string> keys) {
+  const auto list = [](History& h, const std::vector<std::string>& keys) {
     Call call = h.open(h.begin(Operation::kListKeys, kLww, 1));
     call.span.end = ++h.step_;
     h.oracles_.on_listing(call, keys);

@@ -92,7 +92,7 @@ class History {
     return end(open(with_token(begin(operation, bucket, node), after)), reply);
   }
 
-  Call members(uint32_t bucket, uint32_t node, std::vector<uint32_t> elements,
+  Call members(uint32_t bucket, uint32_t node, const std::vector<uint32_t>& elements,
                const Call* after = nullptr) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kMembers;
@@ -108,7 +108,7 @@ class History {
   }
 
   void reject(Call call, ErrorCode code, Outcome outcome = Outcome::kRejected) {
-    end(call, ClientReply::failed({code, outcome, "no", ""}));
+    end(std::move(call), ClientReply::failed({code, outcome, "no", ""}));
   }
 
   void mark_indeterminate(Call call) {

@@ -97,7 +97,7 @@ class History {
   }
 
   void reject(Call call, ErrorCode code) {
-    end(call, ClientReply::failed({code, Outcome::kRejected, "no", ""}));
+    end(std::move(call), ClientReply::failed({code, Outcome::kRejected, "no", ""}));
   }
 
   void crash() { oracles_.on_crash(++step_); }
@@ -396,7 +396,7 @@ TEST_CASE("oracles: detect buckets that vanish, reappear or return dropped data"
 
 TEST_CASE("oracles: detect a listing with a missing, extra or duplicate key") {
   const std::string k0 = Catalogue::key_name(0), k1 = Catalogue::key_name(1);
-  const auto list = [](History& h, std::vector<std::string> keys) {
+  const auto list = [](History& h, const std::vector<std::string>& keys) {
     h.finish_listing(h.open(h.begin(Operation::kListKeys, kLww)), keys);
   };
   for (const int kind : {0, 1, 2, 3}) {

@@ -2,6 +2,7 @@
 
 namespace vordb::sim {
 
+// NOLINTNEXTLINE(readability-function-size): one switch, so that a missing property is a warning
 const char* description_of(Property property) {
   switch (property) {
     case Property::kRegisterValueWritten:

@@ -109,9 +109,9 @@ void SetOracle::read_page(const Call& call, const ClientReply& reply) {
     observe(call, key, observation.element, observation.present);
 }
 
-void SetOracle::observe(const Call& call, Key& key, uint32_t index, bool present) {
+void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool present) {
   Findings& findings = context_->findings;
-  Element& element = key.elements[index];
+  Element& element = key.elements[element_index];
   PresenceModel& presence = element.presence;
   presence.prune_before(context_->horizon);
   const bool known_present = presence.is_last_known(true);
@@ -127,8 +127,8 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t index, bool present
         key.deadline.is_certainly_expired(call.now) && key.deadline.last_end() < call.span.begin;
     findings.record_check(Property::kSetExpiredHidden, expired && element.ever_added);
     if (expired && present) {
-      findings.record_violation(Property::kSetExpiredHidden,
-                                name_of_element(call, index) + " was returned after it expired");
+      findings.record_violation(Property::kSetExpiredHidden, name_of_element(call, element_index) +
+                                                                 " was returned after it expired");
       return;
     }
     if (!present && key.deadline.may_have_expired(call.now)) {
@@ -136,7 +136,7 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t index, bool present
       if (!presence.may_observe(false, call.span)) presence.on_cleared(call.span, false);
     }
   }
-  if (!presence.observe(present, call.span)) report(call, key, index, present);
+  if (!presence.observe(present, call.span)) report(call, key, element_index, present);
 }
 
 // Whether the latest acknowledged write went through a different node than this read.
@@ -144,9 +144,9 @@ bool SetOracle::is_via_other_node(const Call& call, const Key& key) const {
   return !context_->is_single_node() && key.last_write > 0 && key.last_node != call.node;
 }
 
-void SetOracle::report(const Call& call, const Key& key, uint32_t index, bool present) {
-  const Element& element = key.elements[index];
-  const std::string name = name_of_element(call, index);
+void SetOracle::report(const Call& call, const Key& key, uint32_t element_index, bool present) {
+  const Element& element = key.elements[element_index];
+  const std::string name = name_of_element(call, element_index);
   Findings& findings = context_->findings;
   if (present && !element.ever_added) {
     findings.record_violation(Property::kSetMemberAdded,
@@ -232,9 +232,9 @@ void SetOracle::on_drop_indeterminate(const Call& call, Step end) {
   }
 }
 
-bool SetOracle::may_list(const Call& call, uint32_t index) const {
-  if (index >= keys_[call.bucket].size()) return false;
-  const Key& key = keys_[call.bucket][index];
+bool SetOracle::may_list(const Call& call, uint32_t key_index) const {
+  if (key_index >= keys_[call.bucket].size()) return false;
+  const Key& key = keys_[call.bucket][key_index];
   if (ttl_ms(call) > 0 && key.deadline.is_certainly_expired(call.now) &&
       key.deadline.last_end() < call.span.begin)
     return false;
@@ -243,8 +243,8 @@ bool SetOracle::may_list(const Call& call, uint32_t index) const {
   });
 }
 
-bool SetOracle::may_omit(const Call& call, uint32_t index) const {
-  const Key& key = keys_[call.bucket][index];
+bool SetOracle::may_omit(const Call& call, uint32_t key_index) const {
+  const Key& key = keys_[call.bucket][key_index];
   if (ttl_ms(call) > 0 && key.deadline.may_have_expired(call.now)) return true;
   return std::all_of(key.elements.begin(), key.elements.end(), [&](const Element& element) {
     return element.presence.may_observe(false, call.span);

@@ -25,8 +25,8 @@ class SetOracle : public Oracle {
   void on_drop_begin(const Call& call) override;
   void on_drop_end(const Call& call, bool rejected) override;
   void on_drop_indeterminate(const Call& call, Step end) override;
-  bool may_list(const Call& call, uint32_t key) const override;
-  bool may_omit(const Call& call, uint32_t key) const override;
+  bool may_list(const Call& call, uint32_t key_index) const override;
+  bool may_omit(const Call& call, uint32_t key_index) const override;
 
  private:
   struct Element {
@@ -50,9 +50,9 @@ class SetOracle : public Oracle {
   void for_each_cleared(const Call& call, Key& key, Visitor&& visit);
   void acknowledge(const Call& call, const ClientReply& reply);
   void read_page(const Call& call, const ClientReply& reply);
-  void observe(const Call& call, Key& key, uint32_t element, bool present);
+  void observe(const Call& call, Key& key, uint32_t element_index, bool present);
   bool is_via_other_node(const Call& call, const Key& key) const;
-  void report(const Call& call, const Key& key, uint32_t element, bool present);
+  void report(const Call& call, const Key& key, uint32_t element_index, bool present);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;

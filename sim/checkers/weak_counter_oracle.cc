@@ -185,12 +185,12 @@ void WeakCounterOracle::on_drop_indeterminate(const Call& call, Step end) {
   clear_floors(call, end);
 }
 
-bool WeakCounterOracle::may_list(const Call& call, uint32_t index) const {
-  return index < keys_[call.bucket].size() && keys_[call.bucket][index].model.ever_added();
+bool WeakCounterOracle::may_list(const Call& call, uint32_t key_index) const {
+  return key_index < keys_[call.bucket].size() && keys_[call.bucket][key_index].model.ever_added();
 }
 
-bool WeakCounterOracle::may_omit(const Call& call, uint32_t index) const {
-  const Key& key = keys_[call.bucket][index];
+bool WeakCounterOracle::may_omit(const Call& call, uint32_t key_index) const {
+  const Key& key = keys_[call.bucket][key_index];
   const Sum floor = key.model.added_before(call.span.begin);
   const uint64_t ttl = context_->ttl_ms(call);
   return floor.calls == 0 || (ttl > 0 && floor.oldest_ms + ttl <= call.now.high_ms);

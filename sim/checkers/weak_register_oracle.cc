@@ -149,15 +149,15 @@ bool WeakRegisterOracle::may_list(const Call& call, uint32_t key) const {
   return key < keys_[call.bucket].size() && keys_[call.bucket][key].model.ever_written();
 }
 
-bool WeakRegisterOracle::may_omit(const Call& call, uint32_t index) const {
-  const Key& key = keys_[call.bucket][index];
+bool WeakRegisterOracle::may_omit(const Call& call, uint32_t key_index) const {
+  const Key& key = keys_[call.bucket][key_index];
   const Floor newest = key.acked.max_before(call.span.begin);
   return newest.deletes || key.model.read_absent(newest.timestamp_ms, context_->ttl_ms(call),
                                                  call.now) == Verdict::kOk;
 }
 
-bool WeakRegisterOracle::is_certainly_present(uint32_t bucket, uint32_t index) const {
-  const Key& key = keys_[bucket][index];
+bool WeakRegisterOracle::is_certainly_present(uint32_t bucket, uint32_t key_index) const {
+  const Key& key = keys_[bucket][key_index];
   const Floor newest = key.acked.max_before(kNever);
   return newest.timestamp_ms > 0 && key.model.is_after_all_deletes(newest.timestamp_ms);
 }

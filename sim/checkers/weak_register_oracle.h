@@ -30,9 +30,9 @@ class WeakRegisterOracle : public Oracle {
   void on_drop_end(const Call& call, bool rejected) override;
   void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
-  bool may_omit(const Call& call, uint32_t key) const override;
+  bool may_omit(const Call& call, uint32_t key_index) const override;
   // Whether no delete can have followed the latest acknowledged put.
-  bool is_certainly_present(uint32_t bucket, uint32_t key) const;
+  bool is_certainly_present(uint32_t bucket, uint32_t key_index) const;
 
  private:
   struct Floor {  // an acknowledged write

@@ -49,27 +49,28 @@ void WeakSetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   key.deadline.on_possible_renewal(call.span.end, reply.timestamp_ms + context_->ttl_ms(call) + 1);
 }
 
-void WeakSetOracle::observe(const Call& call, uint32_t index, bool present) {
-  WeakElement& element = key_of(call).elements[index];
+void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool present) {
+  WeakElement& element = key_of(call).elements[element_index];
   element.prune_before(context_->horizon);
-  if (present) return check_present(call, index);
+  if (present) return check_present(call, element_index);
   const uint32_t node = context_->executing_node(call);
   const Step begin = call.span.begin;
-  check_missing(call, index, element.added_before(begin, node), Property::kNodeReadsOwn);
+  check_missing(call, element_index, element.added_before(begin, node), Property::kNodeReadsOwn);
   if (call.is_audit)
-    check_missing(call, index, element.added_before(begin), Property::kAuditKeepsAcked);
+    check_missing(call, element_index, element.added_before(begin), Property::kAuditKeepsAcked);
   if (call.guarantee == nullptr) return;
   for (const SessionGuarantee::Part& part : call.guarantee->parts) {
-    if (part.element == index)
-      check_missing(call, index, {part.begin, part.timestamp_ms}, Property::kSessionReadsOwn);
+    if (part.element == element_index)
+      check_missing(call, element_index, {part.begin, part.timestamp_ms},
+                    Property::kSessionReadsOwn);
   }
 }
 
-void WeakSetOracle::check_present(const Call& call, uint32_t index) {
+void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
   Findings& findings = context_->findings;
   const Key& key = key_of(call);
-  const WeakElement& element = key.elements[index];
-  const std::string name = name_of_element(call, index);
+  const WeakElement& element = key.elements[element_index];
+  const std::string name = name_of_element(call, element_index);
   findings.record_check(Property::kWeakValueWritten, true);
   if (!element.may_be_present())
     return findings.record_violation(Property::kWeakValueWritten,
@@ -95,13 +96,13 @@ void WeakSetOracle::check_present(const Call& call, uint32_t index) {
                               name + " was returned, but it was removed");
 }
 
-void WeakSetOracle::check_missing(const Call& call, uint32_t index, const WeakElement::Add& floor,
-                                  Property property) {
+void WeakSetOracle::check_missing(const Call& call, uint32_t element_index,
+                                  const WeakElement::Add& floor, Property property) {
   context_->findings->record_check(property, floor.begin > 0);
-  const WeakElement& element = key_of(call).elements[index];
+  const WeakElement& element = key_of(call).elements[element_index];
   if (element.may_be_missing(floor, context_->ttl_ms(call), call.now)) return;
   context_->findings->record_violation(
-      property, name_of_element(call, index) + " is missing, but it was added at step " +
+      property, name_of_element(call, element_index) + " is missing, but it was added at step " +
                     std::to_string(floor.begin) + " and not removed since");
 }
 
@@ -170,15 +171,15 @@ void WeakSetOracle::on_drop_end(const Call& call, bool rejected) {
 
 void WeakSetOracle::on_drop_indeterminate(const Call& call, Step) { on_possible_loss(call.bucket); }
 
-bool WeakSetOracle::may_list(const Call& call, uint32_t index) const {
-  if (index >= keys_[call.bucket].size()) return false;
-  const Key& key = keys_[call.bucket][index];
+bool WeakSetOracle::may_list(const Call& call, uint32_t key_index) const {
+  if (key_index >= keys_[call.bucket].size()) return false;
+  const Key& key = keys_[call.bucket][key_index];
   return std::any_of(key.elements.begin(), key.elements.end(),
                      [](const WeakElement& element) { return element.may_be_present(); });
 }
 
-bool WeakSetOracle::may_omit(const Call& call, uint32_t index) const {
-  const Key& key = keys_[call.bucket][index];
+bool WeakSetOracle::may_omit(const Call& call, uint32_t key_index) const {
+  const Key& key = keys_[call.bucket][key_index];
   return std::all_of(key.elements.begin(), key.elements.end(), [&](const WeakElement& element) {
     return element.may_be_missing(element.added_before(call.span.begin), context_->ttl_ms(call),
                                   call.now);

@@ -29,8 +29,8 @@ class WeakSetOracle : public Oracle {
   void on_drop_begin(const Call& call) override;
   void on_drop_end(const Call& call, bool rejected) override;
   void on_drop_indeterminate(const Call& call, Step end) override;
-  bool may_list(const Call& call, uint32_t key) const override;
-  bool may_omit(const Call& call, uint32_t key) const override;
+  bool may_list(const Call& call, uint32_t key_index) const override;
+  bool may_omit(const Call& call, uint32_t key_index) const override;
 
  private:
   struct Key {
@@ -40,9 +40,9 @@ class WeakSetOracle : public Oracle {
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   void acknowledge(const Call& call, const ClientReply& reply);
-  void observe(const Call& call, uint32_t element, bool present);
-  void check_present(const Call& call, uint32_t element);
-  void check_missing(const Call& call, uint32_t element, const WeakElement::Add& floor,
+  void observe(const Call& call, uint32_t element_index, bool present);
+  void check_present(const Call& call, uint32_t element_index);
+  void check_missing(const Call& call, uint32_t element_index, const WeakElement::Add& floor,
                      Property property);
 
   BoundRef<OracleContext> context_;

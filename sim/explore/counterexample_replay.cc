@@ -96,7 +96,7 @@ std::optional<Step> CounterexampleReplay::next_step() {
     if (chooser_.divergence()) return std::nullopt;
     if (choice < steps.size()) return steps[choice];
     on_default_schedule_ = true;
-    step_log_.push_back("switching to the default schedule");
+    step_log_.emplace_back("switching to the default schedule");
     state_.use_default_schedule();
   }
   return state_.default_step();

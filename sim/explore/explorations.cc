@@ -129,10 +129,8 @@ Model canary() {
   return model;
 }
 
-}  // namespace
-
-const std::vector<Exploration>& explorations() {
-  static const std::vector<Exploration> all = {
+std::vector<Exploration> replication_explorations() {
+  return {
       {.name = "write", .description = "a write", .model = three_owners(1, 0, 0), .writers = {0}},
       {.name = "write-lost",
        .description = "a write, with up to two lost messages",
@@ -177,6 +175,11 @@ const std::vector<Exploration>& explorations() {
        .model = canary(),
        .writers = {0},
        .readers = {2}},
+  };
+}
+
+std::vector<Exploration> move_explorations() {
+  return {
       one_deviation("move", "move-234", "one of three owners is replaced"),
       one_deviation("move-back", "aba", "an owner is replaced and then restored"),
       one_deviation("move-aborted", "abort", "a move is aborted and restarted"),
@@ -206,6 +209,11 @@ const std::vector<Exploration>& explorations() {
        .exhaustive = false,
        .deviations = 1,
        .writers = {1}},
+  };
+}
+
+std::vector<Exploration> consensus_explorations() {
+  return {
       exhaustive_admin_exploration("create", "paxos-create", "a bucket is created", 0),
       exhaustive_admin_exploration("create-crash", "paxos-create",
                                    "a bucket is created, and any node crashes", 1),
@@ -216,6 +224,18 @@ const std::vector<Exploration>& explorations() {
                         "one of two members leaves while a bucket is created"),
       admin_exploration("two-leave", "paxos-leave-two", "two of four members leave concurrently"),
   };
+}
+
+}  // namespace
+
+const std::vector<Exploration>& explorations() {
+  static const std::vector<Exploration> all = [] {
+    std::vector<Exploration> joined;
+    for (const auto& group :
+         {replication_explorations(), move_explorations(), consensus_explorations()})
+      joined.insert(joined.end(), group.begin(), group.end());
+    return joined;
+  }();
   return all;
 }
 

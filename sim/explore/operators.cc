@@ -77,9 +77,9 @@ void Operators::poll(SmallCluster& cluster, PathReport& report) {
   check_agreement(cluster, report);
 }
 
-void Operators::poll_command(size_t index, SmallCluster& cluster, PathReport& report) {
-  const AdminCommand& command = (*commands_)[index];
-  Issued& issued = issued_[index];
+void Operators::poll_command(size_t command_index, SmallCluster& cluster, PathReport& report) {
+  const AdminCommand& command = (*commands_)[command_index];
+  Issued& issued = issued_[command_index];
   if (command.kind == AdminCommand::Kind::kJoin) {
     const Member* self = as_member(cluster, issued.joiner);
     issued.finished = issued.succeeded = self && self->status == MemberStatus::kUp;
@@ -95,7 +95,7 @@ void Operators::poll_command(size_t index, SmallCluster& cluster, PathReport& re
   if (!issued.succeeded) return;
   ++succeeded_;
   report.log("admin command succeeded: " + text_of(command));
-  if (!is_applied_anywhere(index, cluster))
+  if (!is_applied_anywhere(command_index, cluster))
     report.fail(Property::kAdminResponseValid, "success reported too early: " + text_of(command));
   // An operator may shut down a removed node immediately.
   if (command.kind == AdminCommand::Kind::kLeave || command.kind == AdminCommand::Kind::kRemove)
@@ -149,12 +149,13 @@ std::string Operators::unsettled_reason(const SmallCluster& cluster) const {
   return epoch != 0 ? "" : "no members remain";
 }
 
-// Returns whether `configuration` reflects the command at `index`.
-bool Operators::is_applied(size_t index, const Configuration& configuration) const {
-  const AdminCommand& command = (*commands_)[index];
+// Returns whether `configuration` reflects the command at `command_index`.
+bool Operators::is_applied(size_t command_index, const Configuration& configuration) const {
+  const AdminCommand& command = (*commands_)[command_index];
   switch (command.kind) {
     case AdminCommand::Kind::kJoin:
-      return member_named(configuration, SmallCluster::name(issued_[index].joiner)) != nullptr;
+      return member_named(configuration, SmallCluster::name(issued_[command_index].joiner)) !=
+             nullptr;
     case AdminCommand::Kind::kLeave:
     case AdminCommand::Kind::kRemove:
       return member_named(configuration, SmallCluster::name(command.node)) == nullptr;
@@ -164,9 +165,9 @@ bool Operators::is_applied(size_t index, const Configuration& configuration) con
   return false;
 }
 
-bool Operators::is_applied_anywhere(size_t index, const SmallCluster& cluster) const {
+bool Operators::is_applied_anywhere(size_t command_index, const SmallCluster& cluster) const {
   for (size_t node = 0; node < cluster.nodes(); ++node) {
-    if (cluster.is_up(node) && is_applied(index, cluster.config_of(node))) return true;
+    if (cluster.is_up(node) && is_applied(command_index, cluster.config_of(node))) return true;
   }
   return false;
 }

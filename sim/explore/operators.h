@@ -57,10 +57,10 @@ class Operators {
     bool succeeded = false;
   };
 
-  void poll_command(size_t command, SmallCluster& cluster, PathReport& report);
+  void poll_command(size_t command_index, SmallCluster& cluster, PathReport& report);
   void check_agreement(const SmallCluster& cluster, PathReport& report);
-  bool is_applied(size_t command, const Configuration& configuration) const;
-  bool is_applied_anywhere(size_t command, const SmallCluster& cluster) const;
+  bool is_applied(size_t command_index, const Configuration& configuration) const;
+  bool is_applied_anywhere(size_t command_index, const SmallCluster& cluster) const;
 
   const std::vector<AdminCommand>* commands_;
   std::vector<Issued> issued_;  // parallel to a prefix of commands_

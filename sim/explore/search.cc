@@ -33,7 +33,7 @@ std::vector<std::string> coverage_gaps(const Exploration& exploration, const Sea
     if (stats.relevant[size_t(property)] == 0)
       missing.push_back("property was never checked: " + std::string(text_of(property)));
   }
-  if (properties.empty()) missing.push_back("no property was checked");
+  if (properties.empty()) missing.emplace_back("no property was checked");
   return missing;
 }
 

@@ -175,7 +175,7 @@ void ClusterHarness::full_sync(size_t node) {
   settle();
 }
 
-void ClusterHarness::change(size_t node, ClusterChange change) {
+void ClusterHarness::change(size_t node, const ClusterChange& change) {
   Env env = nodes_.at(node)->env();
   nodes_.at(node)->shards[0].change_cluster(change, env);
   settle();

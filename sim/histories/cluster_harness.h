@@ -49,7 +49,7 @@ class ClusterHarness {
 
   // Admin requests. Both settle afterwards. The result of a membership change is discarded.
   void full_sync(size_t node);
-  void change(size_t node, ClusterChange change);
+  void change(size_t node, const ClusterChange& change);
 
   // ---- peers
   struct Sent {
@@ -85,7 +85,8 @@ class ClusterHarness {
 
   absl::Status start(Node& node);
   bool settle(Node& node);
-  void send(size_t from, const std::string& address, NodeNumber to, const pb::PeerMessage& message);
+  void send(size_t from, const std::string& address, NodeNumber member,
+            const pb::PeerMessage& message);
   bool inject(size_t node, NodeNumber to, const pb::PeerMessage& message);
 
   uint64_t now_ms_ = 1'700'000'000'000;

@@ -265,7 +265,7 @@ std::string own_key(const Cluster& cluster, int count) {
   const Configuration& configuration = cluster.configuration();
   const NodeNumber own = cluster.harness.number(kVictim);
   for (int i = 0;; ++i) {
-    const std::string key = "genuine " + std::to_string(count) + " " + std::to_string(i);
+    std::string key = "genuine " + std::to_string(count) + " " + std::to_string(i);
     const uint16_t partition =
         cluster::partition_of(cluster::ring_hash(kDefaultLww, key), configuration.ring_size);
     const auto owners = configuration.owners({3, partition});
@@ -374,13 +374,13 @@ TEST_CASE("hostile peer: the samples cover every message type") {
 
 TEST_CASE("hostile peer: fuzzed data messages neither break a node nor stop its service") {
   for (int round = 0; round < kRounds; ++round) {
-    check_coverage(run_fuzzer(uint64_t(round + 1), Forgery::kDataOnly, kMutations), "fixed seed");
+    check_coverage(run_fuzzer(uint64_t(round) + 1, Forgery::kDataOnly, kMutations), "fixed seed");
   }
 }
 
 TEST_CASE("hostile peer: no fuzzed message of any type breaks a node") {
   for (int round = 0; round < kRounds; ++round) {
-    check_coverage(run_fuzzer(uint64_t(round + 101), Forgery::kAny, kMutations), "fixed seed");
+    check_coverage(run_fuzzer(uint64_t(round) + 101, Forgery::kAny, kMutations), "fixed seed");
   }
 }
 

@@ -263,10 +263,13 @@ std::string PeerMessageFuzzer::mutated_bytes(std::string before) {
       return std::string(1, char(chooser_.below(4))) + before;
     case 5:
       return before.substr(0, before.size() / 2);
-    default:
+    default: {
       if (before.empty()) return std::string(1, '\xff');
-      before[chooser_.below(before.size())] ^= char(1 + chooser_.below(255));
+      const uint64_t mask = 1 + chooser_.below(255);
+      char& byte = before[chooser_.below(before.size())];
+      byte = char(uint8_t(byte) ^ mask);
       return before;
+    }
   }
 }
 

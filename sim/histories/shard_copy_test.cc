@@ -144,7 +144,7 @@ ClientRequest random_request(Chooser& chooser) {
 }
 
 // Applies the same random event to each machine.
-void apply_random_event(Chooser& chooser, std::vector<Machine*> machines) {
+void apply_random_event(Chooser& chooser, const std::vector<Machine*>& machines) {
   const uint64_t kind = chooser.below(10);
   const ClientRequest request = random_request(chooser);
   const uint64_t ms = chooser.below(100);

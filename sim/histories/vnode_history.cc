@@ -88,110 +88,104 @@ void VnodeHistory::step(bool mutates) {
 void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
   switch (action) {
     case HistoryAction::kMutate:
-      break;
+      return;
     case HistoryAction::kSettle:
-      harness_.settle(at);
-      break;
+      return harness_.settle(at);
     case HistoryAction::kFlush:
       harness_.flush(at);
       if (chooser_.below(2) == 0) harness_.make_one_durable(at);
-      break;
+      return;
     case HistoryAction::kNetwork:
-      network_step();
-      break;
+      return network_step();
     case HistoryAction::kDropEntry:
-      drop_entry();
-      break;
+      return drop_entry();
     case HistoryAction::kAdvance:
-      harness_.advance(chooser_.below(3000));
-      harness_.pulse(at);
-      harness_.tick(at);
-      break;
+      return advance_and_tick(at);
     case HistoryAction::kAdvancePastTtl:
-      harness_.advance(VnodeHarness::kTtlMs + chooser_.below(60'000));
-      break;
+      return harness_.advance(VnodeHarness::kTtlMs + chooser_.below(60'000));
     case HistoryAction::kStepClock:
-      harness_.skew(at, int64_t(chooser_.below(4000)) - 2000);
-      break;
+      return harness_.skew(at, int64_t(chooser_.below(4000)) - 2000);
     case HistoryAction::kStepClockFar:
-      harness_.skew(at, int64_t(chooser_.below(2 * kHourMs)) - kHourMs);
-      break;
+      return harness_.skew(at, int64_t(chooser_.below(2 * kHourMs)) - kHourMs);
     case HistoryAction::kRestart:
-      restart(at);
-      break;
+      return restart(at);
     case HistoryAction::kRepair:
-      repair(at);
-      break;
+      return repair(at);
     case HistoryAction::kSync:
       harness_.quiesce();
       harness_.sweep_all();
-      break;
+      return;
     case HistoryAction::kSyncWithLaggard:
-      sync_with_laggard(at);
-      break;
+      return sync_with_laggard(at);
     case HistoryAction::kSweep:
-      harness_.sweep(at);
-      break;
+      return harness_.sweep(at);
     case HistoryAction::kPurge:
-      purge(at);
-      break;
+      return purge(at);
     case HistoryAction::kPurgeAlone:
-      purge_alone(at);
-      break;
+      return purge_alone(at);
     case HistoryAction::kSlowReads:
       harness_.disk(at).async_reads = chooser_.below(2) == 0;
-      break;
+      return;
     case HistoryAction::kFailReads:
       harness_.disk(at).fail_reads = 1 + uint32_t(chooser_.below(6));
-      break;
+      return;
     case HistoryAction::kWipe:
       if (are_others_healthy(at)) wipe(at);
-      break;
+      return;
     case HistoryAction::kWipeTwo:
-      if (!is_healthy(at)) break;
-      for (NodeNumber node = 1; node <= kOwners; ++node) {
-        if (node == at) continue;
-        wipe(node);
-        for (uint64_t i = chooser_.below(4); i > 0; --i) network_step();
-      }
-      break;
+      return wipe_others(at);
     case HistoryAction::kCloneDisk:
       if (clones_.size() < kDiskClonesMax) clones_.push_back({at, harness_.disk(at).records()});
-      break;
-    case HistoryAction::kRestoreDisk: {
-      if (clones_.empty()) break;
-      const size_t index = chooser_.below(clones_.size());
-      if (!are_others_healthy(clones_[index].node)) break;
-      ++stats_.disks;
-      // Drop all messages of earlier generations: an old disk has no record of later retirements.
-      harness_.drop_packets();
-      harness_.restore(clones_[index].node, clones_[index].records);
-      clones_.erase(clones_.begin() + std::ptrdiff_t(index));
-      break;
-    }
+      return;
+    case HistoryAction::kRestoreDisk:
+      return restore_disk();
     case HistoryAction::kCreateBucket:
-      create_bucket();
-      break;
+      return create_bucket();
     case HistoryAction::kDropBucket:
-      drop_bucket();
-      break;
+      return drop_bucket();
     case HistoryAction::kLearnConfig:
-      harness_.apply_configuration(at);
-      break;
+      return harness_.apply_configuration(at);
     case HistoryAction::kSaveMessage:
-      if (harness_.packets.empty()) break;
-      if (saved_.size() == kSavedMax) {
-        saved_.erase(saved_.begin() + std::ptrdiff_t(chooser_.below(kSavedMax)));
-      }
-      saved_.push_back(harness_.packets[chooser_.below(harness_.packets.size())]);
-      break;
+      return save_message();
     case HistoryAction::kDeliverSaved:
-      deliver_saved(false);
-      break;
+      return deliver_saved(false);
     case HistoryAction::kDeliverFuzzed:
-      deliver_saved(true);
-      break;
+      return deliver_saved(true);
   }
+}
+
+void VnodeHistory::advance_and_tick(NodeNumber at) {
+  harness_.advance(chooser_.below(3000));
+  harness_.pulse(at);
+  harness_.tick(at);
+}
+
+void VnodeHistory::wipe_others(NodeNumber at) {
+  if (!is_healthy(at)) return;
+  for (NodeNumber node = 1; node <= kOwners; ++node) {
+    if (node == at) continue;
+    wipe(node);
+    for (uint64_t i = chooser_.below(4); i > 0; --i) network_step();
+  }
+}
+
+void VnodeHistory::restore_disk() {
+  if (clones_.empty()) return;
+  const size_t index = chooser_.below(clones_.size());
+  if (!are_others_healthy(clones_[index].node)) return;
+  ++stats_.disks;
+  // Drop all messages of earlier generations: an old disk has no record of later retirements.
+  harness_.drop_packets();
+  harness_.restore(clones_[index].node, clones_[index].records);
+  clones_.erase(clones_.begin() + std::ptrdiff_t(index));
+}
+
+void VnodeHistory::save_message() {
+  if (harness_.packets.empty()) return;
+  if (saved_.size() == kSavedMax) {
+    saved_.erase(saved_.begin() + std::ptrdiff_t(chooser_.below(kSavedMax)));
+  }
+  saved_.push_back(harness_.packets[chooser_.below(harness_.packets.size())]);
 }
 
 void VnodeHistory::network_step() {
@@ -548,17 +542,21 @@ void VnodeHistory::mutate(NodeNumber at) {
         harness_.increment(at, "m", 1 + int64_t(chooser_.below(3)), VnodeHarness::kTtlCounter);
       }
       break;
-    case HistoryTarget::kTransientBucket: {
-      // Also write to dropped buckets, since an owner may have a stale configuration.
-      const auto& from = dropped_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_;
-      if (from.empty()) break;
-      const BucketId bucket = from[chooser_.below(from.size())];
-      if (chooser_.below(4) > 0) {
-        add_new(at, "b", bucket);
-      } else {
-        change_busy_set(at, "b", bucket);
-      }
-    }
+    case HistoryTarget::kTransientBucket:
+      change_transient_bucket(at);
+      break;
+  }
+}
+
+void VnodeHistory::change_transient_bucket(NodeNumber at) {
+  // Also write to dropped buckets, since an owner may have a stale configuration.
+  const auto& from = dropped_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_;
+  if (from.empty()) return;
+  const BucketId bucket = from[chooser_.below(from.size())];
+  if (chooser_.below(4) > 0) {
+    add_new(at, "b", bucket);
+  } else {
+    change_busy_set(at, "b", bucket);
   }
 }
 
@@ -602,7 +600,7 @@ void VnodeHistory::change_busy_set(NodeNumber at, const std::string& key, Bucket
   const uint64_t roll = chooser_.below(10);
   if (roll < 6) {
     std::vector<std::string> elements{"w" + std::to_string(chooser_.below(4))};
-    if (chooser_.below(2) == 0) elements.push_back("w4");
+    if (chooser_.below(2) == 0) elements.emplace_back("w4");
     stats_.additions += elements.size();
     const OpId op = harness_.add(at, key, elements, bucket);
     for (const std::string& element : elements) record_.add({bucket, key}, element, op);
@@ -712,12 +710,12 @@ std::string VnodeHistory::heal() {
   harness_.align_clocks();
   for (int pass = 0; pass < (saved_.empty() ? 1 : 2); ++pass) {
     deliver_all_saved();
-    const std::string error = converge();
+    std::string error = converge();
     if (!error.empty()) return error;
   }
   if (chooser_.below(4) == 0) {
     mutate_after_convergence();
-    const std::string error = converge();
+    std::string error = converge();
     if (!error.empty()) return error;
   }
   // The converged state must be stable.

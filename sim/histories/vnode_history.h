@@ -132,6 +132,10 @@ class VnodeHistory {
 
   void step(bool mutates);
   void perform(HistoryAction action, NodeNumber at);
+  void advance_and_tick(NodeNumber at);
+  void wipe_others(NodeNumber at);
+  void restore_disk();
+  void save_message();
   void network_step();
   void drop_entry();
   void wipe(NodeNumber node);
@@ -150,6 +154,7 @@ class VnodeHistory {
 
   // Client operations.
   void mutate(NodeNumber at);
+  void change_transient_bucket(NodeNumber at);
   void put(NodeNumber at, const std::string& key, BucketId bucket);
   std::set<std::string> known_puts(NodeNumber at);
   void add_new(NodeNumber at, const std::string& key, BucketId bucket);

@@ -22,17 +22,17 @@ TEST_CASE("event queue: events are ordered by time, then by scheduling order") {
       Event event;
       event.time_us = (popped.empty() ? 0 : popped.back().first) + chooser.below(50);
       event.payload = number++;
-      scheduled.push_back({event.time_us, event.payload});
+      scheduled.emplace_back(event.time_us, event.payload);
       queue.push(event);
     } else {
       CHECK(queue.next_time_us() >= (popped.empty() ? 0 : popped.back().first));
       const Event event = queue.pop();
-      popped.push_back({event.time_us, event.payload});
+      popped.emplace_back(event.time_us, event.payload);
     }
   }
   while (!queue.empty()) {
     const Event event = queue.pop();
-    popped.push_back({event.time_us, event.payload});
+    popped.emplace_back(event.time_us, event.payload);
   }
   // No event was scheduled in the past, so the overall order equals that of a stable sort.
   std::sort(scheduled.begin(), scheduled.end());
@@ -50,7 +50,7 @@ TEST_CASE("pool: slots are reused without mixing up values") {
 }
 
 TEST_CASE("trace: the hash depends on the fields and the order of events") {
-  const auto hash_of = [](std::vector<Event> events, uint64_t draws) {
+  const auto hash_of = [](const std::vector<Event>& events, uint64_t draws) {
     Trace trace;
     for (const Event& event : events) trace.event(event, draws);
     return trace.hash();

@@ -211,7 +211,8 @@ bool SimNode::change_cluster(const ClusterChange& change) {
 }
 
 void SimNode::full_sync() {
-  for (uint16_t shard = 0; shard < shards_.size(); ++shard) {
+  for (size_t index = 0; index < shards_.size(); ++index) {
+    const auto shard = uint16_t(index);
     call(shard, [](Shard& target, Env& env) { target.full_sync(env); });
     after_call(shard);
   }

@@ -456,6 +456,7 @@ bool SimDiskImage::inject_rot(bool detected, Family from_family) {
   };
   auto at = std::next(records_.family(family).begin(), ptrdiff_t(skip));
   if (!detected && !(*at)->value.empty()) {
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): outlives its replacement
     const SimRecords::Shared from = *at;
     SimRecord to{from->key, from->value, Rot::kSilent};
     const uint64_t bit = choices_.below(Decision::kRotBit, to.value.size() * 8);

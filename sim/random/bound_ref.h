@@ -11,11 +11,13 @@ template <typename T>
 class BoundRef {
  public:
   BoundRef() = default;
+  // NOLINTNEXTLINE(google-explicit-constructor): binds implicitly, like a reference
   BoundRef(T& target) : target_(&target) {}
   BoundRef(const BoundRef&) {}
   // A move stays within one world, so it keeps the target.
   BoundRef(BoundRef&& other) noexcept : target_(other.target_) {}
   // Keeps the current target.
+  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): changes nothing
   BoundRef& operator=(const BoundRef&) { return *this; }
   BoundRef& operator=(BoundRef&& other) noexcept {
     target_ = other.target_;
@@ -29,6 +31,7 @@ class BoundRef {
     return *target_;
   }
   T* operator->() const { return &**this; }
+  // NOLINTNEXTLINE(google-explicit-constructor): converts implicitly, like a reference
   operator T&() const { return **this; }
 
  private:

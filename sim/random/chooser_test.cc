@@ -17,6 +17,7 @@ constexpr Stream kOther{StreamKind::kDisk, 0};
 
 std::vector<uint64_t> draws(Chooser& chooser, Stream stream, int count) {
   std::vector<uint64_t> found;
+  found.reserve(size_t(count));
   for (int i = 0; i < count; ++i)
     found.push_back(chooser.draw(stream, Decision::kThinkTime, 1'000'000'000));
   return found;

@@ -130,13 +130,13 @@ TEST_CASE("recording: invalid content is rejected even if its checksums match") 
   const Written run = written(4);
   const std::string prefix = run.bytes.substr(0, run.ends[0]);
   const std::string end = run.bytes.substr(run.ends[1]);
-  const auto content = [](std::vector<uint64_t> numbers) {
+  const auto content = [](const std::vector<uint64_t>& numbers) {
     std::string content;
     for (const uint64_t number : numbers) append_number(content, number);
     return content;
   };
-  const auto block = [&](std::vector<uint64_t> numbers) {
-    return read_error(prefix + pack_frame(FrameKind::kBlock, content(std::move(numbers))));
+  const auto block = [&](const std::vector<uint64_t>& numbers) {
+    return read_error(prefix + pack_frame(FrameKind::kBlock, content(numbers)));
   };
   // An empty block: no streams, no decisions, event 0, no marks.
   CHECK(block({0, 0, 0, 0}).empty());

@@ -82,7 +82,7 @@ struct Scenario {
 // Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such
 // as {"/duration_ms", "2000"}. Returns InvalidArgument for the first error.
 absl::StatusOr<Scenario> parse_scenario(
-    std::string_view json, const std::vector<std::pair<std::string, std::string>>& overrides = {});
+    std::string_view text, const std::vector<std::pair<std::string, std::string>>& overrides = {});
 
 // The names of the files in scenarios/, without ".json". A test checks that the list is complete.
 const std::vector<std::string>& registered_scenarios();

@@ -131,7 +131,7 @@ void FaultInjector::step_clock(uint32_t machine) {
   offset_ms += by_ms;
   host_->machine(machine).time().step(by_ms);
   host_->trace_fault(FaultKind::kClockStep,
-                     std::to_string(by_ms) + " ms at n" + std::to_string(machine));
+                     std::to_string(by_ms) + " ms at n" + std::to_string(machine), 0);
 }
 
 void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us) {
@@ -181,7 +181,7 @@ void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
     machine_faults_[machine].no_space.end(now_us);
     host_->machine(machine).disk().set_space(SimDiskImage::Space::kPlenty);
   }
-  host_->trace_fault(kind, "over");
+  host_->trace_fault(kind, "over", 0);
   schedule_next(kind);
 }
 
@@ -203,6 +203,16 @@ void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
   stalled_until_us_ = std::max(stalled_until_us_, now_us + duration_us);
 }
 
+// Upgrades `machine`, or the next one that still runs the previous version.
+void FaultInjector::upgrade_next(uint32_t machine) {
+  const std::vector<uint32_t> candidates = host_->in_service();
+  const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
+  for (size_t i = 0; i < candidates.size(); ++i) {
+    const uint32_t one = candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
+    if (host_->machine(one).is_old_version()) return host_->upgrade(one);
+  }
+}
+
 void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
   SimNode& node = host_->machine(machine);
   const std::string where = " at n" + std::to_string(machine);
@@ -218,7 +228,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
     case FaultKind::kClockDrift: {
       const int32_t ppm = int32_t(injection_choices(kind).below(Decision::kClockDrift, 1001)) - 500;
       node.time().drift(ppm);
-      return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where);
+      return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where, 0);
     }
     case FaultKind::kPause: {
       const uint64_t duration_us =
@@ -253,28 +263,19 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
     }
     case FaultKind::kSyncFailure:
       node.disk().fail_next_write();
-      return host_->trace_fault(kind, "the next write fails" + where);
+      return host_->trace_fault(kind, "the next write fails" + where, 0);
     case FaultKind::kReadError:
       machine_faults_[machine].corruption.active = true;
       node.disk().fail_next_read();
-      return host_->trace_fault(kind, "the next read fails" + where);
-    case FaultKind::kUpgrade: {
-      // Upgrade the chosen machine, or the next one that still runs the previous version.
-      const std::vector<uint32_t> candidates = host_->in_service();
-      const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
-      for (size_t i = 0; i < candidates.size(); ++i) {
-        const uint32_t one =
-            candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
-        if (host_->machine(one).is_old_version()) return host_->upgrade(one);
-      }
-      return;
-    }
+      return host_->trace_fault(kind, "the next read fails" + where, 0);
+    case FaultKind::kUpgrade:
+      return upgrade_next(machine);
     case FaultKind::kBitRot: {
       machine_faults_[machine].corruption.active = true;
       const bool detected = injection_choices(kind).chance(Decision::kRotIsDetected, 800'000);
       const bool rotted = node.disk().inject_rot(detected);
       return host_->trace_fault(
-          kind, (rotted ? (detected ? "detected" : "silent") : "no records to corrupt") + where);
+          kind, (rotted ? (detected ? "detected" : "silent") : "no records to corrupt") + where, 0);
     }
     default:
       return;

@@ -55,7 +55,7 @@ class FaultHost {
   // possible now.
   virtual bool change_membership(FaultKind kind) = 0;
   // Writes the fault to the trace. `duration_us` is 0 if it is instantaneous or of unknown length.
-  virtual void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us = 0) = 0;
+  virtual void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) = 0;
 };
 
 class FaultInjector {
@@ -140,6 +140,7 @@ class FaultInjector {
   }
   SimDiskImage::Crash crash_kind(FaultKind kind);
   void step_clock(uint32_t machine);
+  void upgrade_next(uint32_t machine);
   void inject(FaultKind kind, uint32_t machine, uint64_t now_us);
   void inject_network(FaultKind kind, uint64_t now_us);
   void end(FaultKind kind, uint32_t machine, uint64_t now_us);

@@ -49,7 +49,7 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
     result.untested.emplace_back(
         "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
   if (full_length && result.findings.count(Property::kRespondsOnce).evaluated == 0)
-    result.untested.push_back("no response was checked");
+    result.untested.emplace_back("no response was checked");
   result.outcome = result.untested.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
 }
 

@@ -283,23 +283,21 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
   const Links::SendResult sent = links_->send(from, machine, message.bytes.size());
   if (sent.copies == 0 && trace_.has_observers())
     trace_.report_delivery(now_us_, {from, machine, sent.result, message.bytes});
-  for (uint32_t copy = 0; copy < sent.copies; ++copy) {
+  const auto enqueue = [&](uint32_t copy, PeerBytes payload) {
     Event event;
     event.kind = EventKind::kPeerMessage;
     event.actor = machine;
     event.time_us = sent.at_us[copy];
-    event.digest = digest_of(message.bytes);
+    event.digest = digest_of(payload.bytes);
     // If the receiving process ends, its connections and the messages in flight on them are lost.
     event.start_id = machines_[machine].node->start_id();
-    InFlightMessage in_flight{from, machines_[from].node->start_id(), sent.connection, {}};
-    if (copy + 1 < sent.copies) {
-      in_flight.message = message;
-    } else {
-      in_flight.message = std::move(message);
-    }
+    InFlightMessage in_flight{from, machines_[from].node->start_id(), sent.connection,
+                              std::move(payload)};
     event.payload = in_flight_.put(std::move(in_flight));
     queue_.push(event);
-  }
+  };
+  for (uint32_t copy = 0; copy + 1 < sent.copies; ++copy) enqueue(copy, message);
+  if (sent.copies > 0) enqueue(sent.copies - 1, std::move(message));
 }
 
 std::optional<PeerBytes> World::take_peer_message(const Event& event) {
@@ -735,6 +733,7 @@ std::string World::why_not_converged_now() {
   if (is_single_node()) return "";
   const std::vector<const SimNode*> nodes = serving();
   std::vector<std::pair<uint64_t, uint64_t>> disks;
+  disks.reserve(nodes.size());
   for (const SimNode* node : nodes) disks.push_back(node->disk().records().digest());
   if (disks == unconverged_disks_ && !unconverged_.empty()) return unconverged_;
   unconverged_ = why_not_converged(nodes, *nodes[0]->shards()[0].configuration());
@@ -746,7 +745,7 @@ std::string World::why_not_converged_now() {
 std::string World::why_not_done() const {
   if (!clients_done()) return "clients are waiting for responses";
   if (is_single_node()) return machines_[0].node->up() ? "" : "the node is down";
-  if (const std::string reason = why_not_quiescent(); !reason.empty()) return reason;
+  if (std::string reason = why_not_quiescent(); !reason.empty()) return reason;
   for (const SimNode* node : serving()) {
     if (!node->idle()) return "n" + std::to_string(node->number()) + " still has work";
   }

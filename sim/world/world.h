@@ -131,16 +131,16 @@ class World : public ClientHost,
     user_oracle_.on_configuration(configuration, findings_);
     users_.on_configuration(configuration);
   }
-  std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) override;
+  std::shared_ptr<const Knobs> knobs_at_start(uint32_t index) override;
   bool should_fire(Site site) override;
-  void on_process_exit(uint32_t node) override;
+  void on_process_exit(uint32_t index) override;
 
   // ---- FaultHost, OperatorHost
   std::vector<uint32_t> in_service() const override { return operators_->in_service(); }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
   Links& links() override { return *links_; }
   void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) override;
-  void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) override;
+  void crash(uint32_t index, SimDiskImage::Crash kind, const char* reason) override;
   void upgrade(uint32_t machine) override;
   bool change_membership(FaultKind kind) override { return operators_->begin(kind); }
   void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) override;
@@ -148,12 +148,12 @@ class World : public ClientHost,
   bool is_disturbed() const override { return faults_->disturbed_since(now_us_); }
   void schedule_boot(uint32_t machine, uint64_t delay_us) override;
   void change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) override;
-  void set_disk_corrupt(uint32_t machine, bool damaged) override;
+  void set_disk_corrupt(uint32_t machine, bool corrupt) override;
   void trace_operator(const std::string& text) override;
 
   void attach();
   void handle(const Event& event);
-  void boot(uint32_t machine);
+  void boot(uint32_t index);
   // Called before the machine stops, and at the end of the load.
   void add_uptime(Machine& machine);
   void record_clock_lead(int64_t lead_ms);

@@ -58,6 +58,7 @@ std::vector<uint64_t> fair_shares(const std::vector<size_t>& zones, size_t zone_
   }
   distribute_replicas(by_zone, one_per_partition * width);
   std::vector<uint64_t> shares;
+  shares.reserve(zones.size());
   for (const size_t zone : zones) shares.push_back(by_zone[zone].replicas / by_zone[zone].members);
   return shares;
 }

@@ -81,8 +81,8 @@ OwnerLists target_owners(const Configuration& configuration) {
   return lists;
 }
 
-void move_partition(Configuration& next, uint16_t index, std::vector<NodeNumber> target) {
-  Partition& partition = next.partitions[index];
+void move_partition(Configuration& next, uint16_t partition_index, std::vector<NodeNumber> target) {
+  Partition& partition = next.partitions[partition_index];
   const Nodes current_target = partition.move == 0 ? partition.owners : partition.next;
   if (same_owners(next, current_target, target)) {
     if (partition.move != 0 || current_target == target) return;

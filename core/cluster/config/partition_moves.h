@@ -23,7 +23,7 @@ OwnerLists target_owners(const Configuration& configuration);
 
 // Begins a move to `target`, retargets the current move, or cancels it if `target` already owns the
 // partition.
-void move_partition(Configuration& next, uint16_t partition, std::vector<NodeNumber> target);
+void move_partition(Configuration& next, uint16_t partition_index, std::vector<NodeNumber> target);
 
 // Moves every partition to the owners that assign_owners() selects among the current members. Moves
 // that already have this target continue, and a partition does not move if none of its placements

@@ -41,7 +41,7 @@ class Assignment {
   bool transfer_indirectly(size_t from);
   bool balance_position(size_t position);
   int64_t excess(size_t member) const {
-    return int64_t(load_[member]) * kShareUnit - int64_t(shares_[member]);
+    return int64_t(load_[member]) * int64_t(kShareUnit) - int64_t(shares_[member]);
   }
   int64_t position_excess(size_t member, size_t position) const {
     return int64_t(position_load_[member][position] * width_) - int64_t(load_[member]);

@@ -81,6 +81,7 @@ std::vector<DiscoveredNode> Discovery::initial_members(uint64_t now_us) const {
   const bool distinct = by_id.size() == responses_.size() && disks.size() == responses_.size();
   if (!distinct || !disks.contains(self_.disk_id)) return {};
   std::vector<DiscoveredNode> nodes;
+  nodes.reserve(by_id.size());
   for (auto& [id, node] : by_id) nodes.push_back(std::move(node));
   return nodes;
 }

@@ -23,7 +23,7 @@ absl::Status read_record(Env& env, const std::string& key, google::protobuf::Mes
   const ReadResult result = env.disk.read_at_start(request);
   if (!result.status.ok()) return result.status;
   if (result.records.empty()) return absl::NotFoundError("record not found");
-  const absl::Status status = decode_record(key, result.records[0].value, message);
+  absl::Status status = decode_record(key, result.records[0].value, message);
   if (!status.ok() || !has_unknown_fields(*message)) return status;
   return absl::FailedPreconditionError(
       "data directory was written by a newer version; upgrade VorDB");
@@ -33,7 +33,7 @@ absl::Status read_record(Env& env, const std::string& key, google::protobuf::Mes
 absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartState* state) {
   const uint64_t position = env.disk.position();
   pb::StartsRecord record;
-  const absl::Status status = read_record(env, vnode::starts_record_key(), &record);
+  absl::Status status = read_record(env, vnode::starts_record_key(), &record);
   if (!status.ok() && !absl::IsNotFound(status)) return status;
   state->peer_starts = cluster::StartTracker(record);
   state->history.current = {record.start_id(), node.boot(), position};
@@ -113,7 +113,7 @@ absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& no
 
 absl::Status read_configuration(Env& env, StartState* state) {
   pb::Configuration record;
-  const absl::Status status = read_record(env, vnode::configuration_record_key(), &record);
+  absl::Status status = read_record(env, vnode::configuration_record_key(), &record);
   if (absl::IsNotFound(status) && state->node == 0) {
     state->configuration = std::make_shared<const Configuration>();
     return absl::OkStatus();
@@ -163,7 +163,7 @@ absl::Status read_bootstrap_record(const pb::NodeRecord& node, StartState* state
 
 absl::Status read_votes(Env& env, StartState* state) {
   pb::AcceptorRecord record;
-  const absl::Status status = read_record(env, vnode::acceptor_record_key(), &record);
+  absl::Status status = read_record(env, vnode::acceptor_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
   if (!status.ok()) return status;
   absl::StatusOr<cluster::Votes> votes = cluster::from_pb(record);
@@ -182,7 +182,7 @@ absl::Status read_hlc_upper_bound(Env& env, StartState* state) {
 // Ignores a record that this disk wrote under a previous member number.
 absl::Status read_corruption_flag(Env& env, StartState* state) {
   pb::CorruptionRecord record;
-  const absl::Status status = read_record(env, vnode::corruption_record_key(), &record);
+  absl::Status status = read_record(env, vnode::corruption_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
   state->corrupt = status.ok() && record.node() == state->node;
   return status;

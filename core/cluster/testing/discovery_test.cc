@@ -82,7 +82,7 @@ TEST_CASE("discovery: nodes log why their seeds cannot bootstrap a cluster") {
                  "seed_nodes lists only this node");
   check_contains(warning_after([](MembershipHarness& harness) {
                    for (size_t i = 0; i < 3; ++i)
-                     harness.nodes[i]->options.seed_nodes.push_back("nowhere:1");
+                     harness.nodes[i]->options.seed_nodes.emplace_back("nowhere:1");
                  }),
                  "no response from nowhere:1");
 }

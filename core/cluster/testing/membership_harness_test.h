@@ -131,7 +131,7 @@ class MembershipHarness {
     }
   };
 
-  size_t add(const std::string& id, std::vector<size_t> seeds = {}) {
+  size_t add(const std::string& id, const std::vector<size_t>& seeds = {}) {
     const size_t index = create_node(id);
     for (const size_t seed : seeds) {
       nodes[index]->options.seed_nodes.push_back("h" + std::to_string(seed) + ":1");

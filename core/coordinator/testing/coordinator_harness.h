@@ -154,7 +154,7 @@ class CoordinatorHarness {
   }
   // Takes the push sent to `sender`, and acknowledges it for each target in `acks`.
   KeyPush ack_push(NodeNumber sender, const std::vector<NodeNumber>& acks) {
-    const KeyPush push = take<KeyPush>(sender);
+    KeyPush push = take<KeyPush>(sender);
     for (const NodeNumber node : acks) deliver(ack(push.op, node, sender));
     return push;
   }
@@ -272,6 +272,7 @@ class CoordinatorHarness {
   };
 
   // Always misses, so that tests see every read as a message.
+  // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
   struct EmptyCache final : LocalVnodes {
     std::optional<CachedKey> find_cached(const CachedRead&) override { return std::nullopt; }
   };

@@ -194,7 +194,7 @@ absl::Status CausalDelta::consume(const ReadResult& result, const Configuration&
 
 absl::Status CausalDelta::consume_base(const ReadResult& result) {
   StoredVnode stored;
-  const absl::Status decoded = decode_stored(bounds_.id, result.records, &stored);
+  absl::Status decoded = decode_stored(bounds_.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
   if (!stored.exists) return absl::NotFoundError("vnode has no state record yet");
   clock_ = std::move(stored.clock);
@@ -249,7 +249,7 @@ void CausalDelta::consume_touches(const ReadResult& result) {
 absl::Status CausalDelta::consume_record(const Dot& dot, const Record& row,
                                          const Configuration& configuration) {
   pb::DotRecord record;
-  const absl::Status opened = decode_record(row.key, row.value, &record);
+  absl::Status opened = decode_record(row.key, row.value, &record);
   if (!opened.ok()) return opened;
   const Bucket* bucket = configuration.bucket(record.bucket_id());
   if (record.is_void() || !bucket) {
@@ -281,7 +281,7 @@ absl::Status CausalDelta::consume_entry(const ReadResult& result) {
   auto entry = std::make_shared<Entry>();  // if absent: no live dots as of the clock base
   if (!result.records.empty()) {
     const Record& record = result.records[0];
-    const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
+    absl::Status decoded = decode_entry(record.key, record.value, entry.get());
     if (!decoded.ok()) return decoded;
     pending.bytes += record.value.size();
   }

@@ -54,6 +54,7 @@ Dot dot(uint64_t counter) { return {kSelf, counter}; }
 
 std::vector<std::string> elements(const std::vector<std::string>& names) {
   std::vector<std::string> subkeys;
+  subkeys.reserve(names.size());
   for (const std::string& name : names) subkeys.push_back(element_subkey(name));
   return subkeys;
 }
@@ -85,13 +86,14 @@ struct Fixture : vordb::vnode::VnodeRecords {
   }
   absl::Status collect(CausalDelta& causal_delta) const {
     while (const std::optional<ReadRequest> request = causal_delta.next_read(kData)) {
-      const absl::Status status = causal_delta.consume(read(*request), configuration);
+      absl::Status status = causal_delta.consume(read(*request), configuration);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
-  CausalDelta collect_dots(std::vector<uint64_t> counters) const {
+  CausalDelta collect_dots(const std::vector<uint64_t>& counters) const {
     std::vector<Dot> wanted;
+    wanted.reserve(counters.size());
     for (const uint64_t counter : counters) wanted.push_back(dot(counter));
     CausalDelta causal_delta = CausalDelta::of_dots(kBounds, std::move(wanted));
     CHECK(collect(causal_delta).ok());

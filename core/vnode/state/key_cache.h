@@ -83,6 +83,7 @@ class KeyCache {
 
     Unpacked() = default;
     Unpacked(const Unpacked&) {}
+    // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): changes nothing
     Unpacked& operator=(const Unpacked&) { return *this; }
     void add_to(Fingerprint&) const {}
     bool operator==(const Unpacked&) const { return true; }

@@ -28,7 +28,7 @@ std::string key_of(std::string_view raw) {
 
 }  // namespace
 
-ReadRequest SnapshotPage::request(Family data, Table table, std::string begin,
+ReadRequest SnapshotPage::request(Family data, Table table, std::string_view begin,
                                   uint32_t limit) const {
   ReadRequest request;
   request.family = data;
@@ -58,19 +58,18 @@ std::optional<ReadRequest> SnapshotPage::next_read(Family data,
     if (next_ == rows_.size() || full()) return std::nullopt;
     const std::string key = key_of(rows_[next_].name);
     const bool dropped = !configuration.bucket(parsed(rows_[next_].name).bucket);
-    if (dropped || key == oversized_key_) {
-      end_key();
-    } else if (!none_touched_ && touched_ < key) {
+    const bool may_have_dots = !dropped && key != oversized_key_ && !none_touched_;
+    if (may_have_dots && touched_ < key) {
       step_ = Step::kNextTouch;
       return request(data, Table::kTouched, key, 1);
-    } else if (none_touched_ || !touched_.starts_with(key)) {
-      end_key();
-    } else {
+    }
+    if (may_have_dots && touched_.starts_with(key)) {
       step_ = Step::kTouches;
       ReadRequest touches = request(data, Table::kTouched, key, limits_.records);
       touches.end = record_key(bounds_.id, Table::kTouched, prefix_end(key));
       return touches;
     }
+    end_key();
   }
 }
 
@@ -97,7 +96,7 @@ absl::Status SnapshotPage::consume_rows(const ReadResult& result) {
   more_ = result.more;
   for (const Record& record : result.records) {
     auto entry = std::make_shared<Entry>();
-    const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
+    absl::Status decoded = decode_entry(record.key, record.value, entry.get());
     if (!decoded.ok()) return decoded;
     EntryName name;
     Row& row = rows_.emplace_back();

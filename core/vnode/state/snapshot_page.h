@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -75,7 +76,7 @@ class SnapshotPage {
   };
   enum class Step : uint8_t { kRows, kNextTouch, kTouches, kCausalDelta };
 
-  ReadRequest request(Family data, Table table, std::string begin, uint32_t limit) const;
+  ReadRequest request(Family data, Table table, std::string_view begin, uint32_t limit) const;
   bool full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
   // Begins the causal delta of the current key's entries that appear in the dot log.
   void begin_causal_delta(const ReadResult& touches);

@@ -76,6 +76,7 @@ struct Fixture : vordb::vnode::VnodeRecords {
   }
   void log(uint64_t counter, const std::string& key, const std::vector<std::string>& elements) {
     std::vector<std::string> subkeys;
+    subkeys.reserve(elements.size());
     for (const std::string& element : elements) subkeys.push_back(element_subkey(element));
     put_dot(kSet, key, {dot(counter), std::move(subkeys), {}, false});
   }
@@ -83,7 +84,7 @@ struct Fixture : vordb::vnode::VnodeRecords {
   absl::Status collect(SnapshotPage& page) {
     while (const auto request = page.next_read(kData, configuration)) {
       ++reads;
-      const absl::Status status = page.consume(read(*request), configuration);
+      absl::Status status = page.consume(read(*request), configuration);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();

@@ -32,7 +32,7 @@ absl::Status StoredVnode::add_record(PlacementId id, const Record& from) {
     return decode_record(from.key, from.value, &record);
   }
   pb::ReplicaClock row;
-  const absl::Status opened = decode_record(from.key, from.value, &row);
+  absl::Status opened = decode_record(from.key, from.value, &row);
   if (!opened.ok()) return opened;
   const crdt::ReplicaId replica = from_pb(row.replica());
   if (!exists || from.key != clock_row_key(id, replica)) {
@@ -54,7 +54,7 @@ ReadRequest read_stored(PlacementId id) {
 absl::Status decode_stored(PlacementId id, const std::vector<Record>& records,
                            StoredVnode* stored) {
   for (const Record& record : records) {
-    const absl::Status status = stored->add_record(id, record);
+    absl::Status status = stored->add_record(id, record);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

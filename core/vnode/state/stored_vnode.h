@@ -21,7 +21,7 @@ struct StoredVnode {
 
   // Decodes one of the vnode's records, which must be passed in key order. Returns DataLoss if the
   // record is corrupt or its key is invalid.
-  absl::Status add_record(PlacementId id, const Record& record);
+  absl::Status add_record(PlacementId id, const Record& from);
 };
 
 // Returns the request that reads the state record and all clock rows.

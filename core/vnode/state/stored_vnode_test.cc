@@ -31,6 +31,7 @@ std::vector<Record> records_of(const Batch& batch) {
     written[std::string(write.key)] = std::string(write.value);
   });
   std::vector<Record> records;
+  records.reserve(written.size());
   for (const auto& [key, value] : written) records.push_back({key, value});
   return records;
 }

@@ -27,7 +27,7 @@ SharedEntry entry(uint64_t counter) {
 }
 
 void change(UncommittedWrites& uncommitted, const std::string& key, const std::string& subkey,
-            SharedEntry to) {
+            const SharedEntry& to) {
   uncommitted.open().in_use = true;
   uncommitted.open().changes.push_back(Change{kBucket, 0, key, subkey, to});
   uncommitted.write(entry_name(kBucket, key, subkey), to);

@@ -175,7 +175,7 @@ namespace {
 
 // Sets up owners that hold `old` with its dot trimmed from all logs. Then wipes the nodes in
 // `wiped` and lets them receive the fence, but no data.
-void trim_logs_and_wipe(VnodeHarness& harness, std::vector<uint32_t> wiped) {
+void trim_logs_and_wipe(VnodeHarness& harness, const std::vector<uint32_t>& wiped) {
   harness.quiesce();
   harness.add(1, "s", {"old"});
   harness.settle(1);

@@ -168,7 +168,7 @@ class VnodeHarness {
   struct Node;
   Node& at(NodeNumber node);
   template <typename Step>
-  void step(NodeNumber node, Step&& body);
+  void step(NodeNumber number, Step&& body);
   OpId mutate(NodeNumber node, KeyMutation mutation);
   struct ReadResponse {
     std::shared_ptr<const KeyState> state;  // null if the read was rejected

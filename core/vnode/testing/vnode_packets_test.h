@@ -50,7 +50,7 @@ inline VnodeHarness::Packet first_pull(VnodeHarness& harness, uint32_t from, uin
 inline std::vector<VnodeHarness::Packet> make_unstripped_entry(VnodeHarness& harness) {
   harness.add(1, "s", {"first"});
   harness.settle(1);
-  const std::vector<VnodeHarness::Packet> first = take_packets(harness, 2);
+  std::vector<VnodeHarness::Packet> first = take_packets(harness, 2);
   harness.add(1, "t", {"e"});
   harness.remove(1, "t", {"e"});
   harness.settle(1);

@@ -64,6 +64,7 @@ bool is_part(const VnodeHarness::Packet& packet) {
 void fill_and_wipe(VnodeHarness& harness) {
   harness.quiesce();
   std::vector<std::string> elements;
+  elements.reserve(2500);
   for (int i = 0; i < 2500; ++i) elements.push_back("e" + std::to_string(i));
   for (size_t i = 0; i < elements.size(); i += 500) {
     harness.add(1, "s", {elements.begin() + long(i), elements.begin() + long(i) + 500});

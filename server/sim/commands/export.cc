@@ -45,6 +45,7 @@ constexpr std::array<Format, 4> kFormats = {{
 
 std::string format_requirement() {
   std::vector<std::string> names;
+  names.reserve(std::size(kFormats));
   for (const Format& format : kFormats) names.emplace_back(format.name);
   return must_be_one_of(names);
 }

@@ -36,7 +36,7 @@ struct RecordedRun {
 
 Json json_of(const ProgramResult& result, int status) {
   REQUIRE_MESSAGE(result.exit_status == status, result.out, result.err);
-  const Json json = Json::parse(result.out, nullptr, false);
+  Json json = Json::parse(result.out, nullptr, false);
   REQUIRE_FALSE(json.is_discarded());
   return json;
 }
@@ -123,7 +123,7 @@ TEST_CASE("replay: invalid arguments and files are usage errors") {
   };
   const std::string bytes = read_file(recorded.file);
   const auto write_variant = [&](const std::string& content) {
-    const std::string file = recorded.dir.path() + "/other.rec";
+    std::string file = recorded.dir.path() + "/other.rec";
     std::ofstream(file, std::ios::binary) << content;
     return file;
   };

@@ -15,7 +15,7 @@ constexpr int kUsage = 2;
 
 // Records a short three-node run and returns the path of the recording.
 std::string record(const TempDir& dir, int seed) {
-  const std::string file = dir.path() + "/run" + std::to_string(seed) + ".rec";
+  std::string file = dir.path() + "/run" + std::to_string(seed) + ".rec";
   const ProgramResult run = run_command(
       kSim + "run " + kScenarios +
       "three-node-crashes.json --set duration_ms=200 --set settle_ms=0 --set clients.count=2 "

@@ -1,5 +1,6 @@
 // `vordb-sim shrink`: minimizes the recording of a failed run while preserving the violation.
 
+#include <cmath>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -82,7 +83,7 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
     name.resize(10, ' ');
     absl::StrAppend(&text, name, " ", row.before, " -> ", row.after, "\n");
   }
-  absl::StrAppend(&text, shrunk.runs, " runs in ", uint64_t(seconds + 0.5), " s; ",
+  absl::StrAppend(&text, shrunk.runs, " runs in ", std::llround(seconds), " s; ",
                   shrunk.minimal ? "minimal: no single fault or call can be removed"
                                  : "not minimal: reached the time limit (--seconds)",
                   "\n", timeline.text(job.arguments.out), command, "\n");

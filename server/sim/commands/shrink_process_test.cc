@@ -26,7 +26,7 @@ constexpr int kUsage = 2;
 
 // Records the first seed whose run exits with `status`, and returns the path of the recording.
 std::string record(const TempDir& dir, const std::string& scenario, int status) {
-  const std::string file = dir.path() + "/run.rec";
+  std::string file = dir.path() + "/run.rec";
   for (int seed = 1; seed < 100; ++seed) {
     const std::string run = kSim + "run " + scenario + "--seed " + std::to_string(seed);
     if (run_command(run + " --record " + file).exit_status == status) return file;
@@ -37,7 +37,7 @@ std::string record(const TempDir& dir, const std::string& scenario, int status) 
 
 Json json_of(const ProgramResult& result, int status) {
   REQUIRE_MESSAGE(result.exit_status == status, result.out, result.err);
-  const Json json = Json::parse(result.out, nullptr, false);
+  Json json = Json::parse(result.out, nullptr, false);
   REQUIRE_FALSE(json.is_discarded());
   return json;
 }

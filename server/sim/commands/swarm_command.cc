@@ -159,7 +159,7 @@ int swarm(const SwarmArguments& arguments) {
   for (SwarmReport& report : job.reports) {
     if (interrupted) {
       report.swarm.requested = job.seeds.count();
-      report.swarm.not_run.push_back("interrupted before this scenario started");
+      report.swarm.not_run.emplace_back("interrupted before this scenario started");
     } else {
       const absl::Status status =
           run_scenario_swarm(arguments, job, state ? &*state : nullptr, report);

@@ -8,7 +8,7 @@
 #include <vector>
 
 // Only command_line.cc includes CLI11, which adds seconds to the compile time of a source file.
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming): declared by CLI11
 class App;
 }
 

@@ -41,6 +41,7 @@ void add_proofs(const Json& laws, const std::string& property, std::vector<Assur
     }
   }
   std::vector<std::string> groups;
+  groups.reserve(proved.size());
   for (const auto& [bounds, names] : proved)
     groups.push_back(absl::StrCat(absl::StrJoin(names, ", "), " (", bounds, ")"));
   if (!groups.empty())

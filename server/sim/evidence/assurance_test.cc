@@ -25,6 +25,7 @@ nlohmann::json law(const char* name, bool holds) {
 
 std::vector<std::string> lines_of(const std::vector<Assurance>& assurances) {
   std::vector<std::string> lines;
+  lines.reserve(assurances.size());
   for (const Assurance& each : assurances)
     lines.push_back(each.property + ", " + each.method + ": " + each.level + ", " + each.shown_by +
                     (each.violated ? " !" : ""));
@@ -43,12 +44,12 @@ TEST_CASE("assurance: the methods of each property are listed strongest first") 
   CHECK(lines_of(assurances_of(laws, searches, {swarm, swarm})) ==
         std::vector<std::string>{
             "cluster_settles, model checking: complete: all interleavings within bounds, write",
-            "cluster_settles, model checking: complete: at most 1 deviation from the default "
-            "schedule, move",
+            ("cluster_settles, model checking: complete: at most 1 deviation from the default "
+             "schedule, move"),
             "cluster_settles, model checking: incomplete, write-read",
             "cluster_settles, simulation: sampled, 8 relevant checks in 10 runs",
-            "converged, proofs: proved for all values, set-commutative, "
-            "set-idempotent (2 mutations)"});
+            ("converged, proofs: proved for all values, set-commutative, "
+             "set-idempotent (2 mutations)")});
 }
 
 TEST_CASE("assurance: a violation found by any method is reported for its property") {

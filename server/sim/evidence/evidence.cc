@@ -193,10 +193,10 @@ std::vector<std::string> coverage_gaps_of(const Evidence& evidence) {
         gaps.push_back("mutant " + mutant.name + ": " + to_string(mutant.verdict()));
     }
   } else {
-    gaps.push_back("mutation testing was not run");
+    gaps.emplace_back("mutation testing was not run");
   }
   if (!evidence.laws.is_array())
-    gaps.push_back("no proof results: `vordb-proofs` is missing or failed");
+    gaps.emplace_back("no proof results: `vordb-proofs` is missing or failed");
   for (const SearchOutcome& search : evidence.searches) {
     const sim::explore::Exploration& exploration = search.exploration;
     const std::string name = "model " + std::string(exploration.name) + ": ";

@@ -53,7 +53,7 @@ absl::Status parse_red(const std::string& text, Mutant& mutant) {
 
 absl::Status parse_scenario(const std::string& text, Mutant& mutant) {
   const std::vector<std::string> words = absl::StrSplit(text, ' ', absl::SkipEmpty());
-  const std::vector<std::string> known = sim::registered_scenarios();
+  const std::vector<std::string>& known = sim::registered_scenarios();
   if (words.empty() || std::find(known.begin(), known.end(), words[0]) == known.end())
     return malformed("Scenario: unknown scenario in \"", text, "\"; expected one of ",
                      absl::StrJoin(known, ", "));

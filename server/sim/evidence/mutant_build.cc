@@ -139,7 +139,7 @@ absl::Status MutantBuild::update_copy() {
       hash.add(contents);
     }
     if (fs::exists(to) && contents_or_empty(to) == contents) continue;
-    if (const absl::Status status = copy_over(from, to); !status.ok()) return status;
+    if (absl::Status status = copy_over(from, to); !status.ok()) return status;
   }
   source_hash_ = hash.digest().second;
   std::error_code error;
@@ -170,8 +170,8 @@ absl::Status MutantBuild::revert() {
 
 absl::Status MutantBuild::build(const std::string& target) {
   if (!configured_) {
-    const absl::Status status = run_tool(
-        "cmake failed", {"cmake", "-S", copy_, "--preset", "mutants"}, work_ + "/configure.log");
+    absl::Status status = run_tool("cmake failed", {"cmake", "-S", copy_, "--preset", "mutants"},
+                                   work_ + "/configure.log");
     if (!status.ok()) return status;
     configured_ = true;
   }
@@ -182,7 +182,7 @@ absl::Status MutantBuild::build(const std::string& target) {
 }
 
 absl::Status MutantBuild::check_patch(const Mutant& mutant) {
-  if (const absl::Status status = revert(); !status.ok()) return status;
+  if (absl::Status status = revert(); !status.ok()) return status;
   return run_patch(mutant, /*dry_run=*/true);
 }
 
@@ -197,11 +197,10 @@ absl::Status MutantBuild::build_baseline(const std::string& target) {
 
 absl::Status MutantBuild::build_mutant(const Mutant& mutant, const std::string& target) {
   if (applied_ != mutant.name) {
-    if (const absl::Status status = revert(); !status.ok()) return status;
+    if (absl::Status status = revert(); !status.ok()) return status;
     for (const std::string& file : mutant.files)
       originals_[copy_ + "/" + file] = contents_or_empty(copy_ + "/" + file);
-    if (const absl::Status status = run_patch(mutant, /*dry_run=*/false); !status.ok())
-      return status;
+    if (absl::Status status = run_patch(mutant, /*dry_run=*/false); !status.ok()) return status;
     applied_ = mutant.name;
   }
   return build(target);

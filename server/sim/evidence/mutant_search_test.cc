@@ -27,7 +27,7 @@ struct Harness {
   }
 
   std::string script(const std::string& name, const std::string& body) const {
-    const std::string path = dir.path() + "/" + name;
+    std::string path = dir.path() + "/" + name;
     std::ofstream(path) << "#!/bin/sh\n" << body << "\n";
     std::filesystem::permissions(path, std::filesystem::perms::owner_all);
     return path;

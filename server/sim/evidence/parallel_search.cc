@@ -264,7 +264,7 @@ std::string check_initial_state(const sim::explore::Exploration& exploration) {
 ExploreResult explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits) {
   if (const std::string error = check_initial_state(exploration); !error.empty())
     return {.init_failure = error};
-  const ExploreResult found = ParallelSearch(exploration, limits).run();
+  ExploreResult found = ParallelSearch(exploration, limits).run();
   if (found.counterexample.violation.empty() || limits.jobs == 1) return found;
   ExploreLimits single_process = limits;
   single_process.jobs = 1;

@@ -56,6 +56,7 @@ std::vector<Failure> failures_of(const SwarmResult& swarm) {
       it->second.count = current.count;
   }
   std::vector<Failure> failures;
+  failures.reserve(by_signature.size());
   for (auto& [signature, failure] : by_signature) failures.push_back(std::move(failure));
   std::stable_sort(failures.begin(), failures.end(),
                    [](const Failure& a, const Failure& b) { return a.count > b.count; });

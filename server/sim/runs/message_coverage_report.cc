@@ -43,7 +43,7 @@ std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
   for (size_t state = 0; state < kReceiverStates; ++state) {
     const bool possible = vordb::message_table()[row].possible(ReceiverState(state));
     if (possible && messages.seen(row, ReceiverState(state)) == 0)
-      unseen.push_back(to_string(ReceiverState(state)));
+      unseen.emplace_back(to_string(ReceiverState(state)));
   }
   return absl::StrJoin(unseen, ", ");
 }

@@ -38,6 +38,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
                         clients.pipelined, clients.ordered);
   std::vector<sim::PropertyCount> counts;
+  counts.reserve(sim::kProperties);
   for (int property = 0; property < sim::kProperties; ++property)
     counts.push_back(result.findings.count(sim::Property(property)));
   append_property_table(out, counts);

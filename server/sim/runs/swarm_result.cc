@@ -57,6 +57,39 @@ void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
   }
 }
 
+// Adds the fault and fault point statistics of one run.
+void add_faults(const Json& json, SwarmResult& swarm) {
+  const Json& faults = json["faults"];
+  for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
+    const Json& entry = faults["kinds"][to_string(sim::FaultKind(kind))];
+    FaultSum& sum = swarm.faults[size_t(kind)];
+    sum.runs += entry["on"].get<bool>();
+    sum.hits += entry["hits"].get<uint64_t>();
+    for (const sim::FaultRateField& field : sim::kFaultRateFields)
+      sum.rate.*field.field += entry["rate"][field.name].get<uint64_t>();
+  }
+  for (const auto& [name, count] : json["sites"].items()) {
+    SiteSum& sum = swarm.sites[*sim::site_named(name)];
+    ++sum.runs;
+    sum.reached += count["reached"].get<uint64_t>();
+    sum.fired += count["fired"].get<uint64_t>();
+  }
+  if (faults["crashes_on"].get<bool>()) {
+    ++swarm.crash_runs;
+    swarm.crashes += faults["crashes"].get<uint64_t>();
+  }
+  for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point) {
+    const Json& entry = faults["crash_points"][to_string(sim::CrashPoint(crash_point))];
+    swarm.crash_points[size_t(crash_point)] += entry["seen"].get<uint64_t>();
+    swarm.crash_point_hits[size_t(crash_point)] += entry["hits"].get<uint64_t>();
+  }
+  for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
+    const Json& entry = faults["disk"][to_string(sim::DiskFault(fault))];
+    swarm.disk_injected[size_t(fault)] += entry["injected"].get<uint64_t>();
+    swarm.disk_seen[size_t(fault)] += entry["seen"].get<uint64_t>();
+  }
+}
+
 }  // namespace
 
 sim::RunOutcome SwarmResult::outcome() const {
@@ -117,35 +150,7 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   swarm.operators.rejected += json["operators"]["rejected"].get<uint64_t>();
   swarm.operators.unknown += json["operators"]["unknown"].get<uint64_t>();
   add_json(json["messages"], swarm.messages);
-  const Json& faults = json["faults"];
-  for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
-    const Json& entry = faults["kinds"][to_string(sim::FaultKind(kind))];
-    FaultSum& sum = swarm.faults[size_t(kind)];
-    sum.runs += entry["on"].get<bool>();
-    sum.hits += entry["hits"].get<uint64_t>();
-    for (const sim::FaultRateField& field : sim::kFaultRateFields)
-      sum.rate.*field.field += entry["rate"][field.name].get<uint64_t>();
-  }
-  for (const auto& [name, count] : json["sites"].items()) {
-    SiteSum& sum = swarm.sites[*sim::site_named(name)];
-    ++sum.runs;
-    sum.reached += count["reached"].get<uint64_t>();
-    sum.fired += count["fired"].get<uint64_t>();
-  }
-  if (faults["crashes_on"].get<bool>()) {
-    ++swarm.crash_runs;
-    swarm.crashes += faults["crashes"].get<uint64_t>();
-  }
-  for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point) {
-    const Json& entry = faults["crash_points"][to_string(sim::CrashPoint(crash_point))];
-    swarm.crash_points[size_t(crash_point)] += entry["seen"].get<uint64_t>();
-    swarm.crash_point_hits[size_t(crash_point)] += entry["hits"].get<uint64_t>();
-  }
-  for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
-    const Json& entry = faults["disk"][to_string(sim::DiskFault(fault))];
-    swarm.disk_injected[size_t(fault)] += entry["injected"].get<uint64_t>();
-    swarm.disk_seen[size_t(fault)] += entry["seen"].get<uint64_t>();
-  }
+  add_faults(json, swarm);
   return absl::OkStatus();
 }
 
