@@ -76,10 +76,11 @@ lint: deps ## Check formatting and run clang-tidy; SINCE=<commit> limits the fil
 	@scripts/lint.sh "$(JOBS)" $(SINCE)
 
 .PHONY: coverage
+# The build runs instrumented programs, which would otherwise write profiles into the checkout.
+coverage: export LLVM_PROFILE_FILE = /dev/null
 coverage: deps ## Print the line coverage of `make test` per directory
 	@scripts/install_deps.sh llvm
-	LLVM_PROFILE_FILE=/dev/null $(SHELL) -ec 'cmake --preset coverage --log-level=WARNING >/dev/null; \
-	  cmake --build build/coverage -j $(JOBS)'
+	$(call build_preset,coverage)
 	scripts/coverage.sh "$(TEST_JOBS)"
 
 .PHONY: bench
