@@ -18,7 +18,6 @@
 #include "server/common/decimal_options.h"
 #include "server/common/printable.h"
 #include "server/common/version.h"
-#include "server/node/config.h"
 
 namespace vordb::server {
 namespace {
