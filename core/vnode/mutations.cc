@@ -48,8 +48,8 @@ std::optional<ClientError> Mutations::admission_error(const KeyMutation& mutatio
 }
 
 void Mutations::begin(KeyMutation&& mutation) {
-  // A duplicate is never applied or rejected, because the original may have had the other outcome.
-  // With an idempotency key, it may be the coordinator's retry after a lost reply (D17).
+  // A duplicate gets a reply only from a stored result: any other outcome could contradict that of
+  // the original. With an idempotency key, it may be the retry after a lost reply (D17).
   const bool duplicate =
       mutation.from != 0 && !vnode.requests.try_record(mutation.from, mutation.shard, mutation.op);
   if (duplicate && mutation.request_token.empty()) return;
