@@ -18,7 +18,5 @@ void add_promote(CommandLine& line);
 void add_verify(CommandLine& line);
 void add_report(CommandLine& line);
 void add_settings(CommandLine& line);
-void add_surface(CommandLine& line);
-void add_compat(CommandLine& line);
 
 }  // namespace vordb::server
