@@ -12,7 +12,6 @@
 #include "sim/export/mermaid.h"
 #include "sim/export/perfetto.h"
 #include "sim/export/sample_timeline_test.h"
-#include "sim/export/shiviz.h"
 
 namespace vordb::sim::export_test {
 namespace {
@@ -31,10 +30,6 @@ TEST_CASE("export: the sample timeline in Perfetto format") {
   check_sample("sample.json", text);
 }
 
-TEST_CASE("export: the sample timeline in ShiViz format") {
-  check_sample("sample.log", to_shiviz(sample_timeline()));
-}
-
 TEST_CASE("export: the sample timeline in Mermaid format") {
   const absl::StatusOr<std::string> text = to_mermaid(sample_timeline());
   REQUIRE(text.ok());
@@ -46,7 +41,6 @@ TEST_CASE("export: non-text bytes do not break any format") {
   timeline.events[5].input = "a\xff\x01\n{b";
   timeline.events[5].arrived[0].name = "a\xff\x01\n;b";
   CHECK_FALSE(nlohmann::json::parse(to_perfetto(timeline), nullptr, false).is_discarded());
-  CHECK(to_shiviz(timeline).find("peer_message: a???{b from n0;") != std::string::npos);
   CHECK(to_mermaid(timeline)->find("n0->>n1: [6] 0.001201 s a???#59;b\n") != std::string::npos);
 }
 

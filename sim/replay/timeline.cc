@@ -151,30 +151,4 @@ Timeline build_timeline(const Recording& recording, const Scenario& scenario,
   return timeline;
 }
 
-TimelineClocks vector_clocks_of(const Timeline& timeline) {
-  TimelineClocks result;
-  for (uint32_t node = 0; node < timeline.nodes; ++node)
-    result.lanes.push_back({Lane::Kind::kNode, node});
-  for (uint32_t client = 0; client < timeline.clients; ++client)
-    result.lanes.push_back({Lane::Kind::kClient, client});
-  result.lanes.push_back({});
-  const size_t lanes = result.lanes.size();
-  std::vector<std::vector<uint32_t>> now(lanes, std::vector<uint32_t>(lanes, 0));
-  for (const TimelineEvent& event : timeline.events) {
-    const size_t lane = event.lane.kind == Lane::Kind::kNode     ? event.lane.index
-                        : event.lane.kind == Lane::Kind::kClient ? timeline.nodes + event.lane.index
-                                                                 : lanes - 1;
-    std::vector<uint32_t>& clock = now[lane];
-    if (const TimelineEvent* cause = timeline.find(event.cause)) {
-      const std::vector<uint32_t>& cause_clock =
-          result.clocks[size_t(cause - timeline.events.data())];
-      for (size_t i = 0; i < lanes; ++i) clock[i] = std::max(clock[i], cause_clock[i]);
-    }
-    ++clock[lane];
-    result.lane_of.push_back(lane);
-    result.clocks.push_back(clock);
-  }
-  return result;
-}
-
 }  // namespace vordb::sim

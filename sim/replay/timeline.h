@@ -142,13 +142,4 @@ class TimelineWriter : public TraceListener {
 Timeline build_timeline(const Recording& recording, const Scenario& scenario,
                         const TimelineBounds& bounds = {});
 
-// The vector clock (Mattern 1989) of every event in a timeline. Component i counts the events of
-// `lanes[i]` that happened before the event, including the event itself.
-struct TimelineClocks {
-  std::vector<Lane> lanes;
-  std::vector<size_t> lane_of;                // lane index of each event, in timeline order
-  std::vector<std::vector<uint32_t>> clocks;  // clock of each event, in timeline order
-};
-TimelineClocks vector_clocks_of(const Timeline& timeline);
-
 }  // namespace vordb::sim

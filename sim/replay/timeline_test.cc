@@ -167,26 +167,6 @@ TEST_CASE("timeline: a diverging replay reports the first differing decision") {
   CHECK(timeline.divergence.starts_with("diverges from the recording at decision "));
 }
 
-TEST_CASE("timeline: vector clocks increase along lanes and causal edges") {
-  const RunWithTimeline run("three-node-crashes", 6);
-  const TimelineClocks clocks = vector_clocks_of(run.timeline);
-  std::vector<std::vector<uint32_t>> last(clocks.lanes.size());
-  for (const TimelineEvent& event : run.timeline.events) {
-    const size_t pos = size_t(event.number - 1);
-    const size_t lane = clocks.lane_of[pos];
-    CHECK(clocks.lanes[lane] == event.lane);
-    const auto covers = [&](const std::vector<uint32_t>& earlier) {
-      for (size_t i = 0; i < earlier.size(); ++i) {
-        if (earlier[i] > clocks.clocks[pos][i]) return false;
-      }
-      return true;
-    };
-    REQUIRE(covers(last[lane]));
-    if (event.cause > 0) REQUIRE(covers(clocks.clocks[size_t(event.cause - 1)]));
-    last[lane] = clocks.clocks[pos];
-  }
-}
-
 TEST_CASE("timeline: a trace listener does not affect the run") {
   const RunWithTimeline run("everything", 7);
   Replay replay(run.recording, run.scenario);

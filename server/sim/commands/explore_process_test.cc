@@ -75,7 +75,7 @@ TEST_CASE("explore: a saved counterexample can be replayed, reported and exporte
   CHECK(printed(run_sim("report --text " + recording), "violated quorum_read_sees_ack at event 3"));
   CHECK(run_sim("report " + recording + " -o '" + page + "'").exit_status == 0);
   CHECK(read_file(page).find("read via n2 returns 'a'") != std::string::npos);
-  CHECK(run_sim("export --as shiviz -o '" + page + "' " + recording).exit_status == 0);
+  CHECK(run_sim("export --as perfetto -o '" + page + "' " + recording).exit_status == 0);
   const ProgramResult blamed = run_sim("blame " + recording);
   CHECK(blamed.exit_status == 2);
   CHECK(printed(blamed, "support counterexamples, but blame does not"));

@@ -18,7 +18,6 @@
 #include "server/sim/common/write_file.h"
 #include "sim/export/mermaid.h"
 #include "sim/export/perfetto.h"
-#include "sim/export/shiviz.h"
 #include "sim/export/sqlite.h"
 #include "sim/replay/timeline.h"
 
@@ -34,11 +33,9 @@ struct Format {
   const char* hint;  // how to open the output
 };
 
-constexpr std::array<Format, 4> kFormats = {{
+constexpr std::array<Format, 3> kFormats = {{
     {"perfetto", [](const sim::Timeline& timeline) -> Text { return sim::to_perfetto(timeline); },
      "open it in https://ui.perfetto.dev or chrome://tracing"},
-    {"shiviz", [](const sim::Timeline& timeline) -> Text { return sim::to_shiviz(timeline); },
-     "open it in https://bestchai.bitbucket.io/shiviz/"},
     {"mermaid", sim::to_mermaid, "open it in https://mermaid.live"},
     {"sqlite", sim::to_sqlite, "open it with sqlite3"},
 }};
@@ -104,8 +101,8 @@ int export_run(const ExportArguments& arguments) {
 
 void add_export(CommandLine& line) {
   const auto arguments = std::make_shared<ExportArguments>();
-  Subcommand command = line.add(
-      "export", "Export a recorded run for Perfetto, ShiViz, Mermaid or SQLite", [arguments] {
+  Subcommand command =
+      line.add("export", "Export a recorded run for Perfetto, Mermaid or SQLite", [arguments] {
         return run_in_subprocess(arguments->recording, [&] { return export_run(*arguments); });
       });
   command.required("recording", arguments->recording,

@@ -5,7 +5,6 @@
 #include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <regex>
 #include <sstream>
 #include <string>
 
@@ -123,31 +122,6 @@ TEST_CASE("export: perfetto has one slice per event and matching flow begins and
   for (const auto& [id, open] : open_faults) CHECK(open == 0);
 }
 
-TEST_CASE("export: a ShiViz log matches its own regex, and each host's clock advances by one") {
-  const RecordedRun recorded;
-  const std::string log = recorded.exported("shiviz");
-  const size_t line = log.find("\n\n");
-  REQUIRE(line != std::string::npos);
-  CHECK(log.substr(0, line) == R"((?<host>\S*) (?<clock>{.*})\n(?<event>.*))");
-  // The same expression for std::regex, which has no named groups and needs braces escaped.
-  const std::regex expression(R"((\S*) (\{.*\})\n(.*))");
-  const std::string entries = log.substr(line + 2);
-  std::map<std::string, uint64_t> host_clocks;
-  uint64_t count = 0, offset = 0;
-  for (std::sregex_iterator match(entries.begin(), entries.end(), expression), end; match != end;
-       ++match, ++count) {
-    REQUIRE(uint64_t(match->position()) == offset);
-    offset += uint64_t(match->length()) + 1;
-    const std::string host = (*match)[1];
-    const Json clock = Json::parse((*match)[2].str(), nullptr, false);
-    REQUIRE_FALSE(clock.is_discarded());
-    CHECK(clock[host] == ++host_clocks[host]);
-    CHECK((*match)[3].str().find("#" + std::to_string(count + 1) + " ") != std::string::npos);
-  }
-  CHECK(offset == entries.size());
-  CHECK(count == recorded.run["events"]);
-}
-
 TEST_CASE("export: mermaid exports a range and rejects a run that is too long") {
   const RecordedRun recorded;
   const std::string diagram = recorded.exported("mermaid", "--from-event 100 --until 300");
@@ -196,7 +170,7 @@ TEST_CASE("export: a run that diverges from its recording is exported with a war
   ++recording->end->events;
   std::ofstream(recorded.file, std::ios::binary) << write_recording(*recording);
   const std::string command =
-      kSim + "export " + recorded.file + " --as shiviz -o " + recorded.path("run.log");
+      kSim + "export " + recorded.file + " --as perfetto -o " + recorded.path("run.json");
   const ProgramResult whole = run_command(command);
   CHECK(whole.exit_status == 0);
   CHECK(whole.err.find("run.rec: all decisions match, but the run ends differently") !=
@@ -218,7 +192,7 @@ TEST_CASE("export: invalid arguments and files are usage errors") {
   };
   const std::string good = recorded.file + " --as perfetto -o " + out;
   check_rejected(recorded.file + " --as svg -o " + out,
-                 "--as must be perfetto, shiviz, mermaid or sqlite, not svg");
+                 "--as must be perfetto, mermaid or sqlite, not svg");
   check_rejected(recorded.file + " -o " + out, "--as is required");
   check_rejected(recorded.file + " --as perfetto", "--out is required");
   check_rejected(good + " --from-event 0", "--from-event expects an event number");
@@ -230,7 +204,7 @@ TEST_CASE("export: invalid arguments and files are usage errors") {
   check_rejected(kScenario + " --as perfetto -o " + out, "not a recording");
   check_rejected(recorded.file + " --as perfetto -o /nowhere/out",
                  "/nowhere/out: cannot be written");
-  check_rejected(recorded.file + " --as shiviz -o /dev/full", "could not be written completely");
+  check_rejected(recorded.file + " --as perfetto -o /dev/full", "could not be written completely");
   CHECK(read_file(out).empty());
 }
 
