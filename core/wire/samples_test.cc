@@ -192,7 +192,7 @@ void check_wire(const std::string& name, const AnyMessage& example) {
   std::unique_ptr<AnyMessage> read(example.New());
   REQUIRE(read->ParseFromString(sample.bytes));
   CHECK(read->SerializeAsString() == sample.bytes);
-  check_message(sample, read.get(), name);
+  if (!sample.text.empty()) check_message(sample, read.get(), name);
 }
 
 void check_record(const std::string& name, const std::string& key, const AnyMessage& example) {
@@ -326,6 +326,7 @@ TEST_CASE("samples: every peer message has a sample that passes validation") {
     pb::PeerMessage read;
     REQUIRE(read_peer_message(read_sample(kSamplesDir + name + ".txt").bytes, &read).ok());
     CHECK_MESSAGE(check_peer_message(read) == absl::OkStatus(), name);
+    if (!row.is_cluster) CHECK_MESSAGE(int(read.body_case()) == int(row.body), name);
   }
 }
 
