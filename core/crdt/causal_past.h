@@ -1,6 +1,6 @@
-// A causal past: the set of dots of one placement that a client has observed. For each node, it
-// contains all dots of the generations below some bound, plus a clock for the later generations.
-// The bound keeps it small no matter how often nodes restart.
+// A causal past: the dots (mutation IDs) that a client has observed in one partition. For each
+// node, it contains all dots of the generations (vnode starts) below some bound, plus a clock for
+// the later generations. The bound keeps it small no matter how often nodes restart.
 #pragma once
 
 #include <utility>
@@ -17,7 +17,7 @@ class CausalPast {
   explicit CausalPast(VnodeClock clock) : clock_(std::move(clock)) {}
 
   const VnodeClock& clock() const { return clock_; }
-  // The generation bounds: at most one per node, sorted.
+  // At most one per node, sorted.
   const std::vector<ReplicaId>& full_below() const { return full_below_; }
 
   bool contains(const Dot& dot) const;

@@ -1,8 +1,8 @@
 // The PN-counter (pn_counter). It has one entry per replica ID, which holds cumulative totals of
 // increments (p) and decrements (n) that only this replica raises. Any owner may reset the counter
 // by raising each entry's baseline to the totals that it has observed. The baseline is stored
-// beside the dot, never in its payload (D13), so a concurrent increment survives the reset and an
-// observed one does not reappear.
+// separately from the totals (D13), so a concurrent increment survives the reset and an observed
+// one does not reappear.
 //
 // An entry that was dropped and is written again starts a new counter epoch, with totals from zero.
 // A baseline applies only to the totals of its own counter epoch.
@@ -16,8 +16,8 @@
 
 namespace vordb::crdt {
 
-// Returns the delta that adds (p, n) to the totals of `dot`'s replica. If the entry has no live
-// dot, this starts a new counter epoch.
+// Returns the delta that adds (p, n) to the totals of `dot`'s replica. `dot` is the mutation's ID.
+// If the entry has no totals, this starts a new counter epoch.
 Entry counter_raise(const Entry& current, const Dot& dot, Number p, Number n);
 
 // Returns the delta that resets the totals in `current`. It equals `current` if the reset is a
@@ -49,7 +49,6 @@ class CounterSum {
     sum_ += static_cast<__int128>(p) - static_cast<__int128>(n);
   }
   bool fits() const { return sum_ >= INT64_MIN && sum_ <= INT64_MAX; }
-  // Returns the sum, clamped to the range of int64.
   int64_t saturated() const;
 
  private:

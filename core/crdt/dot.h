@@ -14,7 +14,7 @@ namespace vordb::crdt {
 // Identifies one generation (start) of one vnode on one disk. Ordered by node, then oldest first.
 struct ReplicaId {
   NodeNumber node = 0;
-  Number incarnation = 0;  // identifies the disk: the epoch of the entry that admitted it
+  Number incarnation = 0;  // identifies the disk: the configuration epoch that admitted it
   Number generation = 0;   // see make_generation()
   constexpr auto operator<=>(const ReplicaId&) const = default;
   VORDB_FIELDS(ReplicaId, node, incarnation, generation)

@@ -11,7 +11,7 @@ namespace vordb::crdt {
 namespace {
 
 // The first byte of a subkey. A register's subkey is empty. Meta sorts first, so that a scan reads
-// the deadline before the data.
+// the expiry before the data.
 constexpr char kMetaTag = 0;
 constexpr char kElementTag = 1;
 constexpr char kCounterTag = 2;

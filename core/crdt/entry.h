@@ -1,7 +1,8 @@
 // An entry is the unit of storage, replication, merge and repair: a register's value, one set
-// element, one replica's share of a counter, or the expiry deadline of a set or counter ("meta").
-// It holds the live dots with their payloads, and a causal context of the other dots that it has
-// merged. Only the part of the context that the vnode clock does not cover is stored.
+// element, one replica's share of a counter, or the expiration time of a set or counter (its "meta"
+// entry). It holds the dots (mutation IDs) that are live, that is, still in effect, with their
+// payloads, and a causal context of the other dots that it has merged. Only the part of the context
+// that the vnode clock does not cover is stored.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,6 @@
 
 namespace vordb::crdt {
 
-// The subkey determines the kind of an entry.
 enum class EntryKind : uint8_t { kRegister, kElement, kCounter, kMeta };
 
 // The payload of a live dot. Set elements have none.

@@ -65,7 +65,7 @@ class HlcClock {
     return last_;
   }
 
-  // Ensures that later ticks are greater than `seen`.
+  // Ensures that later ticks are greater than `timestamp`.
   constexpr void observe(Hlc seen, const Instant& now) {
     if (seen > last_) last_ = clamp_to_max(seen);
     if (anchored_at_us_ == kNever || last_.ms() * 1000 > extrapolated_us(now)) {

@@ -16,7 +16,7 @@ using SharedEntry = std::shared_ptr<const crdt::Entry>;
 
 struct KeyEntry {
   std::string subkey;
-  SharedEntry entry;  // never null, never vacant
+  SharedEntry entry;  // never null, never empty
   VORDB_FIELDS(KeyEntry, subkey, entry)
 };
 
@@ -24,18 +24,18 @@ struct KeyState {
   absl::InlinedVector<KeyEntry, 1> entries;  // sorted by subkey
 
   const crdt::Entry* find(std::string_view subkey) const;
-  // Sets the entry of `subkey`; a vacant or null entry removes it.
+  // Sets the entry of `subkey`; an empty or null entry removes it.
   void set(std::string_view subkey, SharedEntry entry);
   // Returns the approximate memory usage.
   size_t bytes() const;
   VORDB_FIELDS(KeyState, entries)
 };
 
-// Whether the entry contributes a value, an element or a count to a read. Always false for a
-// deadline entry. `now_ms` applies only to registers; sets and counters keep their deadline in a
-// separate entry.
+// Whether the entry contributes a value, an element or a count to a read. Always false for a meta
+// (expiration time) entry. `now_ms` applies only to registers; sets and counters expire through
+// their meta entry.
 bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms);
-// Whether a register or deadline entry is unexpired at `earlier_ms` and expired at `later_ms`. The
+// Whether a register or meta entry is unexpired at `earlier_ms` and expired at `later_ms`. The
 // second overload checks a whole key.
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms);

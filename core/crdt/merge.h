@@ -1,7 +1,8 @@
 // The CRDT merge of two replicas of an entry, which is the only way replicated state changes. A dot
-// stays live if it is live on both sides, or if it is live on one side and the other has not seen
-// it. The merge is commutative, associative and idempotent. docs/internals/replication.md has an
-// example, and defines the numbered rules that comments cite (such as D6).
+// (mutation ID) stays live if it is live on both sides, or if it is live on one side and the other
+// has not seen it. The merge is commutative, associative and idempotent.
+// docs/internals/replication.md has an example, and defines the numbered rules that comments cite
+// (such as D6).
 #pragma once
 
 #include "core/crdt/entry.h"
@@ -9,8 +10,8 @@
 
 namespace vordb::crdt {
 
-// An entry together with the contiguous base of its vnode's clock, which restores the part of the
-// context that was stripped for storage. Dots above the base are never used for this (D6).
+// An entry and the base (gap-free prefix) of its vnode's clock. The base restores the part of the
+// causal context that is omitted in storage. Dots above the base are never used for this (D6).
 struct Filled {
   const Entry& entry;
   const VersionVector& base;
@@ -18,8 +19,8 @@ struct Filled {
   bool has_seen(const Dot& dot) const { return entry.context.covers(dot) || base.covers(dot); }
 };
 
-// Returns the join of both sides. Its context covers both entries' contexts and `theirs.base`; the
-// caller strips it with its own base.
+// Returns the join of both sides. Its context covers both entries' contexts and `remote.base`; the
+// caller removes the part that its own base covers.
 Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs);
 
 }  // namespace vordb::crdt

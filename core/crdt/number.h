@@ -1,4 +1,4 @@
-// The integer types that the CRDTs use for dot counters, timestamps and totals. vordb-proofs
+// The integer types that the CRDTs use for sequence numbers, timestamps and totals. vordb-proofs
 // compiles the same sources with symbolic integers (properties/proofs/core/crdt/number.h) to prove
 // their laws for all values.
 #pragma once

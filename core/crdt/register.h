@@ -1,6 +1,6 @@
-// The last-writer-wins register. It is a single entry, whose value is in the live dot with the
-// highest (hlc, dot). A deletion writes a tombstone, which is garbage-collected once it is stable
-// (D11). The expiry deadline is part of the payload.
+// The last-writer-wins register. It is a single entry; of concurrent writes, the one with the
+// highest timestamp wins, and the dot (mutation ID) breaks ties. A deletion writes a tombstone,
+// which is garbage-collected once this replica has merged all earlier mutations (D11).
 #pragma once
 
 #include <string>
@@ -20,8 +20,8 @@ Entry register_delete(const Entry& current, const Dot& dot, Hlc hlc);
 // Returns the value as of `now_ms`, or null if it is absent, deleted or expired.
 const Payload* register_read(const Entry& entry, Number now_ms);
 
-// Whether the entry is a tombstone or expired value older than the stable time, which each replica
-// may drop locally (D11).
+// Whether the entry is a tombstone or expired value older than `stable`, the time up to which all
+// mutations are merged. Each replica may then drop it locally (D11).
 bool can_drop_register(const Entry& entry, Hlc stable);
 
 }  // namespace vordb::crdt

@@ -17,9 +17,9 @@ Entry element_remove(const Entry& current) {
 }
 
 Entry element_remove_seen(const Entry& current, const CausalPast& seen) {
-  // A context covers all dots of a replica up to a counter, so a live dot that is not in `seen` may
-  // be covered by a higher dot that is. The delta keeps such a dot live, so that it survives the
-  // merge.
+  // A context covers all dots of a replica up to a counter, so a live dot that is not in
+  // `causal_token` may be covered by a higher dot that is. The delta keeps such a dot live, so that
+  // it survives the merge.
   Entry delta;
   for (const LiveDot& l : current.live) {
     if (seen.contains(l.dot)) delta.context.raise(l.dot);

@@ -1,5 +1,5 @@
 // The observed-remove set (ORSWOT). It has one entry per element and, in buckets with a TTL, one
-// meta entry with the key's expiry deadline. An addition wins over a concurrent removal; a removal
+// meta entry with the key's expiration time. An addition wins over a concurrent removal; a removal
 // removes exactly the additions that it has observed. (Bieniusa, Zawirski, Preguica, Shapiro,
 // Baquero, Balegas, Duarte: "An optimized conflict-free replicated set", 2012.)
 #pragma once
@@ -10,25 +10,24 @@
 
 namespace vordb::crdt {
 
-// Returns the delta of an addition: `dot` replaces all live dots of `current`.
+// Returns the delta of an addition: `dot` (its mutation ID) replaces all live dots of `current`.
 Entry element_add(const Entry& current, const Dot& dot);
 
 // Returns the delta that removes all live dots of `current`.
 Entry element_remove(const Entry& current);
 
-// Returns the delta that removes the live dots of `current` that are in `seen`, so that a client
-// removes only additions that it has read.
+// Returns the delta that removes the live dots of `current` that are in `causal_past`, so that a
+// client removes only additions that it has read.
 Entry element_remove_seen(const Entry& current, const CausalPast& seen);
 
 inline bool element_present(const Entry& entry) { return !entry.live.empty(); }
 
-// Returns the delta that renews the deadline. The deadline never moves earlier.
+// Returns the delta that extends the expiration time. It never moves earlier.
 Entry meta_renew(const Entry& current, const Dot& dot, Number expires_at_ms);
 
-// Returns the key's deadline, or 0 if it has none.
+// Returns the key's expiration time, or 0 if it has none.
 Number meta_deadline(const Entry& meta);
 
-// Whether the key of this meta entry has expired at `now_ms`.
 inline bool meta_expired(const Entry& meta, Number now_ms) {
   const Number deadline = meta_deadline(meta);
   return deadline != 0 && deadline <= now_ms;

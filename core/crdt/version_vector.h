@@ -1,5 +1,5 @@
-// A version vector: for each replica, the counter up to which all dots are covered. Components are
-// sorted and never zero, so equal vectors have equal encodings.
+// A version vector: for each replica, the counter up to which all dots (mutation IDs) are covered.
+// Components are sorted and never zero, so equal vectors have equal encodings.
 #pragma once
 
 #include <vector>
@@ -32,7 +32,7 @@ class VersionVector {
   void raise(const Dot& dot) { raise(dot.replica, dot.counter); }
   void join(const VersionVector& other);
 
-  // Removes every component that `covered` covers.
+  // Removes every component that is not above its counterpart in `other`.
   void strip(const VersionVector& covered);
 
   bool operator==(const VersionVector&) const = default;

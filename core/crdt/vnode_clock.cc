@@ -36,7 +36,7 @@ bool VnodeClock::contains(const Replica* replica, const Range& range) {
   return at != replica->above.end() && at->first <= range.first;
 }
 
-// Moves ranges that have become contiguous from `above` into the base.
+// Moves ranges that have become contiguous from `ranges` into the base.
 void VnodeClock::absorb(Replica& replica) {
   auto end = replica.above.begin();
   for (; end != replica.above.end() && end->first <= replica.base + 1; ++end)

@@ -1,7 +1,7 @@
-// The vnode clock: the set of dots that a vnode has merged, stored per replica as a contiguous base
-// plus ranges of dots above it. A dot enters the clock only after its effect on all of its entries
-// has been merged (D5). Clocks only grow. (Server-wide dotted version vectors: Goncalves, Almeida,
-// Baquero, Fonte, SRDS 2017.)
+// The vnode clock: the set of dots (mutation IDs) that a vnode has merged, stored per replica as a
+// contiguous base plus ranges of dots above it. A dot enters the clock only after its effect on all
+// of its entries has been merged (D5). Clocks only grow. (Server-wide dotted version vectors:
+// Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
 #pragma once
 
 #include <vector>
@@ -61,7 +61,7 @@ class VnodeClock {
   bool join(const VnodeClock& other);
   bool join(const Replica& theirs);
 
-  // Removes the same node's generations below `bound`.
+  // Removes the earlier replica IDs of `bound`'s node.
   void drop_below(const ReplicaId& bound);
 
   // Calls visit(Dot) for the dots of this clock that `other` lacks, in order, until visit returns
@@ -77,9 +77,9 @@ class VnodeClock {
     }
   }
 
-  // How many dots for_each_missing would visit.
+  // Returns the number of dots of this clock that `other` lacks.
   Number count_missing(const VnodeClock& other) const;
-  // The counters of `ours` that `theirs` lacks, ascending. `theirs` may be null.
+  // The counters of `local` that `remote` lacks, ascending. `remote` may be null.
   static std::vector<Range> difference(const Replica& ours, const Replica* theirs);
 
   bool operator==(const VnodeClock&) const = default;

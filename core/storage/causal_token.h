@@ -1,8 +1,8 @@
-// The causal token (the `context` of the client API) records which updates of one placement a
-// client has seen. The token of a read covers everything that the vnode had merged when the read
-// began. The token of a mutation covers the request's token and the mutation itself. If a request
-// carries a token, a replica that has not seen all of it reports that, and a removal removes
-// exactly the updates that it covers.
+// The causal token (the `context` of the client API) records which updates of one placement
+// (replicated partition) a client has seen. The token of a read covers everything that the vnode
+// had merged when the read began. The token of a mutation covers the request's token and the
+// mutation itself. If a request carries a token, a replica that has not seen all of it reports
+// that, and a removal removes exactly the updates that it covers.
 #pragma once
 
 #include <string>
@@ -19,7 +19,7 @@ namespace vordb {
 struct CausalToken {
   PlacementId placement;
   Hlc hlc;                // requests with this token are evaluated at a later time
-  crdt::CausalPast past;  // may omit dots above the base (kTokenDotsMax)
+  crdt::CausalPast past;  // may omit mutations after a gap (kTokenDotsMax)
   VORDB_FIELDS(CausalToken, placement, hlc, past)
 };
 
@@ -30,8 +30,8 @@ struct ReadToken {
   VORDB_FIELDS(ReadToken, seen, bytes)
 };
 
-// The maximum number of dot ranges above the base in an encoded token. Each replica's newest ranges
-// are kept.
+// The maximum number of ranges of dots (mutation IDs) after a gap that an encoded token keeps. Each
+// replica's newest ranges are kept.
 inline constexpr size_t kTokenDotsMax = 64;
 
 // Larger tokens are not returned to clients, because a request could not carry them.
@@ -41,8 +41,8 @@ std::string encode_token(const CausalToken& token);
 // Encodes a token that covers only the mutation `dot`.
 std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot);
 
-// Advances `clock` past the token's timestamp. A timestamp more than `drift_ms` ahead of the wall
-// clock comes from a faulty clock and is ignored.
+// Advances `clock` past the token's timestamp. A timestamp more than `max_drift_ms` ahead of the
+// wall clock comes from a faulty clock and is ignored.
 void observe_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
                         HlcClock& clock);
 

@@ -23,7 +23,7 @@ using ReplicaClocks = google::protobuf::RepeatedPtrField<pb::ReplicaClock>;
 void to_pb(const crdt::VnodeClock& from, ReplicaClocks* to);
 void to_pb(const crdt::VersionVector& from, ReplicaClocks* to);
 void to_pb(const crdt::VnodeClock::Replica& from, pb::ReplicaClock* to);
-// Adds the dots of one replica to a clock.
+// Adds the dots (mutation IDs) of one replica to a clock.
 void join_from_pb(const pb::ReplicaClock& from, crdt::VnodeClock* to);
 crdt::VnodeClock clock_from_pb(const ReplicaClocks& from);
 crdt::VersionVector vector_from_pb(const ReplicaClocks& from);

@@ -1,5 +1,5 @@
-// Persistence of the HLC upper bounds (D2). Each shard has one record with the highest timestamp
-// that its clocks may have reached (core/vnode/state/hlc_upper_bound.h).
+// Stores upper bounds on the hybrid logical clocks (HLC), above which the clocks resume after a
+// restart (D2). Each shard has one record (core/vnode/state/hlc_upper_bound.h).
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// The layout of record keys. The key of a vnode's data record consists of the placement (n,
-// partition), a table byte, and a name within the table. An entry's name consists of the bucket ID,
-// the length-prefixed key and the subkey. The entries of a key, the keys of a bucket within a
-// vnode, and the records of a vnode therefore each form one contiguous range. Integers are
-// big-endian.
+// The layout of record keys. The key of a vnode's data record consists of the placement
+// (replication factor and partition), a table byte, and a name within the table. An entry's name
+// consists of the bucket ID, the length-prefixed key and the subkey. The entries of a key, the keys
+// of a bucket within a vnode, and the records of a vnode therefore each form one contiguous range.
+// Integers are big-endian.
 #pragma once
 
 #include <cstdint>
@@ -15,23 +15,23 @@
 
 namespace vordb::vnode {
 
-// The tables of a vnode, each described as name -> value.
+// The tables of a vnode, each described as name -> value. A dot is a mutation ID.
 enum class Table : char {
   kEntries = 'e',     // bucket, key, subkey -> Entry
   kDots = 'd',        // dot -> DotRecord
   kTouched = 't',     // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
-  kPurges = 'p',      // bucket, key, dot -> empty: a key's logged purges (D12)
-  kUnstripped = 'x',  // bucket, key, subkey -> empty: unstripped entries (D6)
-  kDue = 'g',      // time, bucket, key, subkey -> empty: entries to sweep once the time is stable
+  kPurges = 'p',      // bucket, key, dot -> empty: a key's logged expiry removals (D12)
+  kUnstripped = 'x',  // bucket, key, subkey -> empty: entries with a stored causal context (D6)
+  kDue = 'g',      // time, bucket, key, subkey -> empty: garbage collection queue
   kResults = 'a',  // idempotency key -> StoredResult
 };
 
-// Records in the meta family.
+// Keys of the records in the metadata column family.
 std::string node_record_key();
 std::string configuration_record_key();
 std::string acceptor_record_key();
 std::string corruption_record_key();
-std::string starts_record_key();
+std::string starts_record_key();  // the history of the node's starts
 std::string vnode_state_key(PlacementId id);
 // The key of one replica's row of a vnode clock. These rows directly follow the vnode's state
 // record.
@@ -75,10 +75,10 @@ std::string dot_name(const crdt::Dot& dot);
 bool parse_dot_name(std::string_view name, crdt::Dot* dot);
 inline constexpr size_t kDotNameBytes = 4 + 8 + 8 + 8;
 
-// Returns the prefix of an entry's names in Table::kTouched. Each is followed by a dot name.
+// Returns the prefix of an entry's names in Table::kEntryDots. Each is followed by a dot name.
 std::string touched_prefix(BucketId bucket, std::string_view key, std::string_view subkey);
 
-// Returns the name in Table::kDue for the entry name `entry`.
+// Returns the name in Table::kGcQueue for the entry name `entry`.
 std::string due_name(Hlc when, std::string_view entry);
 inline constexpr size_t kDueTimeBytes = 8;
 inline constexpr size_t kTablePrefixBytes = 1 + 2 + 1;

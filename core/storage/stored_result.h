@@ -1,6 +1,6 @@
 // The stored result of a mutation that had an idempotency key (D17). It is written in the
-// mutation's batch and replicated with its dot, so that a later idempotency owner can also
-// deduplicate retries.
+// mutation's batch and replicated with its dot (mutation ID), so that another node can take over
+// the deduplication of retries.
 #pragma once
 
 #include <optional>

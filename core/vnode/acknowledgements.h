@@ -16,7 +16,7 @@ class Acknowledgements : Component {
  public:
   explicit Acknowledgements(const Component& component) : Component(component) {}
 
-  // Schedules the reply to the task's mutation for when `dot` is durable.
+  // Schedules the reply to the task's mutation for when `dot` (its ID) is durable.
   void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
   // Schedules the reply to a mutation that had no effect.
   void acknowledge_unchanged(KeyTask& task, Hlc hlc);
@@ -25,10 +25,10 @@ class Acknowledgements : Component {
   void reject(const KeyMutation& mutation, ClientError error);
   // Sends the reply to a mutation that has become durable.
   void send_reply(Waiter&& waiter);
-  // Acknowledges merged data once the newest pending commit group is durable. The data may be in
-  // that group or in an earlier one.
+  // Acknowledges merged data once the newest pending commit group (write batch) is durable. The
+  // data may be in that group or in an earlier one.
   void acknowledge_merge(const AckWaiter& waiter, bool rejected);
-  // Acknowledges durable data, or rejects it if the placement version has changed (C12). An
+  // Acknowledges durable data, or rejects it if the partition version has changed (C12). An
   // acknowledgement for a later version is delayed until this node has that configuration.
   void acknowledge_durable(const AckWaiter& waiter);
   void send_ack(const AckWaiter& waiter, bool rejected);

@@ -29,7 +29,7 @@ void Agreement::merge_fence(const Fence& fence) {
   // This node runs from a cloned disk or a restored backup, and must not serve.
   mutable_status().fenced = false;
   turn.env.telemetry.log(LogLevel::kError,
-                         "peers report a newer generation of this node (cloned or restored disk); "
+                         "peers report a later start of this node, so its disk is a clone or backup; "
                          "deactivating this vnode");
 }
 

@@ -1,6 +1,7 @@
-// Maintains the state on which the owners of a placement converge through their announcements: the
-// fence of retired replica ids (D8), the seals that close those replicas' clock gaps (D9), and the
-// stable time (D10).
+// Derives from the clocks that a partition's owners report which mutations can still arrive. It
+// maintains the fence, which lists each node's latest replica ID and retires earlier ones (D8); the
+// seals, which close the clock gaps of retired replicas (D9); and the stable time, up to which all
+// mutations are merged (D10).
 #pragma once
 
 #include "core/vnode/component.h"
@@ -12,13 +13,13 @@ class Agreement : Component {
   explicit Agreement(const Component& component) : Component(component) {}
 
   // Returns false if the sender's messages must be rejected, because it is retired or has no role
-  // in the placement. Otherwise adds the sender to the fence.
+  // in the partition. Otherwise adds the sender to the fence.
   bool admit(const crdt::ReplicaId& from);
   void merge_fence(const Fence& fence);
   // Once all owners agree, seals each retired replica up to the highest counter in any owner's
-  // clock, seals or unstripped contexts, so that all owners seal up to the same counter.
+  // clock, seals or stored causal contexts, so that all owners choose the same counter.
   void seal();
-  // Raises the clock's bases to the counters in `sealed`. Dots that were missing become void.
+  // Fills the clock up to `sealed_counters`. Missing mutations are then treated as no-ops.
   void apply_seals(const crdt::VersionVector& sealed);
   // Advances the local and global stable times. For a sole owner, all durable data is stable.
   void update_stable();

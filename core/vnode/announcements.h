@@ -1,7 +1,7 @@
 // Sends and receives announcements, the messages that drive anti-entropy. An announcement contains
-// an owner's vnode clock, timestamps and fence, all as of one durable batch (D2). If only the
-// timestamps have changed, the shard sends one digest for all its vnodes instead
-// (core/shard/digests.h).
+// an owner's vnode clock, timestamps and fence (latest replica ID per node), all as of one durable
+// batch (D2). If only the timestamps have changed, the shard sends one digest for all its vnodes
+// instead (core/shard/digests.h).
 #pragma once
 
 #include <span>
@@ -20,7 +20,8 @@ class Announcements : Component {
  public:
   explicit Announcements(const Component& component) : Component(component) {}
 
-  // `request_reply` requests the peers' announcements, and `catch_up` the next batch of a backlog.
+  // `request_reply` requests the peers' announcements, and `request_catch_up` the next batch of a
+  // backlog.
   void announce(std::span<const NodeNumber> to, bool request_reply, bool catch_up = false);
   // Requests the next batch of a catch-up, if one is due.
   void continue_catch_up();

@@ -11,8 +11,8 @@ class CatchUp : Component {
  public:
   explicit CatchUp(const Component& component) : Component(component) {}
 
-  // Queues a catch-up if the peer's latest announcement shows a backlog. `first` is true for the
-  // first announcement received since this vnode started.
+  // Queues a catch-up if the peer's latest announcement (periodic clock report) shows a backlog.
+  // `is_first` is true for the first announcement received since this vnode started.
   void maybe_queue(NodeNumber peer, bool first);
   // Records gossip from a peer, before it is merged.
   void record_batch(NodeNumber peer, const pb::Updates& updates);

@@ -17,9 +17,9 @@ class CausalDeltaReader : Component {
 
   // Opens a disk snapshot and returns the bounds of a causal delta for the recipients `to`.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
-  // Continues the collection, starting with `completed` if it is non-null. Returns nullopt if the
-  // task was parked to wait for the disk. Otherwise closes the disk snapshot and returns the final
-  // status: OK, or an error of CausalDelta::consume().
+  // Continues the collection, starting with `read_result` if it is non-null. Returns nullopt if the
+  // task was suspended to wait for the disk. Otherwise closes the disk snapshot and returns the
+  // final status: OK, or an error of CausalDelta::consume().
   std::optional<absl::Status> read(CollectTask& task, ReadResult* completed);
 };
 

@@ -1,5 +1,5 @@
-// Group commit: writes a vnode's open commit group as one batch, and sends the replies and
-// replication messages that depend on it once the batch is durable (D1).
+// Group commit: writes a vnode's accumulated changes (the open commit group) as one batch, and
+// sends the replies and replication messages that depend on it once the batch is durable (D1).
 #pragma once
 
 #include <vector>
@@ -15,10 +15,10 @@ class Commits : Component {
 
   // Commits the open group, if it is in use, together with the vnode's changed metadata.
   void flush();
-  // Keeps the durable HLC upper bound ahead of the clock while an owner waits for a later time.
+  // Raises the durable upper bound on the HLC if an owner is waiting for a timestamp beyond it.
   void renew_upper_bound();
-  // After a configuration change, makes the stored own-dot counter exact if the vnode now has peers
-  // (state/own_clock_row.h).
+  // After a configuration change that gives the vnode its first peer, replaces the preallocated
+  // mutation counter on disk with the exact one (state/own_clock_row.h).
   void end_sole_ownership();
   // Erases the data of dropped buckets with the next batch.
   void erase_dropped_buckets();

@@ -1,6 +1,7 @@
 // The base class of a vnode's components (listed in vnode.h). A component has no state of its own.
-// It is created on the stack for one call and operates on the vnode's State within a Turn. The base
-// class provides disk reads, the open commit group, and messaging to the other owners.
+// It is created on the stack for one call and operates on the vnode's State within a Turn (one
+// event loop iteration). The base class provides disk reads, the open commit group, and messaging
+// to the other owners.
 #pragma once
 
 #include <optional>
@@ -29,15 +30,15 @@ struct Component {
   State& vnode;
   Turn& turn;
 
-  // The column family of this vnode's data.
   Family family() const;
   ReadRequest table_read(Table table) const;
   ReadRequest point_read(Table table, std::string_view name) const;
   ReadRequest range_read(Table table, std::string_view begin, std::string_view end) const;
 
-  // Returns the result if it is available immediately. Otherwise the caller must park its task.
+  // Returns the result if it is available immediately. Otherwise the caller must park (suspend) its
+  // task.
   std::optional<ReadResult> read(const ReadRequest& request);
-  // Consumes and returns `completed` if it is non-null. Otherwise issues `request()` and returns
+  // Consumes and returns `read_result` if it is non-null. Otherwise issues `request()` and returns
   // its result, or parks the task and returns nullopt if the read has to wait for the disk.
   template <typename AnyTask, typename MakeRequest>
   std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& completed,
@@ -62,9 +63,10 @@ struct Component {
   // Returns the status for modification and schedules a write of the state record.
   ReplicaStatus& mutable_status();
 
-  // Fills `updates` with a causal delta and the timestamp of the durable state.
+  // Fills `updates` with a causal delta (mutations with their dependencies) and the timestamp of
+  // the durable state.
   void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;
-  // Returns the timestamp to announce now. All later mutations get a higher one.
+  // Returns the timestamp to report to the other owners now. All later mutations get a higher one.
   Hlc announced_time();
   // Sends a message to other owners, after filling in the fields that describe the sender.
   void send(std::span<const NodeNumber> to, pb::PeerMessage& message);

@@ -140,7 +140,7 @@ void Deltas::send_group(const CommitGroup& group) {
   if (body) send_body();
 }
 
-// Returns the coordinator that receivers must acknowledge the delta to, unless the placement
+// Returns the coordinator that receivers must acknowledge the delta to, unless the partition
 // version has changed since the mutation arrived.
 std::optional<Origin> Deltas::origin_of(const Delta& delta) const {
   const std::optional<Waiter>& waiter = delta.waiter;
@@ -148,7 +148,7 @@ std::optional<Origin> Deltas::origin_of(const Delta& delta) const {
   return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
 }
 
-// A mutation of a purged key must not arrive before the purge, or its renewed deadline would revive
+// A mutation of a purged key must not arrive before the purge, or its renewed expiry would revive
 // the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
 void Deltas::begin_closed_delta(std::span<const Delta* const> deltas) {
   ClosedDelta delta;

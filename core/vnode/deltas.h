@@ -1,5 +1,5 @@
-// Pushes changed entries to the other owners: immediately after each mutation becomes durable, and
-// on a coordinator's request. Gossip repairs lost deltas.
+// Pushes deltas (changed entries) to the other owners: immediately after each mutation becomes
+// durable, and on a coordinator's request. Gossip (anti-entropy) repairs lost deltas.
 #pragma once
 
 #include <optional>
@@ -15,14 +15,14 @@ class Deltas : Component {
  public:
   explicit Deltas(const Component& component) : Component(component) {}
 
-  // Sends the deltas of a commit group that has become durable.
+  // Sends the deltas of a commit group (write batch) that has become durable.
   void send_group(const CommitGroup& group);
-  // Sends a delta whose causal closure has been collected.
+  // Sends a delta together with the mutations that it depends on (`causal_delta`).
   void finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta);
 
   // Begins a read repair or write-back, which copies entries to other owners so that a quorum has
-  // them. A coordinator requests a push when read responses differ, or to resend a dot after the
-  // owners have changed.
+  // them. A coordinator requests a push when read responses differ, or to resend a mutation after
+  // the owners have changed.
   void begin_push(KeyPush push);
   // Sends the push once its causal delta has been collected. `ok` is false after a read error.
   void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);

@@ -1,6 +1,6 @@
-// Entries are indexed by the time at which they should be examined (Table::kDue). A scan reads one
-// page per sync interval. If it falls behind, it reads one page per commit, which keeps up with
-// writes and still bounds the length of a turn.
+// Entries are indexed by the time at which they are due (Table::kGcQueue). A scan reads one page
+// per sync interval. If it falls behind, it reads one page per commit, which keeps up with writes
+// and still bounds the length of a turn.
 #include "core/vnode/garbage_collector.h"
 
 #include <algorithm>
@@ -214,7 +214,7 @@ bool GarbageCollector::has_unsealed_gaps() const {
 
 // Performs one step of purging an expired key (D12). Returns false if another page must be read.
 // Owners are staggered by their position in the owner list, and the first one purges immediately.
-// The deadline is removed only once it is stable and every owner has the removals, because an older
+// The expiry is removed only once it is stable and every owner has the removals, because an older
 // element that is still in flight must expire with it.
 bool GarbageCollector::purge(KeyTask& task) {
   SweepTask& sweep = std::get<SweepTask>(task.action);
@@ -247,10 +247,10 @@ bool GarbageCollector::purge(KeyTask& task) {
   return true;
 }
 
-// If W+R > N, the purging owner must have every acknowledged renewal of the deadline, or it would
+// If W+R > N, the purging owner must have every acknowledged renewal of the expiry, or it would
 // remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
-// have announced a time after the deadline, one of their announcements includes it. A renewal that
-// is acknowledged later arrived after the key had expired.
+// have announced a time after the expiry, one of their announcements includes it. A renewal that is
+// acknowledged later arrived after the key had expired.
 bool GarbageCollector::has_all_renewals(const Bucket& bucket, Hlc deadline) const {
   const size_t owners = vnode.roles.owners.size();
   const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);

@@ -1,9 +1,9 @@
 // A vnode's garbage collector (D6, D10 to D13, D15). It removes:
-// - register tombstones and expired registers, once they are older than the stable time;
+// - register tombstones and expired registers, once all earlier mutations are merged;
 // - expired sets and counters, through an ordinary replicated mutation (a purge);
 // - counter entries that were reset, once every owner has the reset;
 // - old stored results of idempotent requests;
-// - dot log records that every owner has;
+// - dot log (replication log) records that every owner has;
 // - causal contexts that the vnode clock covers.
 #pragma once
 
@@ -16,24 +16,23 @@ class GarbageCollector : Component {
  public:
   explicit GarbageCollector(const Component& component) : Component(component) {}
 
-  // Begins a scan, unless one of this kind is in progress.
+  // Does nothing if a scan of this kind is in progress.
   void begin_scan(ScanTask::Kind kind);
   // Begins trimming the dot log records that all receivers have acknowledged.
   void begin_log_trim();
-  // Reads the next page of each scan in progress.
+  // Reads the next page of each scan.
   void continue_scans();
-  // Reads the next page of each scan that is behind, if the shard's limit allows it.
+  // Reads the next page of each scan with a backlog, if the shard's limit allows it.
   void continue_fast_scans();
-  // Processes one page of a scan.
   void process_page(const ScanTask& task, const ReadResult& result);
   // plan() lists the reads that a SweepTask needs. Once they are loaded, sweep() deletes or purges
   // the entry, and returns false if another page must be loaded.
   void plan(KeyTask& task);
   bool sweep(KeyTask& task);
 
-  // Starts one task for each unstripped entry (D6) whose context the clock base covers, up to a
-  // limit. Called whenever the base grows and at every pulse, which picks up entries left over by
-  // the limit or by a failed read.
+  // Starts a limited number of tasks that strip entries, that is, remove the parts of their causal
+  // contexts that the vnode clock now covers (D6). Called whenever the clock's contiguous base
+  // grows, and periodically to pick up entries left over by the limit or by a failed read.
   void begin_strips();
   // Strips a loaded entry. This removes only redundant data, so it need not be atomic with the
   // batch that raised the base.

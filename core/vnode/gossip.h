@@ -1,5 +1,5 @@
-// Gossip, the anti-entropy protocol: sends a peer the mutations that its announced vnode clock
-// lacks, as a causal delta (D3). The peer's next announcement serves as the acknowledgement.
+// Gossip, the anti-entropy protocol: sends a peer the mutations that its reported vnode clock
+// lacks, with their dependencies (a causal delta, D3). Its next report is the acknowledgement.
 #pragma once
 
 #include <vector>
@@ -13,9 +13,9 @@ class Gossip : Component {
  public:
   explicit Gossip(const Component& component) : Component(component) {}
 
-  // Begins a round if the peer lacks only a few dots. The peer requests a larger backlog itself
-  // (catch_up.h). It is known to be receiving the deltas of the replicas in `streaming`, so their
-  // newest dots are not resent.
+  // Begins a round if the peer lacks only a few mutations; it requests a larger backlog itself
+  // (catch_up.h). The peer is currently receiving the mutations of `active_replicas`, so their
+  // newest ones are not resent.
   void repair(NodeNumber to, const std::vector<crdt::ReplicaId>& streaming);
   // Begins a round that the peer requested.
   void serve(NodeNumber to);

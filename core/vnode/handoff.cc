@@ -33,7 +33,7 @@ void Handoff::activate(Hlc at_least) {
   mutable_status().fenced = true;
 }
 
-// Counts the owners whose announcement under the current placement version is covered by the
+// Counts the owners whose announcement under the current partition version is covered by the
 // durable clock. This vnode counts too if it is an owner.
 size_t Handoff::count_covered_owners() const {
   size_t num_covered = 0;
@@ -106,7 +106,7 @@ void Handoff::fetch_snapshot() {
   }
 }
 
-// Whether every receiver has announced, under the current placement version, that it durably has
+// Whether every receiver has announced, under the current partition version, that it durably has
 // all local data.
 bool Handoff::is_handed_off() const {
   const crdt::VnodeClock local = vnode.durable.clock_without_voids();

@@ -1,6 +1,6 @@
-// Handoff: the steps by which a vnode joins or leaves the owners of its placement (C17 to C23). A
-// new vnode is activated once it has the fence, and then catches up for the move. A former owner
-// erases its data once the current owners have all of it.
+// Handoff: the steps by which a vnode joins or leaves the owners of its partition (C17 to C23). A
+// new vnode is activated once it has the fence (latest replica ID per node), and then fetches the
+// existing data. A former owner erases its data once the current owners have all of it.
 #pragma once
 
 #include "core/vnode/component.h"
@@ -11,7 +11,7 @@ class Handoff : Component {
  public:
   explicit Handoff(const Component& component) : Component(component) {}
 
-  // Activates an unfenced vnode if the peer's announcement allows it.
+  // Activates an inactive vnode if the peer's announcement (periodic clock report) allows it.
   void try_activate(const PeerView& view);
   // Re-evaluates the vnode's progress after an announcement, a commit or a tick.
   void advance();

@@ -1,5 +1,5 @@
-// Loads the state that a key task needs from the cache, the uncommitted writes and the disk. A
-// failed read is recorded in Load::status, and corruption also marks the vnode as corrupt.
+// Loads the state that a KeyTask needs from the cache, the uncommitted writes and the disk. A
+// failed read is recorded in KeyLoad::status, and corruption also marks the vnode as corrupt.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@ class Loads : Component {
  public:
   explicit Loads(const Component& component) : Component(component) {}
 
-  // Performs the reads planned in `task.load`, starting with the result `completed` if the task was
-  // parked for one. Returns kWaiting if the task was parked to wait for the disk.
+  // Performs the reads planned in `task.load`, starting with `read_result` if the task was waiting
+  // for one. Returns kWaiting if the task was suspended to wait for the disk.
   LoadProgress load(KeyTask& task, ReadResult* completed);
   // Reuses the state that the previous task on the key loaded and kept up to date, instead of
   // reading it again.

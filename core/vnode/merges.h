@@ -1,4 +1,4 @@
-// Merges entries received from other owners into the local state, key by key. A dot (mutation id)
+// Merges entries received from other owners into the local state, key by key. A dot (mutation ID)
 // is added to the vnode clock only if the message contains all entries that it touched (D4 to D6).
 #pragma once
 
@@ -16,10 +16,11 @@ class Merges : Component {
  public:
   explicit Merges(const Component& component) : Component(component) {}
 
-  // Starts a merge task for each key. `pv` is the placement version at the sender.
+  // Starts a merge task for each key. `partition_version` is the sender's. `is_background` gives
+  // the disk reads low priority.
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
                bool background = false);
-  // Starts the merge task of one key. `common` has the fields shared by all keys of the message.
+  // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
   // Returns false if the update is malformed or its bucket is not known yet.
   bool receive_key(const pb::KeyUpdate& update, const MergeTask& common);
   // Merges the received entries once the local ones are loaded.

@@ -1,5 +1,5 @@
 // Cumulative metrics of one shard's vnodes since the node started. They do not affect behavior, so
-// state fingerprints exclude them.
+// the simulator's state hashes exclude them.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,11 @@
 
 namespace vordb::vnode {
 
-// Replication traffic.
 struct ReplicationStats {
-  uint64_t received_bytes = 0;  // this and the next two: snapshots only
+  uint64_t received_bytes = 0;  // snapshots only, like the next two
   uint64_t sent_bytes = 0;
   uint64_t received_entries = 0;
-  uint64_t received_snapshots = 0;  // completed ones
+  uint64_t received_snapshots = 0;  // completed transfers
   uint64_t delta_messages = 0;      // sent
   uint64_t delta_keys = 0;
   uint64_t delta_bytes = 0;
@@ -24,11 +23,12 @@ struct ReplicationStats {
                delta_messages, delta_keys, delta_bytes, gossip_keys, gossip_bytes)
 };
 
+// Results of comparing entry hashes with other owners.
 struct ScrubStats {
-  uint64_t ranges = 0;       // ranges that matched
-  uint64_t entries = 0;      // entries in those ranges
+  uint64_t ranges = 0;
+  uint64_t entries = 0;
   uint64_t differences = 0;  // confirmed mismatches
-  uint64_t abandoned = 0;    // peers skipped: no response, or never an equal clock
+  uint64_t abandoned = 0;    // peers skipped after too many timeouts or differing clocks
   VORDB_FIELDS(ScrubStats, ranges, entries, differences, abandoned)
 };
 

@@ -85,7 +85,7 @@ bool MutationApplier::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   // The reply implies that these elements are absent, but only this owner may have removed them.
   for (std::string& subkey : absent) touch_unchanged(task, std::move(subkey), touched);
   // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
-  // It counts as a partial purge, and does not renew the deadline (D12).
+  // It counts as a partial purge, and does not renew the expiry (D12).
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
   const bool purge = !adds && meta && crdt::meta_expired(*meta, hlc.ms());
   if (purge) {
@@ -153,11 +153,10 @@ bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
   return true;
 }
 
-// Removes the loaded entries under one dot; if `seen` is set, only the entries that it covers. If
-// `is_final_step`, the dot also acknowledges the client's mutation. If there is nothing to remove,
-// no dot is assigned, unless earlier steps have dots and `linked` has entries that chain this step
-// to them. The deadline is kept but touched by the dot, so that no owner receives part of the key
-// without its deadline, or the removal of expired data after the deadline's renewal (D12).
+// If there is nothing to remove, no dot is assigned, unless earlier steps have dots and
+// `link_subkeys` has entries that chain this step to them. The expiry is kept but touched by the
+// dot, so that no owner receives part of the key without its expiry, or the removal of expired data
+// after the expiry's renewal (D12).
 std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
                                                   bool is_final_step,
                                                   std::vector<std::string> linked) {
@@ -198,7 +197,6 @@ std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const 
   return dot;
 }
 
-// Removes the deadline of an otherwise empty key, under a new dot.
 void MutationApplier::drop_deadline(KeyTask& task, Hlc hlc) {
   const std::string deadline = crdt::meta_subkey();
   const Entry meta = *task.load.state.find(deadline);

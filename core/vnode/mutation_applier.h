@@ -1,4 +1,4 @@
-// Applies a client mutation to a loaded key: assigns a dot (mutation id), builds and merges the
+// Applies a client mutation to a loaded key: assigns a dot (mutation ID), builds and merges the
 // CRDT delta, and schedules the reply.
 #pragma once
 
@@ -18,8 +18,12 @@ class MutationApplier : Component {
 
   // Applies one step of the mutation. Returns false if another page must be loaded first.
   bool apply(KeyTask& task, const Bucket& bucket, Hlc hlc);
+  // Removes the loaded elements or counts under one dot; only those that `causal_token` covers, if
+  // it is set. `is_final_step` also schedules the reply. `link_subkeys` are replicated with the dot
+  // to chain the steps of a large deletion. Returns nullopt if no dot was needed.
   std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
                                          bool is_final_step, std::vector<std::string> linked = {});
+  // Removes the expiration time of an otherwise empty key, under a new dot.
   void drop_deadline(KeyTask& task, Hlc hlc);
 
  private:

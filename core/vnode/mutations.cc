@@ -115,7 +115,7 @@ void Mutations::plan(KeyTask& task) {
       load.whole_range = true;
       return;
     default:
-      // A blind put leaves the due-index row of an old deadline or tombstone behind. The garbage
+      // A blind put leaves the due-index row of an old expiry or tombstone behind. The garbage
       // collector deletes that row.
       if (vnode.allows_blind_writes() && bucket->config.ttl_seconds == 0 && !m.seen) return;
       load.points.emplace_back(crdt::kRegisterSubkey);
@@ -152,7 +152,7 @@ bool Mutations::apply(KeyTask& task) {
     return reject(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
                            "retry later"));
   }
-  // A coordinator with a newer placement version may know that another owner has handled
+  // A coordinator with a newer partition version may know that another owner has handled
   // idempotency keys in the meantime.
   if (!m.request_token.empty() && (!vnode.has_all_results() || m.pv > vnode.roles.pv))
     return reject(idempotency_not_ready());
@@ -182,7 +182,7 @@ bool Mutations::handle_retry(KeyTask& task) {
 }
 
 // Performs one step of clearing an expired key before it is written again. Returns false if more
-// must be loaded. The deadline is kept until the write renews it; otherwise an element that arrives
+// must be loaded. The expiry is kept until the write renews it; otherwise an element that arrives
 // late would never expire.
 bool Mutations::purge_step(KeyTask& task, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
@@ -202,7 +202,7 @@ bool Mutations::purge_step(KeyTask& task, Hlc hlc) {
   mutate.purge_after = task.load.last;
   if (++mutate.purge_steps < turn.env.knobs.vnode.purge_steps_max) return false;
   Acknowledgements(*this).reject(
-      m, rejected(ErrorCode::kPurging, "the expired key is still being cleared", "retry"));
+      m, rejected(ErrorCode::kPurging, "the key has expired and its old data is still being removed", "retry"));
   return true;
 }
 

@@ -1,6 +1,6 @@
 // The coordinator evaluates expiry, with one timestamp for all replicas, so every reply includes
-// the deadline entry. A reply that exposes an expiry is held until its timestamp is durable, so
-// that the key cannot reappear after a restart (D14).
+// the expiry entry. A reply that exposes an expiry is held until its timestamp is durable, so that
+// the key cannot reappear after a restart (D14).
 //
 // A batch becomes readable on disk shortly before its commit event arrives and updates the cache. A
 // disk read therefore evicts keys with uncommitted writes from the cache. Otherwise the next read
@@ -104,8 +104,8 @@ void Reads::release(HeldReply held) {
   turn.outbox.push_back(std::move(held.envelope));
 }
 
-// Reads the deadline first, unless the requested range includes it. Then reads the requested
-// entries, individually or as a range.
+// Reads the expiry first, unless the requested range includes it. Then reads the requested entries,
+// individually or as a range.
 ReadRequest Reads::next_read(const ReadTask& task) const {
   const KeyRead& read = task.read;
   // A register is a single entry, and only a point read can use the bloom filters.
@@ -121,7 +121,7 @@ ReadRequest Reads::next_read(const ReadTask& task) const {
       read.after ? entry_name(read.bucket, read.key, crdt::element_subkey(*read.after)) + '\0'
                  : key_begin(read.bucket, read.key);
   ReadRequest page = range_read(Table::kEntries, begin, key_end(read.bucket, read.key));
-  // One extra record for the deadline, which sorts first.
+  // One extra record for the expiry, which sorts first.
   const bool all = read.limit == 0 || read.limit == UINT32_MAX;
   page.limit_records = all ? UINT32_MAX : read.limit + 1;
   page.limit_bytes = turn.options.max_reply_bytes * 2;
@@ -168,7 +168,7 @@ void Reads::finish(ReadTask& task, const ReadResult& result) {
     reply.op = read.op;
     reply.error = too_large
                       ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
-                                 "read it in pages with limit and after")
+                                 "read it in pages with the limit and after parameters")
                       : read_error(vnode.corrupt());
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
     return;

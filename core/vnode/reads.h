@@ -23,6 +23,7 @@ class Reads : Component {
   // Fast path. Returns nullopt if the key is not cached or this vnode cannot serve the read alone
   // and immediately.
   std::optional<CachedKey> find_cached(const CachedRead& read);
+  // Continues a read. `read_result` is the disk read that it waited for, or null.
   void resume(ReadTask task, ReadResult* completed);
   void begin_listing(KeyList list);
   void resume_listing(ListTask task, ReadResult* completed);
@@ -35,7 +36,7 @@ class Reads : Component {
   void deliver(Envelope reply, uint64_t pv, bool exposes_expiry);
   ReadRequest next_read(const ReadTask& task) const;
   void finish(ReadTask& task, const ReadResult& result);
-  // The clock base that accompanies the entries of a reply; empty if there is no other replica.
+  // The gap-free prefix of the durable clock, sent with a reply; empty without other replicas.
   crdt::VersionVector durable_base() const;
   // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.
   std::string context_of(const KeyState& state, uint64_t now_ms, const ReadToken& token);

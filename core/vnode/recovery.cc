@@ -52,7 +52,7 @@ absl::Status Recovery::recover_unstripped() {
     const ReadResult found = turn.env.disk.read_at_start(entry_at);
     if (!found.status.ok()) return found.status;
     if (found.records.empty())
-      return absl::DataLossError("an entry in the unstripped index is missing");
+      return absl::DataLossError("an index row refers to a missing entry");
     Entry entry;
     absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
     if (!decoded.ok()) return decoded;

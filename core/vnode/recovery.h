@@ -12,7 +12,7 @@ class Recovery : Component {
  public:
   explicit Recovery(const Component& component) : Component(component) {}
 
-  // Restores the state from `stored` and rebuilds the in-memory indexes with blocking reads.
+  // Restores the state from `stored_vnode` and rebuilds the in-memory indexes with blocking reads.
   // Corruption in the indexes marks only this vnode as corrupt and returns OK. Other read errors
   // (Unavailable) are returned, and the node cannot start.
   absl::Status recover(const StoredVnode& stored);

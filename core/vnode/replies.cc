@@ -17,7 +17,7 @@ ClientError corrupt_partition() {
 }
 
 ClientError read_failed() {
-  return rejected(ErrorCode::kUnavailable, "the disk could not be read", "retry");
+  return rejected(ErrorCode::kUnavailable, "a disk read failed on the replica", "retry");
 }
 
 ClientError not_synced() {
@@ -35,7 +35,7 @@ ClientError idempotency_not_ready() {
   return rejected(
       ErrorCode::kUnavailable,
       "this owner cannot determine yet whether a previous owner handled this idempotency key",
-      "retry with the same token");
+      "retry with the same request_token");
 }
 
 ClientError clock_ahead() {

@@ -19,7 +19,7 @@ class Scrubber : Component {
 
   // Called every sync interval. Begins a scrub if one is due, and sends pending requests.
   void tick();
-  // Begins a scrub now: with all other owners if `urgent`, otherwise only with those that have
+  // Begins a scrub now: with all other owners if `is_urgent`, otherwise only with those that have
   // higher node numbers, so that each pair is compared once.
   void begin(bool urgent);
   void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);

@@ -1,6 +1,6 @@
 // Requests and merges a snapshot, a full copy of another owner's vnode (D16). A vnode needs one
-// when it lacks mutations that are no longer in the peer's dot log, so that gossip cannot supply
-// them.
+// when it lacks mutations that are no longer in the peer's replication log, so that anti-entropy
+// cannot supply them.
 #pragma once
 
 #include "core/vnode/component.h"
@@ -17,8 +17,8 @@ class SnapshotReceiver : Component {
  public:
   explicit SnapshotReceiver(const Component& component) : Component(component) {}
 
-  // Requests a snapshot from `from`, or queues the request, if this vnode lacks any dot that `from`
-  // has announced.
+  // Requests a snapshot from `from`, or queues the request, if this vnode lacks any mutation that
+  // `from` has reported.
   void maybe_fetch(NodeNumber from);
   void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
   // Called every shard tick. Sends requests that are due and retries those that timed out.

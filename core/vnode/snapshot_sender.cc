@@ -184,7 +184,7 @@ void SnapshotSender::end_idle_sessions() {
   const SnapshotSessions& sessions = vnode.snapshot_sessions;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const NodeNumber to : sessions.receivers()) {
-    // `others` rather than `receivers`, because an incomplete former owner also fetches snapshots.
+    // `peers` rather than `receivers`, because an incomplete former owner also fetches snapshots.
     const bool receiver_left = !contains(vnode.roles.others, to);
     const bool timed_out =
         sessions.has_timed_out(to, now_us, turn.env.knobs.vnode.snapshot_idle_timeout_us) ||

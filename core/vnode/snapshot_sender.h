@@ -21,6 +21,7 @@ class SnapshotSender : Component {
  public:
   explicit SnapshotSender(const Component& component) : Component(component) {}
 
+  // Handles a request for a part, beginning a session if necessary.
   void serve(const pb::SnapshotPull& pull, NodeNumber from);
   // Responds that the session is unknown or no snapshot is available. The receiver then aborts.
   void reject(const pb::SnapshotPull& pull, NodeNumber from);

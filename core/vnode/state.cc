@@ -74,7 +74,7 @@ std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const 
 void State::update_roles(const Configuration& configuration) {
   const uint64_t pv_before = roles.pv;
   roles = roles_of(configuration, id, self.node);
-  // Announcements made under another placement version do not count toward a move.
+  // Announcements made under another partition version do not count toward a move.
   if (roles.pv != pv_before) announced.mark_urgent();
   peers.keep_only(roles.others);
   progress.keep_only(roles.others);
@@ -95,7 +95,7 @@ bool State::has_pending_results() const {
 void State::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
-        // The uncommitted writes contain operation ids.
+        // The uncommitted writes contain operation IDs.
         if (name != "uncommitted") add_fields(field, fingerprint);
       },
       *this);

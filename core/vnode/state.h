@@ -41,13 +41,12 @@ struct VnodeInit {
   NodeNumber node = 0;
   uint64_t incarnation = 0;
   uint64_t generation = 0;
-  OpId first_op = 1;  // earlier vnodes of this placement used lower operation ids
-  Hlc hlc_floor;      // upper bound on the timestamps of earlier generations
+  OpId first_op = 1;  // earlier vnodes of this partition used lower operation IDs
+  Hlc hlc_floor;      // upper bound on the timestamps before this start
   VORDB_FIELDS(VnodeInit, node, incarnation, generation, first_op, hlc_floor)
 };
 
 struct State {
-  // Creates the state of an empty vnode.
   State(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
 
   PlacementId id;
@@ -71,7 +70,6 @@ struct State {
   PeerProgress progress;
   CatchUpState catch_up;
 
-  // Snapshot transfers.
   IncomingSnapshot incoming_snapshot;
   SnapshotSessions snapshot_sessions;  // outgoing
 
@@ -83,7 +81,7 @@ struct State {
 
   ScrubProgress scrub;
 
-  // Whether this is an incomplete former owner, which needs a snapshot before its handoff (C22).
+  // Whether this former owner needs a snapshot before it can hand off its data (C22).
   bool needs_snapshot_to_drain() const { return roles.draining && !status.complete; }
   // Whether the data has been or is being erased. The vnode then ignores all events.
   bool is_erased() const { return lifecycle.dropping() || lifecycle.dropped(); }
@@ -92,14 +90,14 @@ struct State {
   bool has_all_results() const {
     return roles.is_idempotency_owner && status.results_since == roles.idempotency_owner_since;
   }
-  // Whether this node has lost the idempotency owner role but has stored results that are not
-  // durable yet. It must not announce meanwhile, because the new idempotency owner would assume
-  // that the announced clock includes all results (D17).
+  // Whether this node has stopped deduplicating idempotency keys but has stored results that are
+  // not durable yet. It must not announce (report its clock to its peers) meanwhile, because its
+  // successor would assume that the announced clock includes all results (D17).
   bool has_pending_results() const;
-  // Whether no other node has or will receive data of this placement.
+  // Whether no other node has or will receive data of this partition.
   bool sole_owner() const { return roles.others.empty() && roles.owner; }
   // Whether a mutation may overwrite an entry without reading it, which requires a clock without
-  // gaps and no unstripped entries.
+  // gaps and no entries with a stored causal context.
   bool allows_blind_writes() const { return unstripped.empty() && clock.contiguous(); }
   // Whether this owner may lack many writes: it is catching up, or has received no announcement
   // since it started (D18).
@@ -119,18 +117,18 @@ struct State {
   }
   // The content of this vnode's announcement, without its HLC timestamp.
   PeerView own_view(const Configuration& configuration) const;
-  // Whether all owners have announced the same data and no stable time is awaited.
+  // Whether all owners have announced the same data and none is waiting for a later timestamp.
   bool is_converged(const Configuration& configuration) const;
-  // For each receiver, the number of local dots that it has not announced yet.
+  // For each receiver, the number of local mutations that it has not confirmed yet.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
-  // Builds the on-disk state record. If `dropped`, it contains only the replica id and that flag.
+  // Builds the on-disk state record. If `is_dropped`, it contains only the replica ID and that
+  // flag.
   pb::VnodeState to_record(bool dropped) const;
 
   void update_roles(const Configuration& configuration);
-  // Hashes all state that affects future behavior. Metrics are excluded, and operation ids are
+  // Hashes all state that affects future behavior. Metrics are excluded, and operation IDs are
   // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
-  // Asserts the invariants that hold between steps.
   void check() const;
   VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped, log, lifecycle, durable,
                peers, stable, announced, progress, catch_up, incoming_snapshot, snapshot_sessions,

@@ -1,6 +1,6 @@
 // Runs a vnode's tasks. A task plans its reads, loads them, and is then applied. It is parked
-// whenever a read has to wait for the disk. A task that changes a key writes to the open commit
-// group.
+// (suspended) whenever a read has to wait for the disk. A task that changes a key writes to the
+// open commit group (write batch).
 #pragma once
 
 #include "core/vnode/component.h"
@@ -20,7 +20,7 @@ class TaskRunner : Component {
   void continue_steps(KeyTask task) { run(task, nullptr); }
 
  private:
-  // `completed` is the read result that the task was parked for, or null.
+  // `read_result` is the read result that the task was parked for, or null.
   void run(KeyTask& task, ReadResult* completed);
   void run(CollectTask& task, ReadResult* completed);
   // Returns true if the task has ended, or false if it is waiting with its key latched.

@@ -26,18 +26,18 @@ struct Turn {
   KeyCache& cache;
   uint16_t shard = 0;
   std::vector<Envelope>& outbox;        // messages to other actors
-  std::vector<PlacementId>& unflushed;  // vnodes to flush() at the end of the turn
+  std::vector<PlacementId>& unflushed;  // flushed at the end of the turn
   HlcUpperBound& hlc_upper_bound;
-  uint32_t& fetches;  // number of snapshots that this shard is receiving
+  uint32_t& fetches;  // number in progress on this shard
   VnodeMetrics& metrics;
   BackgroundLimits& background;
   bool clock_ahead = false;   // the local clock is too far ahead; mutations are rejected
   bool disk_stalled = false;  // requests are rejected
-  std::span<const NodeNumber> blocked_peers = {};    // see PeersSuspected::blocked
-  std::span<const NodeNumber> suspected_peers = {};  // see PeersSuspected::nodes
+  std::span<const NodeNumber> blocked_peers = {};    // running, but unable to store data
+  std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
 };
 
-// The interval between calls of Vnode::pulse().
+// The interval between calls of Vnode::poll().
 inline constexpr uint64_t kPulseUs = kTickMs * 1000;
 
 }  // namespace vordb::vnode

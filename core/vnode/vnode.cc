@@ -77,7 +77,7 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
   if (has_unissued_dots(state_.self, state_.clock.highest_of(state_.self), message)) {
     turn.env.telemetry.violated("PeerMessage: dots that the receiver has not issued");
     turn.env.telemetry.log(LogLevel::kWarning,
-                           "rejected a peer message with dots that this vnode has not issued yet; "
+                           "rejected a peer message with mutation IDs that this vnode has not issued; "
                            "the sender's state is corrupt");
     return;
   }

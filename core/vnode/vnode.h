@@ -2,32 +2,32 @@
 // share a replication factor. It applies mutations, serves reads, replicates and collects garbage
 // according to rules D1 to D18 of docs/internals/replication.md.
 //
-// A vnode is a deterministic state machine with value semantics: it can be copied and
-// fingerprinted, and changes only in its step functions. It exposes only durable data (D1). Until a
-// mutation is durable, it is in a commit group, where only later mutations see it.
+// A vnode is a deterministic state machine with value semantics: it can be copied and hashed, and
+// changes only in its step functions. It exposes only durable data (D1). Until a mutation is
+// durable, it is in a commit group (write batch), where only later mutations see it.
 //
 // The state is defined in state.h. The behavior is divided among stateless components:
 //
 //   tasks        task_runner          plans, loads and applies tasks
-//                loads                reads the state that a key task needs
-//                writes               adds changes to the open commit group
-//   clients      mutations            admits a mutation and plans its reads
+// key_loader           reads the state that a key task needs
+// change_writer        adds changes to the open commit group
+// clients      mutation_handler     admits a mutation and plans its reads
 //                mutation_applier     applies it to its key
-//                reads                serves reads and key listings
-//                acknowledgements     replies to coordinators once data is durable
-//   replication  deltas               pushes durable mutations and read repairs
+// read_handler         serves reads and key listings
+// ack_sender           replies to coordinators once data is durable
+// replication  delta_sender         pushes durable mutations and read repairs
 //                gossip               sends the mutations that a peer lacks
-//                causal_delta_reader  reads the causal deltas for these two
+// causal_delta_reader  reads mutations with their dependencies for these two
 //                catch_up             requests a large backlog from one peer
-//                merges               merges entries from other owners
-//                announcements        exchanges clocks and timestamps with other owners
-//                agreement            derives fence, seals and stable time from announcements
+// update_merger        merges entries from other owners
+// announcement_handler exchanges announcements (clock reports) with other owners
+// stability_tracker    determines which mutations can still arrive
 //                scrubber             compares entry hashes with other owners
 //   cleanup      garbage_collector    deletes data that no owner needs any more
 //   moves        handoff              joins and leaves the placement's owners
 //                snapshot_sender      sends a full copy where gossip is insufficient
 //                snapshot_receiver    requests and merges such a copy
-//   disk         commits              performs group commit
+// disk         group_committer      performs group commit
 //                recovery             restores the state at startup
 #pragma once
 
@@ -78,10 +78,10 @@ class Vnode {
   void tick(Turn& turn);
   // Announces to all peers and requests their announcements.
   void announce_to_all(Turn& turn);
-  // Returns this vnode's item in the shard's digest, or nullopt if a full announcement is needed
-  // because more than the timestamps changed.
+  // Returns this vnode's item in the shard's digest (combined heartbeat), or nullopt if a full
+  // announcement is needed because more than the timestamps changed.
   std::optional<IdleDigest> idle_digest(Turn& turn) const;
-  // Begins a scrub with every other owner now.
+  // Begins a scrub (hash comparison) with every other owner now.
   void scrub(Turn& turn);
   // Records that `hlc` was announced, so that later mutations get a higher timestamp.
   void record_announced(Hlc hlc, const Instant& now) { state_.time.record_announced(hlc, now); }
@@ -90,13 +90,12 @@ class Vnode {
   void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn);
   // Called every sweep interval to begin collecting due entries and old stored results.
   void sweep(Turn& turn);
-  // Called every shard tick while has_pulse(), for work that cannot wait for the sync interval.
+  // Called every shard tick while needs_poll(), for work that cannot wait for the sync interval.
   void pulse(Turn& turn);
   bool has_pulse() const;
   // Continues a catch-up or a garbage collection that may be waiting for the shard's limits.
   void resume_backlog(Turn& turn);
   bool has_backlog() const { return catching_up() || state_.scans.any_behind(); }
-  // Commits the open commit group.
   void flush(Turn& turn);
 
   PlacementId id() const { return state_.id; }
@@ -114,19 +113,19 @@ class Vnode {
   bool has_data() const { return !state_.durable.clock.empty(); }
   const crdt::VnodeClock& durable_clock() const { return state_.durable.clock; }
   Hlc highest_hlc() const { return state_.time.last(); }
-  Hlc stable_time() const { return state_.stable.stable; }
+  Hlc stable_time() const { return state_.stable.stable; }  // all mutations up to it are merged
   bool corrupt() const { return state_.corrupt(); }
-  bool fenced() const { return state_.status.fenced; }
-  bool synced() const { return state_.status.synced; }
+  bool fenced() const { return state_.status.fenced; }  // knows the retired replica IDs (D8)
+  bool synced() const { return state_.status.synced; }  // may serve reads alone
   size_t unstripped_entries() const { return state_.unstripped.size(); }
   size_t pending_count() const { return state_.pending_count(); }
-  // Whether all owners have announced the same data and no stable time is awaited.
+  // Whether all owners have announced the same data and none is waiting for a later timestamp.
   bool is_converged(const Configuration& configuration) const {
     return state_.is_converged(configuration);
   }
   bool fetching() const { return state_.incoming_snapshot.in_progress(); }
   bool catching_up() const { return state_.catch_up.active(); }
-  // An upper bound: after a restart, old dots are counted until all receivers have announced them.
+  // An upper bound on the size of the replication log, which overcounts after a restart.
   uint64_t dot_log_records() const;
   bool scrubbing() const { return state_.scrub.in_progress(); }
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
@@ -135,7 +134,6 @@ class Vnode {
   // The number of entries that were due for garbage collection in the last complete scan.
   uint64_t due_entries() const { return state_.scans.due_entries(); }
   bool idle() const { return state_.idle(); }
-  // The complete state, for comparisons.
   const State& state() const { return state_; }
 
  private:

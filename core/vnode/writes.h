@@ -1,5 +1,5 @@
-// Adds changes to a vnode's open commit group: entries with their index rows, dots (mutation ids),
-// and dot log records.
+// Adds changes to a vnode's open commit group (write batch): entries with their index rows, dots
+// (mutation IDs), and dot log (replication log) records.
 #pragma once
 
 #include <string>
@@ -16,17 +16,17 @@ class Writes : Component {
  public:
   explicit Writes(const Component& component) : Component(component) {}
 
-  // Replaces the entry `before`, which is null if absent, and returns the new entry.
+  // Replaces `old_entry`, which is null if absent, and returns the new entry.
   SharedEntry write_entry(const KeyTask& task, std::string_view subkey, const crdt::Entry* before,
                           crdt::Entry after);
   // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
   crdt::Dot mint(KeyTask& task, Hlc hlc);
-  // Logs one of this vnode's dots and queues its delta for the other owners.
+  // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge` is stored
+  // as LoggedDot::is_purge.
   void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> touched,
                bool purge);
-  // Settles another owner's dot, that is, adds it to the vnode clock.
   void settle(const crdt::Dot& dot);
-  // Settles and logs a void dot, for which no owner has entries.
+  // Adds and logs a void dot, for which no owner has entries.
   void settle_void(const crdt::Dot& dot);
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged);

@@ -1,4 +1,4 @@
-// A test helper that builds a CausalPast from a list of dots.
+// A test helper that builds a CausalPast from a list of dots (mutation IDs).
 #pragma once
 
 #include <initializer_list>

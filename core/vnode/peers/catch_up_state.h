@@ -23,14 +23,14 @@ struct CatchUpState {
     Phase phase = Phase::kIdle;
     NodeNumber source = 0;
     uint64_t deadline_us = 0;
-    crdt::VnodeClock batch;  // in kMerging: the dots being merged
+    crdt::VnodeClock batch;  // in kMerging: the mutations being merged
     VORDB_FIELDS(Session, phase, source, deadline_us, batch)
   };
 
   bool active() const { return session.phase != Phase::kIdle; }
 
   Session session;
-  // For each peer, the first dot of its last announcement that was missing locally.
+  // For each peer, the first mutation in its last reported clock that was missing locally.
   std::map<NodeNumber, crdt::Dot> first_missing;
   VORDB_FIELDS(CatchUpState, session, first_missing)
 };

@@ -19,15 +19,15 @@ class ConvergenceProbe {
     dot_ = dot;
     since_us_ = now_us;
   }
-  // The tracked mutation, if any.
+  // The ID of the tracked mutation, if any.
   const std::optional<crdt::Dot>& dot() const { return dot_; }
-  // Records the lag, once every owner has announced dot().
+  // Records the lag, once every owner has confirmed dot().
   void end(uint64_t now_us, LagHistogram& lags) {
     lags.record((now_us - since_us_) / 1000);
     dot_.reset();
   }
 
-  // The probe does not affect behavior, so state fingerprints exclude it.
+  // The probe does not affect behavior, so the simulator's state hashes exclude it.
   void add_to(Fingerprint&) const {}
 
  private:

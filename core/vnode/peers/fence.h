@@ -1,5 +1,5 @@
-// The fence (D8): a table of the latest known replica id of each node. A vnode gets a new, higher
-// replica id (a new generation) at every start, which retires the earlier ones. Messages from
+// The fence (D8): a table of the latest known replica ID of each node. A vnode gets a new, higher
+// replica ID (a new generation) at every start, which retires the earlier ones. Messages from
 // retired replicas are rejected, however late they arrive. Rows are only added or raised.
 #pragma once
 
@@ -13,7 +13,7 @@ namespace vordb::vnode {
 
 class Fence {
  public:
-  // Returns the node's latest known replica id, or null if there is none.
+  // Returns the node's latest known replica ID, or null if there is none.
   const crdt::ReplicaId* latest(NodeNumber node) const;
   // Whether a newer generation of the same node is known.
   bool is_retired(const crdt::ReplicaId& id) const;

@@ -22,11 +22,10 @@ class OwnAnnouncements {
   // Records the announcement_hash() of an announcement that was sent to all peers.
   void record_broadcast(uint32_t content_hash) { content_hash_ = content_hash; }
   bool is_last_broadcast(uint32_t content_hash) const { return content_hash_ == content_hash; }
-  // Whether no announcement has been sent to all peers yet.
   bool never_broadcast() const { return content_hash_ == 0; }
 
-  // Schedules an announcement to `peer` for when its gossip is durably merged. This acknowledges
-  // the gossip, so that the peer can send more.
+  // Schedules an announcement to `peer` for when its gossip (anti-entropy data) is durably merged.
+  // This acknowledges the gossip, so that the peer can send more.
   void schedule_ack(NodeNumber peer) { ack_peer_ = peer; }
   void cancel_ack(NodeNumber peer) {
     if (ack_peer_ == peer) ack_peer_ = 0;

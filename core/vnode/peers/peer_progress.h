@@ -19,15 +19,15 @@ namespace vordb::vnode {
 
 class PeerProgress {
  public:
-  // Each peer has at most one `requested` and one unsolicited round in progress.
+  // Each peer has at most one requested and one unsolicited round in progress.
   void begin_round(NodeNumber to, bool requested) { rounds_.insert({to, requested}); }
   void end_round(NodeNumber to, bool requested) { rounds_.erase({to, requested}); }
   bool in_round(NodeNumber to, bool requested) const { return rounds_.contains({to, requested}); }
   bool in_any_round() const { return !rounds_.empty(); }
-  // Starts the next round to the peer after `last`, because the local dot log has none of the dots
-  // that the peer lacks up to there.
+  // Starts the next round to the peer after `last`, because the local replication log has none of
+  // the mutations that the peer lacks up to there.
   void skip(NodeNumber to, const crdt::Dot& last) { skipped_[to] = last; }
-  // Returns and clears the dot set by skip().
+  // Returns and clears the position set by skip_through().
   std::optional<crdt::Dot> take_skipped(NodeNumber to);
 
   void keep_only(const std::vector<NodeNumber>& nodes);

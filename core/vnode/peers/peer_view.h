@@ -1,5 +1,5 @@
-// The replication state that an owner announces to the other owners of a placement (D2): its vnode
-// clock, its timestamps and its fence.
+// The replication state that an owner periodically announces to a partition's other owners (D2):
+// its clock of dots (mutation IDs), its timestamps and its fence (latest replica ID per node).
 #pragma once
 
 #include <algorithm>
@@ -16,16 +16,16 @@ namespace vordb::vnode {
 // The latest announcement of one owner.
 struct PeerView {
   crdt::ReplicaId replica;
-  crdt::VnodeClock clock;      // durable, without void dots
-  crdt::VersionVector sealed;  // see sealed_counters()
+  crdt::VnodeClock clock;      // durable dots, excluding sealed gaps
+  crdt::VersionVector sealed;  // retired replicas' counters up to which gaps are closed (D9)
   Hlc hlc;                     // all mutations of the owner up to this time are in `clock`
-  Hlc stable;                  // the owner's stable time
+  Hlc stable;                  // the owner has all owners' mutations up to this time
   Fence fence;
-  crdt::VersionVector contexts;  // see retired_contexts()
+  crdt::VersionVector contexts;  // retired replicas' highest counters in entry contexts
   uint64_t epoch = 0;            // configuration epoch at the sender
-  uint64_t pv = 0;               // placement version in that configuration
-  bool fenced = false;
-  bool complete = false;
+  uint64_t pv = 0;               // in that configuration
+  bool fenced = false;  // the owner has learned the fence and is active
+  bool complete = false;  // the owner may send gossip and snapshots (D16)
   uint32_t content_hash = 0;  // announcement_hash()
   bool operator==(const PeerView&) const = default;
 

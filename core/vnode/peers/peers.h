@@ -1,9 +1,9 @@
-// Stores the latest announcement (clock and status) of each other owner of a placement, and derives
-// whether all owners have a dot and whether they agree on the retired replicas.
+// Stores the latest announcement (clock and status) of each other owner of a partition, and derives
+// whether all owners have a dot (mutation ID) and agree on which replica IDs are retired.
 //
-// An announcement is current if it was made under the current placement version by a replica that
-// is active (ReplicaStatus::fenced) and not retired. A retired replica may have lost the data that
-// it announced.
+// An announcement is current if it was made under the current partition version by a replica that
+// is active (ReplicaStatus::has_fence) and not retired. A retired replica may have lost the data
+// that it announced.
 #pragma once
 
 #include <map>
@@ -22,7 +22,7 @@ namespace vordb::vnode {
 // The local state that determines whether an announcement is current.
 struct PeerContext {
   const Roles& roles;
-  const Fence& fence;  // the durable fence
+  const Fence& fence;  // the durable table of each node's latest replica ID
   const Configuration& configuration;
 };
 
@@ -47,8 +47,8 @@ class Peers {
                                    std::span<const NodeNumber> nodes,
                                    const PeerContext& context) const;
   // Returns the announcements of all peers if all are current and agree with this vnode on the
-  // fence and on member removals; otherwise nullopt. Sealing and advancing the stable time require
-  // this agreement (D9, D10).
+  // fence and on member removals; otherwise nullopt. Closing clock gaps and advancing the garbage
+  // collection watermark require this (D9, D10).
   std::optional<std::vector<const PeerView*>> agreeing_views(const PeerContext& context) const;
 
   bool operator==(const Peers&) const = default;

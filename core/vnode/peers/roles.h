@@ -1,5 +1,6 @@
-// The roles of the nodes in one placement under one configuration: current owners, pending owners
-// while the placement moves, and former owners that are still handing off their data (C17 to C22).
+// The roles of the nodes in one placement (replicated partition) under one configuration: current
+// owners, pending owners while the placement moves, and former owners that are still handing off
+// their data (C17 to C22).
 #pragma once
 
 #include <cstdint>
@@ -13,19 +14,19 @@ namespace vordb::vnode {
 
 struct Roles {
   uint64_t epoch = 0;
-  uint64_t pv = 0;    // placement version
+  uint64_t pv = 0;    // epoch of the last change to the partition's owners
   uint64_t move = 0;  // epoch at which the current move began; 0: not moving
   // The owners before and after the move. Removed members stay in both sets, so that quorums do not
   // shrink, but never count toward a quorum.
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next_owners;
-  // The other nodes that must store all data. They receive deltas and gossip.
+  // The other nodes that must store all data. All mutations are replicated to them.
   std::vector<NodeNumber> receivers;
   // The receivers plus the draining nodes: all other nodes that may have data that this vnode
-  // lacks. Stable time and seals wait for them.
+  // lacks. Garbage collection waits for them.
   std::vector<NodeNumber> others;
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
-  uint64_t idempotency_owner_since = 0;  // epoch at which that role last changed hands
+  uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node
   bool owner = false;                    // this node is in `owners`
   bool pending_owner = false;            // this node is in `next_owners`
   bool draining = false;                 // this node is a former owner that is handing off its data

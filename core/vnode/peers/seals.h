@@ -1,6 +1,7 @@
-// Seals close the gaps that retired replicas leave in a vnode clock (D9). All dots of a sealed
-// replica count as seen, up to a counter that all owners agree on. Dots in that range that no owner
-// has are void: the clock covers them, but no peer may wait for them.
+// Seals close the gaps that retired replica IDs (from before a restart) leave in a vnode clock
+// (D9). All dots (mutation IDs) of a sealed replica count as merged, up to a counter that all
+// owners agree on. Those that no owner has are void: the clock covers them, but no peer may wait
+// for them.
 #pragma once
 
 #include <map>
@@ -15,13 +16,13 @@ namespace vordb::vnode {
 class Seals {
  public:
   bool contains(const crdt::ReplicaId& id) const { return pre_seal_clocks_.contains(id); }
-  // Records a seal. `known` is the replica's part of the clock before sealing. No further dots of a
-  // sealed replica can arrive, so a second call for the same replica has no effect.
+  // Records a seal. `pre_seal_clock` is the replica's part of the clock before sealing. No further
+  // dots of a sealed replica can arrive, so a second call for the same replica has no effect.
   void add(const crdt::VnodeClock::Replica& known) {
     pre_seal_clocks_.try_emplace(known.id, known);
   }
-  // Whether all retired replicas are sealed: every generation before a node's latest, and all
-  // generations of non-members.
+  // Whether all retired replicas are sealed: every replica ID before a node's latest in `fence`,
+  // and all those of non-members.
   bool all_sealed(const Fence& fence, const Configuration& configuration) const;
   void mark_all_sealed(const Fence& fence, const Configuration& configuration);
 
@@ -32,7 +33,7 @@ class Seals {
   const std::map<crdt::ReplicaId, crdt::VnodeClock::Replica>& pre_seal_clocks() const {
     return pre_seal_clocks_;
   }
-  // For each node, the replica id below which all its generations are sealed.
+  // For each node, the replica ID below which all its replica IDs are sealed.
   const std::map<NodeNumber, crdt::ReplicaId>& sealed_below() const { return sealed_below_; }
   void set_sealed_below(const crdt::ReplicaId& id) { sealed_below_[id.node] = id; }
 

@@ -13,17 +13,18 @@
 namespace vordb::vnode {
 
 struct StableTime {
-  Hlc stable;  // T: this vnode has merged all mutations of all owners up to this time
-  Hlc global;  // G: every owner has done so
-  // Whether a local commit may advance `stable` without a further announcement.
+  Hlc stable;  // this vnode has merged all mutations of all owners up to this time
+  Hlc global;  // every owner has done so
+  // Whether this vnode's own timestamp, rather than a peer's, is what holds `local` back.
   bool limited_locally = true;
 
-  // Advances T and G. All mutations of this vnode up to the time `own`, including future ones, must
-  // be in its `durable` clock. `views` are the announcements of all peers, which must agree on the
-  // retired replicas. Has no effect while a peer has dots that `durable` lacks.
+  // Advances both times. All mutations of this vnode up to `own_hlc`, including future ones, must
+  // be in `durable_clock`. `views` are the latest reports of all peers, which must agree on the
+  // retired replicas. Has no effect while a peer has mutations that `durable_clock` lacks.
   void advance(Hlc own, const crdt::VnodeClock& durable, const std::vector<const PeerView*>& views);
 
-  // Records that garbage collection or a scrub is blocked until `global` reaches `time`.
+  // Records that garbage collection or a scrub (replica comparison) is blocked until `global`
+  // reaches `time`.
   void request(Hlc time) { requested = std::max(requested, time); }
   // The requested time if `global` has not reached it yet, otherwise 0.
   Hlc pending_request() const { return global < requested ? requested : Hlc{}; }

@@ -1,6 +1,6 @@
-// Detects peer messages that contain dots (mutation ids) of this vnode that it has not issued yet.
+// Detects peer messages that contain dots (mutation IDs) of this vnode that it has not issued yet.
 // A correct peer never sends one: a dot is sent only once it is durable, and a vnode that loses
-// data restarts under a new replica id. If such a dot were merged, the vnode would later assign it
+// data restarts under a new replica ID. If such a dot were merged, the vnode would later assign it
 // to a different mutation (invariant I7).
 #pragma once
 

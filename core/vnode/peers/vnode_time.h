@@ -29,13 +29,13 @@ class VnodeTime {
   Hlc at(const Instant& now) const { return clock_.at(now); }
   Hlc last() const { return clock_.last(); }
 
-  // Returns the highest timestamp that may be announced. `pending` is the lowest timestamp of a
-  // mutation that is not durable yet, or all ones if there is none. `hlc_upper_bound` is the
+  // Returns the highest timestamp that may be announced. `min_uncommitted` is the lowest timestamp
+  // of a mutation that is not durable yet, or UINT64_MAX if there is none. `hlc_upper_bound` is the
   // durable bound above which the clock would resume after a restart.
   Hlc announceable(Hlc pending, Hlc hlc_upper_bound, const Instant& now) const {
     return std::min({clock_.at(now), hlc_upper_bound, Hlc{pending.word - 1}});
   }
-  // Returns announceable() and records it as announced.
+  // Returns max_announceable() and records it as announced.
   Hlc announce(Hlc pending, Hlc hlc_upper_bound, const Instant& now) {
     const Hlc hlc = announceable(pending, hlc_upper_bound, now);
     VORDB_ASSERT(hlc <= hlc_upper_bound,
@@ -52,7 +52,7 @@ class VnodeTime {
 
   HlcClock& clock() { return clock_; }
 
-  // `announced_` is only used in assertions, so state fingerprints exclude it.
+  // `last_announced_` is only used in assertions, so state hashes exclude it.
   void add_to(Fingerprint& fingerprint) const { add_fields(clock_, fingerprint); }
 
   bool operator==(const VnodeTime&) const = default;

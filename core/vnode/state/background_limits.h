@@ -17,7 +17,7 @@ namespace vordb::vnode {
 class SlotLeases {
  public:
   // Acquires or renews the vnode's slot until `expiry_us`. Returns false if other vnodes hold all
-  // `slots`.
+  // `max_slots`.
   bool acquire(PlacementId id, uint64_t slots, uint64_t now_us, uint64_t expiry_us) {
     std::erase_if(expiry_us_, [&](const auto& lease) { return lease.second <= now_us; });
     if (!expiry_us_.contains(id) && expiry_us_.size() >= slots) {
@@ -56,9 +56,9 @@ class ByteRateLimit {
 };
 
 struct BackgroundLimits {
-  SlotLeases catch_ups;
+  SlotLeases catch_ups;  // transfers of missed mutations
   ByteRateLimit catch_up_rate;
-  SlotLeases fast_scans;
+  SlotLeases fast_scans;  // garbage collection scans with a backlog
   VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, fast_scans)
 };
 

@@ -1,4 +1,4 @@
-// Size limits for the body of a replication message (delta, gossip or push).
+// Size limits for the body of a replication message.
 #pragma once
 
 #include <cstddef>
@@ -13,13 +13,13 @@ struct VnodeKnobs;
 namespace vordb::vnode {
 
 // A body ends after the key that reaches a limit. The update of one key is never split, because its
-// entries reflect all of its dots (D3).
+// entries reflect all of its dots, or mutation IDs (D3).
 struct BodyLimits {
   static BodyLimits of(const VnodeKnobs& knobs);
 
   size_t bytes_max = SIZE_MAX;
   size_t dots_max = SIZE_MAX;
-  size_t requested_max = SIZE_MAX;       // requested dots
+  size_t requested_max = SIZE_MAX;       // dots explicitly requested, excluding dependencies
   uint32_t entry_dots_max = UINT32_MAX;  // per entry and replica, in addition to the newest
   VORDB_FIELDS(BodyLimits, bytes_max, dots_max, requested_max, entry_dots_max)
 };

@@ -1,13 +1,13 @@
-// Collects a causal delta: the dots (mutation ids) and entries that must be replicated in the same
-// message (D3). It is a transitive closure. A dot pulls in the entries that it touched, an entry
-// pulls in the logged dots that touched it and that the receiver lacks, and either pulls in the
-// key's deadline. A hot entry may have millions of such dots, so only the oldest few and the newest
-// of each replica are included, plus the key's purges. The cost therefore does not grow with the
-// backlog.
+// Collects a causal delta: the dots (mutation IDs) and entries that must be replicated in the same
+// message (D3). It is a transitive closure. A dot requires the entries that it modified, an entry
+// requires the logged dots that modified it and that the receiver lacks, and both require the key's
+// expiration time. A hot entry may have millions of such dots, so only the oldest few and the
+// newest of each replica are included, plus the key's purges (removals of expired data). The cost
+// therefore does not grow with the backlog.
 //
 // The caller alternates next_read() and consume(). All reads, including that of the vnode clock,
-// use one disk snapshot, so the clock base sent with an entry is exactly the one that was stripped
-// from the entry's context.
+// use one disk snapshot, so the clock base (gap-free prefix) sent with an entry is exactly the part
+// that was omitted from the entry's stored causal context.
 #pragma once
 
 #include <cstddef>
@@ -68,8 +68,7 @@ class CausalDelta {
 
   SnapshotId disk_snapshot() const { return bounds_.disk_snapshot; }
 
-  // Returns the next read, or nullopt if the causal delta is complete. `data` is the column family
-  // of the vnode's entries.
+  // Returns the next read, or nullopt if the causal delta is complete.
   std::optional<ReadRequest> next_read(Family data);
   // Processes the result of that read. Returns NotFound if the vnode has no state record yet,
   // DataLoss on corruption, or the read's own error.
@@ -78,7 +77,7 @@ class CausalDelta {
   const std::vector<Key>& keys() const { return done_; }
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
   // The first requested dot that can only be transferred in a snapshot, because it is not in the
-  // dot log (trimmed, or never logged here) or its causal delta exceeds one message.
+  // replication log (trimmed, or never logged here) or its causal delta exceeds one message.
   const std::optional<crdt::Dot>& unlogged() const { return unlogged_; }
   // The included dots: requested ones and their dependencies.
   const absl::btree_set<crdt::Dot>& included_dots() const { return included_; }
@@ -105,7 +104,7 @@ class CausalDelta {
     absl::btree_set<crdt::Dot> found;
     std::vector<std::string> unsearched;  // `subkeys` whose dots have not been looked up
     std::vector<TouchSearch> searches;
-    std::vector<crdt::Dot> unread;  // `found` dots whose log record has not been read
+    std::vector<crdt::Dot> unread;  // `found_dots` whose log record has not been read
     size_t bytes = 0;               // approximate size in a message
     bool omits_dots = false;
     bool purges_read = false;
@@ -141,8 +140,8 @@ class CausalDelta {
   absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;
   size_t next_pending_ = 0;
   std::vector<Key> done_;
-  BodySize size_;                        // size of `done_`
-  absl::btree_set<crdt::Dot> included_;  // dots of `done_`, and `voids_`
+  BodySize size_;                        // size of `finished_keys_`
+  absl::btree_set<crdt::Dot> included_;  // dots of `finished_keys_`, and `void_dots_`
   std::vector<crdt::Dot> voids_;
   std::optional<crdt::Dot> unlogged_;
   VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_, requested_size_, run_, dot_,

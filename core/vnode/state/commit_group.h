@@ -30,8 +30,8 @@ struct Waiter {
   uint64_t pv = 0;
   uint64_t timestamp_ms = 0;
   crdt::Dot dot;
-  bool wants_acks = false;
-  std::string token;  // causal token for the client
+  bool wants_acks = false;  // other owners must acknowledge it to the coordinator too
+  std::string token;
   VORDB_FIELDS(Waiter, op, from, shard, pv, timestamp_ms, dot, wants_acks, token)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
@@ -48,42 +48,43 @@ struct Change {
   uint64_t hash = 0;
   std::string key;
   std::string subkey;
-  SharedEntry entry;  // vacant for a removal
+  SharedEntry entry;  // empty for a removal
   VORDB_FIELDS(Change, bucket, hash, key, subkey, entry)
 };
+// A local mutation to replicate once it is durable.
 struct Delta {
   BucketId bucket = 0;
   std::string key;
   LoggedDot logged;
-  std::optional<Waiter> waiter;  // the coordinator that receivers acknowledge to
-  bool needs_closure = false;    // must be sent as a causal delta, e.g. after a purge of the key
+  std::optional<Waiter> waiter;  // the coordinator that awaits the receivers' acks
+  bool needs_closure = false;    // must be sent with the mutations that it depends on
   VORDB_FIELDS(Delta, bucket, key, logged, waiter, needs_closure)
 };
-// Summary of a dot log record that the group writes for a key with a TTL.
+// Summary of a replication log record that the group writes for a key with a TTL.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
-  bool touches_data = false;  // touches entries other than the deadline
-  bool purge = false;         // belongs to a purge
+  bool touches_data = false;  // affects more than the key's expiration time
+  bool purge = false;         // removes expired data, or is part of a large deletion
   VORDB_FIELDS(LoggedKey, bucket, key, touches_data, purge)
 };
 // A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
 // key could reappear after a restart (D14).
 struct HeldReply {
   Envelope envelope;
-  uint64_t pv = 0;  // placement version of the request
+  uint64_t pv = 0;  // partition version of the request
   VORDB_FIELDS(HeldReply, envelope, pv)
 };
 
 struct CommitGroup {
   OpId op = 0;
-  // Set once a task has opened the group. The vnode is then listed in Turn::unflushed, and the
+  // Set when a task opens the group. The vnode is then listed in Turn::vnodes_to_flush, and the
   // group is committed even if it has no writes.
   bool in_use = false;
   Batch batch;
-  std::vector<crdt::Dot> dots;   // added to the clock by this batch
-  size_t unlogged = 0;           // number of `dots` still without a log record in the batch
-  std::vector<crdt::Dot> bases;  // clock bases raised by seals in this batch
+  std::vector<crdt::Dot> dots;   // IDs of the mutations that this batch adds to the clock
+  size_t unlogged = 0;           // `dots` without a log record so far
+  std::vector<crdt::Dot> bases;  // clock gaps closed up to these counters (D9)
   crdt::VnodeClock joined;       // clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
@@ -94,7 +95,7 @@ struct CommitGroup {
   std::vector<KeyedResult> stored_results;
   std::vector<LoggedKey> logged;
   std::optional<ReplicaStatus> status;      // as of this batch; set if it changed
-  crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest() as of this batch
+  crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest_counters() as of this batch
   Hlc lowest_hlc = Hlc{UINT64_MAX};         // over the group's mutations
   Hlc highest_hlc;                          // the vnode's HLC when the batch was closed
   std::optional<Hlc> hlc_upper_bound;       // set if this batch raises the shard's bound

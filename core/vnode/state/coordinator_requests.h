@@ -1,4 +1,4 @@
-// A vnode's bookkeeping for coordinator requests: the ids of recent mutations from other nodes,
+// A vnode's bookkeeping for coordinator requests: the IDs of recent mutations from other nodes,
 // which detect network duplicates, and acknowledgements that wait for a newer configuration.
 #pragma once
 
@@ -17,15 +17,15 @@ namespace vordb::vnode {
 
 class CoordinatorRequests {
  public:
-  // The number of mutation ids retained. It must exceed the number of mutations that can arrive
+  // The number of mutation IDs retained. It must exceed the number of mutations that can arrive
   // between a request and its duplicate.
   static constexpr size_t kHistorySize = 1024;
 
-  // Records a mutation id, or returns false if it is a duplicate. A duplicate must not be executed
+  // Records a mutation ID, or returns false if it is a duplicate. A duplicate must not be executed
   // even if the original was rejected, because a rejection guarantees that nothing is applied.
   bool try_record(NodeNumber from, uint16_t shard, OpId op);
 
-  // Queues an acknowledgement for a later placement version until that configuration arrives (C12).
+  // Queues an acknowledgement for a later partition version until that configuration arrives (C12).
   // Returns false if `limit` are already queued.
   bool delay(const AckWaiter& waiter, size_t limit);
   // Removes and returns all queued acknowledgements. Call after a configuration change.

@@ -1,7 +1,7 @@
-// The dot log (D15) maps each dot (mutation id) to the entries that the mutation touched. A record
+// The dot log (D15) maps each dot (mutation ID) to the entries that the mutation touched. A record
 // is written in the same batch as those entries and kept until every owner has the dot, so that any
-// owner can forward the mutation. There are two indexes: dots by entry (D3) and purges by key
-// (D12).
+// owner can forward the mutation. There are two indexes: dots by entry (D3) and purges (removals of
+// expired data) by key (D12).
 //
 // The rows are stored on disk. DotLog only adds their writes to batches and computes key ranges.
 #pragma once
@@ -33,7 +33,7 @@ struct LoggedDot {
   VORDB_FIELDS(LoggedDot, dot, subkeys, stored_result, purge)
 };
 
-// Decodes a record, which must not be void.
+// Decodes a record, which must not come from DotLog::write_void().
 LoggedDot logged_dot(const crdt::Dot& dot, const pb::DotRecord& record);
 
 struct CommitGroup;
@@ -60,11 +60,10 @@ class DotLog {
   // Deletes a record and its index rows. Every owner must have the dot.
   void erase(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch);
 
-  // Whether the log contains any purge.
   bool has_purges() const { return purges_ > 0; }
   // Returns the range that has one row per logged purge of the key.
   KeyRange purge_range(BucketId bucket, std::string_view key) const;
-  // Returns the index ranges of the dots that touched entries of the key other than the deadline.
+  // Returns the index ranges of the dots that touched the key's data, not only its expiry.
   std::vector<KeyRange> data_ranges(BucketId bucket, std::string_view key) const;
 
   // The records of all dots up to these counters have been deleted. Scans start above them, so that

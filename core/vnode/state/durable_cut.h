@@ -24,14 +24,14 @@ struct CommitGroup;
 
 // The rarely changing replication status of a vnode, persisted in its state record.
 struct ReplicaStatus {
-  Fence fence;
-  Seals seals;
-  // True once the vnode has learned the fence, which identifies the retired replicas. Until then it
-  // is inactive: it accepts no data and serves no requests (D8).
+  Fence fence;  // each node's latest replica ID; earlier ones are retired
+  Seals seals;  // the closed clock gaps of retired replicas
+  // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
+  // no data and serves no requests (D8).
   bool fenced = false;
   // True if the vnode existed before any data was written, has merged a complete owner's snapshot,
-  // or has merged everything that a complete owner announced after learning of this generation.
-  // Only a complete owner sends gossip and snapshots (D16).
+  // or has merged everything that a complete owner reported after learning of this start. Only a
+  // complete owner sends anti-entropy data and snapshots (D16).
   bool complete = false;
   bool synced = false;            // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
@@ -45,10 +45,10 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
 
 struct DurableCut {
-  bool has_batch = false;  // this generation has a durable batch; required for announcements
+  bool has_batch = false;  // a batch has become durable since this start
   crdt::VnodeClock clock;
   ReplicaStatus status;
-  crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest()
+  crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest_counters()
   Hlc hlc;                                  // upper bound on the timestamps of durable mutations
 
   // Applies a commit group that became durable. Groups must be passed in commit order.
@@ -56,13 +56,12 @@ struct DurableCut {
 
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
-  // The number of groups applied so far.
   uint64_t groups() const { return read_state_.groups; }
   // Returns the causal token for a read of the current durable state.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:
-  // Used only by reads, and excluded from state fingerprints.
+  // Used only by reads, and excluded from the simulator's state hashes.
   struct ReadState {
     uint64_t groups = 0;
     std::shared_ptr<const ReadToken> token;  // built lazily
@@ -73,8 +72,8 @@ struct DurableCut {
   VORDB_FIELDS(DurableCut, has_batch, clock, status, unstripped_contexts, hlc, read_state_)
 };
 
-// For each retired replica, the highest counter in the context of any unstripped entry. Owners
-// announce this and sealed_counters() so that all of them seal up to the same counter.
+// For each retired replica, the highest counter in any entry's stored causal context. Owners
+// exchange this and sealed_counters() so that all of them seal up to the same counter.
 crdt::VersionVector retired_contexts(const DurableCut& cut, const Configuration& configuration);
 // For each sealed replica, the counter up to which the clock is sealed.
 crdt::VersionVector sealed_counters(const DurableCut& cut);

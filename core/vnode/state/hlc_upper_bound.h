@@ -1,8 +1,8 @@
 // A durable upper bound on the hybrid logical clocks of a shard's vnodes. After a restart, all of
-// them resume above it. The bound is kept ahead of the clocks, so that announcing a timestamp or
-// reporting an expiry rarely needs a disk write. It is raised along with batches that are written
-// anyway. An extra batch is written only while an owner waits for a later time, so an idle node
-// writes nothing.
+// them resume above it. The bound is kept ahead of the clocks, so that sending a timestamp to the
+// other owners or reporting an expiry rarely needs a disk write. It is raised along with batches
+// that are written anyway. An extra batch is written only while an owner waits for a later time, so
+// an idle node writes nothing.
 #pragma once
 
 #include <algorithm>
@@ -22,13 +22,14 @@ class HlcUpperBound {
   // `start` is the bound recovered from disk.
   explicit HlcUpperBound(Hlc start = {}) : start_(start), written_(start), durable_(start) {}
 
-  // Records that an owner, local or remote, needs all owners to announce `time`.
+  // Records that an owner, local or remote, needs all owners' clocks to reach `time`.
   void request(Hlc time) { requested_ = std::max(requested_, time); }
   // Returns true if the calling vnode must commit a batch to raise the bound: an owner waits for a
-  // later time, half of the lead is used up, and no other vnode is already renewing it.
+  // later time, half of the bound's lead over the clock is used up, and no other vnode is already
+  // renewing it.
   bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
-  // Returns the bound to write with a batch whose highest timestamp is `last`, or nullopt if the
-  // current bound suffices. `clock_time` is the vnode's current HLC reading.
+  // Returns the bound to write with a batch whose highest timestamp is `batch_hlc`, or nullopt if
+  // the current bound suffices. `clock_time` is the vnode's current HLC reading.
   std::optional<Hlc> raise(Hlc last, Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   void mark_durable(Hlc hlc_upper_bound);
 
@@ -41,7 +42,7 @@ class HlcUpperBound {
 
  private:
   static Hlc target(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs, uint64_t divisor);
-  // Whether less than half of the bound's lead remains.
+  // Whether less than half of the lead remains.
   bool is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const;
 
   Hlc start_;

@@ -2,11 +2,12 @@
 // entries merged so far, and the data that is applied after the last part.
 //
 // Entries are merged as they arrive. For the duration of the transfer, a merged entry is treated as
-// having seen every dot that the snapshot's clock base covers, so its stored causal context omits
-// those dots. This avoids writing a context with every entry and stripping it afterwards. If the
-// transfer is aborted, these entries have merely seen fewer dots, and the next snapshot merges them
-// again. However, an entry that arrives with dots keeps its full context, and an existing context
-// is never reduced: dots in the clock are never sent again, so their removals must stay in effect.
+// having seen every dot (mutation ID) in the base (gap-free prefix) of the snapshot's clock, so its
+// stored causal context omits those dots. This avoids writing a context with every entry and
+// removing it afterwards. If the transfer is aborted, these entries have merely seen fewer dots,
+// and the next snapshot merges them again. However, an entry that arrives with dots keeps its full
+// context, and an existing context is never reduced: dots in the clock are never sent again, so
+// their removals must stay in effect.
 #pragma once
 
 #include <cstdint>
@@ -55,7 +56,7 @@ struct SnapshotTail {
   // The snapshot's log records for dots that are not in the local clock yet. They are buffered
   // because they may only be stored together with the snapshot's clock.
   std::vector<CausalDelta::Key> log;
-  std::vector<crdt::Dot> voids;
+  std::vector<crdt::Dot> voids;  // logged dots without effect
   // Local entries that are absent from the snapshot, by name.
   std::vector<std::pair<std::string, SharedEntry>> local_only;
   VORDB_FIELDS(SnapshotTail, clock, base, log, voids, local_only)
@@ -70,7 +71,6 @@ class IncomingSnapshot {
   NodeNumber queued_source() const { return queued_source_; }
   void set_queued_source(NodeNumber from) { queued_source_ = from; }
   void begin(NodeNumber from, uint64_t receiver_session);
-  // The sending node.
   NodeNumber source() const { return session_->from; }
 
   // ---- requests
@@ -87,8 +87,8 @@ class IncomingSnapshot {
   bool should_abort(const pb::SnapshotPart& part, const crdt::ReplicaId& from) const;
   // Returns false if `part` is not the next one.
   bool begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
-  // Buffers the part's dot log records, except for dots in `local_clock`. Returns false if a record
-  // is malformed or belongs to a bucket created after `epoch`.
+  // Buffers the part's replication log records, except for dots in `local_clock`. Returns false if
+  // a record is malformed or belongs to a bucket created after `epoch`.
   bool buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
                   const crdt::VnodeClock& local_clock);
   // The next part is not requested before `due_us`.
@@ -109,7 +109,7 @@ class IncomingSnapshot {
     const crdt::VersionVector& base_;
     crdt::VersionVector with_snapshot_;
   };
-  // Removes the dots implied by the snapshot's base from the merged context `after`, where allowed.
+  // Removes the dots implied by the snapshot's base from the `merged_context`, where allowed.
   void shorten_context(const MergeTask& merge, const crdt::VersionVector& before,
                        crdt::VersionVector* after) const;
   // Whether every entry that the dot touched was merged with its full context. Such a dot can be
@@ -144,7 +144,7 @@ class IncomingSnapshot {
 
     NodeNumber from = 0;
     uint64_t receiver_session = 0;
-    uint64_t session = 0;  // the sender's session id; 0 before the first part
+    uint64_t session = 0;  // the sender's session ID; 0 before the first part
     crdt::ReplicaId sender;
     Phase phase = Phase::kParts;
     uint64_t part = 0;  // index of the next part

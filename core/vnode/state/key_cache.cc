@@ -170,7 +170,7 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
     put_register(hash, bucket, key, entry);
     return true;
   }
-  // edit() unshares the page first. Otherwise copies of the cache would not show in use_count().
+  // mutable_slot() unshares the page first; otherwise use_count() would miss copies of the cache.
   std::shared_ptr<KeyState> state = edit(index).state;
   if (!state) state = unpack(slot(index).packed());
   // The slot and `state` hold two references. Any other belongs to a reader or to a copy of the

@@ -23,13 +23,13 @@ class KeyLatches {
   // releases the latch and returns nullopt.
   std::optional<KeyTask> next(const std::string& key);
 
+  // Holds back the tasks on all keys until release().
   void hold() { holding_ = true; }
-  // Between hold() and release(), moves the task into the hold queue and returns true.
+  // During a hold, moves the task into the hold queue and returns true.
   bool queue_if_held(KeyTask& task);
   // Ends the hold and returns the held tasks in order.
   std::deque<KeyTask> release();
 
-  // Whether no key is latched.
   bool empty() const { return busy_.empty(); }
 
  private:

@@ -1,5 +1,6 @@
-// The lifecycle flags of a vnode: whether it has caught up for a move of its placement, whether its
-// data is corrupt, and whether it was dropped (erased) after handoff (C19 to C23).
+// The lifecycle flags of a vnode: whether it has caught up for a move of its partition to new
+// owners, whether its data is corrupt, and whether it was dropped (erased) after handoff (C19 to
+// C23).
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,10 @@ namespace vordb::vnode {
 
 class Lifecycle {
  public:
-  // Records that the vnode has enough data for `move` to complete.
+  // Records that the vnode has enough data for the move that began at `move_epoch`.
   void mark_caught_up(uint64_t move) { caught_up_move_ = move; }
   bool is_caught_up(uint64_t move) const { return move != 0 && caught_up_move_ == move; }
-  // Clears the caught-up mark unless it is for `move`, the placement's current move (0: none).
+  // Clears the caught-up mark unless it is for the current move. 0 means no move.
   void set_current_move(uint64_t move) {
     if (caught_up_move_ != move) caught_up_move_ = 0;
   }

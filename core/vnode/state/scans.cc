@@ -61,7 +61,7 @@ void Scans::advance(Kind kind, const ReadResult& page) {
     cursors_.erase(cursor);
     return;
   }
-  if (kind == Kind::kDotLog) return;  // its cursor is DotLog::trimmed()
+  if (kind == Kind::kDotLog) return;  // its cursor is DotLog::trimmed_through()
   VORDB_ASSERT(cursor->second.last_key < page.records.back().key, "a scan must move forward");
   cursor->second.last_key = page.records.back().key;
 }

@@ -17,8 +17,8 @@
 
 namespace vordb::vnode {
 
-// Returns the time at which the garbage collector should examine an entry (its key in Table::kDue),
-// or nullopt if only a mutation can remove the entry.
+// Returns the time at which the garbage collector should examine an entry (its key in
+// Table::kGcQueue), or nullopt if only a mutation can remove the entry.
 std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 
 class Scans {
@@ -27,7 +27,7 @@ class Scans {
   static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog};
 
   // Begins a scan, unless one of this kind is in progress. A scan of due entries stops at the fixed
-  // time `until`; with a moving end, it would never finish under constant load.
+  // time `end_time`; with a moving end, it would never finish under constant load.
   void begin(Kind kind, Hlc until = {});
   Hlc until(Kind kind) const { return cursors_.at(kind).until; }
   bool in_progress(Kind kind) const { return cursors_.contains(kind); }
@@ -63,7 +63,7 @@ class Scans {
     VORDB_FIELDS(Cursor, last_key, until, waiting, behind)
   };
   struct DueCount {
-    uint64_t counted = 0;  // so far in the current scan
+    uint64_t counted = 0;
     uint64_t entries = 0;
     bool operator==(const DueCount&) const = default;
     void add_to(Fingerprint&) const {}

@@ -38,7 +38,7 @@ struct ScrubTask {
   std::string to;      // empty: the end of the table
   std::string cursor;  // start of the next read
   bool done = false;
-  Hlc hlc;  // entries that are collectable at this stable time are excluded
+  Hlc hlc;  // entries that may be garbage-collected by this time are excluded
   bool clock_known = false;
   Digest128 clock{0, 0};
   crdt::VersionVector base;

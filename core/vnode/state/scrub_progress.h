@@ -3,8 +3,8 @@
 //
 // Owners with equal clocks have equal entries, unless a read repair delivered the effects of a
 // mutation that is not in the clock yet. A range that differs is therefore only a suspected
-// mismatch at first. It is confirmed once all owners have announced that same clock with a
-// timestamp later than everything in the range.
+// mismatch at first. It is confirmed once all owners have reported that same clock with a timestamp
+// later than everything in the range.
 #pragma once
 
 #include <cstdint>
@@ -24,19 +24,18 @@ namespace vordb::vnode {
 
 class ScrubProgress {
  public:
-  // Whether the next scrub is due. `spread` is a per-vnode value that staggers the first scrubs
+  // Whether the next scrub is due. `jitter` is a per-vnode value that staggers the first scrubs
   // after startup over the interval.
   bool is_due(uint64_t now_us, uint64_t interval_us, uint64_t spread);
   // Stops the current scrub and schedules the next one.
   void reschedule(uint64_t due_us);
-  // Begins a scrub. An `urgent` (operator-requested) scrub covers all other owners without pausing
+  // Begins a scrub. An urgent (operator-requested) scrub covers all other owners without pausing
   // between ranges. A periodic one covers only owners with higher node numbers, so that each pair
   // is compared once. Returns false if there is no such owner.
   bool begin(const std::vector<NodeNumber>& owners, NodeNumber self, bool urgent);
   void stop();
   bool in_progress() const { return !peers_.empty(); }
 
-  // The owner being compared with.
   NodeNumber peer() const { return peers_.back(); }
   const std::string& range_begin() const { return range_.begin; }
   // Whether the range has reached the limit of inconclusive attempts, so the peer should be
@@ -57,7 +56,7 @@ class ScrubProgress {
   bool has_suspicion() const { return range_.suspicion.has_value(); }
   uint64_t suspected_entries() const { return range_.suspicion->entries; }
   enum class Finding : uint8_t { kUndecided, kInconclusive, kMismatch };
-  // Checks the suspected mismatch against the announcements of all peers.
+  // Checks the suspected mismatch against the latest reported state of all peers.
   Finding evaluate_suspicion(const std::vector<const PeerView*>& others,
                              const DurableCut& durable) const;
 

@@ -1,4 +1,4 @@
-// Generates ids for sessions between two vnodes: snapshot transfers and scrub requests.
+// Generates IDs for sessions between two vnodes: snapshot transfers and scrubs (hash comparisons).
 #pragma once
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 
 namespace vordb::vnode {
 
-// Returns a random nonzero id. Ids must be unique across restarts, because messages of an earlier
+// Returns a random nonzero ID. IDs must be unique across restarts, because messages of an earlier
 // session may still be in flight (D16).
 inline uint64_t new_session_id(Random& random) {
   return std::max<uint64_t>(random.next(), 1);  // 0 means no session

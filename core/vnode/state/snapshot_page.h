@@ -1,6 +1,6 @@
 // Builds one part of a snapshot transfer: a page of entries with their causal deltas (D3), that is,
-// the logged dots that touched them and the other entries that those dots touched. The caller
-// alternates next_read() and consume(). All reads use the session's disk snapshot.
+// the logged dots (mutation IDs) that touched them and the other entries that those dots touched.
+// The caller alternates next_read() and consume(). All reads use the session's disk snapshot.
 #pragma once
 
 #include <cstddef>
@@ -33,10 +33,10 @@ struct PartLimits {
   VORDB_FIELDS(PartLimits, records, bytes)
 };
 
-// The start position of a part. A snapshot consists of the entries, then the dot log, then the
-// stored results of idempotent requests. If a key spans several parts, its causal delta is sent
-// with the first, and the entries in it are not sent again. `sent` is therefore bounded by the size
-// of one causal delta.
+// The start position of a part. A snapshot consists of the entries, then the replication log, then
+// the stored results of idempotent requests. If a key spans several parts, its causal delta is sent
+// with the first, and the entries in it are not sent again. `sent_entries` is therefore bounded by
+// the size of one causal delta.
 struct SnapshotPosition {
   Table table = Table::kEntries;
   std::string name;
@@ -55,8 +55,7 @@ class SnapshotPage {
         sent_(begin.sent),
         oversized_key_(begin.oversized_key) {}
 
-  // Returns the next read, or nullopt if the part is complete. `data` is the column family of the
-  // vnode's entries.
+  // Returns the next read, or nullopt if the part is complete.
   std::optional<ReadRequest> next_read(Family data, const Configuration& configuration);
   // Processes the result of that read. Returns DataLoss on corruption, NotFound if the vnode has no
   // state record, or the read's own error.
@@ -78,7 +77,7 @@ class SnapshotPage {
 
   ReadRequest request(Family data, Table table, std::string_view begin, uint32_t limit) const;
   bool full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
-  // Begins the causal delta of the current key's entries that appear in the dot log.
+  // Begins the causal delta of the current key's entries that appear in the log.
   void begin_causal_delta(const ReadResult& touches);
   void end_causal_delta();
   // Adds the key's remaining entries, without dots.
@@ -93,7 +92,7 @@ class SnapshotPage {
   std::vector<Row> rows_;
   bool more_ = false;
   size_t next_ = 0;            // index in `rows_` of the current key's first entry
-  std::string touched_;        // first dot log index row at or after the current key
+  std::string touched_;        // first log index row at or after the current key
   bool none_touched_ = false;  // there is no such row
   std::optional<CausalDelta> causal_delta_;
   std::vector<CausalDelta::Key> keys_;

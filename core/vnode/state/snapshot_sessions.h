@@ -65,16 +65,17 @@ class SnapshotSessions {
              SnapshotId disk_snapshot, uint64_t now_us);
   const SnapshotSession& get(NodeNumber receiver) const { return sessions_.at(receiver); }
 
-  // Stores the clock of the disk snapshot. `known`, which the receiver joins into its clock,
-  // excludes void dots. `base`, which is the implicit context of the entries, includes them.
+  // Stores the clock of the disk snapshot. `transfer_clock`, which the receiver joins into its
+  // clock, excludes the IDs of lost mutations (D9). `base`, which is the implicit causal context of
+  // the entries, includes them.
   void set_clock(NodeNumber receiver, crdt::VnodeClock known, crdt::VersionVector base);
   // Stores the part that is about to be sent, for retransmission.
   void store_part(NodeNumber receiver, std::string part, std::optional<SnapshotPosition> next);
 
   // Whether the receiver has sent no request for `timeout_us`.
   bool has_timed_out(NodeNumber receiver, uint64_t now_us, uint64_t timeout_us) const;
-  // Whether the receiver's announcement shows that it has the snapshot's data. After a restart, it
-  // may have received that data from another owner.
+  // Whether the receiver's reported clock shows that it has the snapshot's data. After a restart,
+  // it may have received that data from another owner.
   bool is_delivered(NodeNumber receiver, const PeerView& announced) const;
   // Ends the session and returns its disk snapshot, which the caller must close.
   SnapshotId end(NodeNumber receiver);
@@ -86,8 +87,8 @@ class SnapshotSessions {
   VORDB_FIELDS(SnapshotSessions, sessions_)
 };
 
-// Returns the position after `rows`, a page of the dot log or of the stored results, or nullopt at
-// the end of the snapshot.
+// Returns the position after `rows`, a page of the replication log or of the stored results, or
+// nullopt at the end of the snapshot.
 std::optional<SnapshotPosition> position_after(Table table, const ReadResult& rows);
 
 }  // namespace vordb::vnode

@@ -30,7 +30,7 @@ ReadRequest read_stored(PlacementId id);
 absl::Status decode_stored(PlacementId id, const std::vector<Record>& records, StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
-// Writes the rows of `clock` that the group changed, except for the row of `except`.
+// Writes the rows of `clock` that the group changed, except for the row of `skipped_replica`.
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
                     const crdt::ReplicaId& except, Batch* batch);
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch);

@@ -1,6 +1,6 @@
 // The unfinished tasks of a vnode. A started task is queued and runs at the end of the current
-// step. While it waits for the disk, it is parked under the operation id of its read. Tasks on the
-// same key are serialized (key_latches.h).
+// step. While it waits for the disk, it is parked (suspended) under the operation ID of its read.
+// Tasks on the same key are serialized (key_latches.h).
 #pragma once
 
 #include <cstddef>
@@ -19,13 +19,13 @@ namespace vordb::vnode {
 
 class TaskTable {
  public:
-  // Earlier vnodes of the placement used only operation ids below `first_op`.
+  // Earlier vnodes of the partition used only operation IDs below `first_op`.
   explicit TaskTable(OpId first_op) : first_op_(first_op), next_op_(first_op) {}
 
-  // Allocates the id of a disk read or commit.
+  // Allocates the ID of a disk read or commit.
   OpId new_op() { return next_op_++; }
   OpId next_op() const { return next_op_; }
-  // Whether the operation was issued by this vnode rather than an earlier one of the placement.
+  // Whether the operation was issued by this vnode rather than an earlier one of the partition.
   bool owns(OpId op) const { return op >= first_op_; }
 
   void start(KeyTask&& task);
@@ -35,7 +35,7 @@ class TaskTable {
   Box<CollectTask> next_collection() { return collections_.pop(); }
   bool any_started() const { return !key_tasks_.empty() || !collections_.empty(); }
 
-  // Parks the task under the most recently allocated operation id. A key task latches its key.
+  // Parks the task under the most recently allocated operation ID. A key task latches its key.
   void park(Task task);
   // Removes and returns the task parked under `read`.
   Task unpark(OpId read);
@@ -54,10 +54,9 @@ class TaskTable {
   bool idle() const { return keys_idle() && collections_.empty() && parked_.empty(); }
   size_t size() const { return parked_.size() + key_tasks_.size() + collections_.size(); }
 
-  // Hashes operation ids relative to next_op(), so that equivalent states have equal fingerprints.
+  // Hashes operation IDs relative to next_op(), so that equivalent states have equal hashes.
   void add_to(Fingerprint& fingerprint) const;
 
-  // Asserts the invariants that hold between steps.
   void check() const;
 
  private:

@@ -27,8 +27,8 @@
 
 namespace vordb::vnode {
 
-// The limit on the total size of the subkeys that one dot touches. Larger mutations are split into
-// several steps.
+// The limit on the total size of the subkeys that one dot (mutation ID) affects. Larger mutations
+// are split into several steps.
 inline constexpr size_t kDotBytesMax = 4 << 20;
 
 // The reads that a key task needs before it can be applied, and their results. The results include
@@ -45,12 +45,12 @@ struct Load {
   std::optional<StoredResult> stored_result;
   bool found = false;  // one of `probes` contains a record
   bool more = false;
-  std::string last;  // last subkey read, if the range was truncated (`more`)
-  // The key's uncommitted writes at the time the range read began. Vacant entries are removals.
+  std::string last;  // last subkey read, if the range was truncated (`has_more`)
+  // The key's uncommitted writes at the time the range read began. Empty entries are removals.
   std::vector<KeyEntry> uncommitted;
   absl::Status status;
   bool complete = false;       // `state` is the whole key
-  bool purges_probed = false;  // `found` indicates whether the dot log has a purge of the key
+  bool purges_probed = false;  // `probe_matched` refers to the key's logged expiry removals
   VORDB_FIELDS(Load, request_token, whole_range, range_after, limit, points, probes, state,
                stored_result, found, more, last, uncommitted, status, complete, purges_probed)
 };
@@ -61,7 +61,7 @@ struct MutateTask {
   std::vector<crdt::Dot> dots;             // dots assigned so far
   bool purging = false;                    // the expired key is being cleared before the mutation
   bool purged = false;                     // clearing has finished
-  std::optional<std::string> purge_after;  // cleared up to this subkey
+  std::optional<std::string> purge_after;  // the last subkey cleared
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
   bool duplicate = false;             // never applied; only a stored result is sent again
@@ -84,15 +84,15 @@ struct MergeTask {
   Hlc hlc;
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
-  std::vector<Origin> origins;  // coordinators to acknowledge to once this is durable
-  uint64_t pv = 0;              // placement version at the sender
+  std::vector<Origin> origins;  // coordinators to notify once this is durable
+  uint64_t pv = 0;              // at the sender
   uint64_t fetch_session = 0;   // receiver_session if part of a snapshot, otherwise 0
   bool background = false;      // gossip or snapshot data, for which no client waits
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch_session, background)
 };
 
-// Deletes an entry that is due for garbage collection, or purges its expired key, unless the entry
-// has changed since it was indexed.
+// Deletes an entry that is due for garbage collection, or purges (clears) its expired key, unless
+// the entry has changed since it was indexed.
 struct SweepTask {
   std::string subkey;
   Hlc due;
@@ -100,7 +100,7 @@ struct SweepTask {
   VORDB_FIELDS(SweepTask, subkey, due, purge_after)
 };
 
-// Removes the dots that the clock base now covers from an entry's causal context.
+// Removes the dots that the vnode clock now covers from an entry's causal context.
 struct StripTask {
   std::string subkey;
   VORDB_FIELDS(StripTask, subkey)
@@ -123,7 +123,7 @@ struct KeyTask {
 struct ReadTask {
   KeyRead read;
   std::shared_ptr<const ReadToken> token;  // taken before the first disk read
-  uint64_t groups_at_start = 0;  // DurableCut::groups() at the start; later groups may be missed
+  uint64_t groups_at_start = 0;  // durable batches at the start; later ones may be missed
   crdt::VersionVector base;
   bool reading_meta = false;
   size_t next_subkey = 0;
@@ -140,30 +140,31 @@ struct ListTask {
   VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry)
 };
 
-// One page of a garbage collection scan of the due entries, the stored results or the dot log.
+// One page of a garbage collection scan of the due entries, the stored results or the log.
 struct ScanTask {
   enum class Kind : uint8_t { kDue, kResults, kDotLog } kind = Kind::kDue;
   crdt::Dot last = {};  // kDotLog: the end of the range being trimmed
   VORDB_FIELDS(ScanTask, kind, last)
 };
 
-// A round of gossip to one peer.
+// A round of gossip (anti-entropy) to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool peer_incomplete = false;   // one unlogged dot makes such a peer fetch a snapshot
+  bool peer_incomplete = false;   // the peer needs a snapshot if any dot is not in the log
   std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
-  bool requested = false;         // by a peer that is catching up
+  bool requested = false;         // the peer requested it to catch up
   VORDB_FIELDS(GossipRound, to, peer_incomplete, last, requested)
 };
 
-// A delta that must be sent with its causal closure, for example after a purge of the key.
+// Changed entries that must be sent with the mutations that they depend on, for example after a
+// purge of the key.
 struct ClosedDelta {
   std::vector<NodeNumber> to;
   std::vector<Origin> origins;  // coordinators waiting for acknowledgements
   VORDB_FIELDS(ClosedDelta, to, origins)
 };
 
-// Collects a causal delta for gossip, for a closed delta, or for a coordinator's push request.
+// Collects mutations with their dependencies, to send them to other owners.
 struct CollectTask {
   std::variant<GossipRound, ClosedDelta, KeyPush> purpose;
   CausalDelta causal_delta;

@@ -1,7 +1,7 @@
-// The writes of a vnode that are not durable yet: the open commit group, which collects this turn's
-// changes, the groups being committed, and an overlay with the newest version of every entry and
-// stored result in them. Later mutations and merges read through the overlay. Clients and other
-// nodes never see it.
+// The writes of a vnode that are not durable yet: the open commit group, which collects the changes
+// of this event loop iteration into one batch, the groups being committed, and an overlay with the
+// newest version of every entry and stored result in them. Later mutations and merges read through
+// the overlay. Clients and other nodes never see it.
 #pragma once
 
 #include <cstdint>
@@ -23,19 +23,18 @@ namespace vordb::vnode {
 
 class UncommittedWrites {
  public:
-  // The group that collects this turn's changes.
   CommitGroup& open() { return *open_; }
   const CommitGroup& open() const { return *open_; }
   // The number of groups that are not durable yet, including the open one if it is in use.
   size_t groups() const { return in_flight_.size() + (open_->in_use ? 1 : 0); }
   bool empty() const { return groups() == 0; }
-  // Reflects all closed groups.
+  // The stored counter of this vnode's own mutations, as of the last closed group.
   OwnClockRow& own_clock_row() { return own_clock_row_; }
   const OwnClockRow& own_clock_row() const { return own_clock_row_; }
   // Returns the newest group that is not durable yet, or null.
   CommitGroup* newest();
 
-  // Records that the open group sets the named entry to `entry`, which is vacant for a removal.
+  // Records that the open group sets the named entry to `entry`, which is empty for a removal.
   void write(const std::string& name, SharedEntry entry);
   // Returns null if the entry has no uncommitted write.
   const SharedEntry* find(const std::string& name) const;
@@ -67,11 +66,11 @@ class UncommittedWrites {
       for (const Change& change : committing->changes) visit(change);
     }
   }
-  // The lowest timestamp of any mutation that is not durable yet; all ones if there is none.
+  // The lowest timestamp of any mutation that is not durable yet; UINT64_MAX if there is none.
   Hlc lowest_hlc() const;
 
-  // Hashes operation ids and group numbers relative to the next ones, so that equivalent states
-  // have equal fingerprints.
+  // Hashes operation IDs and group numbers relative to the next ones, so that equivalent states
+  // have equal hashes.
   void add_to(Fingerprint& fingerprint, OpId next) const;
 
  private:
@@ -81,9 +80,9 @@ class UncommittedWrites {
     VORDB_FIELDS(Entry, entry, group)
   };
 
-  uint64_t opened_ = 1;  // number of the open commit group
+  uint64_t opened_ = 1;
   Box<CommitGroup> open_ = Box<CommitGroup>::make();
-  std::deque<Box<CommitGroup>> in_flight_;  // oldest first; numbered up to `opened_` - 1
+  std::deque<Box<CommitGroup>> in_flight_;  // oldest first; numbered up to `open_group_number_` - 1
   absl::btree_map<std::string, Entry> entries_;
   std::map<std::string, StoredResult> results_;  // by idempotency key
   OwnClockRow own_clock_row_;

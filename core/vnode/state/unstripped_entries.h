@@ -1,7 +1,7 @@
-// An in-memory index of unstripped entries (D6): entries whose causal context contains dots that
-// the vnode clock's contiguous base does not cover yet. Once the base covers those dots, they are
-// redundant and can be stripped from the context. The index is derived from the entries alone, so a
-// strip that failed is found again by the next query.
+// An in-memory index of unstripped entries (D6): entries whose causal context contains dots
+// (mutation IDs) that the vnode clock's contiguous base does not cover yet. Once the base covers
+// those dots, they are redundant and can be stripped (removed) from the context. The index is
+// derived from the entries alone, so a strip that failed is found again by the next query.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +33,7 @@ class UnstrippedEntries {
   // Returns up to `limit` entries whose context `base` covers at least in part.
   std::vector<std::string> covered(const crdt::VersionVector& base, size_t limit) const;
 
-  // Records that `entries` strip tasks were started. No more are started until all have ended.
+  // Records that `count` strip tasks were started. No more are started until all have ended.
   void begin_strips(size_t entries) { stripping_ = entries; }
   void end_strip() {
     VORDB_ASSERT(stripping_ > 0, "end_strip() must match a started strip");

@@ -10,7 +10,7 @@
 
 namespace vordb::sim {
 
-// Changes the first register with value `from` to `to`, keeping its dot.
+// Changes the first register with value `from` to `to`, keeping its mutation ID.
 inline void corrupt_register(MemoryDisk& disk, const std::string& from, const std::string& to) {
   for (auto& [key, value] : disk.records()) {
     crdt::Entry entry;

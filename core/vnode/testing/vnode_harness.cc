@@ -170,7 +170,7 @@ void VnodeHarness::restart(NodeNumber node) {
 
 void VnodeHarness::wipe(NodeNumber node, bool notify_others) {
   at(node).disk.wipe();
-  // Model a new member replacing the lost one: the placement version changes, which invalidates
+  // Model a new member replacing the lost one: the partition version changes, which invalidates
   // earlier announcements.
   Partition& partition = configuration_.partitions[0];
   partition.pv = at(node).incarnation = ++configuration_.epoch;

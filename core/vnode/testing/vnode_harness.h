@@ -65,7 +65,7 @@ class VnodeHarness {
   OpId increment_idempotent(NodeNumber node, const std::string& key, const std::string& token);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t acknowledged(OpId op) const;
-  // Whether the replica on node `by` has acknowledged the mutation to the coordinator.
+  // Whether the replica on `node` has acknowledged the mutation to the coordinator.
   bool is_acked_by(OpId op, NodeNumber by) const { return replica_acks_.contains({op, by}); }
 
   std::optional<std::string> value(NodeNumber node, const std::string& key,
@@ -84,7 +84,7 @@ class VnodeHarness {
   OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
 
   // ---- disk
-  // Ends the turn, then completes reads and commits until the vnode is idle.
+  // Ends the turn (event loop iteration), then completes reads and commits until the vnode is idle.
   void settle(NodeNumber node);
   // Ends the turn. The resulting batch stays pending.
   void flush(NodeNumber node);
@@ -92,7 +92,6 @@ class VnodeHarness {
   void make_one_durable(NodeNumber node);
   // Completes the pending reads. Follow-up reads may be left pending.
   void complete_reads(NodeNumber node);
-  // Passes one disk event to the node's vnode.
   void deliver_disk_event(NodeNumber node, DiskEvent event);
   MemoryDisk& disk(NodeNumber node);
   // Crashes the process and restarts it from the durable state.
@@ -100,14 +99,15 @@ class VnodeHarness {
   // Restarts the node on an empty disk as a new incarnation. The node applies the configuration
   // that admits it, and so do all others if `notify_others` is set.
   void wipe(NodeNumber node, bool notify_others = true);
-  // Restores the disk from a backup. The node announces the stale state without receiving anything,
-  // and is then wiped, as if clone detection had found the stale disk (C23, C24).
+  // Restores the disk from a backup. The node announces (reports to its peers) the stale state
+  // without receiving anything, and is then wiped, as if clone detection had found the stale disk
+  // (C23, C24).
   void restore(NodeNumber node, const MemoryDisk::Records& backup);
 
   // ---- configuration. A change takes effect on a node only after apply_configuration().
   BucketId create_bucket(BucketType type, uint64_t ttl_seconds = 0, uint8_t quorum = 1);
   void drop_bucket(BucketId bucket);
-  void set_idempotency_owner(NodeNumber node);  // see D17
+  void set_idempotency_owner(NodeNumber node);  // the node that deduplicates retries (D17)
   // Removes the node from the owners, so that it only hands off its data.
   void start_draining(NodeNumber node);
   void apply_configuration(NodeNumber node);
@@ -117,7 +117,7 @@ class VnodeHarness {
   std::vector<Packet> packets;
   void deliver(size_t index);       // delivers and removes the packet
   void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
-  // Delivers until no packet is left, settling the receiver after each one.
+  // Delivers until no packet is left, calling run_until_idle() on the receiver after each one.
   void deliver_all() { deliver_all_except_to(0); }
   void deliver_all_except_to(NodeNumber isolated);  // drops packets to that node
   void drop_packets() { packets.clear(); }
@@ -129,10 +129,9 @@ class VnodeHarness {
   void deliver_filtered(const PacketFilter& filter);
   // In each round, advances time by 1 s, makes all nodes announce, and calls deliver_filtered().
   void run_rounds(int rounds, const PacketFilter& filter);
-  // Drops all packets from the node except the newest `kept`.
+  // Drops all packets from the node except the newest `keep_count`.
   void drop_packets_from(NodeNumber node, size_t kept);
-  // Queues a read repair of a key from `from` to `to`, with the sender's base and the causal delta
-  // (D3).
+  // Queues a read repair of a key from `from` to `to`, with the mutations that it depends on (D3).
   void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
 
   // ---- time
@@ -140,11 +139,12 @@ class VnodeHarness {
   void skew(NodeNumber node, int64_t ms);  // one node's wall clock; not its monotonic clock
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
+  // Each calls the Vnode function of the same name.
   void tick(NodeNumber node);
   void sweep(NodeNumber node);
   void pulse(NodeNumber node);
   void scrub(NodeNumber node);
-  void sweep_all();  // sweeps and settles every node
+  void sweep_all();  // collects garbage on every node and commits the result
 
   // Runs `rounds` rounds of announcements, one second apart, and delivers and commits everything.
   void quiesce(int rounds = 6);
@@ -155,7 +155,7 @@ class VnodeHarness {
   size_t entries(NodeNumber node);
   size_t logged_dots(NodeNumber node);
   size_t entries_of(NodeNumber node, BucketId bucket);
-  // Whether the node's durable fence has retired this replica.
+  // Whether the node has durably recorded a newer replica ID that supersedes `replica`.
   bool is_retired_at(NodeNumber node, const crdt::ReplicaId& replica);
   // The number of snapshots that the vnode has received since its last start.
   uint64_t snapshots_received(NodeNumber node);

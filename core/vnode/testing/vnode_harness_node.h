@@ -13,7 +13,7 @@
 
 namespace vordb::sim {
 
-// The placement of every vnode in the harness.
+// The placement (replicated partition) of every vnode in the harness.
 inline constexpr PlacementId kPlacement{3, 0};
 
 class ManualClock : public Clock {

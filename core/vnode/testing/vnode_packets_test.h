@@ -45,8 +45,8 @@ inline VnodeHarness::Packet first_pull(VnodeHarness& harness, uint32_t from, uin
   return found[0];
 }
 
-// Leaves node 2 with an unstripped entry, whose context references a dot of node 1 that node 2
-// lacks. Returns the packets that carry that dot.
+// Gives node 2 an unstripped entry: one whose stored causal context references a mutation of node 1
+// that node 2 lacks. Returns the packets that carry that mutation.
 inline std::vector<VnodeHarness::Packet> make_unstripped_entry(VnodeHarness& harness) {
   harness.add(1, "s", {"first"});
   harness.settle(1);

@@ -1,5 +1,5 @@
-// An in-memory copy of one vnode's records, in their on-disk format. Tests read causal deltas and
-// snapshot parts from it.
+// An in-memory copy of one vnode's records, in their on-disk format. Tests build replication
+// messages and snapshot parts from it.
 #pragma once
 
 #include <map>
@@ -35,7 +35,7 @@ struct VnodeRecords {
     dots.write(bucket, key, dot, data, group);
     apply(group.batch);
   }
-  // Writes an entry with one live dot.
+  // Writes an entry whose only mutation is `dot`.
   void put_entry(const std::string& name, const crdt::Dot& dot) {
     crdt::Entry entry;
     entry.live.push_back({dot, {}});
